@@ -18,7 +18,7 @@ use crate::output::Output;
 use crate::problem::{Problem, Stop};
 
 /// How long to wait for connections to close gracefully.
-const GOODBYE: Duration = Duration::from_millis(20);
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// The default timeout of network requests.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
@@ -34,8 +34,8 @@ pub struct App {
     pub if_interrupted: Option<String>,
     /// Lets a command finish its work in flight after Ctrl-C.
     pub interrupt: Interrupt,
-    origins: Vec<(&'static str, Origin)>,
-    opened: Vec<Opened>,
+    matches: ArgMatches,
+    connections: Vec<Connection>,
     /// The observer for the profile's addresses, cached so that repeated polls reuse its connections.
     observer: Option<Observer>,
 }
@@ -55,12 +55,12 @@ pub enum Origin {
 
 /// The cache of a cluster's member addresses. Disabled in unit tests, which run in parallel and would share
 /// it.
-pub fn acquaintances(cluster: ClusterId) -> Acquaintances {
+pub fn peer_cache(cluster: ClusterId) -> Acquaintances {
     if cfg!(test) { Acquaintances::default() } else { Acquaintances::of(cluster) }
 }
 
 /// A connection to close on exit.
-enum Opened {
+enum Connection {
     Client(Client),
     Observer(Observer),
     Administrator(Administrator),
@@ -68,31 +68,27 @@ enum Opened {
 
 impl App {
     pub fn new(parser: fn() -> clap::Command, global: Global, matches: &ArgMatches, output: Output) -> Self {
-        let origins = ["config", "profile", "timeout", "output", "color"]
-            .map(|name| {
-                let origin = match matches.value_source(name) {
-                    Some(ValueSource::CommandLine) => Origin::Flag,
-                    Some(ValueSource::EnvVariable) => Origin::Environment,
-                    _ => Origin::Default,
-                };
-                (name, origin)
-            })
-            .to_vec();
         Self {
             parser,
             global,
             output,
             if_interrupted: None,
             interrupt: Interrupt::default(),
-            origins,
-            opened: Vec::new(),
+            matches: matches.clone(),
+            connections: Vec::new(),
             observer: None,
         }
     }
 
     /// Where a global setting came from: flag, environment or default.
     pub fn origin(&self, name: &str) -> Origin {
-        self.origins.iter().find(|(known, _)| *known == name).map_or(Origin::Default, |(_, origin)| *origin)
+        match self.matches.value_source(name) {
+            // `take_timeout` has used it up.
+            _ if name == "timeout" && self.global.timeout.is_none() => Origin::Default,
+            Some(ValueSource::CommandLine) => Origin::Flag,
+            Some(ValueSource::EnvVariable) => Origin::Environment,
+            _ => Origin::Default,
+        }
     }
 
     /// The options that point a suggested command at the same cluster. Each starts with a space.
@@ -124,7 +120,7 @@ impl App {
     }
 
     /// Fails if the profile is protected and was not selected explicitly with `--profile`.
-    pub fn may_change(&self) -> Result<(), Problem> {
+    pub fn check_may_change(&self) -> Result<(), Problem> {
         let (name, profile) = self.profile()?;
         if !profile.protected || self.origin("profile") == Origin::Flag {
             return Ok(());
@@ -135,13 +131,13 @@ impl App {
         };
         Err(Problem::new(Exit::Refused, "protected-profile", format!("profile {name} is protected"))
             .because(why)
-            .try_this(format!("pass --profile {name} to change this cluster")))
+            .with_hint(format!("pass --profile {name} to change this cluster")))
     }
 
     /// Connects for writing. A dry run is allowed on a protected profile.
-    pub async fn client_to_change(&mut self, dry_run: bool) -> Result<Client, Stop> {
+    pub async fn client_for_writes(&mut self, dry_run: bool) -> Result<Client, Stop> {
         if !dry_run {
-            self.may_change()?;
+            self.check_may_change()?;
         }
         self.client().await
     }
@@ -151,27 +147,23 @@ impl App {
         let profiles = self.profiles()?;
         let (name, profile) = profiles.choose(self.global.profile.as_ref()).map_err(Problem::from)?;
         let credentials = profile.credentials(Plane::Client)?;
-        let mut met = acquaintances(credentials.identity().cluster);
+        let mut peers = peer_cache(credentials.identity().cluster);
         let client =
-            Client::connect_with(&met.behind(&profile.addresses), &credentials, self.settings()).await?;
-        met.meet(client.map().members.values().map(|member| member.address));
+            Client::connect_with(&peers.behind(&profile.addresses), &credentials, self.settings()).await?;
+        peers.meet(client.map().members.values().map(|member| member.address));
         if let Some(zone) = profiles.preferred_zone(&name)
             && !client.prefer_zone(&zone)
         {
             self.output.note(&format!("no member is in zone `{zone}`; using the nearest zone instead"));
         }
-        self.opened.push(Opened::Client(client.clone()));
+        self.connections.push(Connection::Client(client.clone()));
         Ok(client)
     }
 
     /// Takes an explicit `--timeout` for use as an overall deadline. Single requests then use the default
     /// timeout.
     pub fn take_timeout(&mut self) -> Option<Duration> {
-        if self.origin("timeout") != Origin::Flag {
-            return None;
-        }
-        self.origins.retain(|(name, _)| *name != "timeout");
-        self.global.timeout.take()
+        if self.origin("timeout") == Origin::Flag { self.global.timeout.take() } else { None }
     }
 
     /// Connects for monitoring.
@@ -181,17 +173,17 @@ impl App {
         }
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(Plane::Look)?;
-        let met = acquaintances(credentials.identity().cluster);
+        let peers = peer_cache(credentials.identity().cluster);
         let observer =
-            Observer::connect_with(&met.behind(&profile.addresses), &credentials, &self.settings()).await?;
-        self.opened.push(Opened::Observer(observer.clone()));
+            Observer::connect_with(&peers.behind(&profile.addresses), &credentials, &self.settings()).await?;
+        self.connections.push(Connection::Observer(observer.clone()));
         self.observer = Some(observer.clone());
         Ok(observer)
     }
 
     /// Fails if the profile has only a client certificate. Nodes would refuse its status requests, and so all
     /// appear to be down.
-    pub fn may_see_nodes(&self) -> Result<(), Stop> {
+    pub fn check_may_monitor(&self) -> Result<(), Stop> {
         let (name, profile) = self.profile()?;
         if profile.credentials(Plane::Look)?.identity().role != Role::Client {
             return Ok(());
@@ -200,7 +192,7 @@ impl App {
             format!("profile {name} has a client certificate, which allows data access but not monitoring");
         let hint = "use an operator or admin profile: see `dynamo-ctl profile list`, or `cert issue --role \
             operator`";
-        Err(Problem::new(Exit::NotAuthorised, "not-authorised", error).try_this(hint).into())
+        Err(Problem::new(Exit::NotAuthorised, "not-authorised", error).with_hint(hint).into())
     }
 
     /// Connects for monitoring to `addresses` instead of the profile's.
@@ -213,27 +205,27 @@ impl App {
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(plane)?;
         let observer = Observer::connect_with(addresses, &credentials, &self.settings()).await?;
-        self.opened.push(Opened::Observer(observer.clone()));
+        self.connections.push(Connection::Observer(observer.clone()));
         Ok(observer)
     }
 
     /// Connects for administration, starting from `addresses`.
     pub async fn administrator_at(&mut self, addresses: &[String]) -> Result<Administrator, Stop> {
-        self.may_change()?;
+        self.check_may_change()?;
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(Plane::Admin)?;
         let administrator = Administrator::connect_with(addresses, &credentials, &self.settings()).await?;
-        self.opened.push(Opened::Administrator(administrator.clone()));
+        self.connections.push(Connection::Administrator(administrator.clone()));
         Ok(administrator)
     }
 
     /// Closes all connections.
     pub async fn close(&mut self) {
-        for opened in self.opened.drain(..) {
-            match opened {
-                Opened::Client(client) => client.close(GOODBYE).await,
-                Opened::Observer(observer) => observer.close(GOODBYE).await,
-                Opened::Administrator(administrator) => administrator.close(GOODBYE).await,
+        for connections in self.connections.drain(..) {
+            match connections {
+                Connection::Client(client) => client.close(CLOSE_TIMEOUT).await,
+                Connection::Observer(observer) => observer.close(CLOSE_TIMEOUT).await,
+                Connection::Administrator(administrator) => administrator.close(CLOSE_TIMEOUT).await,
             }
         }
     }

@@ -8,13 +8,13 @@ use serde_json::{Map, Value};
 use crate::cli::Invocation;
 use crate::output::{Format, Shape};
 use crate::problem::{Problem, StateAfter};
-use crate::verb::{Effect, Headings};
+use crate::subcommand::{Effect, Headings};
 
 /// Every field of every command's machine output.
-const BOOK: &str = include_str!("../shapes.json");
+const SHAPES_JSON: &str = include_str!("../shapes.json");
 
 /// The error codes that mean only printing failed.
-const NOT_SHOWN: &[&str] = &["filter-failed", "output"];
+const OUTPUT_ERROR_CODES: &[&str] = &["filter-failed", "output"];
 
 /// A command line that changes something and prints the result.
 pub(crate) struct Change<'a> {
@@ -42,8 +42,8 @@ impl<'a> Change<'a> {
             problem.because(format!("`{}` was not run; nothing was changed", self.invocation.name))
         };
         if format == Format::Jsonl && shape.sort_by.is_some() && self.is_stream {
-            let wrong = Problem::usage("streamed output cannot be sorted");
-            return Err(unchanged(wrong.try_this("use -o json to sort the complete result")));
+            let error = Problem::usage("streamed output cannot be sorted");
+            return Err(unchanged(error.with_hint("use -o json to sort the complete result")));
         }
         let fields = fields_of(self.invocation);
         shape.check(&(self.headings)(true), &fields, format).map_err(unchanged)
@@ -52,7 +52,7 @@ impl<'a> Change<'a> {
     /// If only the printing failed, adds to the problem that the change was made.
     #[must_use]
     pub(crate) fn annotate(&self, mut problem: Problem) -> Problem {
-        if !NOT_SHOWN.contains(&problem.code) {
+        if !OUTPUT_ERROR_CODES.contains(&problem.code) {
             return problem;
         }
         let why = problem.cause.take().map_or_else(String::new, |why| format!("; {why}"));
@@ -65,15 +65,15 @@ impl<'a> Change<'a> {
 
 /// The fields of a command's machine output: those of its items, if it has any.
 pub(crate) fn fields_of(invocation: &Invocation) -> Vec<String> {
-    fields_named(invocation.verb.shape().unwrap_or(&invocation.name))
+    fields_named(invocation.subcommand.shape().unwrap_or(&invocation.name))
 }
 
 /// Like [`fields_of`], given the name of an entry in `shapes.json`.
-pub(crate) fn fields_named(written_as: &str) -> Vec<String> {
-    let book: Map<String, Value> = serde_json::from_str(BOOK).unwrap_or_default();
-    let Some(Value::Object(written)) = book.get(written_as) else { return Vec::new() };
-    let begins = if written.contains_key(".items") { ".items[]." } else { "." };
-    let names = written.keys().filter_map(|path| path.strip_prefix(begins));
+pub(crate) fn fields_named(shape_name: &str) -> Vec<String> {
+    let shapes: Map<String, Value> = serde_json::from_str(SHAPES_JSON).unwrap_or_default();
+    let Some(Value::Object(shape)) = shapes.get(shape_name) else { return Vec::new() };
+    let prefix = if shape.contains_key(".items") { ".items[]." } else { "." };
+    let names = shape.keys().filter_map(|path| path.strip_prefix(prefix));
     let names = names.filter(|name| !name.contains(['.', '[']) && !["schema", "kind"].contains(name));
     names.map(str::to_owned).collect()
 }
@@ -81,8 +81,7 @@ pub(crate) fn fields_named(written_as: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::COMMANDS;
-    use crate::verb::{Entry, EntryKind};
+    use crate::subcommand::{Entry, EntryKind};
 
     fn parse(line: &str) -> Invocation {
         Invocation::parse(line).unwrap()
@@ -93,19 +92,21 @@ mod tests {
         fn check(entry: &Entry) {
             match entry.kind {
                 EntryKind::Group { entries, .. } => entries.iter().for_each(check),
-                EntryKind::Verb { effect: Effect::Changes(_) | Effect::Streams(_), examples, .. } => {
+                EntryKind::Subcommand {
+                    effect: Effect::Changes(_) | Effect::Streams(_), examples, ..
+                } => {
                     let mut parsed = examples.iter().filter_map(|line| Invocation::parse(line).ok());
                     let own = parsed.find(|parsed| parsed.name.ends_with(entry.name)).expect(entry.name);
                     assert!(!fields_of(&own).is_empty(), "{}", own.name);
                 }
-                EntryKind::Verb { .. } => {}
+                EntryKind::Subcommand { .. } => {}
             }
         }
-        COMMANDS.iter().for_each(check);
+        crate::cli::top_level().for_each(check);
     }
 
     #[test]
-    fn what_only_looks_is_no_change() {
+    fn reads_and_dry_runs_are_not_changes() {
         for line in ["x get k", "x trace k", "x put k v -n", "x node join n --dry-run", "x op wait"] {
             assert!(Change::of(&parse(line)).is_none(), "{line}");
         }
@@ -115,14 +116,14 @@ mod tests {
     }
 
     #[test]
-    fn a_column_that_there_is_not_is_refused_beforehand() {
+    fn unknown_column_is_rejected_before_the_change() {
         let check = |line: &str, columns: &[&str], sort_by: Option<&str>, format: Format| {
             let columns = columns.iter().map(|name| (*name).to_owned()).collect();
             let shape = Shape { columns, sort_by: sort_by.map(str::to_owned), no_headers: false };
             Change::of(&parse(line)).unwrap().check(&shape, format)
         };
-        let wrong = check("x put k v", &["replcas"], None, Format::Json).unwrap_err();
-        assert_eq!((wrong.exit.code(), wrong.hint.as_deref()), (2, Some("did you mean replicas?")));
+        let error = check("x put k v", &["replcas"], None, Format::Json).unwrap_err();
+        assert_eq!((error.exit.code(), error.hint.as_deref()), (2, Some("did you mean replicas?")));
         check("x put k v", &["replicas"], None, Format::Json).unwrap();
         check("x hint send", &["FOR"], Some("-left"), Format::Table).unwrap();
         check("x hint send", &["for"], None, Format::Json).unwrap_err();
@@ -136,11 +137,11 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_shown_afterwards_does_not_hide_the_change() {
+    fn output_error_reports_that_the_change_was_made() {
         let failed = Problem::new(crate::exit::Exit::Other, "filter-failed", "it fails").because("why");
-        let told = Change::of(&parse("x put k v")).unwrap().annotate(failed);
-        assert_eq!(told.outcome, StateAfter::Changed);
-        let cause = told.cause.unwrap();
+        let annotated = Change::of(&parse("x put k v")).unwrap().annotate(failed);
+        assert_eq!(annotated.outcome, StateAfter::Changed);
+        let cause = annotated.cause.unwrap();
         assert!(cause.starts_with("the change was made") && cause.ends_with("why"), "{cause}");
         let other = Problem::usage("wrong");
         assert_eq!(Change::of(&parse("x put k v")).unwrap().annotate(other.clone()), other);

@@ -1,15 +1,21 @@
 //! Builds the parser from the command tree, and dispatches to the selected subcommand.
 
+mod help;
+
+use std::ffi::OsString;
+
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
+use dynamo_handouts::Page;
 
 use crate::app::App;
-use crate::command::COMMANDS;
-use crate::exit::{self, Exit};
+use crate::command::TASKS;
+use crate::exit::Exit;
 use crate::global::Global;
+use crate::manual;
 use crate::problem::Stop;
-use crate::verb::{AnyVerb, Effect, Entry, EntryKind};
-use crate::watch::{self, Watching};
+use crate::subcommand::{AnySubcommand, Effect, Entry, EntryKind};
+use crate::watch::{self, WatchOptions};
 
 /// Examples come first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
@@ -26,7 +32,30 @@ const EXAMPLES: &[&str] = &[
 /// The parser. It is also the only source of the manual pages and the completions.
 pub fn command() -> Command {
     let root = Command::new("dynamo-ctl").version(env!("CARGO_PKG_VERSION")).max_term_width(100);
-    with_examples(with_entries(Global::augment_args(root), ABOUT, COMMANDS), EXAMPLES)
+    help::by_task(with_examples(with_entries(Global::augment_args(root), ABOUT, top_level()), EXAMPLES))
+}
+
+/// The parser for a command line. Without `--help`, its top-level help fits on one screen.
+pub(crate) fn command_for(arguments: &[OsString]) -> Command {
+    if arguments.iter().any(|word| word == "--help") {
+        command()
+    } else {
+        command().help_template(help::BRIEF)
+    }
+}
+
+/// The man page of every command, followed by the guides.
+pub fn man_pages() -> Vec<Page> {
+    manual::manual(command(), TASKS)
+}
+
+/// The man pages of all three programs.
+pub fn all_man_pages() -> Vec<Page> {
+    manual::whole_manual(command(), TASKS)
+}
+
+pub(crate) fn top_level() -> impl Iterator<Item = &'static Entry> {
+    TASKS.iter().flat_map(|(_, entries)| *entries)
 }
 
 /// Spellings familiar from other tools. There is no `node rm`: it could mean `leave` or `remove`, and the
@@ -49,28 +78,34 @@ fn aliases(group: &str, name: &str) -> &'static [&'static str] {
 fn subcommand(group: &str, entry: &Entry) -> Command {
     let command = Command::new(entry.name).visible_aliases(aliases(group, entry.name));
     let command = match entry.kind {
-        EntryKind::Verb { effect: Effect::Monitors, arguments, .. } => with_watching(arguments(command)),
-        EntryKind::Verb { arguments, .. } => arguments(command),
-        EntryKind::Group { about, entries } => with_entries(command, about, entries),
+        EntryKind::Subcommand { effect: Effect::Monitors, arguments, .. } => {
+            with_watch_options(arguments(command))
+        }
+        EntryKind::Subcommand { arguments, .. } => arguments(command),
+        EntryKind::Group { about, entries } => with_entries(command, about, entries.iter()),
     };
-    with_examples(command, &examples(entry))
+    with_examples(command.mut_args(help::with_aliases), &examples(entry))
 }
 
 /// A group shows the first example of each of its subcommands.
 fn examples(entry: &Entry) -> Vec<&'static str> {
     match entry.kind {
-        EntryKind::Verb { examples, .. } => examples.to_vec(),
+        EntryKind::Subcommand { examples, .. } => examples.to_vec(),
         EntryKind::Group { entries, .. } => {
             entries.iter().filter_map(|entry| examples(entry).first().copied()).collect()
         }
     }
 }
 
-fn with_entries(command: Command, about: &'static str, entries: &[Entry]) -> Command {
+fn with_entries(
+    command: Command,
+    about: &'static str,
+    entries: impl Iterator<Item = &'static Entry>,
+) -> Command {
     let group = command.get_name().to_owned();
     command
         .about(about)
-        .subcommands(entries.iter().map(|entry| subcommand(&group, entry)))
+        .subcommands(entries.map(|entry| subcommand(&group, entry)))
         .subcommand_required(true)
         .arg_required_else_help(true)
         .disable_help_subcommand(true)
@@ -80,9 +115,9 @@ fn with_examples(command: Command, examples: &[&str]) -> Command {
     command.help_template(TEMPLATE).before_help(format!("Examples:\n  {}", examples.join("\n  ")))
 }
 
-fn with_watching(command: Command) -> Command {
-    // Copy only the arguments: the doc comment of `Watching` would replace the subcommand's help.
-    let watching = Watching::augment_args(Command::new("watching"));
+fn with_watch_options(command: Command) -> Command {
+    // Copy only the arguments: the doc comment of `WatchOptions` would replace the subcommand's help.
+    let watching = WatchOptions::augment_args(Command::new("watching"));
     command.args(watching.get_arguments())
 }
 
@@ -93,31 +128,32 @@ pub(crate) struct Invocation {
     pub(crate) name: String,
     /// The subcommand's effect with these arguments.
     pub(crate) effect: Effect,
-    pub(crate) verb: Box<dyn AnyVerb>,
-    watching: Watching,
+    pub(crate) subcommand: Box<dyn AnySubcommand>,
+    entry: &'static Entry,
+    watching: WatchOptions,
 }
 
 impl Invocation {
     /// Finds the subcommand and parses its arguments.
     pub(crate) fn new(mut matches: &ArgMatches) -> Result<Self, clap::Error> {
         let global = Global::from_arg_matches(matches)?;
-        let (mut names, mut level) = (Vec::new(), COMMANDS);
-        while let Some((name, below)) = matches.subcommand()
-            && let Some(entry) = level.iter().find(|entry| entry.name == name)
+        let (mut names, mut level) = (Vec::new(), top_level().collect::<Vec<_>>());
+        while let Some((name, child)) = matches.subcommand()
+            && let Some(&entry) = level.iter().find(|entry| entry.name == name)
         {
             names.push(name);
-            matches = below;
+            matches = child;
             match entry.kind {
-                EntryKind::Group { entries, .. } => level = entries,
-                EntryKind::Verb { effect, parse, .. } => {
-                    let verb = parse(matches)?;
+                EntryKind::Group { entries, .. } => level = entries.iter().collect(),
+                EntryKind::Subcommand { effect, parse, .. } => {
+                    let subcommand = parse(matches)?;
                     let watching = match effect {
-                        Effect::Monitors => Watching::from_arg_matches(matches)?,
-                        _ => Watching::default(),
+                        Effect::Monitors => WatchOptions::from_arg_matches(matches)?,
+                        _ => WatchOptions::default(),
                     };
                     let is_dry_run = matches!(matches.try_get_one("dry_run"), Ok(Some(true)));
-                    let effect = if is_dry_run || verb.is_read_only() { Effect::Reads } else { effect };
-                    return Ok(Self { global, name: names.join(" "), effect, verb, watching });
+                    let effect = if is_dry_run || subcommand.is_read_only() { Effect::Reads } else { effect };
+                    return Ok(Self { global, name: names.join(" "), effect, subcommand, entry, watching });
                 }
             }
         }
@@ -126,10 +162,10 @@ impl Invocation {
 
     /// Runs the subcommand once, or repeatedly with `--watch` or `--until`.
     pub(crate) async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let result = if self.watching.is_wanted() {
-            watch::run(&self.watching, &*self.verb, app).await
+        let result = if self.watching.is_enabled() {
+            watch::run(&self.watching, &*self.subcommand, app).await
         } else {
-            self.verb.run(app).await
+            self.subcommand.run(app).await
         };
         let status = match &result {
             Ok(status) => *status,
@@ -137,8 +173,8 @@ impl Invocation {
             Err(Stop::ClosedPipe) => Exit::Ok,
         };
         debug_assert!(
-            exit::is_listed(&self.name, status),
-            "`{}` returned exit status {}, which exit/commands.rs does not list: {result:?}",
+            self.entry.may_exit(status),
+            "`{}` returned exit status {}, which its `EXITS` does not declare: {result:?}",
             self.name,
             status.code()
         );
@@ -204,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn global_options_stand_anywhere() {
+    fn global_options_work_in_any_position() {
         for line in ["dynamo-ctl -o json --timeout 1s status", "dynamo-ctl status -o json --timeout 1s"] {
             let cli = Invocation::parse(line).unwrap();
             assert_eq!(cli.global.output, Some(Format::Json));
@@ -213,13 +249,13 @@ mod tests {
     }
 
     #[test]
-    fn a_mistyped_verb_is_answered_with_the_one_that_was_meant() {
+    fn mistyped_subcommand_gets_a_suggestion() {
         let error = Invocation::parse("dynamo-ctl statsu").err().unwrap().to_string();
         assert!(error.contains("status"), "{error}");
     }
 
     #[test]
-    fn what_excludes_each_other_is_refused() {
+    fn invalid_argument_combinations_are_rejected() {
         for line in [
             "dynamo-ctl get k --strict --sloppy",
             "dynamo-ctl get k --sibling 1 --all",
@@ -260,5 +296,17 @@ mod tests {
         ] {
             assert!(Invocation::parse(line).is_err(), "{line}");
         }
+    }
+
+    #[cfg_attr(not(debug_assertions), ignore = "the check is a debug assertion")]
+    #[tokio::test]
+    #[should_panic(expected = "`explain` returned exit status 4")]
+    async fn an_unlisted_status_fails_the_test_that_provokes_it() {
+        let matches = command().get_matches_from(["dynamo-ctl", "explain", "no-such-code"]);
+        let mut invocation = Invocation::new(&matches).unwrap();
+        invocation.entry = top_level().find(|entry| entry.name == "version").unwrap();
+        let output = crate::output::Output::of_process(None, crate::output::Colour::Never, false);
+        let mut app = App::new(command, invocation.global.clone(), &matches, output);
+        let _ = invocation.run(&mut app).await;
     }
 }

@@ -21,45 +21,35 @@ pub struct Confirm {
 
 impl Confirm {
     /// Succeeds if the name is given with `--confirm` or typed at a prompt.
-    pub async fn wait(&self, output: &mut Output, at_stake: &Name) -> Result<(), Problem> {
+    pub async fn wait(&self, output: &mut Output, target: &Name) -> Result<(), Problem> {
         if let Some(given) = &self.confirm {
-            return matches(given.as_str(), at_stake);
+            return matches(given.as_str(), target);
         }
         if !output.is_interactive {
-            return Err(Problem::new(
-                Exit::Usage,
-                "confirm",
-                "confirmation required, but there is no terminal to prompt on",
-            )
-            .try_this(format!("pass --confirm={at_stake} to confirm")));
+            return Err(no_terminal().with_hint(format!("pass --confirm={target} to confirm")));
         }
-        output.ask(&format!("type {at_stake} to confirm:"));
-        matches(&stdio::line().await?, at_stake)
+        output.ask(&format!("type {target} to confirm:"));
+        matches(&stdio::line().await?, target)
     }
 }
 
 /// Succeeds if the user passed `--yes` or answers yes at a prompt.
-pub async fn agreed(output: &mut Output, is_given: bool, question: &str) -> Result<(), Problem> {
-    if is_given {
+pub async fn confirm_or_prompt(output: &mut Output, assume_yes: bool, question: &str) -> Result<(), Problem> {
+    if assume_yes {
         return Ok(());
     }
     if !output.is_interactive {
-        return Err(Problem::new(
-            Exit::Usage,
-            "confirm",
-            "confirmation required, but there is no terminal to prompt on",
-        )
-        .try_this("pass --yes to confirm"));
+        return Err(no_terminal().with_hint("pass --yes to confirm"));
     }
     output.ask(&format!("{question} [y/N]"));
     if is_yes(&stdio::line().await?) { Ok(()) } else { Err(declined()) }
 }
 
-/// Like [`agreed`], but also prompts when standard input is a pipe or a file.
-pub async fn agreed_at_terminal(output: &mut Output, is_given: bool, question: &str) -> Result<(), Problem> {
-    let is_redirected = !is_given && !output.is_interactive && io::stderr().is_terminal();
+/// Like [`confirm_or_prompt`], but also prompts when standard input is a pipe or a file.
+pub async fn confirm_on_tty(output: &mut Output, assume_yes: bool, question: &str) -> Result<(), Problem> {
+    let is_redirected = !assume_yes && !output.is_interactive && io::stderr().is_terminal();
     let Some(Ok(terminal)) = is_redirected.then(|| File::open("/dev/tty")) else {
-        return agreed(output, is_given, question).await;
+        return confirm_or_prompt(output, assume_yes, question).await;
     };
     output.ask(&format!("{question} [y/N]"));
     match tokio::task::spawn_blocking(|| BufReader::new(terminal).lines().next()).await {
@@ -72,18 +62,22 @@ fn is_yes(answer: &str) -> bool {
     answer.eq_ignore_ascii_case("y") || answer.eq_ignore_ascii_case("yes")
 }
 
-fn matches(given: &str, at_stake: &Name) -> Result<(), Problem> {
-    if given == at_stake.as_str() {
+fn matches(given: &str, target: &Name) -> Result<(), Problem> {
+    if given == target.as_str() {
         return Ok(());
     }
     if given.is_empty() {
         return Err(declined());
     }
-    Err(Problem::new(Exit::Usage, "confirm", format!("confirmation `{given}` does not match {at_stake}")))
+    Err(Problem::new(Exit::Usage, "confirm", format!("confirmation `{given}` does not match {target}")))
 }
 
 fn declined() -> Problem {
     Problem::new(Exit::Refused, "declined", "not confirmed; nothing was changed")
+}
+
+fn no_terminal() -> Problem {
+    Problem::new(Exit::Usage, "confirm", "confirmation required, but there is no terminal to prompt on")
 }
 
 #[cfg(test)]
@@ -91,13 +85,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_yes_is_a_yes() {
+    fn only_y_or_yes_confirms() {
         assert!(["y", "Y", "yes", "YES"].into_iter().all(is_yes));
         assert!(!["", "n", "no", "yess", "sure"].into_iter().any(is_yes));
     }
 
     #[test]
-    fn what_is_severe_wants_the_very_name() {
+    fn confirmation_requires_the_exact_name() {
         let name: Name = "node-3".parse().unwrap();
         assert_eq!(matches("node-3", &name), Ok(()));
         assert_eq!(matches("", &name).unwrap_err().exit.code(), 9);

@@ -1,13 +1,8 @@
 //! Exit statuses, and the mapping from errors to them.
 
-mod commands;
-
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::CredentialsError;
-use shared::error::Failure;
-
-pub(crate) use self::commands::is_listed;
-pub use self::commands::statuses;
+use shared::error::{ErrorCode, Failure};
 
 /// An exit status, described in [`TABLE`]. The numbers never change their meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +27,24 @@ pub enum Exit {
     Interrupted = 130,
     Terminated = 143,
 }
+
+/// The statuses of a command, as a union of sets.
+pub(crate) type Exits = &'static [&'static [Exit]];
+
+/// Any command.
+pub(crate) const ALWAYS: &[Exit] = &[Exit::Ok, Exit::Other, Exit::Usage, Exit::Interrupted, Exit::Terminated];
+/// Selecting a profile and querying a node.
+pub(crate) const CONNECT: &[Exit] = &[Exit::NotFound, Exit::Unavailable, Exit::NoNode, Exit::NotAuthorised];
+/// `--until`.
+pub(crate) const UNTIL: &[Exit] = &[Exit::Unknown, Exit::NotFinished];
+/// A quorum write, of a key or of the cluster metadata.
+pub(crate) const WRITE: &[Exit] = &[Exit::Conflict, Exit::Quorum, Exit::Unknown, Exit::Refused];
+/// An action on individual nodes, which needs no quorum.
+pub(crate) const NODE_ACTION: &[Exit] = &[Exit::Unknown, Exit::Refused];
+/// A quorum read of a key that has to be of one type.
+pub(crate) const TYPED_READ: &[Exit] = &[Exit::Conflict, Exit::Quorum, Exit::Refused];
+/// Computing a plan.
+pub(crate) const PLAN: &[Exit] = &[Exit::Conflict, Exit::Refused];
 
 impl Exit {
     pub fn code(self) -> u8 {
@@ -61,7 +74,6 @@ impl Exit {
             ProfileError::NoCertificate { .. } => Self::NotAuthorised,
             ProfileError::Credentials(error) => Self::of_credentials(error),
             ProfileError::Unknown { .. } => Self::NotFound,
-            ProfileError::File { verb: "write", .. } => Self::Other,
             _ => Self::Usage,
         }
     }
@@ -76,27 +88,19 @@ impl Exit {
 
     /// The status for a failure reported by a node.
     pub fn of_failure(failure: &Failure) -> Self {
-        match failure {
-            Failure::BadQuorum { .. } | Failure::ValueTooLong { .. } => Self::Usage,
-            Failure::NotAuthorised { .. } => Self::NotAuthorised,
-            Failure::UnknownBucket | Failure::NoSuchBucket { .. } => Self::NotFound,
-            Failure::ContextForged
-            | Failure::ContextForeign
-            | Failure::Conflict { .. }
-            | Failure::TooManySiblings { .. }
-            | Failure::SiblingsTooLarge { .. } => Self::Conflict,
-            Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. } | Failure::NoMajority { .. } => {
-                Self::Quorum
-            }
-            Failure::OutcomeUnknown { .. } => Self::Unknown,
-            Failure::Refused { .. } | Failure::Blocked { .. } => Self::Refused,
-            Failure::Waiting { .. }
-            | Failure::Full { .. }
-            | Failure::Busy { .. }
-            | Failure::Stopping { .. }
-            | Failure::Left { .. }
-            | Failure::PartitionUnreachable { .. } => Self::Unavailable,
-            Failure::Malformed { .. } | Failure::StoreFailed { .. } => Self::Other,
+        #[allow(clippy::enum_glob_use, reason = "a table")]
+        use ErrorCode::*;
+        match failure.kind() {
+            BadQuorum | ValueTooLong => Self::Usage,
+            NotAuthorised => Self::NotAuthorised,
+            UnknownBucket => Self::NotFound,
+            ContextForged | ContextForeign | Conflict | TooManySiblings | SiblingsTooLarge => Self::Conflict,
+            QuorumNotMet | DeadlinePassed | NoMajority => Self::Quorum,
+            OutcomeUnknown => Self::Unknown,
+            Waiting | Full | Busy | Stopping | Left | PartitionUnreachable => Self::Unavailable,
+            Malformed | StoreFailed => Self::Other,
+            // Older tools see every newer code, such as `over-quota`, as a refusal.
+            _ => Self::Refused,
         }
     }
 }
@@ -144,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_scripts_rely_on() {
+    fn errors_map_to_stable_exit_statuses() {
         let bad = Failure::BadQuorum { name: "r".into(), given: 4, max: 3 };
         assert_eq!(failed(bad), 2);
         assert_eq!(failed(Failure::UnknownBucket), 4);
@@ -159,6 +163,7 @@ mod tests {
         assert_eq!(failed(Failure::Waiting { node: "n".into() }), 11);
         assert_eq!(failed(Failure::NotAuthorised { reason: String::new() }), 13);
         assert_eq!(failed(Failure::StoreFailed { node: "n".into(), reason: String::new() }), 1);
+        assert_eq!(failed(Failure::refusal(ErrorCode::OverQuota, "")), 9);
         let attempts = Attempts::default;
         assert_eq!(Exit::of(&ClientError::NoNodeReachable { attempts: attempts() }).code(), 12);
         assert_eq!(Exit::of(&ClientError::NotAuthorised { attempts: attempts() }).code(), 13);
@@ -166,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_tells_each_code_once_in_order() {
+    fn table_lists_each_status_once_in_order() {
         let codes: Vec<u8> = TABLE.iter().map(|(exit, _)| exit.code()).collect();
         let mut sorted = codes.clone();
         sorted.sort_unstable();

@@ -11,19 +11,20 @@ use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Settings, Subject, Window,
 };
+use shared::compat::{decode_command, decode_query};
 use shared::error::Failure;
 use shared::id::{BucketId, ClusterId, NodeId, PlanId};
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, Member};
+use shared::map::{ClusterMap, Member};
 use shared::token::Partitions;
-use shared::wire::admin::{Admin, AdminResult, Done};
+use shared::wire::admin::{AdminResult, Done};
 use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::control::{Command, Query, QueryResult, Received, Report};
-use shared::wire::look::{Look, LookResult, Seen};
+use shared::wire::control::{Command, Query, QueryResult, Report};
 use shared::wire::operation::{OperationState, Transfer};
 use shared::wire::plan::{Author, Change, Plan, Proposal, Staged};
 use shared::wire::replication::{ReplicationReport, StagedReplicas};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::settings::{BucketConfig, ClusterConfig};
 use shared::wire::{Plane, decode, encode};
 use tempfile::TempDir;
 
@@ -41,23 +42,23 @@ pub(crate) struct Fake {
     pub(crate) plan: Plan,
     pub(crate) replication: ReplicationReport,
     pub(crate) transfers: Vec<Transfer>,
-    pub(crate) buckets: BTreeMap<BucketId, Bucket>,
+    pub(crate) buckets: BTreeMap<BucketId, BucketConfig>,
     /// Overrides the response to a status request, given the node's index. `None` selects the default
     /// response.
-    pub(crate) looks: Looks,
+    pub(crate) queries: Queries,
     /// Handles client requests.
     pub(crate) requests: Requests,
     /// The admin requests received, in order.
-    pub(crate) told: Vec<Admin>,
+    pub(crate) commands: Vec<Command>,
     /// The index of the node that received each admin request.
-    pub(crate) told_at: Vec<usize>,
+    pub(crate) command_targets: Vec<usize>,
     /// If set, admin requests fail with this error.
     pub(crate) refusal: Option<Failure>,
     /// State changes to apply, one before each request for the cluster view.
     pub(crate) steps: VecDeque<Step>,
 }
 
-pub(crate) type Looks = Box<dyn FnMut(usize, &Look) -> Option<LookResult> + Send>;
+pub(crate) type Queries = Box<dyn FnMut(usize, &Query) -> Option<QueryResult> + Send>;
 
 pub(crate) type Requests = Box<dyn FnMut(&Verb) -> Result<Answer, Failure> + Send>;
 
@@ -71,13 +72,13 @@ pub(crate) struct FakeCluster {
 
 /// The exit status and output of a command.
 #[derive(Debug)]
-pub(crate) struct Ran {
+pub(crate) struct RunResult {
     pub(crate) code: u8,
     pub(crate) out: String,
     pub(crate) err: String,
 }
 
-impl Ran {
+impl RunResult {
     pub(crate) fn json(&self) -> serde_json::Value {
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
@@ -107,13 +108,13 @@ impl FakeCluster {
             plan,
             replication: sample::replication(),
             transfers: Vec::new(),
-            buckets: BTreeMap::from([(BucketId(1), Bucket::plain("default".parse().unwrap()))]),
-            looks: Box::new(|_, _| None),
+            buckets: BTreeMap::from([(BucketId(1), BucketConfig::new("default".parse().unwrap()))]),
+            queries: Box::new(|_, _| None),
             requests: Box::new(|verb| {
                 Err(Failure::Refused { reason: format!("not in this fixture: {verb:?}") })
             }),
-            told: Vec::new(),
-            told_at: Vec::new(),
+            commands: Vec::new(),
+            command_targets: Vec::new(),
             refusal: None,
             steps: VecDeque::new(),
         };
@@ -160,7 +161,7 @@ impl FakeCluster {
     }
 
     /// Runs a command line, given without the program name. `{}` expands to the fixture's directory.
-    pub(crate) async fn run(&self, line: &str) -> Ran {
+    pub(crate) async fn run(&self, line: &str) -> RunResult {
         let line = line.replace("{}", &self.home.path().display().to_string());
         let config = self.path("config.toml");
         let head = ["dynamo-ctl", "--profile", "fixture", "--config", path_text(&config)];
@@ -169,7 +170,7 @@ impl FakeCluster {
         let (mut output, out, err) = captured(invocation.global.output, false);
         if let Err(problem) = crate::shape(&mut output, &invocation, &matches) {
             output.problem(&problem);
-            return Ran { code: problem.exit.code(), out: out.text(), err: err.text() };
+            return RunResult { code: problem.exit.code(), out: out.text(), err: err.text() };
         }
         let mut app = App::new(cli::command, invocation.global.clone(), &matches, output);
         let exit = match invocation.run(&mut app).await {
@@ -181,7 +182,7 @@ impl FakeCluster {
             }
         };
         app.close().await;
-        Ran { code: exit.code(), out: out.text(), err: err.text() }
+        RunResult { code: exit.code(), out: out.text(), err: err.text() }
     }
 
     pub(crate) fn with<T>(&self, what: impl FnOnce(&mut Fake) -> T) -> T {
@@ -207,40 +208,21 @@ fn node(authority: &Authority, number: u64) -> Endpoint {
 
 async fn serve(endpoint: Endpoint, number: usize, fake: Arc<Mutex<Fake>>) {
     while let Some(accepted) = endpoint.accept().await {
-        tokio::spawn(converse(accepted.connection, number, Arc::clone(&fake)));
+        tokio::spawn(serve_connection(accepted.connection, number, Arc::clone(&fake)));
     }
 }
 
-async fn converse(connection: Connection, number: usize, fake: Arc<Mutex<Fake>>) {
+async fn serve_connection(connection: Connection, number: usize, fake: Arc<Mutex<Fake>>) {
     while let Some(incoming) = connection.next_incoming().await {
         let Incoming::Ask { payload, responder } = incoming else { continue };
         let mut fake = fake.lock().unwrap();
         responder.answer(match connection.plane() {
-            Plane::Look => match Received::<Look, Query>::decode(connection.protocol(), "look", &payload) {
-                Ok(Received::Extension(Query::BucketOptions)) => {
-                    encode(&QueryResult::Ok(Report::BucketOptions([].into())))
-                }
-                Ok(Received::Extension(Query::Replication)) => {
-                    encode(&QueryResult::Ok(Report::Replication(fake.replication.clone())))
-                }
-                Ok(Received::Extension(Query::Plan(query))) => {
-                    encode(&QueryResult::Ok(Report::Plan(Box::new(fake.plan_of(query.changes)))))
-                }
-                Ok(Received::Extension(Query::Node)) => {
-                    encode(&QueryResult::Ok(Report::Node(Box::default())))
-                }
-                Ok(Received::Extension(_)) => {
-                    encode(&QueryResult::Err(Failure::Refused { reason: "unsupported".into() }))
-                }
-                _ => encode(&fake.look(number, decode("look", &payload).unwrap())),
-            },
-            Plane::Client => encode(&fake.request(&decode("request", &payload).unwrap())),
-            _ => {
-                match Received::<Admin, Command>::decode(connection.protocol(), "admin", &payload).unwrap() {
-                    Received::Base(change) => encode(&fake.change(number, change)),
-                    Received::Extension(command) => encode(&fake.command(number, command)),
-                }
+            Plane::Look => {
+                let (query, format) = decode_query(connection.protocol(), &payload).unwrap();
+                format.encode(connection.protocol(), fake.query(number, query)).unwrap()
             }
+            Plane::Client => encode(&fake.request(&decode("request", &payload).unwrap())),
+            _ => encode(&fake.command(number, decode_command(connection.protocol(), &payload).unwrap())),
         });
     }
 }
@@ -254,31 +236,35 @@ impl Fake {
         Response::new(self.view.version, result)
     }
 
-    fn look(&mut self, number: usize, look: Look) -> LookResult {
-        if let Some(answer) = (self.looks)(number, &look) {
+    fn query(&mut self, number: usize, query: Query) -> QueryResult {
+        if let Some(answer) = (self.queries)(number, &query) {
             return answer;
         }
-        Ok(match look {
-            Look::Cluster => {
+        Ok(match query {
+            Query::Cluster => {
                 if let Some(step) = self.steps.pop_front() {
                     step(self);
                 }
-                Seen::Cluster(Box::new(self.view.clone()))
+                Report::Cluster(Box::new(self.view.clone()))
             }
-            Look::Ring => Seen::Ring(Box::new(self.ring.clone())),
-            Look::Map => Seen::Map(Box::new(self.map())),
-            Look::Plan { changes } => Seen::Plan(Box::new(self.plan_of(changes))),
-            Look::Propose { .. } => {
+            Query::Ring => Report::Ring(Box::new(self.ring.clone())),
+            Query::Map => Report::Map(Box::new(self.map())),
+            Query::Plan(query) => Report::Plan(Box::new(self.plan_of(query.changes))),
+            Query::Buckets => Report::Buckets(self.buckets.clone()),
+            Query::Settings => Report::Settings(self.settings()),
+            Query::Replication => Report::Replication(self.replication.clone()),
+            Query::Node => Report::Node(Box::default()),
+            Query::Propose { .. } => {
                 let of = |title: &str| Proposal {
                     title: title.to_owned(),
                     why: format!("{title} because"),
                     plan: self.plan.clone(),
                 };
-                Seen::Proposals(vec![of("even"), of("quick")])
+                Report::Proposals(vec![of("even"), of("quick")])
             }
             // The first node reports all transfers.
-            Look::Transfers if number == 0 => Seen::Transfers(self.transfers.clone()),
-            Look::Transfers => Seen::Transfers(Vec::new()),
+            Query::Transfers if number == 0 => Report::Transfers(self.transfers.clone()),
+            Query::Transfers => Report::Transfers(Vec::new()),
             other => return Err(Failure::Refused { reason: format!("not in this fixture: {other:?}") }),
         })
     }
@@ -289,6 +275,13 @@ impl Fake {
         let changes: Vec<Change> = staged.chain(changes).collect();
         let id = if changes == self.plan.changes { self.plan.id } else { PlanId(0xbeef) };
         Plan { id, changes, base_ring_version: self.view.ring_version, ..self.plan.clone() }
+    }
+
+    fn settings(&self) -> ClusterConfig {
+        let (map, mut config) = (self.map(), ClusterConfig::default());
+        (config.r, config.w, config.durability) = (map.quorum.r(), map.quorum.w(), map.durability);
+        (config.value_bytes_max, config.siblings_max) = (map.value_bytes_max, map.siblings_max);
+        config
     }
 
     fn map(&self) -> ClusterMap {
@@ -307,35 +300,20 @@ impl Fake {
             partitions: Partitions::new(8).unwrap(),
             members: members.collect(),
             replicas: self.ring.partitions.iter().map(|partition| partition.owners.clone()).collect(),
-            buckets: self.buckets.clone(),
+            buckets: self.buckets.iter().map(|(id, bucket)| (*id, bucket.clone().into_parts().0)).collect(),
         }
     }
 
     fn command(&mut self, number: usize, command: Command) -> AdminResult {
-        let Command::StageReplicas { changes, replicas } = command else {
-            panic!("not in this fixture: {command:?}")
-        };
-        let mut done = self.change(number, Admin::Stage { changes })?;
-        if let Done::Staged { version, numbers } = &mut done {
-            let number = *version * 10 + numbers.len() as u64;
-            let author = Author { name: "alice".into(), serial: "5e".into() };
-            self.replication.staged = Some(StagedReplicas::new(number, replicas, author, sample::NOON_MS));
-            numbers.push(number);
-        }
-        Ok(done)
-    }
-
-    fn change(&mut self, number: usize, change: Admin) -> AdminResult {
-        self.told.push(change.clone());
-        self.told_at.push(number);
+        self.commands.push(command.clone());
+        self.command_targets.push(number);
         if let Some(refusal) = self.refusal.clone() {
             return Err(refusal);
         }
         self.view.version += 1;
         let version = self.view.version;
-        Ok(match change {
-            Admin::IssueToken(_) | Admin::RevokeToken(_) => panic!("tokens are tested on real clusters"),
-            Admin::Stage { changes } => {
+        Ok(match command {
+            Command::Stage { changes, replicas } => {
                 let author = Author { name: "alice".into(), serial: "5e".into() };
                 let first = self.view.version * 10;
                 let staged = changes.into_iter().zip(first..).map(|(change, number)| Staged {
@@ -345,11 +323,17 @@ impl Fake {
                     staged_ms: sample::NOON_MS,
                 });
                 let staged: Vec<Staged> = staged.collect();
-                let numbers = staged.iter().map(|staged| staged.number).collect();
+                let mut numbers: Vec<u64> = staged.iter().map(|staged| staged.number).collect();
+                if let Some(replicas) = replicas {
+                    let number = first + numbers.len() as u64;
+                    self.replication.staged =
+                        Some(StagedReplicas::new(number, replicas, author, sample::NOON_MS));
+                    numbers.push(number);
+                }
                 self.view.staged.extend(staged);
                 Done::Staged { version, numbers }
             }
-            Admin::Clear { numbers } => {
+            Command::Clear { numbers } => {
                 let all =
                     change::staged(&self.view, &self.replication).iter().map(|form| form.number).collect();
                 let gone = if numbers.is_empty() { all } else { numbers };
@@ -357,7 +341,7 @@ impl Fake {
                 self.replication.staged.take_if(|staged| gone.contains(&staged.number));
                 Done::Cleared { version, numbers: gone }
             }
-            Admin::Commit(commit) => {
+            Command::Commit(commit) => {
                 if commit.plan != self.plan_of(commit.without_majority.unwrap_or_default()).id {
                     return Err(Failure::Conflict { reason: "another plan was committed first".into() });
                 }
@@ -366,30 +350,30 @@ impl Fake {
                 self.view.operations = vec![sample::operation()];
                 Done::Committed { version, operation: sample::OPERATION }
             }
-            Admin::Cancel { .. } => {
+            Command::Cancel { .. } => {
                 self.view.operations[0].state = OperationState::Cancelling;
                 Done::Cancelling { version }
             }
-            Admin::Limit { .. }
-            | Admin::Pause { .. }
-            | Admin::SetCluster { .. }
-            | Admin::Revoke { .. }
-            | Admin::FinishUpgrade(_) => Done::Set { version },
-            Admin::SetBucket { name, .. } => {
+            Command::Limit { .. }
+            | Command::Pause { .. }
+            | Command::SetCluster { .. }
+            | Command::Revoke { .. }
+            | Command::FinishUpgrade(_) => Done::Set { version },
+            Command::ConfigureBucket { name, .. } => {
                 let known = self.buckets.iter().find(|(_, bucket)| bucket.name == name).map(|(id, _)| *id);
                 Done::BucketSet { version, id: known.unwrap_or(BucketId(9)), is_new: known.is_none() }
             }
-            Admin::DeleteBucket { bucket } => {
+            Command::DeleteBucket { bucket } => {
                 self.buckets.remove(&bucket);
                 Done::BucketDeleted { version }
             }
-            Admin::Repair(_)
-            | Admin::Verify(_)
-            | Admin::SendHints { .. }
-            | Admin::DropHints { .. }
-            | Admin::Drain { .. } => Done::Begun,
-            Admin::DropQuarantined { keys } => Done::Dropped { records: keys.len() as u64 },
-            Admin::Init(_) => return Err(Failure::Refused { reason: "it is founded already".to_owned() }),
+            Command::Repair(_)
+            | Command::Verify(_)
+            | Command::SendHints { .. }
+            | Command::DropHints { .. }
+            | Command::Drain { .. } => Done::Begun,
+            Command::DropQuarantined { keys } => Done::Dropped { records: keys.len() as u64 },
+            other => panic!("not in this fixture: {other:?}"),
         })
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Only files with this program's marker are overwritten or removed. Shell configuration is never edited.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -16,9 +17,9 @@ use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
 use crate::units::count;
 
-/// What the packager and the user say.
+/// The options of `man` and `completion` that install files.
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct Install {
     /// Install for this user.
     #[arg(id = "install", long = "install", conflicts_with = "uninstall")]
@@ -44,7 +45,7 @@ pub struct Install {
 }
 
 /// The base directories of an installation.
-pub struct Places {
+pub struct InstallDirs {
     /// `~/.local/share` or `/usr/local/share`.
     pub data: PathBuf,
     /// `~/.config`, or `None` for a system-wide installation.
@@ -52,14 +53,14 @@ pub struct Places {
 }
 
 /// A file to install.
-pub struct Placed {
+pub struct InstallFile {
     pub path: PathBuf,
     pub contents: String,
 }
 
 /// The result of installing or uninstalling.
 #[derive(Debug, Serialize)]
-struct Done {
+struct InstallReport {
     what: &'static str,
     action: &'static str,
     dry_run: bool,
@@ -74,15 +75,15 @@ impl Install {
         self.is_wanted || self.uninstall
     }
 
-    pub fn places(&self) -> Result<Places, Problem> {
+    pub fn places(&self) -> Result<InstallDirs, Problem> {
         if self.system {
-            return Ok(Places { data: self.prefix.join("share"), config: None });
+            return Ok(InstallDirs { data: self.prefix.join("share"), config: None });
         }
         let base = etcetera::choose_base_strategy().map_err(|_| {
             Problem::usage("cannot find the home directory")
-                .try_this("set HOME, or use --system --prefix DIR")
+                .with_hint("set HOME, or use --system --prefix DIR")
         })?;
-        Ok(Places { data: base.data_dir(), config: Some(base.config_dir()) })
+        Ok(InstallDirs { data: base.data_dir(), config: Some(base.config_dir()) })
     }
 
     /// Installs or removes `files`, and prints the result.
@@ -90,7 +91,7 @@ impl Install {
         &self,
         app: &mut App,
         what: &'static str,
-        files: &[Placed],
+        files: &[InstallFile],
         left: &[String],
     ) -> Result<Exit, Stop> {
         let (action, done, left) = if self.uninstall {
@@ -100,19 +101,18 @@ impl Install {
         };
         let would = if self.dry_run { "would be " } else { "" };
         let mut lines = vec![format!("{what}: {} {would}{action}", count(done.len() as u64, "file"))];
-        let mut folders: Vec<&Path> = done.iter().filter_map(|path| path.parent()).collect();
-        folders.sort_unstable();
-        folders.dedup();
-        lines.extend(folders.iter().map(|folder| format!("  {}", folder.display())));
+        let dirs: BTreeSet<&Path> = done.iter().filter_map(|path| path.parent()).collect();
+        lines.extend(dirs.iter().map(|dir| format!("  {}", dir.display())));
         lines.extend(left.iter().cloned());
-        let name = action;
-        let head = Done { what, action, dry_run: self.dry_run, files: done, left };
-        app.output.fact("installation", head, lines, name)?;
+        let head = InstallReport { what, action, dry_run: self.dry_run, files: done, left };
+        app.output.summary("installation", head, lines, action)?;
         Ok(Exit::Ok)
     }
 
-    fn put(&self, files: &[Placed]) -> Result<Vec<PathBuf>, Problem> {
-        if let Some(other) = files.iter().find(|file| is_there(&file.path) && !is_ours(&file.path)) {
+    fn put(&self, files: &[InstallFile]) -> Result<Vec<PathBuf>, Problem> {
+        if let Some(other) =
+            files.iter().find(|file| file.path.symlink_metadata().is_ok() && !is_ours(&file.path))
+        {
             let path = other.path.display();
             return Err(Problem::new(
                 Exit::Refused,
@@ -120,29 +120,25 @@ impl Install {
                 format!("{path} already exists and was not installed by dynamo-ctl"),
             )
             .because("nothing was installed")
-            .try_this("move or delete the file, then retry"));
+            .with_hint("move or delete the file, then retry"));
         }
         for file in files.iter().filter(|_| !self.dry_run) {
-            let folder = file.path.parent().unwrap_or(Path::new("."));
-            fs::create_dir_all(folder).map_err(|error| denied("create", folder, &error))?;
-            fs::write(&file.path, &file.contents).map_err(|error| denied("write", &file.path, &error))?;
+            let dir = file.path.parent().unwrap_or(Path::new("."));
+            fs::create_dir_all(dir).map_err(|error| file_error("create", dir, &error))?;
+            fs::write(&file.path, &file.contents).map_err(|error| file_error("write", &file.path, &error))?;
         }
         Ok(files.iter().map(|file| file.path.clone()).collect())
     }
 
     /// Removes `files`, and any that another release installed in the same directories.
-    fn remove(&self, files: &[Placed]) -> Result<Vec<PathBuf>, Problem> {
-        let mut folders: Vec<&Path> = files.iter().filter_map(|file| file.path.parent()).collect();
-        folders.sort();
-        folders.dedup();
+    fn remove(&self, files: &[InstallFile]) -> Result<Vec<PathBuf>, Problem> {
+        let dirs: BTreeSet<&Path> = files.iter().filter_map(|file| file.path.parent()).collect();
         let mut removed = Vec::new();
-        for folder in folders {
-            let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-            let mut ours: Vec<PathBuf> = entries.filter(|path| is_called_so(path) && is_ours(path)).collect();
-            ours.sort();
-            for path in ours {
+        for dir in dirs {
+            let entries = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+            for path in entries.filter(|path| has_our_name(path) && is_ours(path)).collect::<BTreeSet<_>>() {
                 if !self.dry_run {
-                    fs::remove_file(&path).map_err(|error| denied("remove", &path, &error))?;
+                    fs::remove_file(&path).map_err(|error| file_error("remove", &path, &error))?;
                 }
                 removed.push(path);
             }
@@ -151,12 +147,8 @@ impl Install {
     }
 }
 
-fn is_there(path: &Path) -> bool {
-    fs::symlink_metadata(path).is_ok()
-}
-
 /// Whether the file is named like one of our man pages or completion scripts.
-fn is_called_so(path: &Path) -> bool {
+fn has_our_name(path: &Path) -> bool {
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let name = name.trim_start_matches('_');
     name.starts_with("dynamo-") || name.starts_with("dynamo.")
@@ -169,14 +161,14 @@ fn is_ours(path: &Path) -> bool {
     let title = text.lines().take(5).find(|line| line.starts_with(".TH "));
     match title {
         Some(title) => title.ends_with(&format!("\"{MANUAL}\"")),
-        None => text.contains("Completions of dynamo-") && text.contains(script::VERB),
+        None => text.contains("Completions of dynamo-") && text.contains(script::COMPLETE_SUBCOMMAND),
     }
 }
 
-fn denied(verb: &str, path: &Path, error: &io::Error) -> Problem {
+fn file_error(verb: &str, path: &Path, error: &io::Error) -> Problem {
     let problem = Problem::file(verb, path, error);
     if error.kind() == io::ErrorKind::PermissionDenied {
-        problem.try_this("use `sudo`, or omit --system to install for this user")
+        problem.with_hint("use `sudo`, or omit --system to install for this user")
     } else {
         problem
     }

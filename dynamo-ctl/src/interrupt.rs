@@ -3,24 +3,19 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use futures_util::future::OptionFuture;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
 use crate::exit::Exit;
 
 /// Signal state shared between the main loop and a command that shuts down gracefully. Cheap to clone.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Interrupt {
     is_handled: Arc<AtomicBool>,
     /// Whether it was SIGTERM.
     is_term: Arc<AtomicBool>,
-    told: watch::Sender<bool>,
-}
-
-impl Default for Interrupt {
-    fn default() -> Self {
-        Self { is_handled: Arc::default(), is_term: Arc::default(), told: watch::Sender::new(false) }
-    }
+    signalled: watch::Sender<bool>,
 }
 
 impl Interrupt {
@@ -30,23 +25,23 @@ impl Interrupt {
     }
 
     /// Waits for the first Ctrl-C.
-    pub async fn told(&self) {
+    pub async fn signalled(&self) {
         // Cannot fail, because `self` owns the sender.
-        let _ = self.told.subscribe().wait_for(|is_told| *is_told).await;
+        let _ = self.signalled.subscribe().wait_for(|is_signalled| *is_signalled).await;
     }
 
     /// Waits for the Ctrl-C that ends the program: the first, or the second where a command handles the first.
-    pub async fn ends(&self) {
+    pub async fn wait_for_exit(&self) {
         let (mut int, mut term) =
             (signal(SignalKind::interrupt()).ok(), signal(SignalKind::terminate()).ok());
-        self.pressed(&mut int, &mut term).await;
+        self.next_signal(&mut int, &mut term).await;
         if self.is_handled.load(Relaxed) {
-            self.told.send_replace(true);
-            self.pressed(&mut int, &mut term).await;
+            self.signalled.send_replace(true);
+            self.next_signal(&mut int, &mut term).await;
         }
     }
 
-    async fn pressed(&self, int: &mut Option<Signal>, term: &mut Option<Signal>) {
+    async fn next_signal(&self, int: &mut Option<Signal>, term: &mut Option<Signal>) {
         tokio::select! {
             () = next(int) => {}
             () = next(term) => self.is_term.store(true, Relaxed),
@@ -60,17 +55,13 @@ impl Interrupt {
 
     /// Simulates Ctrl-C.
     #[cfg(test)]
-    pub(crate) fn press(&self) {
-        self.told.send_replace(true);
+    pub(crate) fn trigger(&self) {
+        self.signalled.send_replace(true);
     }
 }
 
 async fn next(signal: &mut Option<Signal>) {
-    let heard = match signal {
-        Some(signal) => signal.recv().await,
-        None => None,
-    };
-    if heard.is_none() {
+    if OptionFuture::from(signal.as_mut().map(Signal::recv)).await.flatten().is_none() {
         // The signal handler is unavailable, so never complete.
         std::future::pending::<()>().await;
     }
@@ -81,10 +72,10 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn whoever_begins_to_wait_late_is_told_all_the_same() {
+    async fn late_waiter_sees_an_earlier_signal() {
         let interrupt = Interrupt::default();
-        interrupt.clone().press();
-        interrupt.told().await;
+        interrupt.clone().trigger();
+        interrupt.signalled().await;
         assert_eq!(interrupt.exit(), Exit::Interrupted);
     }
 }

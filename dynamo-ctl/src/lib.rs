@@ -2,13 +2,14 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `verb`, `command`, `prelude` | the trait that a subcommand implements; the subcommands, one per file; their common imports |
+//! | `subcommand`, `command`, `prelude` | the trait that a subcommand implements; the subcommands, one per file; their common imports |
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
 //! | [`app`] | the context of a command: settings, profile, connections |
 //! | [`members`], [`lookup`] | queries the cluster through any member; finds a node by name or id |
 //! | `survey` | collects the cluster state for health checks |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
+//! | `compat` | reads the fields that released messages carry as text |
 //! | `remote` | rejects paths that name a remote location |
 //! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; iterates over a paged list |
 //! | [`progress`], [`interrupt`] | shows the progress of long operations; handles Ctrl-C |
@@ -23,6 +24,7 @@ pub mod app;
 mod change;
 pub mod cli;
 mod command;
+mod compat;
 pub mod completion;
 pub mod consent;
 pub mod dump;
@@ -44,12 +46,12 @@ pub mod problem;
 pub mod progress;
 mod remote;
 pub mod stdio;
+mod subcommand;
 mod survey;
 #[cfg(test)]
 mod tests;
 pub mod text;
 pub mod units;
-mod verb;
 mod watch;
 
 use std::ffi::OsString;
@@ -70,36 +72,35 @@ use crate::problem::{Problem, Stop};
 use crate::text::preview;
 
 /// The most characters of an invalid argument that an error message quotes.
-const WORD_TOLD_MAX: usize = 100;
+const ARGUMENT_SHOWN_MAX: usize = 100;
 
 /// Runs the program. `arguments` starts with the program name.
 pub fn run(arguments: &[OsString]) -> ExitCode {
     if let Some(answered) = completion::serve(arguments) {
         return answered;
     }
-    let arguments = &as_help(arguments);
-    let matches = match environment::matches(cli::command, arguments) {
+    let arguments = &rewrite_help(arguments);
+    let matches = match environment::matches(|| cli::command_for(arguments), arguments) {
         Ok(matches) => matches,
-        Err(error) => return not_understood(arguments, &error),
+        Err(error) => return report_parse_error(arguments, &error),
     };
     let invocation = match Invocation::new(&matches) {
         Ok(invocation) => invocation,
-        Err(error) => return not_understood(arguments, &error),
+        Err(error) => return report_parse_error(arguments, &error),
     };
     let global = &invocation.global;
     let mut output = Output::of_process(global.output, global.color, global.verbose > 0);
-    if let Err(problem) = shape(&mut output, &invocation, &matches).and_then(|()| remote::refuse(&matches)) {
-        output.problem(&problem);
-        return problem.exit.code().into();
-    }
     let change = Change::of(&invocation);
-    if let Some(Err(problem)) = change.as_ref().map(|change| change.check(&output.shape, output.format())) {
+    let checked = shape(&mut output, &invocation, &matches)
+        .and_then(|()| remote::refuse(&matches))
+        .and_then(|()| change.as_ref().map_or(Ok(()), |change| change.check(&output.shape, output.format())));
+    if let Err(problem) = checked {
         output.problem(&problem);
         return problem.exit.code().into();
     }
     log_to_stderr(global.verbose);
     let mut app = App::new(cli::command, global.clone(), &matches, output);
-    let mut runtime = if invocation.verb.is_parallel() {
+    let mut runtime = if invocation.subcommand.is_parallel() {
         tokio::runtime::Builder::new_multi_thread()
     } else {
         tokio::runtime::Builder::new_current_thread()
@@ -112,7 +113,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     let exit = runtime.block_on(async {
         let exit = tokio::select! {
             done = invocation.run(&mut app) => done,
-            () = interrupt.ends() => Ok(Exit::Interrupted),
+            () = interrupt.wait_for_exit() => Ok(Exit::Interrupted),
         };
         if let (Ok(Exit::Interrupted), Some(word)) = (&exit, app.if_interrupted.take()) {
             app.output.interrupted(&word);
@@ -131,7 +132,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
             let problem = change.as_ref().map_or(*problem.clone(), |change| change.annotate(*problem));
             // Flush earlier output so that it precedes the error.
             let _ = app.output.flush();
-            let problem = survey::with_way_out(&app, problem);
+            let problem = survey::with_recovery_hint(&app, problem);
             app.output.problem(&problem);
             problem.exit.code().into()
         }
@@ -139,7 +140,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
 }
 
 /// Rewrites `help plan commit` to `plan commit --help`.
-fn as_help(arguments: &[OsString]) -> Vec<OsString> {
+fn rewrite_help(arguments: &[OsString]) -> Vec<OsString> {
     match arguments {
         [program, help, command @ ..] if help == "help" => {
             [slice::from_ref(program), command, &["--help".into()]].concat()
@@ -156,11 +157,11 @@ fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> 
         output.fields = change::fields_of(invocation);
     }
     let Some(filter) = &global.jq else { return Ok(()) };
-    let is_asked_for = matches.value_source("output") == Some(ValueSource::CommandLine);
+    let is_explicit = matches.value_source("output") == Some(ValueSource::CommandLine);
     match output.format {
-        Some(format) if is_asked_for && !format.is_json() => {
+        Some(format) if is_explicit && !format.is_json() => {
             return Err(
-                Problem::usage("--jq requires JSON output").try_this("omit -o, or use -o json or -o jsonl")
+                Problem::usage("--jq requires JSON output").with_hint("omit -o, or use -o json or -o jsonl")
             );
         }
         Some(Format::Jsonl) => {}
@@ -171,19 +172,19 @@ fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> 
 }
 
 /// Prints a parser error. `--help` and `--version` succeed, and anything else is a usage error.
-fn not_understood(arguments: &[OsString], error: &clap::Error) -> ExitCode {
+fn report_parse_error(arguments: &[OsString], error: &clap::Error) -> ExitCode {
     if !error.use_stderr() {
         return match output::print_help(error) {
             Ok(()) => Exit::Ok.code().into(),
             Err(_) => Exit::Other.code().into(),
         };
     }
-    let asks_for_json = asks_for_json(arguments, std::env::var("DYNAMO_OUTPUT").ok());
-    let shortened = without_long_words(error);
+    let requests_json = requests_json(arguments, std::env::var("DYNAMO_OUTPUT").ok());
+    let shortened = truncate_long_arguments(error);
     match shortened {
-        None if !asks_for_json => drop(output::print_help(error)),
+        None if !requests_json => drop(output::print_help(error)),
         _ => {
-            let format = asks_for_json.then_some(Format::Json);
+            let format = requests_json.then_some(Format::Json);
             let mut output = Output::of_process(format, Colour::Never, false);
             output.problem(&usage(&shortened.unwrap_or_else(|| error.render().to_string())));
         }
@@ -193,15 +194,15 @@ fn not_understood(arguments: &[OsString], error: &clap::Error) -> ExitCode {
 
 /// The parser's message with long arguments truncated, so that the reason stays visible. `None` if no
 /// argument is too long.
-fn without_long_words(error: &clap::Error) -> Option<String> {
+fn truncate_long_arguments(error: &clap::Error) -> Option<String> {
     let words = error.context().filter_map(|(_, value)| match value {
         ContextValue::String(word) => Some(word),
         _ => None,
     });
-    let long = words.filter(|word| word.chars().count() > WORD_TOLD_MAX);
-    long.fold(None, |said, word| {
-        let said = said.unwrap_or_else(|| error.render().to_string());
-        Some(said.replace(word, &preview(word.as_bytes(), WORD_TOLD_MAX)))
+    let long = words.filter(|word| word.chars().count() > ARGUMENT_SHOWN_MAX);
+    long.fold(None, |message, word| {
+        let message = message.unwrap_or_else(|| error.render().to_string());
+        Some(message.replace(word, &preview(word.as_bytes(), ARGUMENT_SHOWN_MAX)))
     })
 }
 
@@ -210,19 +211,19 @@ fn usage(rendered: &str) -> Problem {
     let mut lines = rendered.lines().map(str::trim);
     let error: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
     let tip = lines.find_map(|line| line.strip_prefix("tip: "));
-    Problem::usage(error.join(" ").trim_start_matches("error: ")).try_this(tip.unwrap_or("see --help"))
+    Problem::usage(error.join(" ").trim_start_matches("error: ")).with_hint(tip.unwrap_or("see --help"))
 }
 
 /// Whether an unparsable command line requests JSON. Without `-o`, the format from the environment applies.
-fn asks_for_json(arguments: &[OsString], otherwise: Option<String>) -> bool {
+fn requests_json(arguments: &[OsString], from_environment: Option<String>) -> bool {
     let mut texts = arguments.iter().filter_map(|argument| argument.to_str());
-    let mut format = otherwise;
+    let mut format = from_environment;
     while let Some(text) = texts.next() {
-        let asked_for = match text {
+        let requested = match text {
             "-o" | "--output" => texts.next(),
             _ => text.strip_prefix("--output=").or_else(|| text.strip_prefix("-o")),
         };
-        format = asked_for.map(str::to_owned).or(format);
+        format = requested.map(str::to_owned).or(format);
     }
     matches!(format.as_deref(), Some("json" | "jsonl"))
 }

@@ -12,10 +12,10 @@ use shared::wire::plan::Change;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
-use crate::text::few;
+use crate::text::join_truncated;
 
 /// The shortest id prefix. Anything shorter is treated as a mistyped name.
-const DIGITS_LEAST: usize = 4;
+const ID_PREFIX_MIN: usize = 4;
 
 const ZONES_SHOWN: usize = 8;
 
@@ -25,17 +25,17 @@ pub enum Candidates {
     /// Current and former members.
     Members,
     /// Nodes that are waiting to join.
-    Newcomers,
-    Anybody,
+    Pending,
+    Any,
 }
 
 impl Candidates {
     /// Among nodes with the same name, the lowest rank wins.
     fn rank(self, status: Status) -> u8 {
         match (self, status) {
-            (Self::Anybody, _)
+            (Self::Any, _)
             | (Self::Members, Status::Joining | Status::Active | Status::Leaving | Status::Lost)
-            | (Self::Newcomers, Status::Waiting) => 0,
+            | (Self::Pending, Status::Waiting) => 0,
             (Self::Members, Status::Left) => 1,
             _ => 2,
         }
@@ -43,52 +43,59 @@ impl Candidates {
 }
 
 /// Finds a node by name or id prefix.
-pub fn find<'a>(nodes: &'a [NodeView], typed: &Name, whom: Candidates) -> Result<&'a NodeView, Problem> {
-    let named: Vec<&NodeView> = nodes.iter().filter(|node| node.name == *typed).collect();
-    let least = named.iter().map(|node| whom.rank(node.status)).min();
-    let meant: Vec<&NodeView> =
-        named.into_iter().filter(|node| Some(whom.rank(node.status)) == least).collect();
-    let meant = if meant.is_empty() { with_id(nodes, typed.as_str()) } else { meant };
-    match meant.as_slice() {
-        [] => Err(unknown(nodes, typed)),
+pub fn find<'a>(
+    nodes: &'a [NodeView],
+    input: &Name,
+    candidates: Candidates,
+) -> Result<&'a NodeView, Problem> {
+    let named: Vec<&NodeView> = nodes.iter().filter(|node| node.name == *input).collect();
+    let least = named.iter().map(|node| candidates.rank(node.status)).min();
+    let matching: Vec<&NodeView> =
+        named.into_iter().filter(|node| Some(candidates.rank(node.status)) == least).collect();
+    let matching = if matching.is_empty() { with_id(nodes, input.as_str()) } else { matching };
+    match matching.as_slice() {
+        [] => Err(unknown(nodes, input)),
         [node] => Ok(node),
-        several => Err(ambiguous(several, typed, whom)),
+        several => Err(ambiguous(several, input, candidates)),
     }
 }
 
 /// The members of a zone, sorted by name.
-pub fn zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
-    let mut found: Vec<&NodeView> = serving(nodes).filter(|node| node.zone == *typed).collect();
+pub fn zone<'a>(nodes: &'a [NodeView], input: &Name) -> Result<Vec<&'a NodeView>, Problem> {
+    let mut found: Vec<&NodeView> = serving(nodes).filter(|node| node.zone == *input).collect();
     found.sort_by_key(|node| &node.name);
     if found.is_empty() {
-        let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("no member is in zone `{typed}`"));
-        return Err(unknown.try_this(format!("the zones are: {}", few(&zones(nodes), ZONES_SHOWN))));
+        let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("no member is in zone `{input}`"));
+        return Err(
+            unknown.with_hint(format!("the zones are: {}", join_truncated(&zones(nodes), ZONES_SHOWN)))
+        );
     }
     Ok(found)
 }
 
 /// Whether a name means a zone. A node of the same name takes precedence.
-pub fn is_zone(nodes: &[NodeView], typed: &Name) -> bool {
-    nodes.iter().all(|node| node.name != *typed) && zones(nodes).contains(&typed)
+pub fn is_zone(nodes: &[NodeView], input: &Name) -> bool {
+    nodes.iter().all(|node| node.name != *input) && zones(nodes).contains(&input)
 }
 
 /// Resolves the name of a node or zone to its members.
-pub fn node_or_zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
-    if is_zone(nodes, typed) {
-        return zone(nodes, typed);
+pub fn node_or_zone<'a>(nodes: &'a [NodeView], input: &Name) -> Result<Vec<&'a NodeView>, Problem> {
+    if is_zone(nodes, input) {
+        return zone(nodes, input);
     }
     let zones = zones(nodes);
-    find(nodes, typed, Candidates::Members).map(|node| vec![node]).map_err(|problem| {
+    find(nodes, input, Candidates::Members).map(|node| vec![node]).map_err(|problem| {
         if problem.code != "unknown-node" || zones.len() < 2 {
             return problem;
         }
         let hint = problem.hint.iter().map(|hint| format!("; {hint}")).collect::<Vec<_>>().concat();
-        let problem = Problem { error: format!("node or zone `{typed}` not found"), ..problem };
-        problem.try_this(format!("the zones are {}{hint}", few(&zones, ZONES_SHOWN)))
+        let problem = Problem { error: format!("node or zone `{input}` not found"), ..problem };
+        problem.with_hint(format!("the zones are {}{hint}", join_truncated(&zones, ZONES_SHOWN)))
     })
 }
 
-fn serving(nodes: &[NodeView]) -> impl Iterator<Item = &NodeView> {
+/// The joining, active and leaving members.
+pub fn serving(nodes: &[NodeView]) -> impl Iterator<Item = &NodeView> {
     nodes.iter().filter(|node| matches!(node.status, Status::Joining | Status::Active | Status::Leaving))
 }
 
@@ -97,9 +104,9 @@ fn zones(nodes: &[NodeView]) -> Vec<&Name> {
 }
 
 /// An identifier that selects `node` in any command: its name, or its id if the name is ambiguous.
-pub fn to_type(nodes: &[NodeView], node: &NodeView) -> String {
-    let is_alone = nodes.iter().filter(|other| other.name == node.name).count() <= 1;
-    if is_alone { node.name.to_string() } else { node.node.to_string() }
+pub fn unique_name(nodes: &[NodeView], node: &NodeView) -> String {
+    let is_unique = nodes.iter().filter(|other| other.name == node.name).count() <= 1;
+    if is_unique { node.name.to_string() } else { node.node.to_string() }
 }
 
 /// Identifies a pending node in requests: its name, or its id if several pending nodes share the name.
@@ -118,23 +125,23 @@ pub fn owner_of_name<'a>(nodes: &'a [NodeView], newcomer: &NodeView) -> Option<&
 }
 
 /// Fails if a pending node cannot join because its name is taken.
-pub fn has_own_name(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Problem> {
+pub fn check_name_is_free(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Problem> {
     let Some(owner) = owner_of_name(nodes, newcomer).filter(|_| newcomer.status == Status::Waiting) else {
         return Ok(());
     };
     let name = &newcomer.name;
     let problem = |error: String| {
-        Problem::new(Exit::Conflict, "name-taken", error).because(in_words(&[owner, newcomer]))
+        Problem::new(Exit::Conflict, "name-taken", error).because(describe(&[owner, newcomer]))
     };
     let issue = "dynamo-ctl cert issue --dir authority --role node --name";
     Err(if owner.status == Status::Left {
         let known: Vec<&Name> = nodes.iter().map(|node| &node.name).collect();
         let free = free_name(name, &known);
-        problem(format!("{name} is the name of a former member and cannot be reused")).try_this(format!(
+        problem(format!("{name} is the name of a former member and cannot be reused")).with_hint(format!(
             "run `{issue} {free} --out {free}` to issue the new node a certificate with an unused name"
         ))
     } else {
-        problem(format!("the name {name} is already used by a member")).try_this(format!(
+        problem(format!("the name {name} is already used by a member")).with_hint(format!(
             "to rebuild that member on the new machine, issue a certificate with its id: `{issue} \
              {name} --node-id {} --out {name}`",
             owner.node
@@ -144,43 +151,43 @@ pub fn has_own_name(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Probl
 
 /// Whether a staged change affects `node`.
 pub fn is_about(change: &Change, node: &NodeView) -> bool {
-    let is_it = |named: &Name| *named == node.name || named.as_str() == node.node.to_string();
+    let is_node = |named: &Name| *named == node.name || named.as_str() == node.node.to_string();
     match (change, node.status) {
         (Change::Join { node: named, .. } | Change::Replace { by: named, .. }, Status::Waiting) => {
-            is_it(named)
+            is_node(named)
         }
         (Change::Join { .. }, _) | (_, Status::Waiting) => false,
-        (other, _) => is_it(other.node()),
+        (other, _) => is_node(other.node()),
     }
 }
 
-fn with_id<'a>(nodes: &'a [NodeView], typed: &str) -> Vec<&'a NodeView> {
-    if typed.len() < DIGITS_LEAST {
+fn with_id<'a>(nodes: &'a [NodeView], input: &str) -> Vec<&'a NodeView> {
+    if input.len() < ID_PREFIX_MIN {
         return Vec::new();
     }
-    let begins_so = |node: &&NodeView| node.node.to_string().starts_with(&typed.to_ascii_lowercase());
-    nodes.iter().filter(begins_so).collect()
+    let has_prefix = |node: &&NodeView| node.node.to_string().starts_with(&input.to_ascii_lowercase());
+    nodes.iter().filter(has_prefix).collect()
 }
 
-fn unknown(nodes: &[NodeView], typed: &Name) -> Problem {
-    let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{typed}` not found"));
-    match near(typed.as_str(), nodes.iter().map(|node| &node.name)).first() {
-        Some(near) => unknown.try_this(format!("did you mean {near}?")),
-        None => unknown.try_this("run `dynamo-ctl node list` to see members and pending nodes"),
+fn unknown(nodes: &[NodeView], input: &Name) -> Problem {
+    let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{input}` not found"));
+    match near(input.as_str(), nodes.iter().map(|node| &node.name)).first() {
+        Some(near) => unknown.with_hint(format!("did you mean {near}?")),
+        None => unknown.with_hint("run `dynamo-ctl node list` to see members and pending nodes"),
     }
 }
 
-fn ambiguous(nodes: &[&NodeView], typed: &Name, whom: Candidates) -> Problem {
-    let command = if whom == Candidates::Newcomers { "node join" } else { "node show" };
+fn ambiguous(nodes: &[&NodeView], input: &Name, candidates: Candidates) -> Problem {
+    let command = if candidates == Candidates::Pending { "node join" } else { "node show" };
     let commands = nodes.iter().map(|node| format!("`dynamo-ctl {command} {}`", node.node));
     let commands: Vec<String> = commands.collect();
-    Problem::new(Exit::Usage, "ambiguous-node", format!("`{typed}` matches {} nodes", nodes.len()))
-        .because(in_words(nodes))
-        .try_this(format!("use a node id: {}", commands.join(" or ")))
+    Problem::new(Exit::Usage, "ambiguous-node", format!("`{input}` matches {} nodes", nodes.len()))
+        .because(describe(nodes))
+        .with_hint(format!("use a node id: {}", commands.join(" or ")))
 }
 
-fn in_words(nodes: &[&NodeView]) -> String {
-    let told = nodes.iter().map(|node| {
+fn describe(nodes: &[&NodeView]) -> String {
+    let descriptions = nodes.iter().map(|node| {
         let (name, id, address) = (&node.name, node.node, node.address);
         match node.status {
             Status::Waiting => format!("{name} (id {id}) is a pending node at {address}"),
@@ -188,7 +195,7 @@ fn in_words(nodes: &[&NodeView]) -> String {
             _ => format!("{name} (id {id}) is a member at {address}"),
         }
     });
-    told.collect::<Vec<_>>().join("; ")
+    descriptions.collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]
@@ -198,59 +205,59 @@ mod tests {
     use super::*;
     use crate::form::sample;
 
-    const ANEW: NodeId = NodeId(0x00c0_ffee_0000_0001);
+    const REINSTALLED: NodeId = NodeId(0x00c0_ffee_0000_0001);
 
     /// Three members, a pending node, and a reinstalled machine with the name of the node at index `of`.
     fn nodes(of: usize) -> Vec<NodeView> {
         let mut nodes = sample::view().nodes;
-        let anew = NodeView { node: ANEW, name: nodes[of].name.clone(), ..nodes[3].clone() };
-        nodes.push(anew);
+        let reinstalled = NodeView { node: REINSTALLED, name: nodes[of].name.clone(), ..nodes[3].clone() };
+        nodes.push(reinstalled);
         nodes
     }
 
-    fn found(nodes: &[NodeView], typed: &str, whom: Candidates) -> Result<NodeId, Problem> {
-        find(nodes, &typed.parse().unwrap(), whom).map(|node| node.node)
+    fn found(nodes: &[NodeView], input: &str, candidates: Candidates) -> Result<NodeId, Problem> {
+        find(nodes, &input.parse().unwrap(), candidates).map(|node| node.node)
     }
 
     #[test]
-    fn a_name_of_two_nodes_means_the_one_that_the_command_is_for() {
+    fn duplicate_name_resolves_by_candidate_kind() {
         let nodes = nodes(2);
         assert_eq!(found(&nodes, "node-3", Candidates::Members), Ok(NodeId(3)));
-        assert_eq!(found(&nodes, "node-3", Candidates::Newcomers), Ok(ANEW));
-        let problem = found(&nodes, "node-3", Candidates::Anybody).unwrap_err();
+        assert_eq!(found(&nodes, "node-3", Candidates::Pending), Ok(REINSTALLED));
+        let problem = found(&nodes, "node-3", Candidates::Any).unwrap_err();
         assert_eq!((problem.exit.code(), problem.code), (2, "ambiguous-node"));
         let hint = problem.hint.unwrap();
-        for id in [NodeId(3), ANEW] {
+        for id in [NodeId(3), REINSTALLED] {
             assert!(problem.cause.as_ref().unwrap().contains(&id.to_string()), "{:?}", problem.cause);
             assert!(hint.contains(&format!("`dynamo-ctl node show {id}`")), "{hint}");
-            assert_eq!(found(&nodes, &id.to_string(), Candidates::Anybody), Ok(id));
+            assert_eq!(found(&nodes, &id.to_string(), Candidates::Any), Ok(id));
         }
     }
 
     #[test]
-    fn the_beginning_of_an_id_is_enough_where_it_is_that_of_one_node() {
+    fn unique_id_prefix_selects_a_node() {
         let nodes = nodes(2);
-        assert_eq!(found(&nodes, "00c0", Candidates::Members), Ok(ANEW));
-        assert_eq!(found(&nodes, "00C0ffee", Candidates::Members), Ok(ANEW));
+        assert_eq!(found(&nodes, "00c0", Candidates::Members), Ok(REINSTALLED));
+        assert_eq!(found(&nodes, "00C0ffee", Candidates::Members), Ok(REINSTALLED));
         assert_eq!(found(&nodes, "0000", Candidates::Members).unwrap_err().code, "ambiguous-node");
         assert_eq!(found(&nodes, "00c", Candidates::Members).unwrap_err().code, "unknown-node");
         assert_eq!(found(&nodes, "beef", Candidates::Members).unwrap_err().code, "unknown-node");
     }
 
     #[test]
-    fn what_is_to_be_typed_means_one_node() {
+    fn unique_name_resolves_to_its_node() {
         for node in nodes(2) {
-            let typed = to_type(&nodes(2), &node);
-            assert_eq!(found(&nodes(2), &typed, Candidates::Anybody), Ok(node.node), "{typed}");
+            let input = unique_name(&nodes(2), &node);
+            assert_eq!(found(&nodes(2), &input, Candidates::Any), Ok(node.node), "{input}");
         }
         let waiting = nodes(3);
-        assert_eq!(found(&waiting, "node-4", Candidates::Newcomers).unwrap_err().code, "ambiguous-node");
-        assert_eq!(newcomer(&waiting, &waiting[4]).as_str(), ANEW.to_string());
+        assert_eq!(found(&waiting, "node-4", Candidates::Pending).unwrap_err().code, "ambiguous-node");
+        assert_eq!(newcomer(&waiting, &waiting[4]).as_str(), REINSTALLED.to_string());
         assert_eq!(newcomer(&nodes(2), &nodes(2)[4]).as_str(), "node-3");
     }
 
     #[test]
-    fn what_is_staged_of_a_member_is_not_staged_of_who_waits_under_its_name() {
+    fn staged_change_skips_a_pending_node_with_the_same_name() {
         let nodes = nodes(2);
         let concerned = |change: &Change| -> Vec<NodeId> {
             nodes.iter().filter(|node| is_about(change, node)).map(|node| node.node).collect()
@@ -261,14 +268,17 @@ mod tests {
             concerned(&Change::Replace { node: name("node-3"), by: name("node-4") }),
             [3, 4].map(NodeId)
         );
-        assert_eq!(concerned(&Change::Join { node: name(&ANEW.to_string()), weight: 1, zone: None }), [ANEW]);
+        assert_eq!(
+            concerned(&Change::Join { node: name(&REINSTALLED.to_string()), weight: 1, zone: None }),
+            [REINSTALLED]
+        );
     }
 
     #[test]
-    fn nobody_joins_under_the_name_of_another_and_a_certificate_helps() {
+    fn taken_name_is_rejected_with_a_certificate_hint() {
         let mut nodes = nodes(2);
-        assert_eq!(has_own_name(&nodes, &nodes[3]), Ok(()));
-        let hint = |nodes: &[NodeView]| has_own_name(nodes, &nodes[4]).unwrap_err().hint.unwrap();
+        assert_eq!(check_name_is_free(&nodes, &nodes[3]), Ok(()));
+        let hint = |nodes: &[NodeView]| check_name_is_free(nodes, &nodes[4]).unwrap_err().hint.unwrap();
         assert!(
             hint(&nodes).contains("--name node-3 --node-id 0000000000000003 --out node-3`"),
             "{}",

@@ -35,10 +35,10 @@ use crate::output::colour::is_coloured;
 use crate::output::document::Erased;
 use crate::output::table::safe;
 use crate::problem::Problem;
-use crate::text::json_for_a_terminal;
+use crate::text::escape_json_controls;
 
 /// The output streams and formatting options.
-#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own about where output goes")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties of the output")]
 pub struct Output {
     /// The requested format. `None` selects the command's default.
     pub format: Option<Format>,
@@ -85,7 +85,7 @@ impl Output {
 
     /// Writes a result in the requested format.
     pub fn document<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
-        self.document_then(document, &[])
+        self.document_with_footer(document, &[])
     }
 
     /// Writes a result that has no lines above its table.
@@ -99,7 +99,7 @@ impl Output {
     }
 
     /// Writes a result. Table formats also get the lines in `after`.
-    pub fn document_then<H: Serialize, T: Item>(
+    pub fn document_with_footer<H: Serialize, T: Item>(
         &mut self,
         document: &Document<H, T>,
         after: &[String],
@@ -109,7 +109,7 @@ impl Output {
 
     fn print(&mut self, document: &Erased<'_>, after: &[String]) -> io::Result<()> {
         if let Some(frame) = &mut self.frame {
-            frame.keep(machine::whole(document, &Shape::default())?);
+            frame.document.get_or_insert(machine::whole(document, &Shape::default())?);
         }
         let hidden = self.hide_columns(document.items);
         // Move the shape out, because writing borrows `self` mutably.
@@ -119,40 +119,34 @@ impl Output {
         written?;
         if self.format().is_table() {
             let text: String = after.iter().map(|line| safe(line) + "\n").collect();
-            self.write(text.as_bytes())?;
+            self.bytes(text.as_bytes())?;
         }
         self.flush()
     }
 
     fn write_document(&mut self, document: &Erased<'_>, shape: &Shape, hidden: &[&str]) -> io::Result<()> {
         match self.format() {
-            Format::Table => {
-                self.write(table::table(document, false, self.colour, shape, hidden)?.as_bytes())
+            format @ (Format::Table | Format::Wide) => {
+                let table = table::table(document, format == Format::Wide, self.colour, shape, hidden)?;
+                self.bytes(table.as_bytes())
             }
-            Format::Wide => self.write(table::table(document, true, self.colour, shape, hidden)?.as_bytes()),
             Format::Json if self.frame.is_some() || self.filter.is_some() => {
-                let text = self.json_text_of(machine::whole(document, shape)?)?;
-                self.write(text.as_bytes())
+                self.write_json_line(machine::whole(document, shape)?)
             }
             Format::Json if self.is_terminal => {
                 let mut text = Vec::new();
                 machine::write_whole(document, shape, &mut text)?;
-                self.write(self.fit(String::from_utf8_lossy(&text).into_owned()).as_bytes())
+                self.write_escaped(&String::from_utf8_lossy(&text))
             }
             Format::Json => machine::write_whole(document, shape, &mut self.out),
-            Format::Jsonl => machine::each_line(document, shape, |line| {
-                let text = self.json_text_of(line)?;
-                self.write(text.as_bytes())
-            }),
+            Format::Jsonl => machine::each_line(document, shape, |line| self.write_json_line(line)),
             Format::Csv => {
                 let known = self.fields.clone();
-                machine::each_csv_line(document, shape, &known, |line| self.write(self.fit(line).as_bytes()))
+                machine::each_csv_line(document, shape, &known, |line| self.write_escaped(&line))
             }
             Format::Name => {
                 let order = shape.order(document.items)?;
-                order
-                    .into_iter()
-                    .try_for_each(|row| self.write(self.fit(document.items.name(row) + "\n").as_bytes()))
+                order.into_iter().try_for_each(|row| self.write_escaped(&(document.items.name(row) + "\n")))
             }
         }
     }
@@ -164,30 +158,31 @@ impl Output {
         Ok(order.into_iter().filter_map(|item| items.get_mut(item)?.take()).collect())
     }
 
-    /// Renders a JSON line through the filter, adding a timestamp in watch mode.
-    fn json_text_of(&self, mut line: Value) -> io::Result<String> {
+    /// Writes a JSON line through the filter, adding a timestamp in watch mode.
+    fn write_json_line(&mut self, mut line: Value) -> io::Result<()> {
         if let Some(frame) = &self.frame {
             frame.stamp(&mut line);
         }
         let text = self.filter.as_ref().map_or_else(|| Ok(format!("{line}\n")), |filter| filter.lines(&line));
-        Ok(self.fit(text?))
+        self.write_escaped(&text?)
     }
 
-    /// Escapes control characters in machine output if it goes to a terminal.
-    fn fit(&self, text: String) -> String {
-        if self.is_terminal { json_for_a_terminal(&text).into_owned() } else { text }
+    /// Writes machine output, with control characters escaped on a terminal.
+    fn write_escaped(&mut self, text: &str) -> io::Result<()> {
+        let text = if self.is_terminal { escape_json_controls(text) } else { text.into() };
+        self.bytes(text.as_bytes())
     }
 
-    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+    /// Writes raw bytes.
+    pub fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
         match &mut self.frame {
-            Some(frame) => frame.write(bytes),
-            None => self.out.write_all(bytes)?,
+            Some(frame) => frame.out.write_all(bytes),
+            None => self.out.write_all(bytes),
         }
-        Ok(())
     }
 
     /// Writes a result without items. `-o name` prints only `name`.
-    pub fn fact<H: Serialize>(
+    pub fn summary<H: Serialize>(
         &mut self,
         kind: &'static str,
         head: H,
@@ -195,7 +190,7 @@ impl Output {
         name: &str,
     ) -> io::Result<()> {
         if self.format() == Format::Name {
-            self.write(self.fit(format!("{name}\n")).as_bytes())?;
+            self.write_escaped(&format!("{name}\n"))?;
             return self.flush();
         }
         self.document(&Document::plain(kind, head, lines))
@@ -205,26 +200,19 @@ impl Output {
     pub fn json_line(&mut self, kind: &str, item: &impl Serialize) -> io::Result<()> {
         if self.shape.sort_by.is_some() {
             let refused = Problem::usage("streamed output cannot be sorted");
-            return Err(refused.try_this("use -o json, which collects all rows first").into_io());
+            return Err(refused.with_hint("use -o json, which collects all rows first").into_io());
         }
-        let text = self.json_text_of(machine::chosen(kind, to_value(item)?, &self.shape)?)?;
-        self.write(text.as_bytes())
+        self.write_json_line(machine::chosen(kind, to_value(item)?, &self.shape)?)
     }
 
     /// Writes the summary of a stream as a JSON line. `--columns` applies only to the items.
-    pub fn json_line_of_the_whole(&mut self, kind: &str, whole: &impl Serialize) -> io::Result<()> {
-        let text = self.json_text_of(machine::object(kind, to_value(whole)?))?;
-        self.write(text.as_bytes())
+    pub fn json_summary_line(&mut self, kind: &str, whole: &impl Serialize) -> io::Result<()> {
+        self.write_json_line(machine::object(kind, to_value(whole)?))
     }
 
     /// Renders an item as a JSON line for a child process.
     pub fn json_text(kind: &str, item: &impl Serialize) -> io::Result<String> {
         Ok(machine::object(kind, to_value(item)?).to_string())
-    }
-
-    /// Writes raw bytes.
-    pub fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.write(bytes)
     }
 
     /// Flushes standard output, unless a frame is being captured.
@@ -234,13 +222,16 @@ impl Output {
 
     /// Starts capturing the output of one watch iteration.
     pub fn begin_frame(&mut self) {
-        self.frame = Some(Frame::new(&crate::units::now()));
+        self.frame = Some(Frame { at: crate::units::now(), ..Frame::default() });
     }
 
     /// Sets the document that `--until` evaluates, for commands that display a different one.
-    pub fn judged_by<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
+    pub fn set_condition_input<H: Serialize, T: Item>(
+        &mut self,
+        document: &Document<H, T>,
+    ) -> io::Result<()> {
         if let Some(frame) = &mut self.frame {
-            frame.keep(machine::whole(&document.erased()?, &Shape::default())?);
+            frame.document.get_or_insert(machine::whole(&document.erased()?, &Shape::default())?);
         }
         Ok(())
     }
@@ -251,7 +242,7 @@ impl Output {
     }
 
     /// Writes a frame to standard output, and `notes` to standard error.
-    pub fn pass_on(&mut self, frame: &Frame, notes: &str) -> io::Result<()> {
+    pub fn write_frame(&mut self, frame: &Frame, notes: &str) -> io::Result<()> {
         self.out.write_all(&frame.out)?;
         self.out.flush()?;
         let _ = self.err.write_all(notes.as_bytes());
@@ -266,19 +257,22 @@ impl Output {
     }
 
     /// Writes lines to standard error without a prefix, such as progress or the details before a prompt.
-    pub fn tell(&mut self, lines: &[String]) {
-        let text: String = lines.iter().map(|line| safe(line) + "\n").collect();
-        if let Some(frame) = &mut self.frame {
-            return frame.note(&text);
+    pub fn eprint(&mut self, lines: &[String]) {
+        self.write_err(&lines.iter().map(|line| safe(line) + "\n").collect::<String>());
+    }
+
+    fn write_err(&mut self, text: &str) {
+        match &mut self.frame {
+            Some(frame) => frame.notes.push_str(text),
+            // A closed standard error is not a failure.
+            None => _ = self.err.write_all(text.as_bytes()),
         }
-        // A closed standard error is not a failure.
-        let _ = self.err.write_all(text.as_bytes());
     }
 
     /// Writes one JSON line to standard error, for progress reports.
-    pub fn tell_json(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
+    pub fn eprint_json(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
         let line = machine::object(kind, to_value(fields)?).to_string();
-        let _ = writeln!(self.err, "{}", json_for_a_terminal(&line));
+        let _ = writeln!(self.err, "{}", escape_json_controls(&line));
         Ok(())
     }
 
@@ -290,11 +284,7 @@ impl Output {
 
     /// Writes a `note:` line to standard error.
     pub fn note(&mut self, text: &str) {
-        if let Some(frame) = &mut self.frame {
-            return frame.note(&format!("note: {}\n", safe(text)));
-        }
-        // A closed standard error is not a failure.
-        let _ = writeln!(self.err, "note: {}", safe(text));
+        self.write_err(&format!("note: {}\n", safe(text)));
     }
 
     /// Writes a note after Ctrl-C. On a terminal, it first ends the unfinished line.
@@ -316,13 +306,10 @@ impl Output {
     /// `explain`.
     pub fn problem(&mut self, problem: &Problem) {
         let text = if self.format.is_some_and(Format::is_json) {
-            json_for_a_terminal(&problem.to_json()).into_owned() + "\n"
+            escape_json_controls(&problem.to_json()).into_owned() + "\n"
         } else {
-            let mut told = problem.to_string();
-            if self.is_interactive {
-                told = told.replacen("error:", &format!("error[{}]:", problem.code), 1);
-            }
-            told.lines().map(|line| safe(line) + "\n").collect()
+            let message = if self.is_interactive { format!("{problem:#}") } else { problem.to_string() };
+            message.lines().map(|line| safe(line) + "\n").collect()
         };
         let _ = self.err.write_all(text.as_bytes());
     }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 /// The interval and the time limit of such a loop.
 pub(crate) struct Poller {
-    begun: Instant,
+    started: Instant,
     interval: Duration,
     limit: Option<Duration>,
 }
@@ -12,12 +12,12 @@ pub(crate) struct Poller {
 impl Poller {
     /// Starts the clock. Without a limit the loop may go on for ever.
     pub(crate) fn new(interval: Duration, limit: Option<Duration>) -> Self {
-        Self { begun: Instant::now(), interval, limit }
+        Self { started: Instant::now(), interval, limit }
     }
 
     /// The time until the limit.
     pub(crate) fn left(&self) -> Option<Duration> {
-        self.limit.map(|limit| limit.saturating_sub(self.begun.elapsed()))
+        self.limit.map(|limit| limit.saturating_sub(self.started.elapsed()))
     }
 
     /// Whether the limit has passed.

@@ -24,7 +24,7 @@ pub struct Problem {
     pub error: String,
     pub cause: Option<String>,
     /// The node that returned the error, if no other node responded differently.
-    pub said_by: Option<String>,
+    pub reported_by: Option<String>,
     /// A suggested fix.
     pub hint: Option<String>,
     pub outcome: StateAfter,
@@ -51,7 +51,7 @@ impl From<Outcome> for StateAfter {
 
 /// The JSON representation of a [`Problem`].
 #[derive(Serialize)]
-struct Machine<'a> {
+struct ProblemJson<'a> {
     schema: u32,
     kind: &'static str,
     code: &'static str,
@@ -70,7 +70,7 @@ impl Problem {
             code,
             error: error.into(),
             cause: None,
-            said_by: None,
+            reported_by: None,
             hint: None,
             outcome: StateAfter::Unchanged,
         }
@@ -81,13 +81,22 @@ impl Problem {
         Self::new(Exit::Usage, "usage", error)
     }
 
-    /// A file cannot be read or written.
+    /// A precondition or safety check failed.
+    pub fn refused(error: impl Into<String>) -> Self {
+        Self::new(Exit::Refused, "refused", error)
+    }
+
+    /// An input file cannot be read.
+    pub fn unreadable(path: &Path, error: &io::Error) -> Self {
+        Self { exit: Exit::Usage, ..Self::file("read", path, error) }
+    }
+
+    /// A file cannot be written, created or removed.
     pub fn file(verb: &str, path: &Path, error: &io::Error) -> Self {
-        let exit = if verb == "read" { Exit::Usage } else { Exit::Other };
-        let problem =
-            Self::new(exit, "file", format!("cannot {verb} {}", path.display())).because(error.to_string());
+        let problem = Self::new(Exit::Other, "file", format!("cannot {verb} {}", path.display()))
+            .because(error.to_string());
         let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-        if is_full { problem.try_this("free some disk space, then run the command again") } else { problem }
+        if is_full { problem.with_hint("free some disk space, then run the command again") } else { problem }
     }
 
     #[must_use]
@@ -97,14 +106,14 @@ impl Problem {
     }
 
     #[must_use]
-    pub fn try_this(mut self, hint: impl Into<String>) -> Self {
+    pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
     }
 
     /// Records that something was changed before the failure.
     #[must_use]
-    pub fn after_a_change(mut self) -> Self {
+    pub fn after_change(mut self) -> Self {
         self.outcome = StateAfter::Changed;
         self
     }
@@ -115,9 +124,9 @@ impl Problem {
     }
 
     /// The text of the `cause:` line.
-    pub fn cause_in_words(&self) -> Option<Cow<'_, str>> {
-        let said_by = || self.said_by.as_ref().map(|node| format!("reported by {node}").into());
-        self.cause.as_deref().map(Cow::from).or_else(said_by)
+    pub fn cause_text(&self) -> Option<Cow<'_, str>> {
+        let reported_by = || self.reported_by.as_ref().map(|node| format!("reported by {node}").into());
+        self.cause.as_deref().map(Cow::from).or_else(reported_by)
     }
 
     /// Wraps the problem in an I/O error. Converting that to [`Stop`] unwraps it.
@@ -127,13 +136,13 @@ impl Problem {
 
     /// One JSON object on one line.
     pub fn to_json(&self) -> String {
-        let machine = Machine {
+        let machine = ProblemJson {
             schema: SCHEMA,
             kind: "error",
             code: self.code,
             exit: self.exit.code(),
             error: &self.error,
-            cause: self.cause_in_words(),
+            cause: self.cause_text(),
             hint: self.hint.as_deref(),
             outcome: self.outcome,
         };
@@ -142,10 +151,12 @@ impl Problem {
     }
 }
 
+/// The alternate form includes the code.
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "error: {}", self.error)?;
-        if let Some(cause) = self.cause_in_words() {
+        let code = if f.alternate() { format!("[{}]", self.code) } else { String::new() };
+        writeln!(f, "error{code}: {}", self.error)?;
+        if let Some(cause) = self.cause_text() {
             writeln!(f, "cause: {cause}")?;
         }
         if let Some(hint) = &self.hint {
@@ -160,12 +171,12 @@ impl std::error::Error for Problem {}
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
         // If a single node responded, the cause would repeat the error, so only name the node.
-        let said_by = error.answered_by().map(ToString::to_string);
+        let reported_by = error.answered_by().map(ToString::to_string);
         Self {
             exit: Exit::of(&error),
             code: error.code(),
-            cause: if said_by.is_some() { None } else { error.cause() },
-            said_by,
+            cause: if reported_by.is_some() { None } else { error.cause() },
+            reported_by,
             hint: error.hint(),
             outcome: error.outcome().into(),
             error: error.to_string(),
@@ -221,28 +232,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_one_node_answered_is_told_once() {
+    fn single_node_error_is_not_repeated_in_the_cause() {
         let failure = Failure::Refused { reason: "no such zone".into() };
-        let said = |node: &str| Attempt { node: node.into(), trouble: Trouble::Failure(failure.clone()) };
-        let told = |attempts| {
+        let attempt = |node: &str| Attempt { node: node.into(), trouble: Trouble::Failure(failure.clone()) };
+        let render = |attempts| {
             let error = ClientError::Failed { failure: failure.clone(), attempts: Attempts(attempts) };
             Problem::from(error).to_string()
         };
-        for attempts in [vec![said("n1")], vec![said("n1"), said("n1")]] {
-            assert_eq!(told(attempts), "error: no such zone\ncause: reported by n1\n");
+        for attempts in [vec![attempt("n1")], vec![attempt("n1"), attempt("n1")]] {
+            assert_eq!(render(attempts), "error: no such zone\ncause: reported by n1\n");
         }
-        let attempts = Attempts(vec![said("n1")]);
+        let attempts = Attempts(vec![attempt("n1")]);
         let alone = Problem::from(ClientError::Failed { failure: failure.clone(), attempts });
         assert_eq!(alone.why(), "no such zone", "who said it is no reason");
         let several = "error: no such zone\ncause: n1: no such zone; n2: no such zone\n";
-        assert_eq!(told(vec![said("n1"), said("n2")]), several);
+        assert_eq!(render(vec![attempt("n1"), attempt("n2")]), several);
     }
 
     #[test]
-    fn people_get_three_lines_and_scripts_one_object() {
+    fn renders_as_three_lines_or_one_json_object() {
         let problem = Problem::new(Exit::NotFound, "not-found", "there is no key `cart`")
             .because("it was deleted")
-            .try_this("look elsewhere");
+            .with_hint("look elsewhere");
         assert_eq!(
             problem.to_string(),
             "error: there is no key `cart`\ncause: it was deleted\nhint: look elsewhere\n"

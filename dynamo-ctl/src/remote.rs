@@ -25,13 +25,13 @@ pub(crate) fn refuse(matches: &ArgMatches) -> Result<(), Problem> {
             };
             let error =
                 format!("remote locations such as `{start}...` are not supported; nothing was changed");
-            return Err(Problem::usage(error).because(cause).try_this(
+            return Err(Problem::usage(error).because(cause).with_hint(
                 "use a local path, and copy the files with rsync, restic or an object storage client; \
                  if this is a local name, start it with ./",
             ));
         }
     }
-    matches.subcommand().map_or(Ok(()), |(_, below)| refuse(below))
+    matches.subcommand().map_or(Ok(()), |(_, child)| refuse(child))
 }
 
 /// The scheme or host of a URL, a UNC path, or a destination as scp, rclone and restic write it.

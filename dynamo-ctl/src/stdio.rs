@@ -4,14 +4,16 @@ mod records;
 
 pub use records::WholeRecords;
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::fs;
 use std::io::{self, BufRead, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use futures_util::future::OptionFuture;
 use shared::context::Context;
+use shared::error::ErrorCode;
 use shared::key::{VALUE_BYTES_MAX, Value};
 use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
@@ -21,7 +23,9 @@ use crate::problem::Problem;
 /// The maximum size of a context as text, including surrounding whitespace.
 const CONTEXT_TEXT_BYTES_MAX: usize = shared::context::CONTEXT_BYTES_MAX * 2;
 
-const OVER_LIMIT: &str = "exceeds the hard limit";
+/// Points to the cluster's limit, which is usually lower than the hard one.
+const LIMIT_HINT: &str =
+    "run `dynamo-ctl cluster show` to see this cluster's value size limit (1MiB by default)";
 
 /// The maximum length of an answer to a prompt.
 const LINE_BYTES_MAX: u64 = 1024;
@@ -29,42 +33,45 @@ const LINE_BYTES_MAX: u64 = 1024;
 /// Resolves a value argument: `-` reads standard input, `@FILE` reads a file, and anything else is literal.
 pub async fn value(argument: &OsStr, is_literal: bool) -> Result<Value, Problem> {
     let bytes = argument.as_bytes();
-    if is_literal {
-        return Ok(Value::from(bytes.to_vec()));
-    }
-    match bytes.split_first() {
-        Some((b'-', [])) => standard_input(VALUE_BYTES_MAX).await.map(Value::from).map_err(name_the_limit),
-        Some((b'@', name)) => {
-            let path = Path::new(OsStr::from_bytes(name));
-            let file = fs::File::open(path).map_err(|error| Problem::file("read", path, &error))?;
-            let value = bounded(file, VALUE_BYTES_MAX).map_err(|error| Problem::file("read", path, &error));
-            value.map(Value::from).map_err(name_the_limit)
+    let path = match bytes.split_first().filter(|_| !is_literal) {
+        Some((b'-', [])) => None,
+        Some((b'@', name)) => Some(Path::new(OsStr::from_bytes(name))),
+        _ => return Ok(Value::from(bytes.to_vec())),
+    };
+    read(path, VALUE_BYTES_MAX).await.map(Value::from).map_err(|error| match error.kind() {
+        io::ErrorKind::FileTooLarge => {
+            Problem { code: ErrorCode::ValueTooLong.as_str(), ..unreadable(path, &error) }
+                .with_hint(LIMIT_HINT)
         }
-        _ => Ok(Value::from(bytes.to_vec())),
-    }
+        _ => unreadable(path, &error),
+    })
 }
 
-/// Points to the cluster's limit, which is usually lower than the hard one.
-fn name_the_limit(problem: Problem) -> Problem {
-    if problem.cause.as_ref().is_none_or(|cause| !cause.contains(OVER_LIMIT)) {
-        return problem;
+/// Reads the [`value`] of a write, and its context if a file is given.
+pub async fn value_and_context(
+    argument: &OsStr,
+    is_literal: bool,
+    path: Option<&Path>,
+) -> Result<(Value, Option<Context>), Problem> {
+    if argument == "-" && !is_literal && path == Some(Path::new("-")) {
+        return Err(Problem::usage("value and context cannot both come from standard input"));
     }
-    problem.try_this("run `dynamo-ctl cluster show` to see this cluster's value size limit (1MiB by default)")
+    Ok((value(argument, is_literal).await?, OptionFuture::from(path.map(context_in)).await.transpose()?))
 }
 
 /// The context in a file, or in standard input for `-`.
 pub async fn context_in(path: &Path) -> Result<Context, Problem> {
     let text = bytes(path, CONTEXT_TEXT_BYTES_MAX).await?;
-    let wrong = |reason: String| {
+    let invalid = |reason: String| {
         Problem::usage(format!("{} does not contain a valid context", path.display()))
             .because(reason)
-            .try_this("create one with `dynamo-ctl get KEY --context-out FILE`")
+            .with_hint("create one with `dynamo-ctl get KEY --context-out FILE`")
     };
-    let text = shared::text::decode(&text).map_err(|error| wrong(error.to_string()))?;
+    let text = shared::text::decode(&text).map_err(|error| invalid(error.to_string()))?;
     if text.trim().is_empty() {
-        return Err(wrong("the file is empty".to_owned()));
+        return Err(invalid("the file is empty".to_owned()));
     }
-    text.parse().map_err(|error: shared::context::NotAContext| wrong(error.to_string()))
+    text.parse().map_err(|error: shared::context::NotAContext| invalid(error.to_string()))
 }
 
 /// The output file for a context. It is opened before the request, so that no write happens if its context
@@ -82,7 +89,7 @@ impl ContextFile {
     pub fn open(path: &Path) -> Result<Self, Problem> {
         if path == Path::new("-") {
             return Err(Problem::usage("cannot write a context to standard output")
-                .try_this("give a file name, or use -o json, which includes the context"));
+                .with_hint("give a file name, or use -o json, which includes the context"));
         }
         let is_unused = !path.exists();
         let file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(path);
@@ -128,15 +135,12 @@ pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
 
 /// Reads a file, or standard input for `-`. Fails if it exceeds `bytes_max`.
 pub async fn bytes(path: &Path, bytes_max: usize) -> Result<Vec<u8>, Problem> {
-    if path == Path::new("-") {
-        return standard_input(bytes_max).await;
-    }
-    let file = fs::File::open(path).map_err(|error| Problem::file("read", path, &error))?;
-    bounded(file, bytes_max).map_err(|error| Problem::file("read", path, &error))
+    let path = Some(path).filter(|path| *path != Path::new("-"));
+    read(path, bytes_max).await.map_err(|error| unreadable(path, &error))
 }
 
 /// Waits until the reader of standard output closes the pipe. Never completes if that cannot be detected.
-pub async fn nobody_reads() {
+pub async fn stdout_closed() {
     // The duplicate is only polled, never written to, so it can stay in blocking mode like the original.
     let watched = io::stdout().as_fd().try_clone_to_owned().and_then(Sender::from_owned_fd_unchecked);
     match watched {
@@ -153,28 +157,29 @@ pub async fn line() -> Result<String, Problem> {
         io::stdin().lock().take(LINE_BYTES_MAX).read_line(&mut line).map(|_| line.trim().to_owned())
     });
     let read = read.await.unwrap_or_else(|error| Err(io::Error::other(error)));
-    read.map_err(|error| Problem::file("read", Path::new("standard input"), &error))
+    read.map_err(|error| unreadable(None, &error))
 }
 
-/// Reads standard input up to `bytes_max`. A blocking thread keeps Ctrl-C responsive.
-async fn standard_input(bytes_max: usize) -> Result<Vec<u8>, Problem> {
-    let read = tokio::task::spawn_blocking(move || bounded(io::stdin().lock(), bytes_max)).await;
-    let read = read.unwrap_or_else(|error| Err(io::Error::other(error)));
-    read.map_err(|error| Problem::file("read", Path::new("standard input"), &error))
+/// Reads a file, or standard input for `None`. A blocking thread keeps Ctrl-C responsive.
+async fn read(path: Option<&Path>, bytes_max: usize) -> io::Result<Vec<u8>> {
+    match path {
+        Some(path) => bounded(fs::File::open(path)?, bytes_max),
+        None => tokio::task::spawn_blocking(move || bounded(io::stdin().lock(), bytes_max)).await?,
+    }
+}
+
+fn unreadable(path: Option<&Path>, error: &io::Error) -> Problem {
+    Problem::unreadable(path.unwrap_or(Path::new("standard input")), error)
 }
 
 fn bounded(from: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     from.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > bytes_max {
-        return Err(io::Error::other(format!("input {OVER_LIMIT} of {bytes_max} bytes")));
+        let error = format!("input exceeds the hard limit of {bytes_max} bytes");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
     Ok(bytes)
-}
-
-/// Whether both the value and the context would be read from standard input.
-pub fn read_it_twice(value: &OsString, is_literal: bool, context_in: Option<&Path>) -> bool {
-    value == "-" && !is_literal && context_in == Some(Path::new("-"))
 }
 
 #[cfg(test)]
@@ -182,7 +187,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_value_is_itself_or_a_files() {
+    async fn value_is_literal_or_read_from_a_file() {
         let home = tempfile::tempdir().unwrap();
         let file = home.path().join("value");
         fs::write(&file, [0, 255]).unwrap();
@@ -211,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_for_a_context_that_never_came_has_none() {
+    fn unused_context_file_is_kept_cleared_or_removed() {
         let home = tempfile::tempdir().unwrap();
         let (old, new) = (home.path().join("old"), home.path().join("new"));
         fs::write(&old, "AQL-\n").unwrap();
@@ -224,13 +229,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_context_file_without_an_end_is_refused() {
+    async fn unbounded_context_file_is_rejected() {
         let endless = context_in(Path::new("/dev/zero")).await.unwrap_err();
         assert!(endless.cause.unwrap().contains("hard limit of 131072 bytes"));
     }
 
     #[test]
-    fn too_much_is_refused() {
+    fn input_over_the_limit_is_rejected() {
         assert!(bounded(&[0; 9][..], 8).is_err());
         assert_eq!(bounded(&[0; 8][..], 8).unwrap().len(), 8);
     }

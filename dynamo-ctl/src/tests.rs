@@ -11,29 +11,30 @@ use std::ffi::OsString;
 use std::time::Instant;
 
 use shared::error::Failure;
-use shared::wire::admin::{Admin, Commit};
+use shared::wire::admin::Commit;
+use shared::wire::control::Command;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::{Blocker, Change};
 
 use crate::fake::FakeCluster;
 use crate::form::sample;
-use crate::{as_help, asks_for_json, cli, usage, without_long_words};
+use crate::{cli, requests_json, rewrite_help, truncate_long_arguments, usage};
 
 #[test]
-fn a_long_word_does_not_hide_why_it_is_refused() {
+fn long_arguments_are_truncated_in_errors() {
     let (command, long) = (cli::command(), "x".repeat(100_000));
     for line in [vec!["dynamo-ctl", "keys", "--bucket", &long], vec!["dynamo-ctl", &long]] {
         let error = command.clone().try_get_matches_from(line).unwrap_err();
-        let said = without_long_words(&error).unwrap();
-        assert!(said.contains("xxx…") && said.len() < 1000, "{said}");
+        let message = truncate_long_arguments(&error).unwrap();
+        assert!(message.contains("xxx…") && message.len() < 1000, "{message}");
     }
     let short = command.try_get_matches_from(["dynamo-ctl", "keys", "--bucket", "-"]).unwrap_err();
-    assert_eq!(without_long_words(&short), None);
+    assert_eq!(truncate_long_arguments(&short), None);
 }
 
 #[test]
-fn json_is_recognised_in_a_command_line_that_is_not_understood() {
-    let asks = |line: &str, set: Option<&str>| asks_for_json(&words(line), set.map(str::to_owned));
+fn detects_json_output_in_an_invalid_command_line() {
+    let asks = |line: &str, set: Option<&str>| requests_json(&words(line), set.map(str::to_owned));
     for line in ["x -o json", "x statsu -ojson", "x --output=jsonl", "x --output json"] {
         assert!(asks(line, None), "{line}");
     }
@@ -48,24 +49,24 @@ fn words(line: &str) -> Vec<OsString> {
 }
 
 #[test]
-fn programs_are_told_all_of_what_is_wrong_with_a_command_line() {
-    let told = |line: &str| {
+fn usage_errors_keep_the_full_message_and_tip() {
+    let reported = |line: &str| {
         let problem =
             usage(&cli::command().try_get_matches_from(words(line)).unwrap_err().render().to_string());
         (problem.error, problem.hint.unwrap())
     };
-    let (missing, hint) = told("dynamo-ctl put k");
+    let (missing, hint) = reported("dynamo-ctl put k");
     assert_eq!(missing, "the following required arguments were not provided: <VALUE>");
     assert_eq!(hint, "see --help");
-    let (unknown, tip) = told("dynamo-ctl statsu");
+    let (unknown, tip) = reported("dynamo-ctl statsu");
     assert!(unknown.contains("'statsu'") && tip.contains("'status'"), "{unknown}: {tip}");
 }
 
 #[test]
-fn help_is_asked_for_as_elsewhere() {
-    assert_eq!(as_help(&words("dynamo-ctl help")), words("dynamo-ctl --help"));
-    assert_eq!(as_help(&words("dynamo-ctl help plan commit")), words("dynamo-ctl plan commit --help"));
-    assert_eq!(as_help(&words("dynamo-ctl get help")), words("dynamo-ctl get help"));
+fn help_subcommand_becomes_the_help_flag() {
+    assert_eq!(rewrite_help(&words("dynamo-ctl help")), words("dynamo-ctl --help"));
+    assert_eq!(rewrite_help(&words("dynamo-ctl help plan commit")), words("dynamo-ctl plan commit --help"));
+    assert_eq!(rewrite_help(&words("dynamo-ctl get help")), words("dynamo-ctl get help"));
 }
 
 #[tokio::test]
@@ -77,7 +78,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 
     let dry = fixture.run("node join node-4 --dry-run -o json").await;
     assert_eq!((dry.code, &dry.json()["plan"]), (0, &"000000000000feed".into()));
-    assert!(fixture.with(|fake| fake.told.is_empty()), "nothing was staged");
+    assert!(fixture.with(|fake| fake.commands.is_empty()), "nothing was staged");
 
     let joined = fixture.run("node join node-4").await;
     assert_eq!(joined.out, "staged:\nNUMBER  CHANGE\n60      join node-4 (weight 1)\n");
@@ -86,17 +87,17 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
     assert!(shown.out.starts_with("plan 000000000000feed  from ring version 3\n"), "{shown:?}");
     assert!(shown.err.contains("dynamo-ctl plan commit 000000000000feed"), "{shown:?}");
 
-    let unasked = fixture.run("plan commit").await;
-    assert_eq!(unasked.code, 2, "nobody can be asked: {unasked:?}");
-    assert!(unasked.err.contains("hint: pass --yes to confirm"), "{unasked:?}");
+    let unconfirmed = fixture.run("plan commit").await;
+    assert_eq!(unconfirmed.code, 2, "nobody can be asked: {unconfirmed:?}");
+    assert!(unconfirmed.err.contains("hint: pass --yes to confirm"), "{unconfirmed:?}");
     let dry = fixture.run("plan commit --dry-run").await;
     assert!(dry.out.starts_with("would commit:\n"), "{dry:?}");
-    assert_eq!(fixture.with(|fake| fake.told.len()), 1, "only staging so far");
+    assert_eq!(fixture.with(|fake| fake.commands.len()), 1, "only staging so far");
 
     let committed = fixture.run("plan commit 000000000000feed --yes -o name").await;
     assert_eq!((committed.code, committed.out.as_str()), (0, "0123456789abcdef\n"), "{committed:?}");
     let wanted = Commit { plan: sample::plan().id, insist: false, without_majority: None };
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::Commit(wanted)));
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(Command::Commit(wanted)));
 
     fixture.with(|fake| {
         fake.transfers = vec![sample::transfer(600)];
@@ -116,7 +117,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 }
 
 #[tokio::test]
-async fn what_stands_in_the_way_is_told_and_may_be_overridden_where_it_may() {
+async fn insist_overrides_only_overridable_blockers() {
     let fixture = FakeCluster::new();
     fixture.run("node leave node-1").await;
     fixture.with(|fake| fake.plan.blockers = sample::plan().blockers);
@@ -130,11 +131,14 @@ async fn what_stands_in_the_way_is_told_and_may_be_overridden_where_it_may() {
     assert_eq!(fixture.run("plan commit --yes --insist").await.code, 9);
     fixture.with(|fake| fake.plan.blockers.truncate(1));
     assert_eq!(fixture.run("plan commit --yes --insist").await.code, 0);
-    assert!(matches!(fixture.with(|fake| fake.told.pop()), Some(Admin::Commit(Commit { insist: true, .. }))));
+    assert!(matches!(
+        fixture.with(|fake| fake.commands.pop()),
+        Some(Command::Commit(Commit { insist: true, .. }))
+    ));
 }
 
 #[tokio::test]
-async fn another_plan_than_the_one_that_was_read_is_not_committed() {
+async fn stale_plan_is_not_committed() {
     let fixture = FakeCluster::new();
     fixture.run("node join node-4").await;
     fixture.run("node leave node-1").await;
@@ -148,13 +152,13 @@ async fn another_plan_than_the_one_that_was_read_is_not_committed() {
     let reason = "node-4 is a member already: nothing was staged; stage something else".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
     let refused = fixture.run("node join node-4").await;
-    let told: Vec<&str> = refused.err.lines().collect();
-    assert_eq!((refused.code, told[0]), (9, "error: node-4 is a member already: nothing was staged"));
-    assert_eq!(told[2], "hint: stage something else");
+    let reported: Vec<&str> = refused.err.lines().collect();
+    assert_eq!((refused.code, reported[0]), (9, "error: node-4 is a member already: nothing was staged"));
+    assert_eq!(reported[2], "hint: stage something else");
 }
 
 #[tokio::test]
-async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_made_for() {
+async fn exported_plan_applies_only_to_its_base_ring() {
     let fixture = FakeCluster::new();
     assert_eq!(fixture.run("plan export {}/plan.json").await.code, 4, "nothing is staged");
     fixture.run("node join node-4").await;
@@ -177,7 +181,7 @@ async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_mad
     assert_eq!(fixture.run("plan apply {}/plan.json").await.code, 0);
     fixture.run("plan clear").await;
 
-    let told = fixture.with(|fake| fake.told.len());
+    let reported = fixture.with(|fake| fake.commands.len());
     fixture.with(|fake| fake.view.ring_version = 4);
     let stale = fixture.run("plan apply {}/plan.json").await;
     assert_eq!(stale.code, 5);
@@ -192,26 +196,26 @@ async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_mad
     std::fs::write(fixture.path("broken.json"), &text[..text.len() / 2]).unwrap();
     assert_eq!(fixture.run("plan apply {}/broken.json").await.code, 2);
     assert_eq!(fixture.run("plan apply {}/nowhere.json").await.code, 2);
-    assert_eq!(fixture.with(|fake| fake.told.len()), told, "nothing was staged by halves");
+    assert_eq!(fixture.with(|fake| fake.commands.len()), reported, "nothing was staged by halves");
 }
 
 #[tokio::test]
-async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
+async fn destructive_commands_require_the_target_name() {
     let fixture = FakeCluster::new();
     for line in ["node remove node-3", "node replace node-3 --by node-4"] {
-        let unasked = fixture.run(line).await;
-        assert_eq!(unasked.code, 2, "{unasked:?}");
-        assert!(unasked.err.contains("hint: pass --confirm=node-3 to confirm"), "{unasked:?}");
+        let unconfirmed = fixture.run(line).await;
+        assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
+        assert!(unconfirmed.err.contains("hint: pass --confirm=node-3 to confirm"), "{unconfirmed:?}");
         assert_eq!(fixture.run(&format!("{line} --confirm=node-2")).await.code, 2);
         assert_eq!(fixture.run(&format!("{line} --dry-run")).await.code, 0, "looking wants no consent");
     }
     let asked = fixture.run("node remove node-3").await;
     assert!(asked.err.contains("some partitions will have only 2 live replicas of 3"), "{asked:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
     assert_eq!(fixture.run("node replace node-3 --by node-4 --confirm=node-3").await.code, 0);
     let (node, by) = (sample::name(3), sample::name(4));
-    let wanted = Admin::Stage { changes: vec![Change::Replace { node, by }] };
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(wanted));
+    let wanted = Command::Stage { changes: vec![Change::Replace { node, by }], replicas: None };
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));
 
     let risky = fixture.run("plan commit --without-majority").await;
     assert_eq!(risky.code, 2);
@@ -220,21 +224,21 @@ async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
 }
 
 #[tokio::test]
-async fn a_lost_majority_is_gone_without_from_a_file() {
+async fn commits_a_plan_file_without_a_majority() {
     let fixture = FakeCluster::new();
     fixture.run("node join node-4").await;
     fixture.run("plan export {}/plan.json").await;
     fixture.run("plan clear").await;
     let line = "plan commit --without-majority --file {}/plan.json --confirm=prod";
     assert_eq!(fixture.run(line).await.code, 0);
-    let Some(Admin::Commit(commit)) = fixture.with(|fake| fake.told.pop()) else { panic!("no commit") };
+    let Some(Command::Commit(commit)) = fixture.with(|fake| fake.commands.pop()) else { panic!("no commit") };
     assert_eq!(commit.without_majority, Some(sample::plan().changes));
 }
 
 #[tokio::test]
-async fn names_that_are_not_known_are_answered_with_those_that_are() {
+async fn unknown_names_get_suggestions() {
     let fixture = FakeCluster::new();
-    for (code, line, said) in [
+    for (code, line, message) in [
         (4, "node join node-44", "did you mean node-4?"),
         (4, "node show nobody", "`dynamo-ctl node list` to see members"),
         (4, "node zone node-1 z11", "did you mean z1? Use --new to create a zone"),
@@ -246,14 +250,14 @@ async fn names_that_are_not_known_are_answered_with_those_that_are() {
     ] {
         let ran = fixture.run(line).await;
         assert_eq!(ran.code, code, "{line}: {ran:?}");
-        assert!(ran.err.contains(said), "{line}: {ran:?}");
+        assert!(ran.err.contains(message), "{line}: {ran:?}");
         assert_eq!(ran.out, "", "{line}");
     }
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 }
 
 #[tokio::test]
-async fn waiting_ends_with_its_time_but_the_operation_goes_on() {
+async fn op_wait_times_out_while_the_operation_continues() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.view.operations = vec![sample::operation()]);
     let late = fixture.run("op wait 0123 --timeout 1s -o json").await;
@@ -268,26 +272,29 @@ async fn waiting_ends_with_its_time_but_the_operation_goes_on() {
 }
 
 #[tokio::test]
-async fn waiting_outlives_the_node_that_is_asked() {
+async fn op_wait_survives_a_node_failure() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| {
         fake.view.operations = vec![sample::operation()];
         fake.steps.extend((0..6).map(|_| -> crate::fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| fake.view.operations[0].state = OperationState::Done));
     });
-    let begun = Instant::now();
+    let started = Instant::now();
     let (waited, ()) = tokio::join!(fixture.run("op wait --progress none"), fixture.kill(0));
-    assert_eq!((waited.code, waited.err.as_str()), (0, ""), "after {:?}", begun.elapsed());
+    assert_eq!((waited.code, waited.err.as_str()), (0, ""), "after {:?}", started.elapsed());
 }
 
 #[tokio::test]
-async fn what_was_cancelled_is_no_success() {
+async fn op_wait_fails_for_a_cancelled_operation() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.view.operations = vec![sample::operation()]);
     let dry = fixture.run("op cancel 0123 --dry-run").await;
     assert!(dry.err.contains("1 partition will stay in place, 1 will move back"), "{dry:?}");
     assert_eq!(fixture.run("op cancel 0123").await.code, 0);
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::Cancel { operation: sample::OPERATION }));
+    assert_eq!(
+        fixture.with(|fake| fake.commands.pop()),
+        Some(Command::Cancel { operation: sample::OPERATION })
+    );
     fixture.with(|fake| fake.view.operations[0].state = OperationState::Cancelled);
     let waited = fixture.run("op wait --progress none").await;
     assert_eq!(waited.code, 14, "{waited:?}");
@@ -303,19 +310,19 @@ async fn limits_are_shown_and_set() {
     assert_eq!(limits.out, "up to 32.0MiB/s into each node, 4 partitions at once in the cluster\n");
     let dry = fixture.run("transfer limit --bytes-per-second none --dry-run").await;
     assert_eq!(dry.out, "would be: no rate limit, 4 partitions at once in the cluster\n");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
     let set = fixture.run("transfer limit --bytes-per-second 20MiB --partitions 2 -o json").await;
     assert_eq!(set.json()["bytes_per_second"], 20 << 20);
-    let wanted = Admin::Limit { bytes_per_second: Some(20 << 20), partitions_at_once: Some(2) };
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(wanted));
+    let wanted = Command::Limit { bytes_per_second: Some(20 << 20), partitions_at_once: Some(2) };
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));
     assert!(fixture.run("transfer pause").await.out.ends_with("; paused\n"));
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::Pause { pause: true }));
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(Command::Pause { pause: true }));
     fixture.run("transfer resume").await;
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::Pause { pause: false }));
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(Command::Pause { pause: false }));
 }
 
 #[tokio::test]
-async fn members_that_cannot_tell_of_their_transfers_make_the_list_partial() {
+async fn transfer_list_is_partial_with_a_member_down() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.transfers = vec![sample::transfer(600)]);
     let listed = fixture.run("transfer list").await;
@@ -325,7 +332,7 @@ async fn members_that_cannot_tell_of_their_transfers_make_the_list_partial() {
 }
 
 #[tokio::test]
-async fn the_ring_is_shown_now_and_as_it_was() {
+async fn shows_the_ring_and_its_history() {
     let fixture = FakeCluster::new();
     assert!(fixture.run("ring show").await.out.contains("1 partition moving"));
     assert_eq!(fixture.run("ring diff -o name").await.out, "0\n1\n");

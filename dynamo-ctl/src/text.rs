@@ -81,16 +81,13 @@ impl JsonBytes {
     pub fn bytes(&self) -> Result<Bytes, String> {
         match self {
             Self::Utf8(text) => Ok(Bytes::copy_from_slice(text.as_bytes())),
-            Self::Base64(text) => STANDARD
-                .decode(text)
-                .map(Bytes::from)
-                .map_err(|error| format!("`{text}` is not base64: {error}")),
+            Self::Base64(text) => KeyEncoding::Base64.decode(text.as_ref()),
         }
     }
 }
 
 /// Whether the bytes are UTF-8 without control characters, apart from newlines and tabs.
-pub fn is_fit_for_a_terminal(bytes: &[u8]) -> bool {
+pub fn is_terminal_safe(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_ok_and(|text| {
         text.chars().all(|character| matches!(character, '\n' | '\t') || !character.is_control())
     })
@@ -98,33 +95,28 @@ pub fn is_fit_for_a_terminal(bytes: &[u8]) -> bool {
 
 /// Escapes control characters in JSON or other machine output. The JSON serializer leaves some of them
 /// unescaped.
-pub fn json_for_a_terminal(json: &str) -> Cow<'_, str> {
-    let is_obeyed = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
-    if !json.contains(is_obeyed) {
-        return Cow::Borrowed(json);
-    }
+pub fn escape_json_controls(json: &str) -> Cow<'_, str> {
+    let needs_escape = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
     // In JSON they occur only inside strings, where this escape is valid.
-    let escaped = |character: char| {
-        if is_obeyed(character) { format!("\\u{:04x}", u32::from(character)) } else { character.to_string() }
-    };
-    Cow::Owned(json.chars().map(escaped).collect())
+    escaped(json, needs_escape, |character| format!("\\u{:04x}", u32::from(character)))
 }
 
 /// Escapes invisible characters and bidirectional controls.
 pub fn visible(text: &str) -> Cow<'_, str> {
     let is_hidden = |character: char| matches!(character, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
-    if !text.contains(is_hidden) {
+    escaped(text, is_hidden, |character| character.escape_unicode().to_string())
+}
+
+fn escaped(text: &str, needs_escape: impl Fn(char) -> bool, escape: fn(char) -> String) -> Cow<'_, str> {
+    if !text.contains(&needs_escape) {
         return Cow::Borrowed(text);
     }
-    let spelled = |character: char| {
-        if is_hidden(character) { character.escape_unicode().to_string() } else { character.to_string() }
-    };
-    Cow::Owned(text.chars().map(spelled).collect())
+    text.chars().map(|one| if needs_escape(one) { escape(one) } else { one.to_string() }).collect()
 }
 
 /// Renders bytes as one terminal-safe line of at most `characters_max` characters.
 pub fn preview(bytes: &[u8], characters_max: usize) -> String {
-    let shown = if is_fit_for_a_terminal(bytes) {
+    let shown = if is_terminal_safe(bytes) {
         String::from_utf8_lossy(bytes).replace('\n', "\\n").replace('\t', "\\t")
     } else {
         let start = bytes.get(..characters_max).unwrap_or(bytes);
@@ -143,7 +135,7 @@ pub fn becomes(before: &str, after: &str) -> String {
 }
 
 /// Joins up to `shown_max` items, followed by "and N more".
-pub fn few<T: ToString>(all: &[T], shown_max: usize) -> String {
+pub fn join_truncated<T: ToString>(all: &[T], shown_max: usize) -> String {
     let shown: Vec<String> = all.iter().take(shown_max).map(ToString::to_string).collect();
     let more = all.len() - shown.len();
     if more == 0 { shown.join(", ") } else { format!("{} and {more} more", shown.join(", ")) }
@@ -182,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_come_in_three_spellings_and_go_out_in_the_same() {
+    fn key_encodings_round_trip() {
         for (encoding, text) in
             [(KeyEncoding::Utf8, "käse"), (KeyEncoding::Hex, "6bc3a47365"), (KeyEncoding::Base64, "a8Okc2U=")]
         {
@@ -199,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_in_json_are_text_where_they_can_be() {
+    fn json_bytes_prefer_utf8() {
         let json = |bytes: &[u8]| serde_json::to_string(&JsonBytes::from(bytes)).unwrap();
         assert_eq!(json(b"milk"), r#"{"utf8":"milk"}"#);
         assert_eq!(json(&[0xff, 0]), r#"{"base64":"/wA="}"#);
@@ -212,11 +204,11 @@ mod tests {
     }
 
     #[test]
-    fn a_terminal_is_not_shown_what_it_would_obey() {
-        assert!(is_fit_for_a_terminal("käse\n\tund brot".as_bytes()));
+    fn previews_escape_control_characters() {
+        assert!(is_terminal_safe("käse\n\tund brot".as_bytes()));
         for bytes in [&b"\x1b[2J"[..], b"\0", b"\xff", b"\r", "\u{9b}31m".as_bytes()] {
-            assert!(!is_fit_for_a_terminal(bytes), "{bytes:?}");
-            assert!(is_fit_for_a_terminal(preview(bytes, 40).as_bytes()), "{bytes:?}");
+            assert!(!is_terminal_safe(bytes), "{bytes:?}");
+            assert!(is_terminal_safe(preview(bytes, 40).as_bytes()), "{bytes:?}");
         }
         assert_eq!(preview("käse\u{202e}gnp".as_bytes(), 40), "käse\\u{202e}gnp");
         assert_eq!(preview(b"one\ntwo", 40), "one\\ntwo");
@@ -224,18 +216,21 @@ mod tests {
     }
 
     #[test]
-    fn json_on_a_terminal_stays_the_same_json() {
+    fn terminal_escaping_preserves_json_values() {
         let json = serde_json::to_string("käse\u{9b}2J\u{7f}\u{1b}").unwrap();
-        let shown = json_for_a_terminal(&json);
+        let shown = escape_json_controls(&json);
         assert_eq!(shown, "\"käse\\u009b2J\\u007f\\u001b\"");
         assert_eq!(serde_json::from_str::<String>(&shown).unwrap(), "käse\u{9b}2J\u{7f}\u{1b}");
-        assert!(matches!(json_for_a_terminal("{}"), Cow::Borrowed("{}")));
+        assert!(matches!(escape_json_controls("{}"), Cow::Borrowed("{}")));
     }
 
     #[test]
-    fn lists_and_columns_are_for_people() {
+    fn formats_lists_and_columns() {
         assert_eq!((becomes("1", "1"), becomes("1", "2")), ("1".into(), "1 -> 2".into()));
-        assert_eq!((few(&[1, 2], 2), few(&[1, 2, 3, 4], 2)), ("1, 2".into(), "1, 2 and 2 more".into()));
+        assert_eq!(
+            (join_truncated(&[1, 2], 2), join_truncated(&[1, 2, 3, 4], 2)),
+            ("1, 2".into(), "1, 2 and 2 more".into())
+        );
         let rows = [vec!["a".to_owned(), "bcd".into(), "e".into()], vec!["äöü".into(), "b".into()]];
         assert_eq!(aligned(&rows), ["a    bcd  e", "äöü  b"]);
     }

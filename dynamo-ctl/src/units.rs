@@ -21,7 +21,7 @@ pub fn size(text: &str) -> Result<u64, String> {
 }
 
 /// Formats a size in binary units, such as `1.5KiB`.
-pub fn bytes_for_people(bytes: u64) -> String {
+pub fn format_bytes(bytes: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     let unit = UNITS.into_iter().find(|(_, unit)| bytes >= *unit);
     match unit {
@@ -35,12 +35,12 @@ pub fn bytes_for_people(bytes: u64) -> String {
 
 /// An expiry for machine output. Many JSON parsers round integers above 2^53-1, and such a time is
 /// effectively never, so it becomes `None`.
-pub fn until(expires_ms: Option<u64>) -> Option<u64> {
+pub fn finite_expiry(expires_ms: Option<u64>) -> Option<u64> {
     expires_ms.filter(|expires_ms| *expires_ms < 1 << 53)
 }
 
 /// Formats milliseconds in the two largest whole units, such as `1h30m`.
-pub fn duration_for_people(ms: u64) -> String {
+pub fn format_duration(ms: u64) -> String {
     let seconds = ms / 1000;
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
     match (days, hours, minutes) {
@@ -52,8 +52,8 @@ pub fn duration_for_people(ms: u64) -> String {
 }
 
 /// A configured duration, without dropping its milliseconds.
-pub fn setting_for_people(ms: u64) -> String {
-    if ms.is_multiple_of(1000) { duration_for_people(ms) } else { format!("{ms}ms") }
+pub fn format_duration_exact(ms: u64) -> String {
+    if ms.is_multiple_of(1000) { format_duration(ms) } else { format!("{ms}ms") }
 }
 
 /// Formats thousandths as a percentage.
@@ -67,14 +67,14 @@ pub fn count(number: u64, noun: &str) -> String {
 }
 
 /// Formats Unix milliseconds as RFC 3339 in UTC, truncated to seconds.
-pub fn moment(ms: u64) -> String {
+pub fn format_timestamp(ms: u64) -> String {
     let known = i64::try_from(ms / 1000).ok().and_then(|second| jiff::Timestamp::from_second(second).ok());
     known.map_or_else(|| format!("{ms} ms after 1970"), |timestamp| timestamp.to_string())
 }
 
 /// The current time in RFC 3339 format.
 pub fn now() -> String {
-    moment(now_ms())
+    format_timestamp(now_ms())
 }
 
 /// The current time in Unix milliseconds.
@@ -88,7 +88,7 @@ pub fn in_ms(duration: Duration) -> u64 {
 }
 
 /// Microseconds in the largest unit that fits, with two decimals.
-pub fn micros_for_people(us: u64) -> String {
+pub fn format_micros(us: u64) -> String {
     match us {
         0..1_000 => format!("{us}us"),
         1_000..1_000_000 => format!("{}.{:02}ms", us / 1_000, us / 10 % 100),
@@ -96,7 +96,7 @@ pub fn micros_for_people(us: u64) -> String {
     }
 }
 
-/// Like [`micros_for_people`] with one decimal, for the axis of a chart.
+/// Like [`format_micros`] with one decimal, for the axis of a chart.
 pub fn micros_short(us: u32) -> String {
     match us {
         0..1_000 => format!("{us}us"),
@@ -111,7 +111,7 @@ pub fn millis_truncated(us: Option<u32>) -> String {
 }
 
 /// Microseconds as milliseconds, rounded to two decimals; a dash if unknown.
-#[expect(clippy::cast_precision_loss, reason = "for people")]
+#[expect(clippy::cast_precision_loss, reason = "only for display")]
 pub fn millis_rounded(us: Option<u64>) -> String {
     us.map_or_else(|| "-".to_owned(), |us| format!("{:.2}ms", us as f64 / 1000.0))
 }
@@ -121,11 +121,11 @@ pub fn since(text: &str) -> Result<u64, String> {
     if let Ok(before) = duration(text) {
         return Ok(now_ms().saturating_sub(in_ms(before)));
     }
-    let moment = text.parse::<jiff::Timestamp>();
-    let moment = moment.map_err(|_| {
+    let parsed_time = text.parse::<jiff::Timestamp>();
+    let parsed_time = parsed_time.map_err(|_| {
         format!("`{text}` is neither a duration (24h) nor a timestamp (2026-11-01T00:00:00Z)")
     })?;
-    Ok(u64::try_from(moment.as_millisecond()).unwrap_or(0))
+    Ok(u64::try_from(parsed_time.as_millisecond()).unwrap_or(0))
 }
 
 #[cfg(test)]
@@ -133,24 +133,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_and_counts_are_for_people() {
+    fn formats_percentages_and_counts() {
         assert_eq!((percent(1000), percent(7)), ("100.0%".into(), "0.7%".into()));
         assert_eq!((count(1, "node"), count(0, "node")), ("1 node".into(), "0 nodes".into()));
     }
 
     #[test]
-    fn sizes_and_durations_as_people_write_them() {
+    fn sizes_and_durations_round_trip() {
         assert!(duration("0s").is_err() && duration("soon").is_err());
         for bytes in [12, 1 << 20, 3 << 29] {
-            assert_eq!(size(&bytes_for_people(bytes)), Ok(bytes), "what is shown can be typed");
+            assert_eq!(size(&format_bytes(bytes)), Ok(bytes), "what is shown can be typed");
         }
         for ms in [12_000, 61_000, 3_660_000, 90_000_000] {
-            assert_eq!(duration(&duration_for_people(ms)), Ok(Duration::from_millis(ms)));
+            assert_eq!(duration(&format_duration(ms)), Ok(Duration::from_millis(ms)));
         }
-        assert_eq!(bytes_for_people(1536), "1.5KiB");
-        assert_eq!(bytes_for_people(12), "12B");
-        assert_eq!(duration_for_people(90_061_000), "1d1h");
-        assert_eq!(duration_for_people(61_000), "1m1s");
-        assert_eq!(moment(1_700_000_000_123), "2023-11-14T22:13:20Z");
+        assert_eq!(format_bytes(1536), "1.5KiB");
+        assert_eq!(format_bytes(12), "12B");
+        assert_eq!(format_duration(90_061_000), "1d1h");
+        assert_eq!(format_duration(61_000), "1m1s");
+        assert_eq!(format_timestamp(1_700_000_000_123), "2023-11-14T22:13:20Z");
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use tokio::time::timeout;
 
 use crate::app::App;
 use crate::exit::Exit;
@@ -10,8 +11,8 @@ use crate::output::{Filter, Format, Frame};
 use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
 use crate::stdio;
+use crate::subcommand::AnySubcommand;
 use crate::units::duration;
-use crate::verb::AnyVerb;
 
 /// The default interval between iterations.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -19,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Options that repeat a command.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Watching")]
-pub(crate) struct Watching {
+pub(crate) struct WatchOptions {
     /// Repeat every two seconds, or at this interval, until Ctrl-C. Redraws on a terminal, and writes one JSON line each
     /// time to a pipe.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s", value_parser = duration)]
@@ -30,22 +31,26 @@ pub(crate) struct Watching {
     until: Option<String>,
 }
 
-impl Watching {
+impl WatchOptions {
     /// Whether the command is to be repeated.
-    pub(crate) fn is_wanted(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.watch.is_some() || self.until.is_some()
     }
 }
 
 /// Runs the command until its condition holds, or for ever.
-pub(crate) async fn run(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result<Exit, Stop> {
+pub(crate) async fn run(
+    watching: &WatchOptions,
+    subcommand: &dyn AnySubcommand,
+    app: &mut App,
+) -> Result<Exit, Stop> {
     tokio::select! {
-        ended = watch(watching, verb, app) => ended,
-        () = stdio::nobody_reads() => Err(Stop::ClosedPipe),
+        ended = watch(watching, subcommand, app) => ended,
+        () = stdio::stdout_closed() => Err(Stop::ClosedPipe),
     }
 }
 
-async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result<Exit, Stop> {
+async fn watch(watching: &WatchOptions, subcommand: &dyn AnySubcommand, app: &mut App) -> Result<Exit, Stop> {
     let condition = watching.until.as_deref().map(Filter::new).transpose()?;
     let wait_max = if condition.is_some() { app.take_timeout() } else { None };
     let interval = watching.watch.unwrap_or(POLL_INTERVAL);
@@ -53,63 +58,57 @@ async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result
         // A sequence of tables is hard to parse, so pipes default to JSON.
         app.output.format = Some(Format::Json);
     }
-    let mut show = Show { is_shown: watching.watch.is_some(), looks: 0, notes: String::new(), interval };
+    let mut show =
+        WatchDisplay { is_shown: watching.watch.is_some(), iterations: 0, notes: String::new(), interval };
     let poller = Poller::new(interval, wait_max);
-    let mut told = None;
+    let mut last_condition = None;
     loop {
         app.output.begin_frame();
-        let looked = look(verb, app, poller.left()).await;
+        // `None` if the deadline passes first.
+        let result = timeout(poller.left().unwrap_or(Duration::MAX), subcommand.run(app)).await.ok();
         let frame = app.output.end_frame();
-        let looked = match looked {
+        let result = match result {
             Some(Err(Stop::ClosedPipe)) => return Err(Stop::ClosedPipe),
-            Some(Err(Stop::Problem(problem))) if show.looks == 0 && is_in_vain(&problem) => {
-                app.output.pass_on(&frame, &frame.notes)?;
+            Some(Err(Stop::Problem(problem))) if show.iterations == 0 && is_permanent(&problem) => {
+                app.output.write_frame(&frame, &frame.notes)?;
                 return Err(Stop::Problem(problem));
             }
-            looked => looked,
+            result => result,
         };
         let holds = match (&condition, &frame.document) {
             (Some(condition), Some(document)) => Some(condition.holds(document)?),
             _ => None,
         };
-        show.look(app, &frame, looked.as_ref(), holds == Some(true))?;
+        show.step(app, &frame, result.as_ref(), holds == Some(true))?;
         if holds == Some(true) {
             return Ok(Exit::Ok);
         }
         // If the deadline cut this iteration short, keep the previous result.
-        if looked.is_some() {
-            told = holds;
+        if result.is_some() {
+            last_condition = holds;
         }
         if !poller.again().await {
             let text = condition.as_ref().map_or("", Filter::text);
-            return Err(did_not_come(text, told, looked).into());
+            return Err(timeout_error(text, last_condition, result).into());
         }
-    }
-}
-
-/// Runs the command once. Returns `None` if the deadline passes first.
-async fn look(verb: &dyn AnyVerb, app: &mut App, left: Option<Duration>) -> Option<Result<Exit, Stop>> {
-    match left {
-        None => Some(verb.run(app).await),
-        Some(left) => tokio::time::timeout(left, verb.run(app)).await.ok(),
     }
 }
 
 /// Whether an error in the first iteration makes retrying pointless.
-fn is_in_vain(problem: &Problem) -> bool {
+fn is_permanent(problem: &Problem) -> bool {
     matches!(problem.exit, Exit::Usage | Exit::NotFound | Exit::NotAuthorised)
         || problem.code == "filter-failed"
 }
 
-fn did_not_come(condition: &str, holds: Option<bool>, looked: Option<Result<Exit, Stop>>) -> Problem {
-    let why = match looked {
+fn timeout_error(condition: &str, holds: Option<bool>, result: Option<Result<Exit, Stop>>) -> Problem {
+    let why = match result {
         Some(Err(Stop::Problem(problem))) => problem.error,
         Some(_) => "the command produced no output to evaluate".to_owned(),
         None => "no node responded before the timeout".to_owned(),
     };
     match holds {
         Some(_) => Problem::new(Exit::NotFinished, "not-yet", format!("timed out waiting for `{condition}`"))
-            .try_this("only the wait has ended; use --timeout to wait longer"),
+            .with_hint("only the wait has ended; use --timeout to wait longer"),
         None => {
             Problem::new(Exit::Unknown, "cannot-tell", format!("cannot evaluate `{condition}`")).because(why)
         }
@@ -117,35 +116,35 @@ fn did_not_come(condition: &str, holds: Option<bool>, looked: Option<Result<Exit
 }
 
 /// Displays the output of each iteration.
-struct Show {
+struct WatchDisplay {
     /// Whether to display every iteration, or only the last.
     is_shown: bool,
-    looks: u64,
+    iterations: u64,
     /// The previous notes, so that identical ones are not repeated.
     notes: String,
     interval: Duration,
 }
 
-impl Show {
-    fn look(
+impl WatchDisplay {
+    fn step(
         &mut self,
         app: &mut App,
         frame: &Frame,
-        looked: Option<&Result<Exit, Stop>>,
+        result: Option<&Result<Exit, Stop>>,
         is_last: bool,
     ) -> Result<(), Stop> {
         let mut notes = frame.notes.clone();
-        if let Some(Err(Stop::Problem(problem))) = looked {
+        if let Some(Err(Stop::Problem(problem))) = result {
             notes.push_str(&problem.to_string());
         }
-        self.looks += 1;
+        self.iterations += 1;
         if self.is_shown && app.output.is_terminal && app.output.format().is_table() {
-            let every = humantime::format_duration(self.interval);
-            app.output.draw(&format!("{}  every {every}", frame.at()), frame, &notes, self.looks == 1)?;
+            let title = format!("{}  every {}", frame.at, humantime::format_duration(self.interval));
+            app.output.draw(&title, frame, &notes, self.iterations == 1)?;
         } else if self.is_shown || is_last {
             let is_new = std::mem::replace(&mut self.notes, notes.clone()) != notes;
             let notes = if is_new { notes } else { String::new() };
-            app.output.pass_on(frame, &notes)?;
+            app.output.write_frame(frame, &notes)?;
         }
         Ok(())
     }
@@ -156,12 +155,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_did_not_come_is_told_from_what_nobody_could_tell() {
-        let late = did_not_come(".x", Some(false), Some(Ok(Exit::Degraded)));
+    fn timeout_distinguishes_false_from_unknown() {
+        let late = timeout_error(".x", Some(false), Some(Ok(Exit::Degraded)));
         assert_eq!((late.exit.code(), late.error.as_str()), (8, "timed out waiting for `.x`"));
-        let nobody = Problem::new(Exit::NoNode, "no-node", "no node can be reached");
-        let unknown = did_not_come(".x", None, Some(Err(nobody.into())));
+        let no_node = Problem::new(Exit::NoNode, "no-node", "no node can be reached");
+        let unknown = timeout_error(".x", None, Some(Err(no_node.into())));
         assert_eq!((unknown.exit.code(), unknown.cause.as_deref()), (7, Some("no node can be reached")));
-        assert_eq!(did_not_come(".x", None, None).exit.code(), 7);
+        assert_eq!(timeout_error(".x", None, None).exit.code(), 7);
     }
 }

@@ -26,14 +26,12 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-authority",
     ];
     compare(&folder("completions"), &programs, &manual::completions());
-    compare(&folder("man"), &programs, &manual::manual(cli::command()));
+    compare(&folder("man"), &programs, &cli::man_pages());
 }
 
 #[test]
-fn every_page_and_script_of_the_repository_is_carried_along() {
-    for (name, carried) in
-        [("man", manual::whole_manual(cli::command())), ("completions", manual::all_completions())]
-    {
+fn every_man_page_and_completion_is_embedded() {
+    for (name, carried) in [("man", cli::all_man_pages()), ("completions", manual::all_completions())] {
         let carried: Vec<&str> = carried.iter().map(|page| page.name.as_str()).collect();
         for file in std::fs::read_dir(folder(name)).unwrap() {
             let file = file.unwrap().file_name().into_string().unwrap();
@@ -43,6 +41,6 @@ fn every_page_and_script_of_the_repository_is_carried_along() {
 }
 
 #[test]
-fn handouts_are_understood_by_mandoc_and_the_shells() {
-    check(&manual::manual(cli::command()), &manual::completions());
+fn man_pages_and_completions_pass_syntax_checks() {
+    check(&cli::man_pages(), &manual::completions());
 }

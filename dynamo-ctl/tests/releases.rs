@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use dynamo_testkit::{Cluster, Lab, Output, await_until};
 use serde_json::Value;
 
-const OVER: &str = "50s";
+const LONG_TIMEOUT: &str = "50s";
 const LOAD_MIN: Duration = Duration::from_secs(30);
 
 const NOT_FOUND: i32 = 4;
@@ -77,15 +77,17 @@ impl Releases {
     }
 
     /// Restarts a node with another binary, and waits as the manual describes.
-    fn exchange(&self, cluster: &mut Cluster, node: usize, programs: Option<&Path>) {
+    fn swap_binary(&self, cluster: &mut Cluster, node: usize, programs: Option<&Path>) {
         self.install(None);
-        self.lab.ctl(&["node", "drain", &format!("node-{node}"), "--timeout", OVER]).expect_code(0);
+        self.lab.ctl(&["node", "drain", &format!("node-{node}"), "--timeout", LONG_TIMEOUT]).expect_code(0);
         self.install(programs);
         cluster.terminate(node);
         cluster.restart(node);
         for tools in [self.old(), None] {
             self.install(tools);
-            self.lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
+            self.lab
+                .ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT])
+                .expect_code(0);
             let key = format!("{}:{}", cluster.pid(node), tools.is_some());
             self.lab.ctl(&["put", &key, "milk"]).expect_code(0);
             assert_eq!(self.lab.ctl(&["get", &key]).expect_code(0).text(), "milk");
@@ -262,8 +264,8 @@ fn pairs(export: &str) -> Vec<String> {
 }
 
 fn failed(bench: Child) -> (u64, u64) {
-    let told: Value = serde_json::from_slice(&bench.wait_with_output().unwrap().stdout).unwrap();
-    (told["items"][0]["done"].as_u64().unwrap(), told["items"][0]["failed"].as_u64().unwrap())
+    let report: Value = serde_json::from_slice(&bench.wait_with_output().unwrap().stdout).unwrap();
+    (report["items"][0]["done"].as_u64().unwrap(), report["items"][0]["failed"].as_u64().unwrap())
 }
 
 #[test]
@@ -279,13 +281,13 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     let load_began = Instant::now();
 
     for node in [2, 3, 1] {
-        releases.exchange(&mut cluster, node, None);
+        releases.swap_binary(&mut cluster, node, None);
     }
     for node in [1, 2] {
-        releases.exchange(&mut cluster, node, releases.old());
+        releases.swap_binary(&mut cluster, node, releases.old());
     }
     let half_finished = "any(.items[]; .code == \"upgrade\")";
-    lab.ctl(&["doctor", "--until", half_finished, "--timeout", OVER]).expect_code(0);
+    lab.ctl(&["doctor", "--until", half_finished, "--timeout", LONG_TIMEOUT]).expect_code(0);
     let early = lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(9);
     assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
     if releases.has_conditional_writes_and_types() {
@@ -296,7 +298,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
         releases.check_typed_keys_are_disabled(&cluster);
     }
     for node in [1, 2] {
-        releases.exchange(&mut cluster, node, None);
+        releases.swap_binary(&mut cluster, node, None);
     }
     if releases.has_conditional_writes_and_types() {
         releases.check_features_of_0_3(&cluster, "unfinished");
@@ -311,7 +313,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     assert!(done > 1_000, "{done}");
 
     lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(0);
-    releases.exchange(&mut cluster, 3, None);
+    releases.swap_binary(&mut cluster, 3, None);
     for tools in [releases.old(), None] {
         releases.install(tools);
         assert_eq!(lab.ctl(&["get", "first", "--r", "3"]).expect_code(0).text(), "kept");
@@ -345,5 +347,5 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     );
     releases.install(None);
     cluster.restart(2);
-    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
+    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT]).expect_code(0);
 }

@@ -15,12 +15,11 @@ use std::time::{Duration, Instant as Stopwatch};
 use dynamo_core::measure::{Ending, Kind, Measure};
 use dynamo_core::row::Row;
 use dynamo_core::time::{Instant, Now, Timestamp};
-use dynamo_node::telemetry::{Archive, Observed, Recorder};
-use shared::id::{Boot, BucketId, ClusterId, Name, NodeId};
+use dynamo_node::observe::telemetry::{Archive, Observed, Recorder};
+use shared::id::{Boot, BucketId, NodeId};
 use shared::key::Key;
 use shared::wire;
-use shared::wire::look::{Counters, NodeStatus, StoreStatus, Whoami};
-use shared::wire::repair::Reaping;
+use shared::wire::node::NodeReport;
 use shared::wire::telemetry::{Resolution, Since, Start};
 
 type Failure = Box<dyn std::error::Error>;
@@ -98,44 +97,12 @@ fn at(second: u64) -> Now {
     Now { monotonic: Instant(second * 1_000_000), wall: Timestamp(1_700_000_000_000 + second * 1_000) }
 }
 
-fn observed() -> Result<Observed, Failure> {
-    let name: Name = "node-1".parse()?;
-    let whoami = Whoami {
-        cluster: ClusterId(1),
-        node: NodeId(1),
-        zone: name.clone(),
-        name,
-        address: "127.0.0.1:1".parse()?,
-        boot: Boot(1),
-        state_version: Some(5),
-        program: String::new(),
-        serial: None,
-        speaks: wire::Protocol::NEWEST,
-    };
-    let status = NodeStatus {
-        whoami,
-        uptime_ms: 0,
-        peers: Vec::new(),
-        partitions_owned: 600,
-        partitions_compared: 600,
-        reaping: Reaping::default(),
-        store: StoreStatus { records: 1_000_000, disk_used_bytes: 1 << 33, ..StoreStatus::default() },
-        counters: Counters::default(),
-        drain: None,
-        comparisons: Vec::new(),
-        lacking: Vec::new(),
-        background_percent: None,
-        vitals: None,
-    };
-    Ok(Observed {
-        status,
-        ring_version: 1,
-        transfers: Vec::new(),
-        calls_under_way: 30,
-        envelopes_dropped: 0,
-        resident_bytes: Some(1 << 28),
-        stored: Vec::new(),
-    })
+fn observed() -> Observed {
+    let mut status = NodeReport::default();
+    (status.whoami.state_version, status.memory_bytes) = (Some(5), Some(1 << 28));
+    (status.partitions_owned, status.partitions_compared) = (600, 600);
+    (status.store.records, status.store.disk_used_bytes) = (1_000_000, 1 << 33);
+    Observed { status, ring_version: 1, calls_under_way: 30, ..Observed::default() }
 }
 
 fn main() -> Result<(), Failure> {
@@ -145,23 +112,24 @@ fn main() -> Result<(), Failure> {
     let key = |number: u64| Ok(Row::new(BucketId(1), Key::new(format!("user:{number:08}:profile"))?));
     let rows = (0..KEYS).map(key).collect::<Result<Vec<Row>, Failure>>()?;
     let mut random = Random(88_172_645_463_325_252);
-    let played: Vec<Vec<Measure>> = (0..20).map(|_| traffic(operations, nodes, &rows, &mut random)).collect();
-    let observed = observed()?;
+    let workload: Vec<Vec<Measure>> =
+        (0..20).map(|_| traffic(operations, nodes, &rows, &mut random)).collect();
+    let observed = observed();
 
     let (mut recorder, mut archive) = (Recorder::new(at(0)), Archive::new(NodeId(1), Boot(1)));
     let (mut measuring, mut rolling, mut archiving) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
     let mut measured = 0;
-    for (second, measures) in (1..=SECONDS).zip(played.iter().cycle()) {
+    for (second, measures) in (1..=SECONDS).zip(workload.iter().cycle()) {
         let begun = Stopwatch::now();
         measures.iter().for_each(|measure| recorder.measure(measure));
         measuring += begun.elapsed();
         measured += measures.len();
         let observed = observed.clone();
         let begun = Stopwatch::now();
-        let over = recorder.roll(at(second));
+        let samples = recorder.roll(at(second));
         rolling += begun.elapsed();
         let begun = Stopwatch::now();
-        over.into_iter().for_each(|over| archive.add(over));
+        samples.into_iter().for_each(|samples| archive.add(samples));
         archive.complete(at(second).monotonic, Some(observed));
         archiving += begun.elapsed();
     }
@@ -180,9 +148,9 @@ fn main() -> Result<(), Failure> {
         let begun = Stopwatch::now();
         let page = archive.page(Since { resolution, start: Start::Oldest });
         let bytes = wire::encode(&page).len();
-        let taken = begun.elapsed();
+        let elapsed = begun.elapsed();
         println!(
-            "{resolution:?}: numbers {} to {}, {} bytes a sample, a page of {bytes} bytes in {taken:?}",
+            "{resolution:?}: numbers {} to {}, {} bytes a sample, a page of {bytes} bytes in {elapsed:?}",
             page.oldest,
             page.newest,
             bytes / page.samples.len().max(1),

@@ -4,54 +4,54 @@
 
 use bytes::Bytes;
 use dynamo_core::message::{Body, Envelope};
-use dynamo_core::state::Edition;
-use dynamo_transport::Tells;
+use dynamo_core::state::VersionId;
+use dynamo_transport::MessageBatch;
 use shared::id::{Boot, NodeId};
 use shared::wire::protocol::{TooOld, decode_first, encode_onto};
-use shared::wire::{NotAMessage, Protocol};
+use shared::wire::{Feature, NotAMessage, Protocol};
 
 /// A body may take one byte here and hundreds in memory, so their number is limited as well as their length.
 const BODIES_MAX: usize = 64;
 
 /// An envelope without its body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Head {
+struct Header {
     from: NodeId,
     boot: Boot,
     to: NodeId,
-    edition: Option<Edition>,
+    version_id: Option<VersionId>,
     is_draining: bool,
 }
 
 /// The framed bundles for one peer.
 #[derive(Debug, Default)]
 pub(crate) struct Bundles {
-    pub(crate) tells: Tells,
+    pub(crate) messages: MessageBatch,
     /// The header and body count of the last bundle.
-    last: Option<(Head, usize)>,
+    last: Option<(Header, usize)>,
 }
 
 impl Bundles {
     /// Adds an envelope. If it is too large for the quick stream, returns it encoded, to be sent separately.
     pub(crate) fn add(&mut self, protocol: Protocol, envelope: &Envelope) -> Result<Option<Bytes>, TooOld> {
-        let head = Head::of(envelope);
+        let header = Header::of(envelope);
         if let Some((last, bodies)) = &mut self.last
-            && *last == head
+            && *last == header
             && *bodies < bodies_max(protocol)
-            && self.tells.extend_last(|frames| encode_onto(protocol, &envelope.body, frames))
+            && self.messages.extend_last(|frames| encode_onto(protocol, &envelope.body, frames))
         {
             *bodies += 1;
             return Ok(None);
         }
-        let long = self.tells.add(|frames| encode_onto(protocol, envelope, frames))?;
+        let long = self.messages.add(|frames| encode_onto(protocol, envelope, frames))?;
         if long.is_none() {
-            self.last = Some((head, 1));
+            self.last = Some((header, 1));
         }
         Ok(long)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.tells.count() == 0
+        self.messages.count() == 0
     }
 }
 
@@ -61,36 +61,36 @@ pub(crate) fn read(
     payload: &[u8],
 ) -> impl Iterator<Item = Result<Envelope, NotAMessage>> {
     const WHAT: &str = "envelope";
-    let (mut unread, mut head, mut bodies) = (Some(payload), None::<Head>, 0);
+    let (mut unread, mut header, mut bodies) = (Some(payload), None::<Header>, 0);
     std::iter::from_fn(move || {
         let bytes = unread.take()?;
         bodies += 1;
-        let decoded = match head {
+        let decoded = match header {
             None => decode_first(protocol, WHAT, bytes),
             Some(_) if bodies > bodies_max(protocol) => {
                 Err(NotAMessage::Trailing { what: WHAT, bytes: bytes.len() })
             }
-            Some(head) => decode_first(protocol, WHAT, bytes).map(|(body, rest)| (head.with(body), rest)),
+            Some(header) => decode_first(protocol, WHAT, bytes).map(|(body, rest)| (header.with(body), rest)),
         };
         Some(decoded.map(|(envelope, rest)| {
-            (head, unread) = (Some(Head::of(&envelope)), Some(rest).filter(|rest| !rest.is_empty()));
+            (header, unread) = (Some(Header::of(&envelope)), Some(rest).filter(|rest| !rest.is_empty()));
             envelope
         }))
     })
 }
 
 fn bodies_max(protocol: Protocol) -> usize {
-    if protocol == Protocol::FIRST { 1 } else { BODIES_MAX }
+    if protocol.supports(Feature::MessageBundles) { BODIES_MAX } else { 1 }
 }
 
-impl Head {
-    fn of(&Envelope { from, boot, to, edition, is_draining, body: _ }: &Envelope) -> Self {
-        Self { from, boot, to, edition, is_draining }
+impl Header {
+    fn of(&Envelope { from, boot, to, version_id, is_draining, body: _ }: &Envelope) -> Self {
+        Self { from, boot, to, version_id, is_draining }
     }
 
     fn with(self, body: Body) -> Envelope {
-        let Self { from, boot, to, edition, is_draining } = self;
-        Envelope { from, boot, to, edition, is_draining, body }
+        let Self { from, boot, to, version_id, is_draining } = self;
+        Envelope { from, boot, to, version_id, is_draining, body }
     }
 }
 
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     fn envelope(is_draining: bool, body: Body) -> Envelope {
-        Envelope { from: NodeId(1), boot: Boot(1), to: NodeId(2), edition: None, is_draining, body }
+        Envelope { from: NodeId(1), boot: Boot(1), to: NodeId(2), version_id: None, is_draining, body }
     }
 
     /// Returns the payloads for the quick stream, and those sent separately.
@@ -114,7 +114,7 @@ mod tests {
         let mut bundles = Bundles::default();
         let long = envelopes.iter().filter_map(|envelope| bundles.add(protocol, envelope).unwrap()).collect();
         let mut decoder = FrameDecoder::new(QUICK_PAYLOAD_BYTES_MAX);
-        decoder.push(bundles.tells.frames());
+        decoder.push(bundles.messages.frames());
         (std::iter::from_fn(|| decoder.next_frame().unwrap()).map(|frame| frame.payload).collect(), long)
     }
 
@@ -123,7 +123,7 @@ mod tests {
         (prop::bool::weighted(0.1), reason_bytes).prop_map(|(is_draining, bytes)| {
             envelope(
                 is_draining,
-                Body::NotStored { op: OpId { life: 1, sequence: 1 }, reason: "x".repeat(bytes) },
+                Body::NotStored { op: OpId { incarnation: 1, sequence: 1 }, reason: "x".repeat(bytes) },
             )
         })
     }
@@ -132,7 +132,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(32))]
 
         #[test]
-        fn envelopes_arrive_as_they_were_and_short_ones_in_their_order(sent in vec(any_envelope(), 0..150)) {
+        fn envelopes_round_trip_and_small_ones_stay_ordered(sent in vec(any_envelope(), 0..150)) {
             let (quick, long) = payloads(Protocol::NEWEST, &sent);
             let heard = quick.iter().chain(&long).flat_map(|payload| read(Protocol::NEWEST, payload));
             let is_short = |sent: &Envelope| shared::wire::encode(sent).len() <= QUICK_PAYLOAD_BYTES_MAX;
@@ -142,16 +142,16 @@ mod tests {
     }
 
     #[test]
-    fn release_0_1_gets_a_frame_for_each_envelope_and_others_one_for_many() {
+    fn protocol_1_is_not_bundled() {
         let pings = vec![envelope(false, Body::Ping); BODIES_MAX + 1];
         let (old, _) = payloads(Protocol::FIRST, &pings);
-        let heard = old.iter().map(|payload| decode_from(Protocol::FIRST, "envelope", payload).unwrap());
-        assert_eq!(heard.collect::<Vec<Envelope>>(), pings);
+        let decoded = old.iter().map(|payload| decode_from(Protocol::FIRST, "envelope", payload).unwrap());
+        assert_eq!(decoded.collect::<Vec<Envelope>>(), pings);
         assert_eq!(payloads(Protocol::NEWEST, &pings).0.len(), 2);
     }
 
     #[test]
-    fn what_is_no_envelope_and_too_many_bodies_are_refused() {
+    fn rejects_malformed_and_oversized_bundles() {
         let error =
             |protocol, payload: &[u8]| read(protocol, payload).last().unwrap().unwrap_err().to_string();
         for protocol in Protocol::all() {

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::gateway::GatewayTls;
 
 /// A certificate with fewer days left triggers a warning.
-const DAYS_LOW: u64 = 14;
+const EXPIRY_WARNING_DAYS: u64 = 14;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -25,7 +25,7 @@ impl Validity {
     fn of(not_after: u64, now: u64) -> Self {
         match not_after.checked_sub(now) {
             None => Self::Expired,
-            Some(left_s) if left_s / 86_400 < DAYS_LOW => Self::ExpiresSoon,
+            Some(left_s) if left_s / 86_400 < EXPIRY_WARNING_DAYS => Self::ExpiresSoon,
             Some(_) => Self::Valid,
         }
     }
@@ -74,17 +74,17 @@ impl Expiring for Identity {
 }
 
 /// Logs the state of each new certificate, and every change of state. Ends when the sender is dropped.
-pub(crate) async fn watch(mut shown: watch::Receiver<impl Expiring>, clock: Clock) {
-    let mut said = None;
+pub(crate) async fn watch(mut certificates: watch::Receiver<impl Expiring>, clock: Clock) {
+    let mut logged = None;
     loop {
-        let (certificate, now) = (shown.borrow_and_update().clone(), clock.now());
+        let (certificate, now) = (certificates.borrow_and_update().clone(), clock.now());
         let validity = Validity::of(certificate.not_after(), now);
-        if said != Some(validity) {
+        if logged != Some(validity) {
             certificate.log(validity, now);
-            said = Some(validity);
+            logged = Some(validity);
         }
-        match timeout(POLL_INTERVAL, shown.changed()).await {
-            Ok(Ok(())) => said = None,
+        match timeout(POLL_INTERVAL, certificates.changed()).await {
+            Ok(Ok(())) => logged = None,
             Ok(Err(_)) => return,
             Err(_) => {}
         }
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_that_ends_while_the_node_runs_becomes_another_thing_to_say() {
+    fn validity_changes_as_expiry_approaches() {
         let (begin, day_s) = (Clock::system().now(), 86_400);
         let window = Window::days_from(begin, 30);
         let subject = Subject::Node { node: NodeId(1), name: "node-1".parse().unwrap() };

@@ -6,6 +6,7 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::config::Advertise;
 use crate::dev::DevArgs;
+use crate::help::TEMPLATE;
 
 const AFTER_HELP: &str = "\
 Exit status:
@@ -19,10 +20,6 @@ Exit status:
 Signals:
   SIGTERM, SIGINT  drain for drain_ms, finish the requests in flight, and stop
   SIGHUP           reload the log level, limits, CA, certificates and keys";
-
-/// The help layout. Examples come first because they answer most questions.
-pub(crate) const TEMPLATE: &str =
-    "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
 
 /// A storage node of a Dynamo cluster.
 #[derive(Debug, Parser)]

@@ -53,7 +53,7 @@ impl Alarm {
     }
 
     /// Waits until the timer fires, or forever if it is not set.
-    pub(crate) async fn rings(&mut self) {
+    pub(crate) async fn wait(&mut self) {
         if !self.is_set {
             return std::future::pending().await;
         }

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use dynamo_transport::Endpoint;
 use shared::id::NodeId;
-use shared::wire::Plane;
 use tokio::time::timeout;
 
 /// The probe timeout. An abandoned address never responds.
@@ -16,10 +15,5 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Whether a node with this node's id responds at `address`.
 pub(crate) async fn answers_at(endpoint: &Endpoint, me: NodeId, address: SocketAddr) -> bool {
-    let Ok(Ok(connection)) = timeout(TIMEOUT, endpoint.dial(address, Plane::Peer)).await else {
-        return false;
-    };
-    let is_me = connection.identity().node == Some(me);
-    connection.close("identity probe complete");
-    is_me
+    matches!(timeout(TIMEOUT, crate::seeds::identify(endpoint, address)).await, Ok(Ok(node)) if node == me)
 }

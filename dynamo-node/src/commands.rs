@@ -9,13 +9,13 @@ use crate::cli::{Cli, ConfigArgs, RunArgs};
 use crate::fatal::{Exit, FatalError};
 use crate::pid_file::PidFile;
 use crate::preflight::{self, Checked};
-use crate::shutdown::Signals;
-use crate::{Config, Daemon, telemetry};
+use crate::signals::Signals;
+use crate::{Config, Daemon, logging};
 
 /// Runs a node until a signal stops it.
 pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     let config = Config::read_with(&args.source.config, args.source.advertise.clone())?;
-    telemetry::start(args.log_level.as_deref(), &config.log)?;
+    logging::start(args.log_level.as_deref(), &config.log)?;
     if let Some(warning) = config.memory_warning() {
         tracing::warn!("{warning}");
     }
@@ -29,11 +29,9 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
         1 => Builder::new_current_thread().enable_all().build(),
         threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
     };
-    let runtime = threads.map_err(|error| FatalError {
-        exit: Exit::Failed,
-        error: "cannot start the node's threads".into(),
-        cause: error.to_string(),
-        hint: "raise the thread limit (ulimit -u)".into(),
+    let runtime = threads.map_err(|error| {
+        let hint = "raise the thread limit (ulimit -u)";
+        FatalError::new(Exit::Failed, "cannot start the node's threads", &error, hint)
     })?;
     let pid_file = config.pid_file.clone();
     let result = runtime.block_on(async {

@@ -22,9 +22,9 @@ pub(crate) struct Completions {
 
 #[derive(Debug)]
 struct Queues {
-    of_shards: Vec<Queue>,
+    shard_queues: Vec<Queue>,
     /// These come after everything in the shard queues.
-    of_node: Queue,
+    node_queue: Queue,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -35,34 +35,35 @@ struct Queue {
 
 impl Completions {
     pub(crate) fn new(shards: ShardCount) -> Self {
-        let queues = Queues { of_shards: vec![Queue::default(); shards.get()], of_node: Queue::default() };
+        let queues =
+            Queues { shard_queues: vec![Queue::default(); shards.get()], node_queue: Queue::default() };
         Self { shards, queues: Mutex::new(queues) }
     }
 
     /// Queues a batch, and calls `wake` for each shard that must act, or with `None` for the node.
-    pub(crate) fn add(&self, told: Vec<Completion>, wake: impl Fn(Option<ShardId>)) {
+    pub(crate) fn add(&self, incoming: Vec<Completion>, wake: impl Fn(Option<ShardId>)) {
         let shard_of = |completion: &Completion| completion.shard(self.shards);
-        let Some(first) = told.first().map(shard_of) else { return };
-        let is_for_node = told.iter().any(|completion| shard_of(completion).is_none());
-        let is_mixed = told.iter().any(|completion| shard_of(completion) != first);
+        let Some(first) = incoming.first().map(shard_of) else { return };
+        let is_for_node = incoming.iter().any(|completion| shard_of(completion).is_none());
+        let is_mixed = incoming.iter().any(|completion| shard_of(completion) != first);
         let mut queues = self.lock();
-        let is_for_node = is_for_node || !queues.of_node.batches.is_empty();
+        let is_for_node = is_for_node || !queues.node_queue.batches.is_empty();
         let mut woken = Vec::new();
         let mut push = |shard: Option<ShardId>, batch: Vec<Completion>| {
-            let Queues { of_shards, of_node } = &mut *queues;
-            let queue = shard.and_then(|shard| of_shards.get_mut(shard.index())).unwrap_or(of_node);
+            let Queues { shard_queues, node_queue } = &mut *queues;
+            let queue = shard.and_then(|shard| shard_queues.get_mut(shard.index())).unwrap_or(node_queue);
             let is_urgent = shard.is_none() || !batch.iter().all(Completion::can_wait_for_sync);
             woken.extend((is_urgent && !queue.is_woken).then_some(shard));
             queue.is_woken |= is_urgent;
             queue.batches.push(batch);
         };
         if is_for_node || !is_mixed {
-            push(first.filter(|_| !is_for_node), told);
+            push(first.filter(|_| !is_for_node), incoming);
         } else {
             let mut sorted = vec![Vec::new(); self.shards.get()];
-            for completion in told {
+            for completion in incoming {
                 let batch = shard_of(&completion).and_then(|shard| sorted.get_mut(shard.index()));
-                batch.expect("each is for a shard of this node").push(completion);
+                batch.expect("the shard exists").push(completion);
             }
             let sorted = self.shards.ids().zip(sorted).filter(|(_, batch)| !batch.is_empty());
             sorted.for_each(|(shard, batch)| push(Some(shard), batch));
@@ -73,13 +74,13 @@ impl Completions {
 
     /// Takes a shard's completions. The shard must handle them before the node's next turn.
     pub(crate) fn take(&self, shard: ShardId) -> Batches {
-        self.lock().of_shards.get_mut(shard.index()).map(std::mem::take).unwrap_or_default().batches
+        self.lock().shard_queues.get_mut(shard.index()).map(std::mem::take).unwrap_or_default().batches
     }
 
     /// Takes the completions of all queues, for the node's turn.
     pub(crate) fn take_all(&self) -> Batches {
-        let Queues { of_shards, of_node } = &mut *self.lock();
-        of_shards.iter_mut().chain([of_node]).flat_map(|queue| std::mem::take(queue).batches).collect()
+        let Queues { shard_queues, node_queue } = &mut *self.lock();
+        shard_queues.iter_mut().chain([node_queue]).flat_map(|queue| std::mem::take(queue).batches).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Queues> {
@@ -105,11 +106,11 @@ mod tests {
     }
 
     #[test]
-    fn no_shard_hears_anything_before_a_loss_that_was_told_earlier() {
+    fn loss_report_is_a_barrier_for_shards() {
         let shards = ShardCount::up_to(2);
         let [one, other] = shards.ids().collect::<Vec<_>>()[..] else { panic!("there are two") };
         let (completions, woken) = (Completions::new(shards), RefCell::new(Vec::new()));
-        let add = |told| completions.add(told, |who| woken.borrow_mut().push(who));
+        let add = |incoming| completions.add(incoming, |who| woken.borrow_mut().push(who));
         let lost = Completion::Lost(TokenRange { first: Token(0), last: Token(9) });
         add(vec![synced(one, 0), synced(other, 0), synced(one, 1)]);
         add(vec![lost.clone()]);

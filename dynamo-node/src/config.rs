@@ -5,6 +5,7 @@
 
 mod advertise;
 mod error;
+pub mod log_level;
 mod memory;
 mod quantities;
 mod seed;
@@ -19,13 +20,12 @@ use serde::{Deserialize, Serialize};
 use shared::id::Name;
 
 use crate::gateway::GatewayConfig;
+use crate::observe::process::cgroup_limit;
 use crate::store::StoreConfig;
-use crate::telemetry;
 pub use advertise::Advertise;
 pub use error::ConfigError;
 use error::Document;
-pub(crate) use memory::cgroup_limit;
-pub use seed::{InvalidSeed, Seed};
+pub use seed::Seed;
 pub use settings::RELOADABLE;
 
 /// The contents of the configuration file.
@@ -169,8 +169,9 @@ impl Default for Log {
 impl Config {
     /// The number of worker threads.
     pub fn threads(&self) -> usize {
-        let by_machine = || std::thread::available_parallelism().map_or(1, |processors| processors.get() / 2);
-        self.threads.map_or_else(|| by_machine().clamp(1, 8), |threads| threads.get().into())
+        let half_of_cpus =
+            || std::thread::available_parallelism().map_or(1, |processors| processors.get() / 2);
+        self.threads.map_or_else(|| half_of_cpus().clamp(1, 8), |threads| threads.get().into())
     }
 
     /// Reads and validates a configuration file. Relative paths in it are resolved against its directory.
@@ -202,29 +203,23 @@ impl Config {
         config.is_advertise_overridden = advertise.is_some();
         config.advertise = advertise.or(config.advertise);
         config.check(&document)?;
-        let folder = path.parent().unwrap_or(Path::new(""));
-        config.check_homes(&document, folder)?;
-        for path in [&mut config.data_dir, &mut config.tls.ca, &mut config.tls.cert, &mut config.tls.key] {
-            *path = folder.join(&path);
-        }
-        for path in
-            [&mut config.pid_file, &mut config.gateway.cert, &mut config.gateway.key].into_iter().flatten()
-        {
-            *path = folder.join(&path);
-        }
+        let dir = path.parent().unwrap_or(Path::new(""));
+        config.resolve_paths(&document, dir)?;
         Ok(config)
     }
 
     /// Validates the constraints that types cannot express, including those between settings.
     fn check(&self, document: &Document<'_>) -> Result<(), ConfigError> {
         if self.data_dir.as_os_str().is_empty() {
-            return Err(document.invalid(
-                &["data_dir"],
-                "data_dir is empty",
-                "set it to a directory, such as /var/lib/dynamo",
-            ));
+            let hint = "set it to a directory, such as /var/lib/dynamo";
+            return Err(document.invalid(&["data_dir"], "data_dir is empty", hint));
         }
-        self.check_addresses(document)?;
+        if self.advertise.is_none() && self.listen.ip().is_unspecified() {
+            let reason = format!("listen is the wildcard address {}, so advertise is required", self.listen);
+            let example = format!("10.0.0.1:{}", self.listen.port());
+            let hint = format!("add the address that peers should connect to: advertise = \"{example}\"");
+            return Err(document.invalid(&["listen"], &reason, &hint));
+        }
         self.check_times(document)?;
         if let Some(listen) =
             self.http.listen.filter(|listen| !listen.ip().is_loopback() && !self.http.allow_remote)
@@ -244,74 +239,57 @@ impl Config {
                 self.gateway.addresses().find(|address| is_on && !address.ip().is_loopback())
             {
                 let reason = format!("gateway.{key} is true, but {address} is not a loopback address");
-                return Err(document.invalid(
-                    &["gateway", key],
-                    &reason,
-                    "remove the setting, or listen on 127.0.0.1",
-                ));
+                let hint = "remove the setting, or listen on 127.0.0.1";
+                return Err(document.invalid(&["gateway", key], &reason, hint));
             }
         }
         if self.gateway.cert.is_some() != self.gateway.key.is_some() {
             let (given, missing) =
                 if self.gateway.cert.is_some() { ("cert", "key") } else { ("key", "cert") };
             let reason = format!("gateway.{given} is set without gateway.{missing}");
-            return Err(document.invalid(
-                &["gateway", given],
-                &reason,
-                "set both, or neither to use the node's certificate",
-            ));
+            let hint = "set both, or neither to use the node's certificate";
+            return Err(document.invalid(&["gateway", given], &reason, hint));
         }
         if self.drain_ms > 20_000 {
-            return Err(document.invalid(
-                &["drain_ms"],
-                "drain_ms is too long: shutdown must finish within 35 seconds",
-                "set it to \"20s\" or less",
-            ));
+            let reason = "drain_ms is too long: shutdown must finish within 35 seconds";
+            return Err(document.invalid(&["drain_ms"], reason, "set it to \"20s\" or less"));
         }
         self.check_zeros(document)?;
-        if let Err(reason) = telemetry::filter(&self.log.level) {
+        if let Err(reason) = log_level::filter(&self.log.level) {
             let hint = "use error, warn, info, debug or trace";
             return Err(document.invalid(&["log", "level"], &reason.to_string(), hint));
         }
         Ok(())
     }
 
+    /// Makes paths relative to `dir`.
+    ///
     /// Rejects paths that start with `~`, which only shells expand, unless a directory of that name exists.
     /// Otherwise one would be created next to the file.
-    fn check_homes(&self, document: &Document<'_>, folder: &Path) -> Result<(), ConfigError> {
-        let paths: [(&[&str], Option<&PathBuf>); 7] = [
-            (&["data_dir"], Some(&self.data_dir)),
-            (&["pid_file"], self.pid_file.as_ref()),
-            (&["tls", "ca"], Some(&self.tls.ca)),
-            (&["tls", "cert"], Some(&self.tls.cert)),
-            (&["tls", "key"], Some(&self.tls.key)),
-            (&["gateway", "cert"], self.gateway.cert.as_ref()),
-            (&["gateway", "key"], self.gateway.key.as_ref()),
+    fn resolve_paths(&mut self, document: &Document<'_>, dir: &Path) -> Result<(), ConfigError> {
+        let paths: [(&[&str], Option<&mut PathBuf>); 7] = [
+            (&["data_dir"], Some(&mut self.data_dir)),
+            (&["pid_file"], self.pid_file.as_mut()),
+            (&["tls", "ca"], Some(&mut self.tls.ca)),
+            (&["tls", "cert"], Some(&mut self.tls.cert)),
+            (&["tls", "key"], Some(&mut self.tls.key)),
+            (&["gateway", "cert"], self.gateway.cert.as_mut()),
+            (&["gateway", "key"], self.gateway.key.as_mut()),
         ];
         for (key, path) in paths {
-            let Some(below) = path.and_then(|path| path.strip_prefix("~").ok()) else { continue };
-            if folder.join("~").exists() {
+            let Some(path) = path else { continue };
+            let Some(below) = path.strip_prefix("~").ok().filter(|_| !dir.join("~").exists()) else {
+                *path = dir.join(&path);
                 continue;
-            }
+            };
             let name = key.join(".");
-            let meant = std::env::home_dir().unwrap_or_else(|| "/home/you".into()).join(below);
+            let expanded = std::env::home_dir().unwrap_or_else(|| "/home/you".into()).join(below);
             let reason = format!("{name} starts with `~`, which is not expanded");
-            let hint = format!("use the full path: {} = \"{}\"", key.last().unwrap_or(&""), meant.display());
+            let hint =
+                format!("use the full path: {} = \"{}\"", key.last().unwrap_or(&""), expanded.display());
             return Err(document.invalid(key, &reason, &hint));
         }
         Ok(())
-    }
-
-    fn check_addresses(&self, document: &Document<'_>) -> Result<(), ConfigError> {
-        let example = format!("10.0.0.1:{}", self.listen.port());
-        match self.advertise {
-            None if self.listen.ip().is_unspecified() => Err(document.invalid(
-                &["listen"],
-                &format!("listen is the wildcard address {}, so advertise is required", self.listen),
-                &format!("add the address that peers should connect to: advertise = \"{example}\""),
-            )),
-            _ => Ok(()),
-        }
     }
 
     fn check_zeros(&self, document: &Document<'_>) -> Result<(), ConfigError> {
@@ -319,7 +297,7 @@ impl Config {
         let store = error::numbers_of(&self.store).map(|(key, number)| ("store", key, number));
         let gateway = error::numbers_of(&self.gateway).map(|(key, number)| ("gateway", key, number));
         for (table, key, number) in core.chain(store).chain(gateway) {
-            if number == 0 && !ZERO_IS_FINE.contains(&key.as_str()) {
+            if number == 0 && !ZERO_ALLOWED.contains(&key.as_str()) {
                 return Err(document.invalid(&[table, &key], &format!("{key} is 0"), "set it to at least 1"));
             }
         }
@@ -347,7 +325,7 @@ impl Config {
 }
 
 /// Settings for which 0 is valid, and means none.
-const ZERO_IS_FINE: [&str; 5] =
+const ZERO_ALLOWED: [&str; 5] =
     ["repair_linger_ms", "skew_max_ms", "hint_bytes_max", "disk_free_bytes_min", "cache_bytes"];
 
 fn default_listen() -> SocketAddr {
@@ -355,5 +333,5 @@ fn default_listen() -> SocketAddr {
 }
 
 fn default_zone() -> Name {
-    "default".parse().expect("it is a name")
+    "default".parse().expect("a valid name")
 }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use dynamo_client::findings::viewpoint::summary;
-use dynamo_core::durable::Me;
+use dynamo_core::durable::NodeIdentity;
 use dynamo_core::effect::Effects;
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::ShardCount;
@@ -17,26 +17,27 @@ use dynamo_core::time::Instant;
 use dynamo_transport::{Clock, Credentials, CredentialsError, Endpoint, Identity, LinkError, Role, Settings};
 use shared::id::{Name, NodeId};
 use shared::wire::cluster::Program;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 use crate::audit::Audit;
-use crate::certificate;
 use crate::clocks::Clocks;
-use crate::clone_check;
 use crate::config::{Advertise, Config, Tls};
+use crate::context::ServerContext;
+use crate::control::PendingCommand;
 use crate::fatal::{Exit, FatalError};
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
 use crate::inbox::{self, Dispatcher, NodeEvent};
-use crate::lifecycle::Lifecycle;
+use crate::observe::archiver::Archiver;
+use crate::observe::http::MetricsServer;
+use crate::observe::telemetry::{Archive, Recorder};
+use crate::observe::vitals::Monitor;
+use crate::observe::{process, usage};
 use crate::peers::Peers;
 use crate::reload::LiveConfig;
-use crate::runtime::{Ended, Runtime, Worker};
-use crate::server::{self, ServerContext};
+use crate::runtime::{Runtime, StopReason, Worker};
 use crate::store::{OpenError, Opened, Store, files};
-use crate::telemetry::http::MetricsServer;
-use crate::telemetry::{Archive, ArchiveHandle, Archiver, Recorder};
-use crate::vitals::{Monitor, machine};
+use crate::{certificate, clone_check, machine, server};
 
 /// How long in-flight responses get to be sent before connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
@@ -58,16 +59,10 @@ pub enum StartError {
     GatewayCertificate(CredentialsError),
     /// The advertised host name has no usable address.
     #[error("cannot advertise {name}: {source}")]
-    Advertise {
-        name: Advertise,
-        source: std::io::Error,
-    },
+    Advertise { name: Advertise, source: std::io::Error },
     /// The certificate is valid, but was not issued to a node.
     #[error("{path} is not a node certificate: it was issued to {identity}", path = .path.display())]
-    NotANode {
-        path: PathBuf,
-        identity: Box<Identity>,
-    },
+    NotANode { path: PathBuf, identity: Box<Identity> },
     /// The listen address cannot be bound.
     #[error(transparent)]
     Address(#[from] LinkError),
@@ -91,16 +86,10 @@ pub enum StartError {
     },
     /// The address for metrics and health checks cannot be bound.
     #[error("cannot listen for HTTP on {address}: {source}")]
-    Http {
-        address: SocketAddr,
-        source: std::io::Error,
-    },
+    Http { address: SocketAddr, source: std::io::Error },
     /// A gateway address cannot be bound.
     #[error("cannot bind the gateway to {address}: {source}")]
-    Gateway {
-        address: SocketAddr,
-        source: std::io::Error,
-    },
+    Gateway { address: SocketAddr, source: std::io::Error },
     /// A node with the same id is running at another address.
     #[error(
         "node {name} is already running at {address}; this machine is a clone, or has a copy of its \
@@ -155,8 +144,11 @@ impl From<StartError> for FatalError {
             StartError::Address(_) => (Exit::Address, "set `listen` to an address of this machine"),
             StartError::Gateway { .. } => (Exit::Address, "change or remove the address in [gateway]"),
             StartError::Http { .. } => (Exit::Address, "change or remove `listen` in [http]"),
-            StartError::Store(_) | StartError::Audit { .. } if files::are_used_up(&error.to_string()) => {
-                (Exit::DataDirectory, files::USED_UP)
+            StartError::Store(error) if error.is_out_of_files() => {
+                (Exit::DataDirectory, files::EXHAUSTED_ADVICE)
+            }
+            StartError::Audit { source, .. } if files::are_exhausted(source) => {
+                (Exit::DataDirectory, files::EXHAUSTED_ADVICE)
             }
             StartError::Store(_) | StartError::Audit { .. } => {
                 (Exit::DataDirectory, "check `data_dir` in the configuration")
@@ -168,7 +160,7 @@ impl From<StartError> for FatalError {
             ),
             StartError::NoEntropy(_) | StartError::Interrupted(_) => (Exit::Failed, "restart the node"),
         };
-        Self { exit, error: "the node cannot start".into(), cause: error.to_string(), hint: hint.into() }
+        Self::new(exit, "the node cannot start", &error, hint)
     }
 }
 
@@ -179,17 +171,19 @@ pub struct Daemon {
     gateway_config: GatewayConfig,
     identity: Identity,
     /// Publishes the current certificate to the expiry monitor.
-    shown: watch::Sender<Identity>,
+    certificate_updates: watch::Sender<Identity>,
     endpoint: Endpoint,
     pub(crate) server: Arc<ServerContext>,
     pub(crate) config: LiveConfig,
+    /// Reload commands. The signal loop takes the receiver.
+    pub(crate) reloads: Option<mpsc::UnboundedReceiver<PendingCommand>>,
     /// Accepts QUIC connections.
-    accepting: JoinHandle<()>,
+    accept_task: JoinHandle<()>,
     /// Records connections that the transport rejects in the audit log.
-    noting: JoinHandle<()>,
+    rejections_task: JoinHandle<()>,
     /// Refreshes the bucket usage.
-    usage: JoinHandle<()>,
-    runtime: JoinHandle<(Ended, Store)>,
+    usage_task: JoinHandle<()>,
+    runtime: JoinHandle<(StopReason, Store)>,
     /// Taken during graceful shutdown.
     audit: Option<Audit>,
     http: Option<MetricsServer>,
@@ -199,9 +193,9 @@ pub struct Daemon {
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        self.accepting.abort();
-        self.noting.abort();
-        self.usage.abort();
+        self.accept_task.abort();
+        self.rejections_task.abort();
+        self.usage_task.abort();
         self.runtime.abort();
     }
 }
@@ -225,7 +219,7 @@ impl Daemon {
         let address = blocking(move || advertised(advertise.as_ref(), listen)).await??;
         let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::up_to(config.threads()));
         let opened = open(&config, &identity, node, dispatcher.clone()).await?;
-        let me = Me {
+        let me = NodeIdentity {
             cluster: identity.cluster,
             node,
             name: identity.name.clone(),
@@ -233,11 +227,12 @@ impl Daemon {
             zone: config.zone.clone(),
             program: Program::this(),
         };
-        let declared = opened.durable.kept.as_ref().and_then(|kept| kept.declared.state.members.get(&node));
-        if let Some(declared) = declared.map(|member| member.address).filter(|declared| *declared != address)
-            && clone_check::answers_at(&endpoint, node, declared).await
+        let state = opened.durable.persisted.as_ref().map(|persisted| &persisted.metadata.state);
+        if let Some(old_address) = state.and_then(|state| Some(state.members.get(&node)?.address))
+            && old_address != address
+            && clone_check::answers_at(&endpoint, node, old_address).await
         {
-            return Err(StartError::Cloned { name: me.name, address: declared });
+            return Err(StartError::Cloned { name: me.name, address: old_address });
         }
         tracing::info!(
             name = %me.name, %node, cluster = %me.cluster, listen = %endpoint.local_addr(), advertise = %address,
@@ -245,40 +240,37 @@ impl Daemon {
             corruptions = Some(opened.store.integrity().corruptions).filter(|&count| count > 0),
             "node {} is ready", me.name,
         );
-        let (shown, watched) = watch::channel(identity.clone());
+        let (certificate_updates, watched) = watch::channel(identity.clone());
         tokio::spawn(certificate::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
         server.lifecycle.watch_outdated(opened.store.outdated_flag());
-        crate::info::process::prepare();
-        server.info.backups.load(&config.data_dir);
+        process::prepare();
+        server.backups.load(&config.data_dir);
         let live = LiveConfig::new(&config, &server);
-        let usage = crate::usage::start(Arc::clone(&server), opened.store.usage(), endpoint.clone());
-        let runtime = assemble(&config, me, opened, &endpoint, &server)?;
-        runtime.archiver.set_clients(Arc::clone(&server.clients));
+        let (service, metadata) = (Arc::clone(&server.usage), server.metadata.subscribe());
+        let usage = usage::start(service, node, metadata, opened.store.usage(), endpoint.clone());
+        let (reload_sender, reloads) = mpsc::unbounded_channel();
+        let runtime = build_runtime(&config, me, opened, &endpoint, &server, reload_sender)?;
         runtime.update_readiness();
-        let http = match config.http.listen {
-            Some(listen) => {
-                Some(start_http(listen, runtime.archiver.handle(), Arc::clone(&server.lifecycle)).await?)
-            }
-            None => None,
-        };
-        server.declared.send_replace(runtime.node.declared().cloned());
+        let http = start_http(&config, &runtime).await?;
+        server.metadata.send_replace(runtime.node.metadata().cloned());
         let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?).await;
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
         tokio::spawn(certificate::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {
             gateway,
             config: live,
+            reloads: Some(reloads),
             drain: Duration::from_millis(config.drain_ms),
             gateway_config: config.gateway,
             tls: config.tls,
             identity,
-            shown,
-            accepting: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&server))),
-            noting: tokio::spawn(server::rejections::record(endpoint.clone(), audit.auditor())),
+            certificate_updates,
+            accept_task: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&server))),
+            rejections_task: tokio::spawn(server::rejections::record(endpoint.clone(), audit.auditor())),
             runtime: tokio::spawn(runtime.run(inboxes)),
-            usage: tokio::spawn(usage),
+            usage_task: tokio::spawn(usage),
             audit: Some(audit),
             http,
             endpoint,
@@ -296,10 +288,6 @@ impl Daemon {
         self.http.as_ref().map(MetricsServer::address)
     }
 
-    pub(crate) fn lifecycle(&self) -> Arc<Lifecycle> {
-        Arc::clone(&self.server.lifecycle)
-    }
-
     /// The identity in the node's certificate.
     pub fn identity(&self) -> &Identity {
         &self.identity
@@ -315,9 +303,10 @@ impl Daemon {
             .map_err(StartError::GatewayCertificate)?;
         self.endpoint.reload(&credentials)?;
         self.gateway.reload(gateway_tls);
+        let renewed = NodeEvent::CertificateRenewed(summary(credentials.identity()));
         // Fails only if the runtime has exited.
-        let _ = self.server.dispatcher.done.send(NodeEvent::Renewed(summary(credentials.identity())));
-        self.shown.send_replace(credentials.identity().clone());
+        _ = self.server.dispatcher.control.send(renewed);
+        self.certificate_updates.send_replace(credentials.identity().clone());
         Ok(())
     }
 
@@ -330,8 +319,8 @@ impl Daemon {
         // Not awaited: closing the store joins its threads, which may be stuck.
         tokio::task::spawn_blocking(move || store.close());
         match ended {
-            Ended::Poisoned(reason) => Fault::Store(reason),
-            Ended::Stopped => Fault::Defect("the runtime exited unexpectedly".into()),
+            StopReason::Poisoned(reason) => Fault::Store(reason),
+            StopReason::Stopped => Fault::Defect("the runtime exited unexpectedly".into()),
         }
     }
 
@@ -339,14 +328,14 @@ impl Daemon {
     /// five seconds, and closes the store.
     pub async fn stop(mut self) -> Result<(), Fault> {
         self.server.lifecycle.begin_stop();
-        if self.server.dispatcher.done.send(NodeEvent::Drain).is_ok() {
+        if self.server.dispatcher.control.send(NodeEvent::Drain).is_ok() {
             tokio::time::sleep(self.drain.max(DRAIN_MIN)).await;
         }
         self.gateway.stop().await;
         self.server.is_stopping.store(true, Relaxed);
-        self.accepting.abort();
+        self.accept_task.abort();
         // If the runtime has already exited, no requests are in flight.
-        let _ = self.server.dispatcher.done.send(NodeEvent::Stop);
+        let _ = self.server.dispatcher.control.send(NodeEvent::Stop);
         let (ended, store) = (&mut self.runtime).await.map_err(|error| Fault::Defect(error.to_string()))?;
         if let Some(audit) = self.audit.take() {
             // Admin responses wait for their audit entries, so flush those before closing connections.
@@ -357,7 +346,7 @@ impl Daemon {
         if let Some(http) = self.http.take() {
             http.stop().await;
         }
-        if let Ended::Poisoned(reason) = ended {
+        if let StopReason::Poisoned(reason) = ended {
             return Err(Fault::Store(reason));
         }
         blocking(move || store.close()).await.map_err(|error| Fault::Defect(error.to_string()))
@@ -383,16 +372,12 @@ pub(crate) fn advertised(
     name.resolve(listen).map_err(|source| StartError::Advertise { name: name.clone(), source })
 }
 
-async fn start_http(
-    listen: SocketAddr,
-    handle: ArchiveHandle,
-    lifecycle: Arc<Lifecycle>,
-) -> Result<MetricsServer, StartError> {
-    let http = MetricsServer::start(listen, handle, lifecycle)
-        .await
-        .map_err(|source| StartError::Http { address: listen, source })?;
+async fn start_http(config: &Config, runtime: &Runtime) -> Result<Option<MetricsServer>, StartError> {
+    let Some(address) = config.http.listen else { return Ok(None) };
+    let http = MetricsServer::start(address, runtime.archiver.clone(), Arc::clone(&runtime.server.lifecycle));
+    let http = http.await.map_err(|source| StartError::Http { address, source })?;
     tracing::info!(address = %http.address(), "serving /metrics, /health/live and /health/ready over HTTP");
-    Ok(http)
+    Ok(Some(http))
 }
 
 async fn open(
@@ -408,24 +393,24 @@ async fn open(
 
 async fn open_audit(config: &Config, opened: &Opened) -> Result<Audit, StartError> {
     let (dir, boot) = (config.data_dir.clone(), opened.durable.boot);
-    let start = format!("node started (boot {boot}, version {})", env!("CARGO_PKG_VERSION"));
-    let audit = blocking(move || Audit::open(&dir, &start)).await?;
+    let audit = blocking(move || Audit::open(&dir, boot)).await?;
     audit.map_err(|source| StartError::Audit { path: config.data_dir.clone(), source })
 }
 
-fn assemble(
+fn build_runtime(
     config: &Config,
-    me: Me,
+    me: NodeIdentity,
     Opened { store, durable }: Opened,
     endpoint: &Endpoint,
     server: &Arc<ServerContext>,
+    reloads: mpsc::UnboundedSender<PendingCommand>,
 ) -> Result<Runtime, StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)?;
     let (clocks, mut effects) = (Clocks::new(), Effects::default());
     let own = [me.address, endpoint.local_addr()];
     let peers = Peers::new(own, endpoint.clone(), Arc::clone(server), &config.seeds);
-    let archiver = Archiver::start(Archive::new(me.node, durable.boot));
+    let archiver = Archiver::start(Archive::new(me.node, durable.boot), Arc::clone(&server.clients));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let monitor =
         Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
@@ -434,7 +419,7 @@ fn assemble(
     let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);
     let workers = shards.ids().map(|id| Mutex::new(Worker::new(id, now, seeds.draw_block())));
     // Set before serving, because audit entries record the metadata version that a request saw.
-    server.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
+    server.state_version.store(node.metadata().map_or(0, |metadata| metadata.state.version), Relaxed);
     Ok(Runtime {
         node,
         store,
@@ -444,18 +429,16 @@ fn assemble(
         clocks,
         workers: workers.collect(),
         effects,
-        waiting: HashMap::new(),
+        queries: HashMap::new(),
+        commands: HashMap::new(),
+        reloads,
         calls: 0,
         recorder: Recorder::new(now),
         archiver,
         transfers: Vec::new(),
-        background: None,
-        conditional: crate::telemetry::conditional::Conditional::default(),
-        auditor: server.auditor.clone(),
-        audited: HashMap::new(),
-        load_at: Instant::default(),
-        stop_by: None,
-        described: monitor.machine.clone(),
+        next_load_report: Instant::default(),
+        stop_deadline: None,
+        sent_machine: monitor.machine.clone(),
         monitor: Box::new(monitor),
     })
 }
@@ -498,7 +481,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn numbers_and_health_are_told_over_http_where_that_is_wanted() {
+    async fn serves_metrics_and_health_when_enabled() {
         let home = tempfile::tempdir().unwrap();
         let mut config = config(home.path());
         config.http.listen = Some(([127, 0, 0, 1], 0).into());
@@ -523,11 +506,11 @@ mod tests {
         daemon.stop().await.unwrap();
         // A process forked by another test inherits the socket until it calls exec.
         let closed = async { while tokio::net::TcpStream::connect(address).await.is_ok() {} };
-        tokio::time::timeout(Duration::from_secs(20), closed).await.expect("the port is given back");
+        tokio::time::timeout(Duration::from_secs(20), closed).await.expect("the port is released");
     }
 
     #[tokio::test]
-    async fn callers_over_http_that_say_nothing_keep_nobody_out() {
+    async fn idle_connections_do_not_block_health_checks() {
         let home = tempfile::tempdir().unwrap();
         let mut config = config(home.path());
         config.http.listen = Some(([127, 0, 0, 1], 0).into());
@@ -538,7 +521,7 @@ mod tests {
             silent.push(tokio::net::TcpStream::connect(address).await.unwrap());
         }
         let answer = tokio::time::timeout(Duration::from_mins(1), fetch(address, "GET /health/live")).await;
-        assert_eq!(answer.expect("it is answered before all of them are given up"), (200, "ok\n".to_owned()));
+        assert_eq!(answer.expect("a response despite the idle connections"), (200, "ok\n".to_owned()));
     }
 
     #[test]
@@ -550,7 +533,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_store_that_has_failed_ends_the_node_with_exit_code_5() {
+    async fn store_failure_exits_with_status_5() {
         let home = tempfile::tempdir().unwrap();
         let mut daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());
@@ -563,7 +546,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_store_that_fails_while_the_node_stops_is_not_passed_over() {
+    async fn store_failure_during_shutdown_is_reported() {
         let home = tempfile::tempdir().unwrap();
         let daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());

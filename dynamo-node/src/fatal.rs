@@ -4,37 +4,31 @@ use std::fmt;
 use std::process::ExitCode;
 
 use crate::config::ConfigError;
-use crate::telemetry::{InvalidLevel, VARIABLE};
+use crate::config::log_level::InvalidLevel;
+use crate::logging::VARIABLE;
 
 /// The exit statuses of `dynamo-node`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
     /// Success.
-    Done,
+    Done = 0,
     /// Any other failure.
-    Failed,
+    Failed = 1,
     /// The configuration, a certificate or a key is invalid. Correcting the clock may make a certificate
     /// valid.
-    Configuration,
+    Configuration = 2,
     /// The data directory cannot be used, or is another node's.
-    DataDirectory,
+    DataDirectory = 3,
     /// The address is taken or cannot be bound.
-    Address,
+    Address = 4,
     /// The store failed at run time.
-    Poisoned,
+    Poisoned = 5,
 }
 
 impl Exit {
     /// The numeric exit status.
     pub fn code(self) -> u8 {
-        match self {
-            Self::Done => 0,
-            Self::Failed => 1,
-            Self::Configuration => 2,
-            Self::DataDirectory => 3,
-            Self::Address => 4,
-            Self::Poisoned => 5,
-        }
+        self as u8
     }
 }
 
@@ -57,6 +51,12 @@ pub struct FatalError {
     pub hint: String,
 }
 
+impl FatalError {
+    pub(crate) fn new(exit: Exit, error: &str, cause: &impl ToString, hint: &str) -> Self {
+        Self { exit, error: error.to_owned(), cause: cause.to_string(), hint: hint.to_owned() }
+    }
+}
+
 impl fmt::Display for FatalError {
     /// Always three lines, even if a field contains line breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -66,29 +66,20 @@ impl fmt::Display for FatalError {
     }
 }
 
-fn one_line(words: &str) -> String {
-    words.split_whitespace().collect::<Vec<_>>().join(" ")
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 impl From<ConfigError> for FatalError {
     fn from(error: ConfigError) -> Self {
-        Self {
-            exit: Exit::Configuration,
-            error: "cannot load the configuration".into(),
-            cause: error.to_string(),
-            hint: error.hint(),
-        }
+        Self::new(Exit::Configuration, "cannot load the configuration", &error, &error.hint())
     }
 }
 
 impl From<InvalidLevel> for FatalError {
     fn from(error: InvalidLevel) -> Self {
-        Self {
-            exit: Exit::Configuration,
-            error: "cannot set up logging".into(),
-            cause: error.to_string(),
-            hint: format!("set --log-level, {VARIABLE} or [log] level to error, warn, info, debug or trace"),
-        }
+        let hint = format!("set --log-level, {VARIABLE} or [log] level to error, warn, info, debug or trace");
+        Self::new(Exit::Configuration, "cannot set up logging", &error, &hint)
     }
 }
 
@@ -97,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trouble_has_three_lines_whatever_its_words() {
+    fn fatal_error_always_prints_three_lines() {
         let fatal = FatalError {
             exit: Exit::Failed,
             error: "it\nbroke".into(),

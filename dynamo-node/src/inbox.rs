@@ -7,22 +7,23 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::{ShardCount, ShardId};
 use dynamo_core::input::{shard_of_body, shard_of_request};
 use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Responder};
 use serde::Serialize;
+use shared::compat::ReplyFormat;
 use shared::id::NodeId;
-use shared::wire::control::{AdminRequest, Query};
-use shared::wire::look::Look;
+use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::plan::Author;
-use shared::wire::protocol::encode_for;
+use shared::wire::protocol::{TooOld, encode_for};
 use shared::wire::rpc::Request;
 use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
-use crate::audit::Asked;
+use crate::audit::PendingEntry;
 use crate::clients::Operation;
 use crate::completions::Completions;
 use crate::store::Completion;
@@ -31,7 +32,7 @@ use crate::store::Completion;
 pub(crate) const BATCH_MAX: usize = 256;
 
 /// The capacity of the peer message queue, in batches.
-const SAID_MAX: usize = 1024;
+const MESSAGES_MAX: usize = 1024;
 
 /// The capacity of the request queue, in batches. The core has its own limit on requests in flight.
 const CALLS_MAX: usize = 1024;
@@ -42,21 +43,21 @@ pub(crate) enum NodeEvent {
     /// The store has completions for the node.
     Woken,
     /// An outgoing connection was established.
-    Linked { node: NodeId, connection: Connection },
+    Connected { node: NodeId, connection: Connection },
     /// The outgoing connection was lost.
-    Unlinked(NodeId),
+    Disconnected(NodeId),
     /// A peer opened an incoming connection.
-    Called(NodeId),
+    IncomingOpened(NodeId),
     /// The peer sent its first message on an incoming connection, so that is not just a probe.
-    Speaks { node: NodeId, connection: Connection },
+    IncomingActive { node: NodeId, connection: Connection },
     /// A node was discovered at a seed address.
-    Found { node: NodeId, address: SocketAddr },
+    SeedDiscovered { node: NodeId, address: SocketAddr },
     /// Messages from a peer, whose sender and recipient have been validated.
-    Said(Vec<Envelope>),
+    Messages(Vec<Envelope>),
     /// A status or admin request.
-    Asked(Box<(Ask, ReplyTo)>),
+    Request(Box<NodeRequest>),
     /// The node's certificate was reloaded.
-    Renewed(CertificateSummary),
+    CertificateRenewed(CertificateSummary),
     /// The configuration was reloaded.
     Reconfigured(Box<dynamo_core::config::Config>),
     /// The node is about to stop, and should hand its work to other nodes.
@@ -71,14 +72,14 @@ pub(crate) enum ShardEvent {
     /// The store has completions for the shard, or the node's turn has changed its deadline.
     Woken,
     /// Validated messages from a peer.
-    Said(Vec<Envelope>),
+    Messages(Vec<Envelope>),
     /// Client requests.
-    Asked(Vec<ClientAsk>),
+    Request(Vec<ClientCall>),
 }
 
 /// A client request, with the destination of its response.
 #[derive(Debug)]
-pub(crate) struct ClientAsk {
+pub(crate) struct ClientCall {
     pub(crate) request: Request,
     pub(crate) intake: Intake,
     pub(crate) to: ReplyTo,
@@ -113,7 +114,7 @@ impl ReplyTo {
         match (self, reply) {
             (Self::Client(responder, operation), Reply::Client(mut response)) => {
                 let timing = response.timing.take();
-                answer_counted(responder, &response, |bytes| {
+                send_response_counted(responder, &response, |bytes| {
                     operation.end_request(&response.result, timing, bytes);
                 });
             }
@@ -122,9 +123,9 @@ impl ReplyTo {
                 _ = task.send(Reply::Client(response));
             }
             (Self::Link(responder) | Self::Client(responder, _), reply) => match reply {
-                Reply::Client(response) => answer(responder, &response),
-                Reply::Look(result) => answer(responder, &result),
-                Reply::Admin(result) => answer(responder, &result),
+                Reply::Client(response) => send_response(responder, &response),
+                Reply::Query(result) => send_response(responder, &result),
+                Reply::Command(result) => send_response(responder, &result),
             },
             (Self::Gateway(task) | Self::Batch(task, _), reply) => drop(task.send(reply)),
         }
@@ -132,14 +133,22 @@ impl ReplyTo {
 }
 
 /// Sends a response, encoded in the requester's protocol version.
-pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
-    answer_counted(responder, answer, drop);
+pub(crate) fn send_response<T: Serialize>(responder: Responder, response: &T) {
+    send_response_counted(responder, response, drop);
 }
 
 /// Passes the response's encoded size to `count`, then sends it.
-pub(crate) fn answer_counted<T: Serialize>(responder: Responder, answer: &T, count: impl FnOnce(usize)) {
-    let encoded = encode_for(responder.protocol(), answer);
+pub(crate) fn send_response_counted<T: Serialize>(
+    responder: Responder,
+    response: &T,
+    count: impl FnOnce(usize),
+) {
+    let encoded = encode_for(responder.protocol(), response);
     count(encoded.as_deref().map_or(0, <[u8]>::len));
+    send_encoded(responder, encoded);
+}
+
+fn send_encoded(responder: Responder, encoded: Result<Bytes, TooOld>) {
     match encoded {
         Ok(payload) => responder.answer(payload),
         Err(too_old) => responder.refuse(&too_old.to_string()),
@@ -148,18 +157,35 @@ pub(crate) fn answer_counted<T: Serialize>(responder: Responder, answer: &T, cou
 
 /// A request for the node's task rather than a shard.
 #[derive(Debug)]
-pub(crate) enum Ask {
-    Look(Look),
-    Query(Query),
-    /// Already recorded in the audit log.
-    Admin(Box<(Author, AdminRequest, Asked)>),
+pub(crate) enum NodeRequest {
+    Query(Query, ReportTo),
+    Command(Box<AuditedCommand>, ReplyTo),
+}
+
+/// A command whose audit entry is on disk.
+#[derive(Debug)]
+pub(crate) struct AuditedCommand {
+    pub(crate) author: Author,
+    pub(crate) command: Command,
+    pub(crate) entry: PendingEntry,
+}
+
+/// The sender of a query, and the format that its release expects.
+#[derive(Debug)]
+pub(crate) struct ReportTo(pub(crate) Responder, pub(crate) ReplyFormat);
+
+impl ReportTo {
+    pub(crate) fn send(self, result: QueryResult) {
+        let encoded = self.1.encode(self.0.protocol(), result);
+        send_encoded(self.0, encoded);
+    }
 }
 
 /// The sending halves of an inbox's three queues.
 #[derive(Debug)]
 struct Senders<T> {
-    done: UnboundedSender<T>,
-    said: Sender<T>,
+    control: UnboundedSender<T>,
+    messages: Sender<T>,
     calls: Sender<T>,
 }
 
@@ -167,11 +193,11 @@ struct Senders<T> {
 #[derive(Debug, Clone)]
 pub(crate) struct Dispatcher {
     /// The node's unbounded queue, for completions, connection events and control events.
-    pub(crate) done: UnboundedSender<NodeEvent>,
+    pub(crate) control: UnboundedSender<NodeEvent>,
     pub(crate) shards: ShardCount,
     pub(crate) completions: Arc<Completions>,
-    of_node: Arc<Senders<NodeEvent>>,
-    of_shards: Arc<[Senders<ShardEvent>]>,
+    node_senders: Arc<Senders<NodeEvent>>,
+    shard_senders: Arc<[Senders<ShardEvent>]>,
 }
 
 /// The runtime has exited.
@@ -188,81 +214,85 @@ pub(crate) struct Inboxes {
 /// The receiving halves of one task's queues.
 #[derive(Debug)]
 pub(crate) struct Inbox<T = NodeEvent> {
-    done: UnboundedReceiver<T>,
-    said: Receiver<T>,
+    control: UnboundedReceiver<T>,
+    messages: Receiver<T>,
     calls: Receiver<T>,
 }
 
 pub(crate) fn dispatcher(shards: ShardCount) -> (Dispatcher, Inboxes) {
-    let (of_node, node) = queues();
-    let (of_shards, inboxes): (Vec<_>, Vec<_>) = shards.ids().map(|_| queues()).unzip();
+    let (node_senders, node) = queues();
+    let (shard_senders, inboxes): (Vec<_>, Vec<_>) = shards.ids().map(|_| queues()).unzip();
     let dispatcher = Dispatcher {
-        done: of_node.done.clone(),
+        control: node_senders.control.clone(),
         shards,
         completions: Arc::new(Completions::new(shards)),
-        of_node: Arc::new(of_node),
-        of_shards: of_shards.into(),
+        node_senders: Arc::new(node_senders),
+        shard_senders: shard_senders.into(),
     };
     (dispatcher, Inboxes { node, shards: shards.ids().zip(inboxes).collect() })
 }
 
 fn queues<T>() -> (Senders<T>, Inbox<T>) {
-    let (done, done_inbox) = mpsc::unbounded_channel();
-    let (said, said_inbox) = mpsc::channel(SAID_MAX);
+    let (control, control_inbox) = mpsc::unbounded_channel();
+    let (messages, messages_inbox) = mpsc::channel(MESSAGES_MAX);
     let (calls, calls_inbox) = mpsc::channel(CALLS_MAX);
-    (Senders { done, said, calls }, Inbox { done: done_inbox, said: said_inbox, calls: calls_inbox })
+    (
+        Senders { control, messages, calls },
+        Inbox { control: control_inbox, messages: messages_inbox, calls: calls_inbox },
+    )
 }
 
 impl Dispatcher {
     /// Delivers store completions without blocking.
-    pub(crate) fn complete(&self, told: Vec<Completion>) {
-        self.completions.add(told, |shard| match shard {
+    pub(crate) fn complete(&self, completions: Vec<Completion>) {
+        self.completions.add(completions, |shard| match shard {
             Some(shard) => self.wake_shard(shard),
             // If the runtime has exited, nothing is waiting for completions.
-            None => drop(self.done.send(NodeEvent::Woken)),
+            None => drop(self.control.send(NodeEvent::Woken)),
         });
     }
 
     pub(crate) fn wake_shard(&self, shard: ShardId) {
-        if let Some(senders) = self.of_shards.get(shard.index()) {
-            _ = senders.done.send(ShardEvent::Woken);
+        if let Some(senders) = self.shard_senders.get(shard.index()) {
+            _ = senders.control.send(ShardEvent::Woken);
         }
     }
 
     /// Routes peer messages to their shards or the node, waiting for queue space.
-    pub(crate) async fn say(&self, envelopes: Vec<Envelope>) -> Result<(), Closed> {
-        for (shard, envelopes) in sorted(envelopes, |envelope| shard_of_body(&envelope.body, self.shards)) {
-            match shard.and_then(|shard| self.of_shards.get(shard.index())) {
-                Some(senders) => senders.said.send(ShardEvent::Said(envelopes)).await.map_err(|_| Closed)?,
-                None => self.of_node.said.send(NodeEvent::Said(envelopes)).await.map_err(|_| Closed)?,
-            }
+    pub(crate) async fn deliver(&self, envelopes: Vec<Envelope>) -> Result<(), Closed> {
+        for (shard, envelopes) in group_by(envelopes, |envelope| shard_of_body(&envelope.body, self.shards)) {
+            let is_sent = match shard.and_then(|shard| self.shard_senders.get(shard.index())) {
+                Some(senders) => senders.messages.send(ShardEvent::Messages(envelopes)).await.is_ok(),
+                None => self.node_senders.messages.send(NodeEvent::Messages(envelopes)).await.is_ok(),
+            };
+            is_sent.then_some(()).ok_or(Closed)?;
         }
         Ok(())
     }
 
     /// Routes client requests to their shards, waiting for queue space.
-    pub(crate) async fn request(&self, asks: Vec<ClientAsk>) -> Result<(), Closed> {
-        for (shard, asks) in sorted(asks, |ask| shard_of_request(&ask.request, self.shards)) {
-            let senders = self.of_shards.get(shard.index()).ok_or(Closed)?;
-            senders.calls.send(ShardEvent::Asked(asks)).await.map_err(|_| Closed)?;
+    pub(crate) async fn request(&self, requests: Vec<ClientCall>) -> Result<(), Closed> {
+        for (shard, requests) in group_by(requests, |call| shard_of_request(&call.request, self.shards)) {
+            let senders = self.shard_senders.get(shard.index()).ok_or(Closed)?;
+            senders.calls.send(ShardEvent::Request(requests)).await.map_err(|_| Closed)?;
         }
         Ok(())
     }
 
     /// Queues a request for the node's task, waiting for queue space.
-    pub(crate) async fn ask(&self, ask: Ask, to: ReplyTo) -> Result<(), Closed> {
-        self.of_node.calls.send(NodeEvent::Asked(Box::new((ask, to)))).await.map_err(|_| Closed)
+    pub(crate) async fn request_node(&self, request: NodeRequest) -> Result<(), Closed> {
+        self.node_senders.calls.send(NodeEvent::Request(Box::new(request))).await.map_err(|_| Closed)
     }
 
     /// Whether all request queues are empty.
-    pub(crate) fn has_no_calls(&self) -> bool {
-        let mut rooms = self.of_shards.iter().map(|senders| senders.calls.capacity());
-        self.of_node.calls.capacity() == CALLS_MAX && rooms.all(|room| room == CALLS_MAX)
+    pub(crate) fn has_no_queued_requests(&self) -> bool {
+        let mut capacities = self.shard_senders.iter().map(|senders| senders.calls.capacity());
+        self.node_senders.calls.capacity() == CALLS_MAX && capacities.all(|free| free == CALLS_MAX)
     }
 }
 
 /// Groups items by key, preserving their order. If all share one key, the vector is reused.
-fn sorted<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec<(K, Vec<T>)> {
+fn group_by<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec<(K, Vec<T>)> {
     let Some(first) = items.first().map(&group_of) else { return Vec::new() };
     let same = items.iter().skip(1).take_while(|item| group_of(item) == first).count();
     let rest = items.split_off(1 + same);
@@ -279,21 +309,21 @@ fn sorted<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec
 
 impl<T> Inbox<T> {
     /// Waits for the next event. Returns `None` once all senders are dropped.
-    pub(crate) async fn first(&mut self) -> Option<T> {
+    pub(crate) async fn recv(&mut self) -> Option<T> {
         tokio::select! {
             biased;
-            happened = self.done.recv() => happened,
-            happened = self.said.recv() => happened,
-            happened = self.calls.recv() => happened,
+            event = self.control.recv() => event,
+            event = self.messages.recv() => event,
+            event = self.calls.recv() => event,
         }
     }
 
     /// Fills `batch` with ready events, taking from the queues round-robin so that none starves.
-    pub(crate) fn rest(&mut self, batch: &mut Vec<T>) {
+    pub(crate) fn drain_ready(&mut self, batch: &mut Vec<T>) {
         while batch.len() < BATCH_MAX {
             let before = batch.len();
-            batch.extend(self.done.try_recv().ok());
-            batch.extend(self.said.try_recv().ok());
+            batch.extend(self.control.try_recv().ok());
+            batch.extend(self.messages.try_recv().ok());
             batch.extend(self.calls.try_recv().ok());
             if batch.len() == before {
                 break;

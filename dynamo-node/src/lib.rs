@@ -1,26 +1,29 @@
 //! The storage node daemon: disk, network and process management around `dynamo-core`, which holds the
 //! protocol.
 //!
+//! A module imports only those in its own row or below it.
+//!
 //! | module | purpose |
 //! |---|---|
-//! | [`cli`], [`commands`], [`dev`] | the command line and its subcommands |
+//! | [`commands`], [`cli`], [`dev`], `help` | the command line and its subcommands |
+//! | [`signals`], `preflight`, `daemon`, `clone_check` | startup and its checks, signals and graceful shutdown |
+//! | `reload`, `certificate`, `machine` | live configuration, certificate expiry and the host's description |
+//! | `runtime` | the tasks that drive the core and its shards |
+//! | `peers`, `seeds` | outgoing connections and discovery |
+//! | [`pid_file`], `systemd`, [`fatal`], `logging` | process supervision, exit statuses and the log |
 //! | [`config`] | the configuration file |
-//! | `preflight`, `clone_check` | checks before startup |
-//! | `daemon`, [`shutdown`] | startup, signals and graceful shutdown |
-//! | `runtime`, `clocks` | the tasks that drive the core and its shards |
-//! | `inbox`, `completions` | their input queues |
-//! | `server` | incoming QUIC connections |
-//! | `peers`, `seeds`, `bundle` | outgoing connections, discovery and message batching |
 //! | [`gateway`] | HTTP and the Redis protocol, for applications |
+//! | `server`, `bundle` | incoming QUIC connections, and batches of peer messages |
+//! | `control` | queries and commands: roles, audit and dispatch |
+//! | `context` | the state that connections and the runtime share |
+//! | `inbox`, `completions` | the runtime's input queues |
+//! | [`observe`] | telemetry, metrics, health endpoints, bucket usage and diagnostics |
 //! | `clients` | per-client accounting, rate limits and the slow log |
+//! | `audit` | the audit log |
+//! | `lifecycle` | liveness and readiness |
 //! | `descriptors` | the share of the open file limit that sockets may use |
 //! | [`store`] | storage |
-//! | `audit` | the audit log |
-//! | [`telemetry`] | logging, metrics and health endpoints |
-//! | `reload` | live changes to the configuration |
-//! | `info`, `vitals`, `certificate` | diagnostics and certificate expiry |
-//! | `lifecycle`, `systemd`, [`pid_file`] | liveness, readiness and process supervision |
-//! | [`stderr`], [`fatal`] | non-blocking output, fatal errors and exit statuses |
+//! | `clocks`, `prometheus`, [`stderr`] | time, the metrics format and non-blocking output |
 
 mod audit;
 mod bundle;
@@ -32,29 +35,31 @@ mod clone_check;
 pub mod commands;
 mod completions;
 pub mod config;
+mod context;
+mod control;
+mod daemon;
 mod descriptors;
 pub mod dev;
 pub mod fatal;
 pub mod gateway;
+mod help;
 mod inbox;
-mod info;
 mod lifecycle;
+mod logging;
+mod machine;
+pub mod observe;
 mod peers;
 pub mod pid_file;
 mod preflight;
+mod prometheus;
 mod reload;
 mod runtime;
 mod seeds;
 mod server;
-pub mod shutdown;
+pub mod signals;
 pub mod stderr;
 pub mod store;
 mod systemd;
-pub mod telemetry;
-mod usage;
-mod vitals;
-
-mod daemon;
 
 pub use config::{Config, ConfigError};
 pub use daemon::{Daemon, Fault, StartError};

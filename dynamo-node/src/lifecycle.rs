@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::state::ClusterState;
 use shared::id::NodeId;
-use shared::wire::look::NodeStatus;
+use shared::wire::node::NodeReport;
 use tokio::sync::watch;
 
 /// A node whose runtime has not taken a turn for this long is considered hung.
-const STALL_MAX: Duration = Duration::from_secs(15);
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Why a node should not get traffic.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -75,7 +75,7 @@ impl Lifecycle {
     /// Why the liveness check fails.
     pub(crate) fn stalled(&self) -> Option<Unready> {
         let silence = self.state().heartbeat.elapsed();
-        (silence > STALL_MAX).then_some(Unready::Stalled(silence.as_secs()))
+        (silence > STALL_TIMEOUT).then_some(Unready::Stalled(silence.as_secs()))
     }
 
     /// Why the readiness check fails.
@@ -156,7 +156,7 @@ impl Lifecycle {
         };
     }
 
-    pub(crate) fn set_replica(&self, status: &NodeStatus) {
+    pub(crate) fn set_replica(&self, status: &NodeReport) {
         let (compared, owned) = (status.partitions_compared, status.partitions_owned);
         let catching_up = (compared < owned).then_some(Unready::CatchingUp { compared, owned });
         self.state().replica =

@@ -15,15 +15,11 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().collect();
-    if let Some(answered) = dynamo_handouts::script::serve(&arguments, Cli::command, &mut |_| None) {
-        return answered;
+    if let Some(exit_code) = dynamo_handouts::script::serve(&arguments, Cli::command, &mut |_| None) {
+        return exit_code;
     }
-    let cli =
-        match environment::matches(Cli::command, &arguments).and_then(|told| Cli::from_arg_matches(&told)) {
-            Ok(cli) => cli,
-            Err(error) => error.exit(),
-        };
-    let ended = match cli.command {
+    let cli = environment::matches(Cli::command, &arguments).and_then(|found| Cli::from_arg_matches(&found));
+    let result = match cli.unwrap_or_else(|error| error.exit()).command {
         Command::Run(args) => commands::run(&args),
         Command::Check(args) => commands::check(&args),
         Command::Dev(args) => dev::run(&args),
@@ -32,13 +28,9 @@ fn main() -> ExitCode {
             Ok(())
         }
     };
-    let exit = ended.map_or_else(
-        |fatal| {
-            stderr::write_last(&fatal.to_string());
-            fatal.exit
-        },
-        |()| Exit::Done,
-    );
+    if let Err(fatal) = &result {
+        stderr::write_last(&fatal.to_string());
+    }
     stderr::finish();
-    exit.into()
+    result.map_or_else(|fatal| fatal.exit, |()| Exit::Done).into()
 }

@@ -23,20 +23,18 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 #[error("{}: {why}", .path.display())]
 pub struct ClaimError {
     pub path: PathBuf,
-    pub why: Unclaimed,
+    pub why: ClaimFailure,
 }
 
 /// Why a pid file cannot be claimed.
 #[derive(Debug, thiserror::Error)]
-pub enum Unclaimed {
+pub enum ClaimFailure {
     /// Another process holds the lock.
     #[error("locked by process {pid}")]
-    Held {
-        pid: Pid,
-    },
+    Held { pid: Pid },
     /// Another process holds the lock, but has not written its pid.
     #[error("locked by another process")]
-    HeldBySomebody,
+    HeldByUnknown,
     /// The file cannot be opened, locked or written.
     #[error("{0}")]
     File(#[from] io::Error),
@@ -44,12 +42,8 @@ pub enum Unclaimed {
 
 impl From<ClaimError> for FatalError {
     fn from(error: ClaimError) -> Self {
-        Self {
-            exit: Exit::Configuration,
-            error: "the node cannot write its pid file".to_owned(),
-            cause: error.to_string(),
-            hint: "stop the other process, or check `pid_file` in the configuration".to_owned(),
-        }
+        let hint = "stop the other process, or check `pid_file` in the configuration";
+        Self::new(Exit::Configuration, "the node cannot write its pid file", &error, hint)
     }
 }
 
@@ -67,7 +61,7 @@ impl PidFile {
         Self::try_claim(path).map_err(|why| ClaimError { path: path.to_owned(), why })
     }
 
-    fn try_claim(path: &Path) -> Result<Self, Unclaimed> {
+    fn try_claim(path: &Path) -> Result<Self, ClaimFailure> {
         for _ in 0..TRIES {
             let mut file = OpenOptions::new()
                 .read(true)
@@ -78,7 +72,7 @@ impl PidFile {
                 .open(path)?;
             match file.try_lock() {
                 // The previous holder may have unlinked the file between our open and lock.
-                Ok(()) if is_still(&file, path)? => {
+                Ok(()) if is_same_file(&file, path)? => {
                     file.set_len(0)?;
                     file.write_all(format!("{}\n", std::process::id()).as_bytes())?;
                     return Ok(Self { path: path.to_owned(), _file: file });
@@ -86,14 +80,14 @@ impl PidFile {
                 Ok(()) => {}
                 Err(TryLockError::WouldBlock) => {
                     if let Some(pid) = read(&mut file)?.filter(|pid| is_alive(*pid)) {
-                        return Err(Unclaimed::Held { pid });
+                        return Err(ClaimFailure::Held { pid });
                     }
                     thread::sleep(RETRY_INTERVAL);
                 }
                 Err(TryLockError::Error(error)) => return Err(error.into()),
             }
         }
-        Err(Unclaimed::HeldBySomebody)
+        Err(ClaimFailure::HeldByUnknown)
     }
 }
 
@@ -118,7 +112,7 @@ pub fn holder(path: &Path) -> io::Result<Option<Pid>> {
     }
 }
 
-fn is_still(file: &File, path: &Path) -> io::Result<bool> {
+fn is_same_file(file: &File, path: &Path) -> io::Result<bool> {
     let ours = file.metadata()?;
     match fs::metadata(path) {
         Ok(named) => Ok((ours.dev(), ours.ino()) == (named.dev(), named.ino())),
@@ -149,14 +143,14 @@ mod tests {
     }
 
     #[test]
-    fn a_second_claim_is_told_who_has_the_file() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("pid");
+    fn second_claim_reports_the_holder() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("pid");
         assert_eq!(holder(&path).unwrap(), None);
         let claim = PidFile::claim(&path).unwrap();
         assert_eq!(holder(&path).unwrap(), Some(own_pid()));
         match PidFile::claim(&path) {
-            Err(ClaimError { why: Unclaimed::Held { pid }, .. }) => assert_eq!(pid, own_pid()),
+            Err(ClaimError { why: ClaimFailure::Held { pid }, .. }) => assert_eq!(pid, own_pid()),
             other => panic!("{other:?}"),
         }
         drop(claim);
@@ -165,9 +159,9 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_process_left_is_taken_over() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("pid");
+    fn stale_file_is_reclaimed() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("pid");
         fs::write(&path, "1\n").unwrap();
         assert_eq!(holder(&path).unwrap(), None, "process 1 lives, but does not have the file");
         let _claim = PidFile::claim(&path).unwrap();

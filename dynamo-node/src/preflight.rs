@@ -12,7 +12,7 @@ use crate::config::Config;
 use crate::daemon::{StartError, advertised, credentials};
 use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
-use crate::pid_file::{ClaimError, Unclaimed};
+use crate::pid_file::{ClaimError, ClaimFailure};
 use crate::store::{self, OpenError};
 
 /// The credentials and address that the node would start with.
@@ -28,9 +28,9 @@ pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
     let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
     let advertised = advertised(config.advertise.as_ref(), config.listen)?;
     // A running node holds its own addresses.
-    let runs = store::holder(&config.data_dir).is_some();
+    let is_running = store::holder(&config.data_dir).is_some();
     let is_free = |bound: io::Result<()>| match bound {
-        Err(error) if runs && error.kind() == ErrorKind::AddrInUse => Ok(()),
+        Err(error) if is_running && error.kind() == ErrorKind::AddrInUse => Ok(()),
         bound => bound,
     };
     let addr = config.listen;
@@ -49,24 +49,24 @@ pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
             .map_err(|source| StartError::Gateway { address, source })?;
     }
     let dir = &config.data_dir;
-    may_write_below(dir).map_err(|source| StartError::Store(OpenError::Io { path: dir.clone(), source }))?;
+    check_writable(dir).map_err(|source| StartError::Store(OpenError::Io { path: dir.clone(), source }))?;
     store::check(dir, credentials.identity().cluster, node).map_err(StartError::Store)?;
     if let Some(file) = &config.pid_file {
         let dir = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
         access(dir, Access::WRITE_OK | Access::EXEC_OK)
-            .map_err(|error| ClaimError { path: file.clone(), why: Unclaimed::File(error.into()) })?;
+            .map_err(|error| ClaimError { path: file.clone(), why: ClaimFailure::File(error.into()) })?;
     }
     Ok(Checked { credentials, gateway, advertised })
 }
 
 /// Checks that a directory is writable, or can be created.
-fn may_write_below(dir: &Path) -> io::Result<()> {
+fn check_writable(dir: &Path) -> io::Result<()> {
     match fs::metadata(dir) {
         Ok(found) if !found.is_dir() => Err(ErrorKind::NotADirectory.into()),
         Ok(_) => Ok(access(dir, Access::WRITE_OK | Access::EXEC_OK)?),
         Err(error) if error.kind() == ErrorKind::NotFound => match dir.parent() {
-            Some(parent) if parent.as_os_str().is_empty() => may_write_below(Path::new(".")),
-            Some(parent) => may_write_below(parent),
+            Some(parent) if parent.as_os_str().is_empty() => check_writable(Path::new(".")),
+            Some(parent) => check_writable(parent),
             None => Err(error),
         },
         Err(error) => Err(error),

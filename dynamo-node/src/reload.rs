@@ -1,46 +1,14 @@
-//! Reloads the configuration file and the certificates, on SIGHUP or `dynamo-ctl node reload`.
-//!
-//! Each of the two is applied completely or not at all. They are independent, so that a typo in the file
-//! cannot block a certificate renewal.
+//! Applies a changed configuration file to a running node, completely or not at all.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::effect::Reply;
-use shared::error::Failure;
-use shared::wire::admin::Done;
 use shared::wire::node::{ConfigurationReport, Reload};
-use tokio::sync::{Mutex, mpsc};
 
-use crate::audit::Asked;
-use crate::inbox::{NodeEvent, ReplyTo};
-use crate::server::ServerContext;
-use crate::telemetry::log;
-use crate::{Config, Daemon, systemd};
-
-/// An administrator's request, which is in the audit log already.
-pub(crate) type Request = (Asked, ReplyTo);
-
-/// The requests that wait for the daemon.
-#[derive(Debug)]
-pub(crate) struct Requests(mpsc::UnboundedSender<Request>, Mutex<mpsc::UnboundedReceiver<Request>>);
-
-impl Default for Requests {
-    fn default() -> Self {
-        let (sender, receiver) = mpsc::unbounded_channel();
-        Self(sender, Mutex::new(receiver))
-    }
-}
-
-impl Requests {
-    pub(crate) fn push(&self, asked: Asked, to: ReplyTo) {
-        _ = self.0.send((asked, to));
-    }
-
-    pub(crate) async fn next(&self) -> Option<Request> {
-        self.1.lock().await.recv().await
-    }
-}
+use crate::config::Config;
+use crate::context::ServerContext;
+use crate::gateway::Gateway;
+use crate::inbox::NodeEvent;
+use crate::logging;
 
 /// The configuration of a running node.
 #[derive(Debug)]
@@ -54,12 +22,30 @@ pub(crate) struct LiveConfig {
 impl LiveConfig {
     pub(crate) fn new(config: &Config, server: &Arc<ServerContext>) -> Self {
         let mut live = Self { running: config.clone(), file: config.clone(), server: Arc::clone(server) };
-        if let Some(level) = log::initial_level() {
+        if let Some(level) = logging::initial_level() {
             level.clone_into(&mut live.running.log.level);
         }
         server.clients.slow_log.set_threshold_ms(config.log.slow_request_ms);
         live.publish(None);
         live
+    }
+
+    /// Returns the error, if the file was rejected.
+    pub(crate) async fn reload(&mut self, gateway: &Gateway) -> Option<String> {
+        let mut reload = Reload::default();
+        reload.at_ms = crate::clocks::wall().0;
+        match self.read().await {
+            Ok(file) => {
+                reload.applied = self.adopt(file);
+                self.server.clients.slow_log.set_threshold_ms(self.running.log.slow_request_ms);
+                gateway.set_limits(&self.running.gateway);
+                let core = Box::new(self.running.core.clone());
+                _ = self.server.dispatcher.control.send(NodeEvent::Reconfigured(core));
+            }
+            Err(error) => reload.error = Some(error),
+        }
+        self.publish(Some(reload.clone()));
+        reload.error
     }
 
     async fn read(&self) -> Result<Config, String> {
@@ -94,7 +80,7 @@ impl LiveConfig {
                 applied.push(setting.name);
             }
         }
-        log::set_level(&self.running.log.level);
+        logging::set_level(&self.running.log.level);
         tracing::info!("{}", text.join("; "));
         if !pending.is_empty() {
             let warning = format!("restart required to apply {}", pending.join(", "));
@@ -110,58 +96,7 @@ impl LiveConfig {
         let path = self.file.file.as_ref().and_then(|path| std::path::absolute(path).ok());
         report.file = path.map(|path| path.display().to_string());
         (report.settings, report.reload) = (self.running.settings(&self.file), reload);
-        self.server.info.configuration.send_replace(report);
+        self.server.configuration.send_replace(report);
     }
 }
 
-/// Reloads everything, and answers the request if there is one.
-pub(crate) async fn reload(daemon: &mut Daemon, request: Option<Request>) {
-    systemd::notify(&[sd_notify::NotifyState::Reloading]);
-    let mut errors = Vec::new();
-    if let Some(error) = reload_settings(daemon).await {
-        errors.push(format!("configuration reload failed, so no setting was changed: {error}"));
-    }
-    match daemon.reload().await {
-        Ok(()) => tracing::info!("certificates reloaded"),
-        Err(error) => {
-            errors.push(format!("certificate reload failed; keeping the current certificates: {error}"));
-        }
-    }
-    let server = &daemon.server;
-    for error in &errors {
-        tracing::error!("{error}");
-        server.auditor.note(error.clone());
-    }
-    systemd::notify(&[sd_notify::NotifyState::Ready]);
-    if let Some((asked, to)) = request {
-        let version = server.state_version.load(Relaxed);
-        let result = if errors.is_empty() {
-            Ok(Done::Set { version })
-        } else {
-            Err(Failure::Refused { reason: errors.join("; ") })
-        };
-        let reply = Reply::Admin(result.clone());
-        server.auditor.answered(asked, &result, version, move || to.send(reply));
-    }
-}
-
-/// Returns the error, if the file was rejected.
-async fn reload_settings(daemon: &mut Daemon) -> Option<String> {
-    let (live, mut reload) = (&mut daemon.config, Reload::default());
-    reload.at_ms = crate::clocks::wall().0;
-    match live.read().await {
-        Ok(file) => {
-            reload.applied = live.adopt(file);
-            live.server.clients.slow_log.set_threshold_ms(live.running.log.slow_request_ms);
-            daemon.gateway.set_limits(&live.running.gateway);
-            _ = live
-                .server
-                .dispatcher
-                .done
-                .send(NodeEvent::Reconfigured(Box::new(live.running.core.clone())));
-        }
-        Err(error) => reload.error = Some(error),
-    }
-    live.publish(Some(reload.clone()));
-    reload.error
-}

@@ -13,7 +13,7 @@ use shared::wire::Plane;
 use tokio::net::lookup_host;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
-use tokio::task::AbortHandle;
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::config::Seed;
@@ -23,81 +23,76 @@ use crate::inbox::NodeEvent;
 const MEMBER_DELAY: Duration = Duration::from_secs(3);
 
 /// The delay before probing again if a discovered node is still not connected.
-const AFTER_FOUND: Duration = Duration::from_secs(1);
+const REPROBE_DELAY: Duration = Duration::from_secs(1);
 
 /// The DNS lookup timeout.
-const LOOKUP_MAX: Duration = Duration::from_secs(5);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The connection state that decides whether seeds are probed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Reached {
+pub(crate) struct Connectivity {
     /// Whether this node has cluster metadata, and with it the addresses of others.
     pub(crate) is_member: bool,
     /// The connected peers.
-    pub(crate) linked: BTreeSet<NodeId>,
+    pub(crate) connected: BTreeSet<NodeId>,
 }
 
-impl Reached {
+impl Connectivity {
     /// Whether to probe a seed, given the node that was last `found` there.
     ///
     /// A node waiting to join announces itself at every seed. So does a member that reaches other peers,
     /// since those may be partitioned from the rest, or may all have left the cluster.
-    fn wants(&self, found: Option<NodeId>) -> bool {
-        found.is_none_or(|node| !self.linked.contains(&node))
+    fn should_probe(&self, found: Option<NodeId>) -> bool {
+        found.is_none_or(|node| !self.connected.contains(&node))
     }
 }
 
 /// The probe tasks of all seeds. Dropping this stops them.
 #[derive(Debug)]
 pub(crate) struct Seeds {
-    reached: watch::Sender<Reached>,
-    probers: Vec<AbortHandle>,
-}
-
-impl Drop for Seeds {
-    fn drop(&mut self) {
-        self.probers.iter().for_each(AbortHandle::abort);
-    }
+    connectivity: watch::Sender<Connectivity>,
+    /// Dropping it stops the tasks.
+    _probers: JoinSet<()>,
 }
 
 impl Seeds {
     /// Starts a probe task per seed. This node's `own` addresses are skipped.
-    pub(crate) fn seek(
+    pub(crate) fn start(
         seeds: &[Seed],
         me: NodeId,
         own: [SocketAddr; 2],
         endpoint: &Endpoint,
-        happened: &UnboundedSender<NodeEvent>,
+        events: &UnboundedSender<NodeEvent>,
     ) -> Self {
-        let (reached, watched) = watch::channel(Reached::default());
+        let (connectivity, watched) = watch::channel(Connectivity::default());
         let prober = |seed: &Seed| Prober {
             seed: seed.clone(),
             me,
             own,
             endpoint: endpoint.clone(),
-            reached: watched.clone(),
-            happened: happened.clone(),
+            connectivity: watched.clone(),
+            events: events.clone(),
             found: None,
             last_error: String::new(),
         };
         let distinct: BTreeSet<&Seed> = seeds.iter().collect();
-        let probers = distinct.into_iter().map(|seed| tokio::spawn(prober(seed).seek()).abort_handle());
-        Self { probers: probers.collect(), reached }
+        Self { _probers: distinct.into_iter().map(|seed| prober(seed).run()).collect(), connectivity }
     }
 
     /// Replaces the whole connection state.
-    pub(crate) fn tell(&self, now: &Reached) {
-        self.reached.send_if_modified(|reached| std::mem::replace(reached, now.clone()) != *now);
+    pub(crate) fn update(&self, now: &Connectivity) {
+        self.connectivity
+            .send_if_modified(|connectivity| std::mem::replace(connectivity, now.clone()) != *now);
     }
 
     /// Records that a peer is connected.
-    pub(crate) fn linked(&self, node: NodeId) {
-        self.reached.send_if_modified(|reached| reached.linked.insert(node));
+    pub(crate) fn on_connected(&self, node: NodeId) {
+        self.connectivity.send_if_modified(|connectivity| connectivity.connected.insert(node));
     }
 
     /// Records that a peer is disconnected.
-    pub(crate) fn unlinked(&self, node: NodeId) {
-        self.reached.send_if_modified(|reached| reached.linked.remove(&node));
+    pub(crate) fn on_disconnected(&self, node: NodeId) {
+        self.connectivity.send_if_modified(|connectivity| connectivity.connected.remove(&node));
     }
 }
 
@@ -107,8 +102,8 @@ struct Prober {
     me: NodeId,
     own: [SocketAddr; 2],
     endpoint: Endpoint,
-    reached: watch::Receiver<Reached>,
-    happened: UnboundedSender<NodeEvent>,
+    connectivity: watch::Receiver<Connectivity>,
+    events: UnboundedSender<NodeEvent>,
     // The node that responded to the last successful probe.
     found: Option<NodeId>,
     // The last error logged, so that repeated failures produce only one line.
@@ -122,56 +117,56 @@ enum ProbeError {
     /// The connection failed, or the certificate was rejected.
     NoLink(LinkError),
     /// The seed is this node.
-    Oneself,
+    OwnAddress,
 }
 
 impl Prober {
     /// Probes with backoff until the runtime exits.
-    async fn seek(mut self) {
+    async fn run(mut self) {
         let mut failures = 0;
-        while self.is_worth_it().await {
-            let pause = match self.look().await {
+        while self.wait_until_needed().await {
+            let backoff = match self.probe().await {
                 Ok((node, address)) => {
                     failures = 0;
-                    if !self.hand_in(node, address) {
+                    if !self.report_discovery(node, address) {
                         return;
                     }
-                    AFTER_FOUND
+                    REPROBE_DELAY
                 }
                 Err(failure) => {
                     self.log_failure(&failure);
-                    let pause = self.pause(failures);
+                    let backoff = backoff(&self.endpoint, failures);
                     failures = failures.saturating_add(1);
-                    pause
+                    backoff
                 }
             };
-            sleep(pause).await;
+            sleep(backoff).await;
         }
     }
 
     /// Waits until the seed needs probing. Returns `false` at shutdown.
-    async fn is_worth_it(&mut self) -> bool {
+    async fn wait_until_needed(&mut self) -> bool {
         loop {
             let found = self.found;
-            let wanted = self.reached.wait_for(|reached| reached.wants(found)).await;
-            match wanted.map(|reached| reached.is_member) {
+            let wanted = self.connectivity.wait_for(|connectivity| connectivity.should_probe(found)).await;
+            match wanted.map(|connectivity| connectivity.is_member) {
                 Ok(true) => {}
                 Ok(false) => return true,
                 Err(_) => return false,
             }
             sleep(MEMBER_DELAY).await;
-            if self.reached.borrow().wants(found) {
+            if self.connectivity.borrow().should_probe(found) {
                 return true;
             }
         }
     }
 
     /// Returns the node at the seed, and the address where it responded.
-    async fn look(&self) -> Result<(NodeId, SocketAddr), ProbeError> {
-        let mut failure = ProbeError::Oneself;
+    async fn probe(&self) -> Result<(NodeId, SocketAddr), ProbeError> {
+        let mut failure = ProbeError::OwnAddress;
         for address in self.addresses().await?.into_iter().filter(|address| !self.own.contains(address)) {
-            match self.ask(address).await {
-                Ok(node) if node == self.me => failure = ProbeError::Oneself,
+            match identify(&self.endpoint, address).await {
+                Ok(node) if node == self.me => failure = ProbeError::OwnAddress,
                 Ok(node) => return Ok((node, address)),
                 Err(error) => failure = ProbeError::NoLink(error),
             }
@@ -181,7 +176,7 @@ impl Prober {
 
     async fn addresses(&self) -> Result<Vec<SocketAddr>, ProbeError> {
         let named = (self.seed.host(), self.seed.port());
-        let found: Vec<_> = match timeout(LOOKUP_MAX, lookup_host(named)).await {
+        let found: Vec<_> = match timeout(LOOKUP_TIMEOUT, lookup_host(named)).await {
             Ok(Ok(found)) => found.collect(),
             Ok(Err(error)) => return Err(ProbeError::NoAddress(error.to_string())),
             Err(_) => return Err(ProbeError::NoAddress("DNS lookup timed out".into())),
@@ -193,53 +188,53 @@ impl Prober {
         }
     }
 
-    async fn ask(&self, address: SocketAddr) -> Result<NodeId, LinkError> {
-        let connection = self.endpoint.dial(address, Plane::Peer).await?;
-        let found = connection.identity();
-        let Some(node) = found.node else {
-            let reason = format!("the certificate of {found} is not a node certificate");
-            return Err(LinkError::WrongPeer { addr: address, reason });
-        };
-        connection.close("identity probe complete");
-        Ok(node)
-    }
-
     /// Reports a discovered node. Returns `false` if the runtime has exited.
-    fn hand_in(&mut self, node: NodeId, address: SocketAddr) -> bool {
+    fn report_discovery(&mut self, node: NodeId, address: SocketAddr) -> bool {
         if self.found != Some(node) || !self.last_error.is_empty() {
             tracing::info!(seed = %self.seed, peer = %node, "discovered a node at a seed address");
         }
         (self.found, self.last_error) = (Some(node), String::new());
-        self.happened.send(NodeEvent::Found { node, address }).is_ok()
+        self.events.send(NodeEvent::SeedDiscovered { node, address }).is_ok()
     }
 
     fn log_failure(&mut self, failure: &ProbeError) {
-        let words = match failure {
+        let message = match failure {
             ProbeError::NoAddress(reason) => reason.clone(),
             ProbeError::NoLink(error) => error.to_string(),
-            ProbeError::Oneself => "the seed is this node".into(),
+            ProbeError::OwnAddress => "the seed is this node".into(),
         };
-        if words == self.last_error {
+        if message == self.last_error {
             return;
         }
         match failure {
-            ProbeError::Oneself => {
+            ProbeError::OwnAddress => {
                 tracing::debug!(seed = %self.seed, "skipping this node's own seed address");
             }
             ProbeError::NoLink(LinkError::Unreachable { .. } | LinkError::Closed { .. }) => {
-                tracing::info!(seed = %self.seed, reason = words, "seed unreachable");
+                tracing::info!(seed = %self.seed, reason = message, "seed unreachable");
             }
             ProbeError::NoAddress(_) | ProbeError::NoLink(_) => {
-                tracing::warn!(seed = %self.seed, reason = words, "cannot use seed");
+                tracing::warn!(seed = %self.seed, reason = message, "cannot use seed");
             }
         }
-        self.last_error = words;
+        self.last_error = message;
     }
+}
 
-    fn pause(&self, failures: u32) -> Duration {
-        let settings = self.endpoint.settings();
-        settings.back_off_min.saturating_mul(1 << failures.min(16)).min(settings.back_off_max)
-    }
+pub(crate) async fn identify(endpoint: &Endpoint, address: SocketAddr) -> Result<NodeId, LinkError> {
+    let connection = endpoint.dial(address, Plane::Peer).await?;
+    let found = connection.identity();
+    let Some(node) = found.node else {
+        let reason = format!("the certificate of {found} is not a node certificate");
+        return Err(LinkError::WrongPeer { addr: address, reason });
+    };
+    connection.close("identity probe complete");
+    Ok(node)
+}
+
+pub(crate) fn backoff(endpoint: &Endpoint, failures: u32) -> Duration {
+    let settings = endpoint.settings();
+    settings.back_off_min.saturating_mul(1 << failures.min(16)).min(settings.back_off_max)
 }
 
 #[cfg(test)]
@@ -247,19 +242,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_wanted_until_whoever_answers_there_is_linked() {
+    fn seed_is_probed_until_its_node_is_connected() {
         let (one, two) = (NodeId(1), NodeId(2));
-        let waiting =
-            |linked: &[NodeId]| Reached { is_member: false, linked: linked.iter().copied().collect() };
-        assert!(waiting(&[]).wants(None));
-        assert!(waiting(&[one]).wants(None));
-        assert!(waiting(&[one]).wants(Some(two)));
-        assert!(!waiting(&[one]).wants(Some(one)));
-        let member =
-            |linked: &[NodeId]| Reached { is_member: true, linked: linked.iter().copied().collect() };
-        assert!(member(&[]).wants(None));
-        assert!(member(&[]).wants(Some(one)));
-        assert!(member(&[one]).wants(Some(two)));
-        assert!(!member(&[one]).wants(Some(one)));
+        let waiting = |connected: &[NodeId]| Connectivity {
+            is_member: false,
+            connected: connected.iter().copied().collect(),
+        };
+        assert!(waiting(&[]).should_probe(None));
+        assert!(waiting(&[one]).should_probe(None));
+        assert!(waiting(&[one]).should_probe(Some(two)));
+        assert!(!waiting(&[one]).should_probe(Some(one)));
+        let member = |connected: &[NodeId]| Connectivity {
+            is_member: true,
+            connected: connected.iter().copied().collect(),
+        };
+        assert!(member(&[]).should_probe(None));
+        assert!(member(&[]).should_probe(Some(one)));
+        assert!(member(&[one]).should_probe(Some(two)));
+        assert!(!member(&[one]).should_probe(Some(one)));
     }
 }

@@ -20,7 +20,7 @@ const BYTES_MAX: usize = 1024 * 1024;
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The retry delay for a full non-blocking pipe.
-const PAUSE: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The process-wide queue.
 static STANDARD_ERROR: LazyLock<Arc<Lines>> = LazyLock::new(|| {
@@ -86,14 +86,14 @@ struct Lines {
 
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<Entry>,
     bytes: usize,
     is_writing: bool,
     is_closed: bool,
 }
 
 #[derive(Debug)]
-enum Waiting {
+enum Entry {
     Line(Vec<u8>),
     /// The number of lines dropped at this position.
     Gap(u64),
@@ -103,10 +103,10 @@ impl Lines {
     /// Starts the writer thread.
     fn start(out: impl Write + Send + 'static) -> Arc<Self> {
         let lines = Arc::new(Self::default());
-        let its = Arc::clone(&lines);
+        let shared = Arc::clone(&lines);
         let sink = Sink { out, lost: 0, reason: String::new(), is_torn: false };
         // If the thread cannot be spawned, nothing is logged: there is no non-blocking way to report that.
-        let _ = thread::Builder::new().name("log".into()).spawn(move || its.run(sink));
+        let _ = thread::Builder::new().name("log".into()).spawn(move || shared.run(sink));
         lines
     }
 
@@ -114,7 +114,7 @@ impl Lines {
         let mut queue = self.lock();
         queue.is_closed = true;
         queue.bytes += line.len();
-        queue.waiting.push_back(Waiting::Line(line));
+        queue.waiting.push_back(Entry::Line(line));
         self.changed.notify_all();
     }
 
@@ -125,11 +125,11 @@ impl Lines {
         }
         if queue.bytes == 0 || queue.bytes + line.len() <= BYTES_MAX {
             queue.bytes += line.len();
-            queue.waiting.push_back(Waiting::Line(line.to_owned()));
-        } else if let Some(Waiting::Gap(lines)) = queue.waiting.back_mut() {
+            queue.waiting.push_back(Entry::Line(line.to_owned()));
+        } else if let Some(Entry::Gap(lines)) = queue.waiting.back_mut() {
             *lines += 1;
         } else {
-            queue.waiting.push_back(Waiting::Gap(1));
+            queue.waiting.push_back(Entry::Gap(1));
         }
         self.changed.notify_all();
     }
@@ -143,20 +143,20 @@ impl Lines {
     fn run(&self, mut sink: Sink<impl Write>) {
         loop {
             match self.next() {
-                Waiting::Line(line) => sink.line(&line),
-                Waiting::Gap(lines) => sink.gap(lines),
+                Entry::Line(line) => sink.line(&line),
+                Entry::Gap(lines) => sink.gap(lines),
             }
         }
     }
 
     /// Marks the previous entry as written, and waits for the next.
-    fn next(&self) -> Waiting {
+    fn next(&self) -> Entry {
         let mut queue = self.lock();
         queue.is_writing = false;
         self.changed.notify_all();
         loop {
             if let Some(next) = queue.waiting.pop_front() {
-                if let Waiting::Line(line) = &next {
+                if let Entry::Line(line) = &next {
                     queue.bytes -= line.len();
                 }
                 queue.is_writing = true;
@@ -222,7 +222,7 @@ impl<W: Write> Sink<W> {
                     self.is_torn = !rest.is_empty();
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == ErrorKind::WouldBlock => thread::sleep(PAUSE),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => thread::sleep(RETRY_DELAY),
                 Err(error) => return Err(error),
             }
         }
@@ -240,14 +240,14 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_mins(1);
 
     /// A sink whose writes block until the test supplies their result.
-    struct Reader {
-        let_through: Receiver<io::Result<usize>>,
+    struct GatedSink {
+        results: Receiver<io::Result<usize>>,
         taken: Sender<String>,
     }
 
-    impl Write for Reader {
+    impl Write for GatedSink {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let length = self.let_through.recv().unwrap_or(Ok(usize::MAX))?.min(bytes.len());
+            let length = self.results.recv().unwrap_or(Ok(usize::MAX))?.min(bytes.len());
             let _ = self.taken.send(String::from_utf8_lossy(&bytes[..length]).into_owned());
             Ok(length)
         }
@@ -258,12 +258,12 @@ mod tests {
     }
 
     fn lines() -> (Arc<Lines>, Sender<io::Result<usize>>, Receiver<String>) {
-        let ((gate, let_through), (taken, read)) = (mpsc::channel(), mpsc::channel());
-        (Lines::start(Reader { let_through, taken }), gate, read)
+        let ((gate, results), (taken, read)) = (mpsc::channel(), mpsc::channel());
+        (Lines::start(GatedSink { results, taken }), gate, read)
     }
 
     #[test]
-    fn lines_that_nobody_takes_are_dropped_and_their_count_is_told_in_their_place() {
+    fn full_queue_drops_lines_and_reports_the_count() {
         let (lines, gate, read) = lines();
         let long = "x".repeat(BYTES_MAX / 4 - 1) + "\n";
         lines.write(b"first\n");
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_cannot_be_written_are_counted_until_one_goes_through() {
+    fn failed_writes_are_reported_after_recovery() {
         let (lines, gate, read) = lines();
         let full = || Err(ErrorKind::StorageFull.into());
         // Half of the first line fits. The rest fails, and so does the drop report before the second line.
@@ -299,13 +299,13 @@ mod tests {
         lines.write(b"three\n");
         lines.finish(TIMEOUT);
         let read = read.try_iter().collect::<String>();
-        let [torn, told, last] = read.lines().collect::<Vec<_>>()[..] else { panic!("{read}") };
+        let [torn, report, last] = read.lines().collect::<Vec<_>>()[..] else { panic!("{read}") };
         assert_eq!((torn, last), ("on", "three"));
-        assert!(told.contains(" 2 log lines dropped: no storage space"), "{told}");
+        assert!(report.contains(" 2 log lines dropped: no storage space"), "{report}");
     }
 
     #[test]
-    fn nobody_waits_for_a_reader_that_stands_still() {
+    fn stalled_reader_does_not_block_logging() {
         let (lines, _gate, read) = lines();
         lines.write(b"one\n");
         lines.finish(Duration::ZERO);
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_follows_the_reason_why_the_program_ends() {
+    fn fatal_error_is_the_last_line() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let lines = Lines::start(file.reopen().unwrap());
         lines.write(b"ready\n");

@@ -17,7 +17,7 @@ use crate::lifecycle::Lifecycle;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A node that needs other nodes before it can serve counts as started after this long. They may be started after it.
-const READY_WITHIN: Duration = Duration::from_secs(20);
+const READY_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) fn notify(states: &[NotifyState<'_>]) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
@@ -44,16 +44,17 @@ pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> Infallible {
     }
     let is_member = lifecycle.is_member();
     let feed_every = sd_notify::watchdog_enabled().map(|limit| limit / 4);
-    let (began, mut fed, mut is_ready, mut said) = (Instant::now(), Instant::now(), false, String::new());
+    let (began, mut fed, mut is_ready, mut last_status) =
+        (Instant::now(), Instant::now(), false, String::new());
     loop {
         sleep(POLL_INTERVAL).await;
         let unready = lifecycle.unready();
         let status = unready.as_ref().map_or_else(|| "serving".to_owned(), |why| format!("not ready: {why}"));
-        if status != said {
+        if status != last_status {
             notify(&[NotifyState::Status(&status)]);
-            said = status;
+            last_status = status;
         }
-        if !is_ready && (unready.is_none() || !is_member || began.elapsed() >= READY_WITHIN) {
+        if !is_ready && (unready.is_none() || !is_member || began.elapsed() >= READY_TIMEOUT) {
             is_ready = true;
             notify(&[NotifyState::Ready]);
         }

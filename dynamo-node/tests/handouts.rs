@@ -268,11 +268,11 @@ fn handouts() -> Handouts {
 }
 
 #[test]
-fn handouts_are_fresh() {
+fn man_pages_and_completions_are_current() {
     handouts().compare(Path::new(env!("CARGO_MANIFEST_DIR")));
 }
 
 #[test]
-fn handouts_are_understood_by_mandoc_and_the_shells() {
+fn man_pages_and_completions_are_valid() {
     handouts().check();
 }

@@ -19,7 +19,7 @@ use shared::level::Durability;
 use shared::map::{ClusterMap, Member};
 use shared::quorum::Quorum;
 use shared::token::Partitions;
-use shared::wire::look::Seen;
+use shared::wire::control::Report;
 use shared::wire::telemetry::{
     AnswerSample, Histogram, OperationSample, Packed, Page, PeerSample, RangeSample, Resolution, Sample,
     StateSample,
@@ -28,24 +28,24 @@ use shared::wire::telemetry::{
 type Failure = Box<dyn std::error::Error>;
 
 /// 2026-11-23 10:00:00 UTC.
-const BEGAN_MS: u64 = 1_795_428_000_000;
+const START_MS: u64 = 1_795_428_000_000;
 
 fn main() -> Result<(), Failure> {
-    let mut words = std::env::args().skip(1);
-    let nodes: u64 = words.next().ok_or("missing argument NODES")?.parse()?;
-    let seconds: u64 = words.next().ok_or("missing argument SECONDS")?.parse()?;
-    let path = words.next().ok_or("missing argument FILE")?;
+    let mut args = std::env::args().skip(1);
+    let nodes: u64 = args.next().ok_or("missing argument NODES")?.parse()?;
+    let seconds: u64 = args.next().ok_or("missing argument SECONDS")?.parse()?;
+    let path = args.next().ok_or("missing argument FILE")?;
     let addresses = (1..=nodes).map(address).collect::<Result<Vec<_>, _>>()?;
-    let header = Header::new("busy".into(), BEGAN_MS, addresses.clone());
+    let header = Header::new("busy".into(), START_MS, addresses.clone());
     let mut recorder = Recorder::create(Path::new(&path), &header)?;
     let map = map(&addresses)?;
     for second in 0..seconds {
         for (node, from) in (1..).zip(&addresses) {
-            let at_ms = BEGAN_MS + (second + 1) * 1_000 + node;
+            let at_ms = START_MS + (second + 1) * 1_000 + node;
             let page = page(node, nodes, second)?;
-            recorder.write(&Response::new(at_ms, *from, Ok(Seen::Telemetry(Box::new(page)))))?;
+            recorder.write(&Response::new(at_ms, *from, Ok(vec![Report::Telemetry(Box::new(page))])))?;
             if second == 0 {
-                let answer = Ok(Seen::Map(Box::new(map.clone())));
+                let answer = Ok(vec![Report::Map(Box::new(map.clone()))]);
                 recorder.write(&Response::new(at_ms, *from, answer))?;
             }
         }
@@ -93,7 +93,7 @@ fn page(node: u64, nodes: u64, second: u64) -> Result<Page, Failure> {
     let peer = |peer| PeerSample { node: NodeId(peer), gets: answers.clone(), puts: answers.clone() };
     let sample = Sample {
         sequence: second + 1,
-        wall_ms: BEGAN_MS + second * 1_000,
+        wall_ms: START_MS + second * 1_000,
         seconds: 1,
         gets: operations.clone(),
         puts: operations,
@@ -118,9 +118,9 @@ fn page(node: u64, nodes: u64, second: u64) -> Result<Page, Failure> {
 
 /// Latencies spanning three orders of magnitude, varied by `seed`.
 fn histogram(seed: u64) -> Result<Histogram, Failure> {
-    let bucket = |place: u32| {
+    let bucket = |position: u32| {
         let shift = u32::try_from(seed % 7).unwrap_or(0);
-        (place * place * 41 + shift, 1 + u64::from(60 - place) / 3)
+        (position * position * 41 + shift, 1 + u64::from(60 - position) / 3)
     };
     Ok(Histogram::new((1..60).map(bucket).collect())?)
 }

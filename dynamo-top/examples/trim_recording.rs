@@ -13,7 +13,7 @@ use dynamo_top::input::poller::Response;
 use dynamo_top::input::recorder::Recorder;
 use dynamo_top::input::replay::Replay;
 use shared::id::NodeId;
-use shared::wire::look::Seen;
+use shared::wire::control::Report;
 use shared::wire::telemetry::{Packed, Page};
 
 type Failure = Box<dyn std::error::Error>;
@@ -25,10 +25,10 @@ const KEYS: usize = 2;
 const BITS: u32 = 2;
 
 fn main() -> Result<(), Failure> {
-    let mut words = std::env::args().skip(1);
-    let from = words.next().ok_or("missing argument INPUT")?;
-    let to = words.next().ok_or("missing argument OUTPUT")?;
-    let seconds: u64 = words.next().ok_or("missing argument SECONDS")?.parse()?;
+    let mut args = std::env::args().skip(1);
+    let from = args.next().ok_or("missing argument INPUT")?;
+    let to = args.next().ok_or("missing argument OUTPUT")?;
+    let seconds: u64 = args.next().ok_or("missing argument SECONDS")?.parse()?;
     let mut replay = Replay::open(Path::new(&from))?;
     let mut recorder = Recorder::create(Path::new(&to), replay.header())?;
     let end_ms = replay.header().began_ms.saturating_add(seconds.saturating_mul(1_000));
@@ -36,17 +36,19 @@ fn main() -> Result<(), Failure> {
     let mut last_ms = BTreeMap::new();
     let mut has_stored = BTreeSet::new();
     // Iterate in reverse, so that the latest value of each kind is kept.
-    for response in all.iter_mut().rev() {
-        match &mut response.answer {
-            Some(Ok(Seen::Telemetry(page))) => trim(page, &mut has_stored)?,
+    for report in all.iter_mut().rev().flat_map(|response| &mut response.answer).flatten() {
+        match report {
+            Report::Telemetry(page) => trim(page, &mut has_stored)?,
             // The dashboard does not use ring history.
-            Some(Ok(Seen::Cluster(view))) => view.history.clear(),
+            Report::Cluster(view) => view.history.clear(),
             _ => {}
         }
     }
     all.reverse();
-    all.retain(|response| match response.answer.as_ref().and_then(rest_ms) {
-        Some((what, rest_ms)) => is_due(last_ms.entry(what).or_insert(u64::MAX), response.at_ms, rest_ms),
+    all.retain(|response| match response.reports().first().and_then(min_interval_ms) {
+        Some((what, min_interval_ms)) => {
+            is_due(last_ms.entry(what).or_insert(u64::MAX), response.at_ms, min_interval_ms)
+        }
         None => true,
     });
     for response in all.iter().rev() {
@@ -56,12 +58,12 @@ fn main() -> Result<(), Failure> {
 }
 
 /// The kind and minimum interval of a response that is thinned out across all nodes.
-fn rest_ms(answer: &Result<Seen, String>) -> Option<(&'static str, u64)> {
-    Some(match answer.as_ref().ok()? {
-        Seen::Ring(_) => ("ring", 6_000),
-        Seen::Cluster(_) => ("cluster", 1_500),
-        Seen::Map(_) => ("map", 15_000),
-        Seen::Repair(_) => ("repair", 6_000),
+fn min_interval_ms(report: &Report) -> Option<(&'static str, u64)> {
+    Some(match report {
+        Report::Ring(_) => ("ring", 6_000),
+        Report::Cluster(_) => ("cluster", 1_500),
+        Report::Map(_) => ("map", 15_000),
+        Report::Repair(_) => ("repair", 6_000),
         _ => return None,
     })
 }
@@ -88,8 +90,8 @@ fn trim(page: &mut Page, has_stored: &mut BTreeSet<NodeId>) -> Result<(), Failur
 }
 
 /// Whether the interval has elapsed. Callers iterate from newest to oldest.
-fn is_due(last_ms: &mut u64, at_ms: u64, rest_ms: u64) -> bool {
-    let is_due = at_ms.saturating_add(rest_ms) <= *last_ms;
+fn is_due(last_ms: &mut u64, at_ms: u64, min_interval_ms: u64) -> bool {
+    let is_due = at_ms.saturating_add(min_interval_ms) <= *last_ms;
     if is_due {
         *last_ms = at_ms;
     }

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::findings::{Criteria, Viewpoint};
+use dynamo_client::observe::Focus;
 use jiff::tz::TimeZone;
 
 use crate::app::ui::Ui;
@@ -17,7 +18,6 @@ use crate::state::clock::Clock;
 use crate::state::cluster::ClusterState;
 use crate::state::diagnostics::Diagnostics;
 use crate::state::scale::Scale;
-use crate::stats::freshness::DOWN_AFTER_MS;
 use crate::stats::usage::ResourceUsage;
 use crate::tui::pane::Pane;
 use crate::tui::widget::Skin;
@@ -45,20 +45,19 @@ pub struct Settings {
 }
 
 /// An input to [`App::update`].
-#[expect(clippy::large_enum_variant, reason = "each is handled at once, and nearly all of them are answers")]
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// A request completed or failed.
     Response(Response),
     /// The clock advanced.
-    Ticked {
+    Tick {
         /// Unix time.
         now_ms: u64,
     },
     /// This process's resource usage.
     Usage(ResourceUsage),
     /// An error in dynamo-top itself, to show to the user.
-    Noticed(String),
+    Notice(String),
 }
 
 /// The whole application state.
@@ -102,27 +101,19 @@ impl App {
     pub fn update(&mut self, event: Event) {
         match event {
             Event::Response(response) => {
-                self.diagnostics.ingest(&response);
-                self.state.background.ingest(&response, |address| self.state.sources.contains_key(address));
-                let Response { at_ms, from, answer, reports, scan } = response;
-                if let Some(answer) = answer {
-                    self.state.ingest(at_ms, from, answer);
-                }
-                self.state.reports.ingest(at_ms, from, reports, &self.state.sources);
-                if let Some(scan) = scan {
-                    self.state.reports.scans.record(at_ms, &(at_ms, scan));
-                }
+                self.diagnostics.before_change(response.at_ms, &self.state.latest);
+                self.state.ingest(response);
                 // Cluster metadata often arrives before the first samples.
                 if self.state.newest_ms > 0 {
-                    self.clock.note(self.state.newest_ms);
+                    self.clock.extend_to(self.state.newest_ms);
                 }
                 if let Some(oldest_ms) = self.state.history.oldest_ms() {
-                    self.clock.note(oldest_ms);
+                    self.clock.extend_to(oldest_ms);
                 }
             }
-            Event::Ticked { now_ms } => self.state.now_ms = self.state.now_ms.max(now_ms),
+            Event::Tick { now_ms } => self.state.now_ms = self.state.now_ms.max(now_ms),
             Event::Usage(cost) => self.cost = Some(cost),
-            Event::Noticed(notice) => self.notices.push(notice),
+            Event::Notice(notice) => self.notices.push(notice),
         }
     }
 
@@ -136,53 +127,16 @@ impl App {
     }
 
     /// The nodes and data to poll next.
-    pub fn wanted(&self) -> PollTargets {
-        let state = &self.state;
-        let known = state.map.as_ref().map(|map| map.version);
-        let newest = state.newest_state().map(|(version, _)| version);
-        let moves = state
-            .cluster
-            .as_ref()
-            .is_some_and(|view| view.operations.iter().any(|operation| !operation.state.is_over()));
-        let ring = state.ring.as_ref().map(|ring| ring.ring_version);
+    pub fn poll_targets(&self) -> PollTargets<'_> {
+        let pane = self.ui.pane;
+        let detail = self.ui.node.as_ref().filter(|_| pane == Pane::NodeDetail);
         PollTargets {
-            addresses: state.addresses(),
-            conflicts: self.with_conflicts(),
-            up: self.up(),
-            map: known.is_none() || newest > known,
-            ring: moves || ring < state.cluster.as_ref().map(|view| view.ring_version),
-            detail: self
-                .ui
-                .node
-                .as_ref()
-                .filter(|_| self.ui.pane == Pane::NodeDetail)
-                .and_then(|address| address.parse().ok()),
-            slow_log: self.ui.pane == Pane::Slowlog,
-            largest_keys: (self.ui.pane == Pane::LargestKeys).then_some(self.ui.scope),
+            collector: &self.state.latest,
+            focus: Focus {
+                node: detail.and_then(|address| address.parse().ok()),
+                slow_log: pane == Pane::Slowlog,
+            },
+            largest_keys: (pane == Pane::LargestKeys).then_some(self.ui.scope),
         }
-    }
-
-    /// The responsive nodes, newest metadata version first.
-    fn up(&self) -> Vec<SocketAddr> {
-        let state = &self.state;
-        let mut up: Vec<(u64, SocketAddr)> = state
-            .sources
-            .iter()
-            .filter(|(_, source)| {
-                source.trouble.is_none()
-                    && source.age_ms(state.now_ms).is_some_and(|age_ms| age_ms < DOWN_AFTER_MS)
-            })
-            .map(|(address, source)| {
-                let status = source.status.as_ref();
-                (status.and_then(|status| status.whoami.state_version).unwrap_or(0), *address)
-            })
-            .collect();
-        up.sort_by_key(|(version, address)| (std::cmp::Reverse(*version), *address));
-        up.into_iter().map(|(_, address)| address).collect()
-    }
-
-    fn with_conflicts(&self) -> Vec<SocketAddr> {
-        let has = self.state.sources.iter().filter(|(_, source)| source.conflicts() > 0);
-        has.map(|(address, _)| *address).collect()
     }
 }

@@ -16,7 +16,7 @@ use crate::app::{App, Event};
 use crate::cli::Output;
 use crate::input::Input;
 use crate::input::poller::Response;
-use crate::input::recorder::Recorder;
+use crate::input::recorder::{self, Recorder};
 use crate::model::Model;
 use crate::tui::pane::Pane;
 use crate::view::listing::Listing;
@@ -39,7 +39,7 @@ const FIRST_POLL_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKFILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Responses within this window belong to the same poll.
-const TOGETHER_MS: u64 = 250;
+const POLL_WINDOW_MS: u64 = 250;
 
 /// Request rounds per poll: the seed nodes, the nodes discovered through them, then the cluster view.
 const ROUNDS: usize = 3;
@@ -81,42 +81,47 @@ impl Batch {
     /// [`App::notices`].
     pub async fn run(&mut self, to: &mut impl Write) -> io::Result<bool> {
         let written = match &self.input {
-            Input::Live(_) => self.follow(to).await,
-            Input::Replay(_) => self.play(to).await,
+            Input::Live(_) => self.run_live(to).await,
+            Input::Replay(_) => self.run_replay(to).await,
         };
-        if let Some(broken) = self.input.broken() {
-            self.app.notices.push(broken.to_string());
+        if let Some(failure) = self.input.failure() {
+            self.app.notices.push(failure.to_string());
         }
         self.input.close().await;
         match written {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
             written => written?,
         }
-        Ok(self.is_heard())
+        Ok(self.has_samples())
     }
 
-    fn is_heard(&self) -> bool {
-        self.app.state.sources.values().any(|source| source.heard_ms.is_some())
+    fn has_samples(&self) -> bool {
+        self.app.state.sources.values().any(|source| source.last_seen_ms.is_some())
     }
 
     /// Whether a responsive member has no samples yet because it has just started. False if no node responds,
     /// since waiting would not help.
     fn is_warming_up(&self) -> bool {
-        let Some(map) = self.app.state.map.as_ref().filter(|_| self.written == 0) else { return false };
-        let mut answering = self.app.state.sources.values().filter(|source| source.trouble.is_none());
+        let Some(map) = self.app.state.latest.map.as_ref().filter(|_| self.written == 0) else {
+            return false;
+        };
+        let state = &self.app.state;
+        let mut answering =
+            state.sources.iter().filter(|(at, _)| state.latest.source(**at).error().is_none());
         let is_member = |node| map.members.contains_key(&node);
-        !self.is_heard()
-            || answering.any(|source| source.heard_ms.is_none() && source.node.is_some_and(is_member))
+        !self.has_samples()
+            || answering
+                .any(|(_, source)| source.last_seen_ms.is_none() && source.node.is_some_and(is_member))
     }
 
-    fn is_over(&self) -> bool {
+    fn is_finished(&self) -> bool {
         self.options.iterations.is_some_and(|iterations| self.written >= iterations)
     }
 
-    async fn follow(&mut self, to: &mut impl Write) -> io::Result<()> {
+    async fn run_live(&mut self, to: &mut impl Write) -> io::Result<()> {
         let mut ticks = interval(self.app.settings.delay);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        while !self.is_over() {
+        while !self.is_finished() {
             let next = ticks.tick().await + self.app.settings.delay;
             self.poll().await;
             for _ in 0..WARM_UP_POLLS {
@@ -133,7 +138,7 @@ impl Batch {
             self.write(to)?;
             // Ingest history and late responses until the next tick.
             while let Ok(Some(response)) = timeout_at(next, self.input.next()).await {
-                if self.is_over() {
+                if self.is_finished() {
                     break;
                 }
                 self.ingest(response);
@@ -146,21 +151,23 @@ impl Batch {
     async fn poll(&mut self) {
         let limit = if self.written == 0 { FIRST_POLL_TIMEOUT } else { POLL_TIMEOUT };
         let mut until = Instant::now() + limit;
-        self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
+        self.app.update(Event::Tick { now_ms: self.input.now_ms() });
         // The first responses reveal more nodes, and which of them can serve the cluster view.
         for round in 0..ROUNDS {
             let known = self.app.state.sources.len();
-            self.input.ask(&self.app.wanted());
+            self.input.send_due(&self.app.poll_targets());
             while let Ok(Some(response)) = timeout_at(until, self.input.next()).await {
                 self.ingest(response);
                 let state = &self.app.state;
-                let is_told = state.map.is_some() && (round == 0 || state.cluster.is_some());
-                if is_told && self.input.is_settled() {
+                let has_metadata =
+                    state.latest.map.is_some() && (round == 0 || state.latest.cluster.is_some());
+                if has_metadata && self.input.is_settled() {
                     break;
                 }
             }
-            let is_same = known == self.app.state.sources.len();
-            if is_same && (self.app.state.cluster.is_some() || self.app.wanted().up.is_empty()) {
+            let state = &self.app.state;
+            let is_same = known == state.sources.len();
+            if is_same && (state.latest.cluster.is_some() || state.latest.up(state.now_ms).is_empty()) {
                 break;
             }
             // Newly discovered nodes get the full timeout.
@@ -172,25 +179,23 @@ impl Batch {
             let answer = Err(format!("no response within {} s", limit.as_secs()));
             self.ingest(Response::new(self.input.now_ms(), from, answer));
         }
-        self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
-        if let Some(error) = self.recorder.as_mut().and_then(|recorder| recorder.flush().err()) {
-            self.stop_recording(error.to_string());
-        }
+        self.app.update(Event::Tick { now_ms: self.input.now_ms() });
+        self.app.notices.extend(recorder::attempt(&mut self.recorder, Recorder::flush));
     }
 
     /// Waits for the reports that are due. The second round asks for bucket usage, of a node that answered the
     /// first.
     async fn poll_reports(&mut self) {
-        let began = Instant::now();
+        let started = Instant::now();
         // The first update waits for everything, including a scan. Each request has its own timeout.
         let limit =
             if self.written == 0 { Duration::MAX } else { POLL_TIMEOUT.min(self.app.settings.delay) / 2 };
         let rounds = async {
             for _ in 0..2 {
                 if let Input::Live(poller) = &mut self.input {
-                    poller.query(&self.app.wanted());
+                    poller.poll_details(&self.app.poll_targets());
                 }
-                while matches!(&self.input, Input::Live(poller) if poller.is_querying())
+                while matches!(&self.input, Input::Live(poller) if poller.awaits_details())
                     && let Some(response) = self.input.next().await
                 {
                     self.ingest(response);
@@ -198,7 +203,7 @@ impl Batch {
             }
         };
         // After a long scan, the samples would look stale.
-        if timeout(limit, rounds).await.is_ok() && began.elapsed() > POLL_TIMEOUT {
+        if timeout(limit, rounds).await.is_ok() && started.elapsed() > POLL_TIMEOUT {
             self.poll().await;
         }
     }
@@ -207,7 +212,7 @@ impl Batch {
     async fn backfill(&mut self) {
         let until = Instant::now() + BACKFILL_TIMEOUT;
         loop {
-            self.input.ask(&self.app.wanted());
+            self.input.send_due(&self.app.poll_targets());
             if !self.input.is_backfilling() {
                 return;
             }
@@ -220,12 +225,12 @@ impl Batch {
     }
 
     /// Prints one update per `delay` of recorded time, skipping intervals without responses.
-    async fn play(&mut self, to: &mut impl Write) -> io::Result<()> {
+    async fn run_replay(&mut self, to: &mut impl Write) -> io::Result<()> {
         let pace = self.options.speed.map(|speed| self.app.settings.delay.div_f64(speed));
         let mut due = Instant::now();
         let delay_ms = u64::try_from(self.app.settings.delay.as_millis()).unwrap_or(u64::MAX).max(1);
-        let mut until_ms = self.next_ms().unwrap_or(0).saturating_add(TOGETHER_MS);
-        while let Some(next_ms) = self.next_ms().filter(|_| !self.is_over()) {
+        let mut until_ms = self.next_ms().unwrap_or(0).saturating_add(POLL_WINDOW_MS);
+        while let Some(next_ms) = self.next_ms().filter(|_| !self.is_finished()) {
             let delays = next_ms.saturating_sub(until_ms).div_ceil(delay_ms).max(1);
             until_ms = until_ms.saturating_add(delays.saturating_mul(delay_ms));
             if let Some(pace) = pace {
@@ -249,15 +254,8 @@ impl Batch {
     }
 
     fn ingest(&mut self, response: Response) {
-        if let Some(error) = self.recorder.as_mut().and_then(|recorder| recorder.write(&response).err()) {
-            self.stop_recording(error.to_string());
-        }
+        self.app.notices.extend(recorder::attempt(&mut self.recorder, |recorder| recorder.write(&response)));
         self.app.update(Event::Response(response));
-    }
-
-    fn stop_recording(&mut self, why: String) {
-        self.recorder = None;
-        self.app.update(Event::Noticed(why));
     }
 
     fn write(&mut self, to: &mut impl Write) -> io::Result<()> {
@@ -269,7 +267,7 @@ impl Batch {
             Output::Json => json(&model, self.options.pane)? + "\n",
             Output::Csv => {
                 let sheet = sheet::of(&model, self.options.pane);
-                let mut text = if self.written == 0 { sheet.csv_head() } else { String::new() };
+                let mut text = if self.written == 0 { sheet.csv_header() } else { String::new() };
                 text += &sheet.csv(model.head.at_ms);
                 text
             }

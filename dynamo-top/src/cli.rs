@@ -107,7 +107,7 @@ pub enum Output {
 }
 
 fn interval(text: &str) -> Result<Duration, String> {
-    let delay = counted(text, 1.0)?;
+    let delay = parse_duration(text, 1.0)?;
     if !(Duration::from_millis(100)..=Duration::from_hours(1)).contains(&delay) {
         return Err("must be between 0.1 and 3600 seconds".to_owned());
     }
@@ -115,7 +115,7 @@ fn interval(text: &str) -> Result<Duration, String> {
 }
 
 fn milliseconds(text: &str) -> Result<Duration, String> {
-    let objective = counted(text, 0.001)?;
+    let objective = parse_duration(text, 0.001)?;
     if !(Duration::from_micros(1)..=Duration::from_mins(1)).contains(&objective) {
         return Err("must be between 0.001 and 60000 milliseconds".to_owned());
     }
@@ -123,7 +123,7 @@ fn milliseconds(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a duration. A bare number is multiplied by `seconds`.
-fn counted(text: &str, seconds: f64) -> Result<Duration, String> {
+fn parse_duration(text: &str, seconds: f64) -> Result<Duration, String> {
     match text.parse::<f64>() {
         Ok(number) => Duration::try_from_secs_f64(number * seconds).map_err(|error| error.to_string()),
         Err(_) => quantity::duration(text).map_err(|error| error.to_string()),
@@ -147,20 +147,20 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_is_neither_nothing_nor_endless() {
+    fn rejects_out_of_range_durations() {
         assert_eq!(interval("0.5"), Ok(Duration::from_millis(500)));
         assert_eq!(interval("500ms"), Ok(Duration::from_millis(500)));
         assert_eq!(milliseconds("1.5s"), Ok(Duration::from_millis(1500)));
-        for wrong in ["0", "-1", "nan", "inf", "3601", "soon"] {
-            assert!(interval(wrong).is_err(), "{wrong}");
-            assert!(speed(wrong).is_err() || wrong == "3601", "{wrong}");
+        for invalid in ["0", "-1", "nan", "inf", "3601", "soon"] {
+            assert!(interval(invalid).is_err(), "{invalid}");
+            assert!(speed(invalid).is_err() || invalid == "3601", "{invalid}");
         }
         assert_eq!(milliseconds("2.5"), Ok(Duration::from_micros(2_500)));
         assert!(milliseconds("0").is_err());
     }
 
     #[test]
-    fn panes_have_the_names_of_the_palette() {
+    fn accepts_pane_names_and_ids() {
         let pane = |name| {
             let parsed = Cli::try_parse_from(["dynamo-top", "--pane", name]);
             parsed.map(|cli| cli.pane).map_err(|error| error.to_string())

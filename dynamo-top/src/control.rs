@@ -9,7 +9,6 @@ use crate::input::poller::Scope;
 use crate::model::Model;
 use crate::model::axis::describe;
 use crate::state::clock::Mode;
-use crate::stats::op_kind::OpKind;
 use crate::tui::keymap::{Action, Keymap};
 use crate::tui::mouse::{Hits, Target};
 use crate::tui::pane::Pane;
@@ -25,7 +24,7 @@ const JUMP_COLUMNS: i64 = 10;
 const PAGE_ROWS: i64 = 10;
 
 /// The default order expressed as a column sort: ascending by name.
-const USUAL: Sort = Sort { column: 0, descends: false };
+const DEFAULT_SORT: Sort = Sort { column: 0, descending: false };
 
 /// Work for the main loop that results from user input.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +51,7 @@ impl Ui {
         let mut scope = Scope::default();
         let detail = match self.focused() {
             Pane::Nodes if self.pane == Pane::Nodes || self.node.is_some() => {
-                self.go(model, 0, 0);
+                self.move_cursor(model, 0, 0);
                 Pane::NodeDetail
             }
             Pane::Latency => Pane::Slowlog,
@@ -79,7 +78,7 @@ impl Ui {
         if self.pane.is_listing() { &mut self.listing_sort } else { &mut self.sort }
     }
 
-    fn turn_focus(&mut self, forward: bool) {
+    fn cycle_focus(&mut self, forward: bool) {
         if self.pane == Pane::Overview {
             let panes = [Pane::Ring, Pane::Nodes, Pane::Latency];
             let at = panes.iter().position(|pane| *pane == self.focus).unwrap_or(0);
@@ -99,20 +98,20 @@ impl Ui {
     }
 
     /// Sorts by the next visible column, or restores the default order after the last one.
-    fn sort_on(&mut self) {
+    fn sort_by_next(&mut self) {
         let at = self.sort_mut().map_or(0, |sort| sort.column);
         let next = self.columns.iter().find(|column| **column > at);
-        *self.sort_mut() = next.map(|column| Sort { column: *column, descends: true });
+        *self.sort_mut() = next.map(|column| Sort { column: *column, descending: true });
     }
 
     /// Sorts by a column, or reverses the order if already sorted by it.
     fn sort_by(&mut self, column: usize) {
         let sort = self.sort_mut();
-        *sort = Some(sort.unwrap_or(USUAL).by(column));
+        *sort = Some(sort.unwrap_or(DEFAULT_SORT).by(column));
     }
 
     /// Records the layout of the frame just drawn.
-    pub fn drew(&mut self, hits: &Hits<Target>) {
+    pub fn after_draw(&mut self, hits: &Hits<Target>) {
         let strip = hits.targets().find_map(|target| match target {
             Target::Strip(layout) => Some(layout.step()),
             _ => None,
@@ -129,15 +128,10 @@ impl Ui {
         }
     }
 
-    fn switch(&mut self) {
+    fn switch_metric(&mut self) {
         match self.focused() {
             Pane::Ring => self.by_bytes = !self.by_bytes,
-            _ => {
-                self.kind = match self.kind {
-                    OpKind::Reads => OpKind::Writes,
-                    OpKind::Writes => OpKind::Reads,
-                };
-            }
+            _ => self.kind = self.kind.other(),
         }
     }
 
@@ -150,17 +144,17 @@ impl Ui {
     }
 
     /// Moves the focused pane's cursor by `down` rows and `right` columns.
-    fn go(&mut self, model: &Model, down: i64, right: i64) {
+    fn move_cursor(&mut self, model: &Model, down: i64, right: i64) {
         match self.focused() {
             Pane::Ring => {
                 let step = i64::try_from(self.strip_step).unwrap_or(1);
                 let by = down.saturating_mul(step).saturating_add(right);
-                self.range = moved(self.range, by, model.ring.ranges.len());
+                self.range = offset_clamped(self.range, by, model.ring.ranges.len());
             }
             Pane::Nodes | Pane::Overview => {
                 let rows = view::nodes::ordered(model, self);
                 let at = rows.iter().position(|row| Some(&row.address) == self.node.as_ref());
-                let next = at.map_or(0, |at| moved(at, down, rows.len()));
+                let next = at.map_or(0, |at| offset_clamped(at, down, rows.len()));
                 self.node = rows.get(next).map(|row| row.address.clone());
             }
             Pane::Latency => {
@@ -168,19 +162,20 @@ impl Ui {
                 let up = -down;
                 self.row = match self.row {
                     None => Some(0),
-                    Some(row) => u16::try_from(moved(usize::from(row), up, 60)).ok(),
+                    Some(row) => u16::try_from(offset_clamped(usize::from(row), up, 60)).ok(),
                 };
             }
             Pane::Matrix => {
                 let names = model.matrix.names.len();
-                self.cell = (moved(self.cell.0, down, names), moved(self.cell.1, right, names));
+                self.cell =
+                    (offset_clamped(self.cell.0, down, names), offset_clamped(self.cell.1, right, names));
             }
-            pane => self.line = moved(self.line, down, view::lines(model, self, pane)),
+            pane => self.line = offset_clamped(self.line, down, view::lines(model, self, pane)),
         }
     }
 
     /// Dismisses the help, cursor, filter or pane, whichever applies first. Returns false if none does.
-    fn step_out(&mut self) -> bool {
+    fn dismiss(&mut self) -> bool {
         if self.shows_help {
             self.shows_help = false;
         } else if self.row.is_some() {
@@ -199,27 +194,27 @@ impl Ui {
         match action {
             Action::Help => (self.shows_help, self.help_scroll) = (!self.shows_help, 0),
             Action::Show(pane) => self.show(pane),
-            Action::NextPane => self.turn_focus(true),
-            Action::PreviousPane => self.turn_focus(false),
+            Action::NextPane => self.cycle_focus(true),
+            Action::PreviousPane => self.cycle_focus(false),
             Action::Zoom => self.zoom(),
             Action::Open => self.open(model),
-            Action::Other => self.switch(),
-            Action::Sort => self.sort_on(),
-            Action::SortTurn => {
-                let column = self.sort_mut().unwrap_or(USUAL).column;
+            Action::SwitchMetric => self.switch_metric(),
+            Action::Sort => self.sort_by_next(),
+            Action::ReverseSort => {
+                let column = self.sort_mut().unwrap_or(DEFAULT_SORT).column;
                 self.sort_by(column);
             }
             Action::Theme => self.next_theme(),
-            Action::Cost => self.shows_cost = !self.shows_cost,
+            Action::ResourceUsage => self.shows_usage = !self.shows_usage,
             _ if self.shows_help => self.scroll_help(action),
-            Action::Up => self.go(model, -1, 0),
-            Action::Down => self.go(model, 1, 0),
-            Action::Left => self.go(model, 0, -1),
-            Action::Right => self.go(model, 0, 1),
-            Action::PageUp => self.go(model, -PAGE_ROWS, 0),
-            Action::PageDown => self.go(model, PAGE_ROWS, 0),
-            Action::First => self.go(model, i64::MIN / 2, 0),
-            Action::Last => self.go(model, i64::MAX / 2, 0),
+            Action::Up => self.move_cursor(model, -1, 0),
+            Action::Down => self.move_cursor(model, 1, 0),
+            Action::Left => self.move_cursor(model, 0, -1),
+            Action::Right => self.move_cursor(model, 0, 1),
+            Action::PageUp => self.move_cursor(model, -PAGE_ROWS, 0),
+            Action::PageDown => self.move_cursor(model, PAGE_ROWS, 0),
+            Action::First => self.move_cursor(model, i64::MIN / 2, 0),
+            Action::Last => self.move_cursor(model, i64::MAX / 2, 0),
             _ => {}
         }
     }
@@ -232,7 +227,7 @@ impl Ui {
             Action::PageDown => PAGE_ROWS,
             _ => 0,
         };
-        self.help_scroll = moved(self.help_scroll, by, 200);
+        self.help_scroll = offset_clamped(self.help_scroll, by, 200);
     }
 }
 
@@ -250,7 +245,7 @@ impl App {
     }
 
     /// Records the scales of the frame just drawn, so that the next frame can reuse them.
-    pub fn drew(&mut self, model: &Model) {
+    pub fn after_draw(&mut self, model: &Model) {
         self.scales = [model.reads.scale, model.writes.scale];
     }
 
@@ -265,7 +260,7 @@ impl App {
                 self.ui.prompt = Some(Prompt::open(PromptKind::Filter, &self.ui.filter, Vec::new()));
             }
             Action::Palette => self.ui.prompt = Some(Prompt::open(PromptKind::Command, "", commands())),
-            Action::At => self.ui.prompt = Some(Prompt::open(PromptKind::Time, "", Vec::new())),
+            Action::GoToTime => self.ui.prompt = Some(Prompt::open(PromptKind::Time, "", Vec::new())),
             Action::StepForward if self.can_seek() => return Some(self.seek(1)),
             Action::JumpForward if self.can_seek() => return Some(self.seek(JUMP_COLUMNS.unsigned_abs())),
             Action::Copy => {
@@ -281,8 +276,9 @@ impl App {
 
     /// Sends a key to the open prompt, or else runs its binding.
     pub fn press(&mut self, key: KeyEvent, keymap: &Keymap, model: &Model) -> Option<Effect> {
-        if let Some((ask, outcome)) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.press(key))) {
-            return self.typed(ask, outcome, model);
+        if let Some((kind, outcome)) = self.ui.prompt.as_mut().map(|prompt| (prompt.kind, prompt.press(key)))
+        {
+            return self.handle_prompt(kind, outcome, model);
         }
         let action = keymap.action(self.ui.context(), key)?;
         self.act(action, model)
@@ -290,8 +286,8 @@ impl App {
 
     /// Inserts pasted text into the open prompt. It never triggers key bindings.
     pub fn paste(&mut self, text: &str, model: &Model) -> Option<Effect> {
-        let (ask, outcome) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.paste(text)))?;
-        self.typed(ask, outcome, model)
+        let (kind, outcome) = self.ui.prompt.as_mut().map(|prompt| (prompt.kind, prompt.paste(text)))?;
+        self.handle_prompt(kind, outcome, model)
     }
 
     /// Handles a click. `at` is the column and row within the target, and `screen` the absolute position.
@@ -334,23 +330,17 @@ impl App {
         None
     }
 
-    fn typed(&mut self, ask: PromptKind, outcome: Outcome, model: &Model) -> Option<Effect> {
-        match (ask, outcome) {
-            (_, Outcome::Same) | (PromptKind::Command | PromptKind::Time, Outcome::Changed(_)) => {}
+    fn handle_prompt(&mut self, kind: PromptKind, outcome: Outcome, model: &Model) -> Option<Effect> {
+        if matches!(outcome, Outcome::Submitted(_) | Outcome::Cancelled) {
+            self.ui.prompt = None;
+        }
+        match (kind, outcome) {
             (PromptKind::Filter, Outcome::Changed(text)) => (self.ui.filter, self.ui.line) = (text, 0),
-            (PromptKind::Filter, Outcome::Entered(text)) => (self.ui.filter, self.ui.prompt) = (text, None),
-            (PromptKind::Filter, Outcome::Cancelled) => {
-                (self.ui.filter, self.ui.prompt) = (String::new(), None);
-            }
-            (PromptKind::Command | PromptKind::Time, Outcome::Cancelled) => self.ui.prompt = None,
-            (PromptKind::Time, Outcome::Entered(text)) => {
-                self.ui.prompt = None;
-                return self.go_to(&text);
-            }
-            (PromptKind::Command, Outcome::Entered(text)) => {
-                self.ui.prompt = None;
-                return self.command(&text, model);
-            }
+            (PromptKind::Filter, Outcome::Submitted(text)) => self.ui.filter = text,
+            (PromptKind::Filter, Outcome::Cancelled) => self.ui.filter.clear(),
+            (PromptKind::Time, Outcome::Submitted(text)) => return self.go_to(&text),
+            (PromptKind::Command, Outcome::Submitted(text)) => return self.command(&text, model),
+            _ => {}
         }
         None
     }
@@ -375,13 +365,13 @@ impl App {
         if text.is_empty() || newest_ms == 0 {
             return None;
         }
-        let (can_come, zone) = (self.settings.is_replay, &self.settings.zone);
-        let known = TimeBounds { oldest_ms: self.clock.oldest_ms(), newest_ms, can_come };
-        let Some(to_ms) = time_input::read(text, known, zone) else {
-            self.ui.message = Some(format!("invalid time `{text}`; try {}", time_input::FORMS));
+        let (allows_future, zone) = (self.settings.is_replay, &self.settings.zone);
+        let known = TimeBounds { oldest_ms: self.clock.oldest_ms(), newest_ms, allows_future };
+        let Some(to_ms) = time_input::parse(text, known, zone) else {
+            self.ui.message = Some(format!("invalid time `{text}`; try {}", time_input::EXAMPLES));
             return None;
         };
-        if to_ms > newest_ms && can_come {
+        if to_ms > newest_ms && allows_future {
             self.clock.go_live();
             return Some(Effect::Seek(to_ms));
         }
@@ -409,7 +399,7 @@ impl App {
     }
 
     fn back(&mut self) {
-        if !self.ui.step_out() {
+        if !self.ui.dismiss() {
             self.clock.go_live();
         }
     }
@@ -424,8 +414,8 @@ impl App {
             Action::JumpForward => self.clock.rewind(-JUMP_COLUMNS),
             Action::Oldest => self.clock.jump_to_oldest(),
             Action::Live => self.clock.go_live(),
-            Action::TimeIn => self.clock.zoom_in(),
-            Action::TimeOut => self.clock.zoom_out(),
+            Action::TimeZoomIn => self.clock.zoom_in(),
+            Action::TimeZoomOut => self.clock.zoom_out(),
             Action::PreviousMark => self.jump_to_mark(model, false),
             Action::NextMark => self.jump_to_mark(model, true),
             _ => return false,
@@ -437,7 +427,7 @@ impl App {
     fn jump_to_mark(&mut self, model: &Model, forward: bool) {
         let at_ms = model.head.at_ms;
         let marked = |from_ms, to_ms| {
-            self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.marker().is_some())
+            self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.letter().is_some())
         };
         // A jump lands one column after its marker, so skip that column when searching backwards.
         let found = if forward {
@@ -465,7 +455,7 @@ fn commands() -> Vec<Candidate> {
 }
 
 /// Offsets an index, clamping it to `0..count`.
-fn moved(at: usize, by: i64, count: usize) -> usize {
+fn offset_clamped(at: usize, by: i64, count: usize) -> usize {
     let steps = usize::try_from(by.unsigned_abs()).unwrap_or(usize::MAX);
     let to = if by < 0 { at.saturating_sub(steps) } else { at.saturating_add(steps) };
     to.min(count.saturating_sub(1))

@@ -23,47 +23,47 @@ pub enum Input {
 
 /// Recorded time that is delivered immediately at the start and after a gap. It covers one poll of every
 /// node, so the first frame is complete.
-const FIRST_MS: u64 = 1_000;
+const PRELOAD_MS: u64 = 1_000;
 
 /// How far replay time may advance past the last response. Polling yields a response or error for each node
 /// within this time, so a longer gap means that polling had stopped.
-const QUIET_MAX_MS: u64 = 2_500;
+const GAP_MAX_MS: u64 = 2_500;
 
 /// Paces a replay. Its clock never passes an undelivered response and pauses during gaps in polling, because
 /// nodes would otherwise appear unresponsive.
 #[derive(Debug)]
 pub struct Player {
     replay: Replay,
-    began: Instant,
+    started: Instant,
     began_ms: u64,
     speed: f64,
     last_ms: u64,
-    over: Option<Instant>,
+    ended: Option<Instant>,
 }
 
 impl Player {
     /// Starts playback with the given speed multiplier.
     pub fn new(replay: Replay, speed: f64) -> Self {
         let first_ms = replay.next_ms().unwrap_or(replay.header().began_ms);
-        let began_ms = first_ms.saturating_add(FIRST_MS);
-        Self { replay, began: Instant::now(), began_ms, speed, last_ms: first_ms, over: None }
+        let began_ms = first_ms.saturating_add(PRELOAD_MS);
+        Self { replay, started: Instant::now(), began_ms, speed, last_ms: first_ms, ended: None }
     }
 
     /// Seeks forward to a Unix time, making all earlier responses due. A target within a gap moves to the
     /// next poll. A target in the past is ignored.
     pub fn seek(&mut self, to_ms: u64) {
         if let Some(next_ms) = self.replay.next_ms().filter(|_| to_ms > self.now_ms()) {
-            let to_ms = if next_ms > to_ms { next_ms.saturating_add(FIRST_MS) } else { to_ms };
-            (self.began_ms, self.began) = (to_ms.max(self.due_ms()), Instant::now());
+            let to_ms = if next_ms > to_ms { next_ms.saturating_add(PRELOAD_MS) } else { to_ms };
+            (self.began_ms, self.started) = (to_ms.max(self.due_ms()), Instant::now());
         }
     }
 
     /// The time since playback ended, or `None` while it runs.
-    pub fn over_for(&mut self) -> Option<Duration> {
+    pub fn since_end(&mut self) -> Option<Duration> {
         if self.replay.next_ms().is_some() {
             return None;
         }
-        Some(self.over.get_or_insert_with(Instant::now).elapsed())
+        Some(self.ended.get_or_insert_with(Instant::now).elapsed())
     }
 
     /// Restarts playback with `replay`, at the same speed.
@@ -86,7 +86,7 @@ impl Player {
     /// The playback position as Unix time. It stops at the end of the recording.
     pub fn now_ms(&self) -> u64 {
         let Some(next_ms) = self.replay.next_ms() else { return self.last_ms };
-        let end_ms = next_ms.min(self.last_ms.saturating_add(QUIET_MAX_MS));
+        let end_ms = next_ms.min(self.last_ms.saturating_add(GAP_MAX_MS));
         self.due_ms().min(end_ms).max(self.last_ms)
     }
 
@@ -97,14 +97,14 @@ impl Player {
 
     /// The recorded time up to which responses are due.
     fn due_ms(&self) -> u64 {
-        let ran = self.began.elapsed().mul_f64(self.speed);
-        self.began_ms.saturating_add(u64::try_from(ran.as_millis()).unwrap_or(u64::MAX))
+        let elapsed = self.started.elapsed().mul_f64(self.speed);
+        self.began_ms.saturating_add(u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX))
     }
 
     async fn next(&mut self) -> Option<Response> {
         let next_ms = self.replay.next_ms()?;
         let after = Duration::from_millis(next_ms.saturating_sub(self.began_ms)).div_f64(self.speed);
-        sleep_until(self.began + after).await;
+        sleep_until(self.started + after).await;
         let response = self.replay.take_until(next_ms);
         self.last_ms = self.last_ms.max(next_ms);
         response
@@ -115,7 +115,7 @@ impl Input {
     /// The seed addresses.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         match self {
-            Self::Live(poller) => poller.addresses().to_vec(),
+            Self::Live(poller) => poller.nodes.observer.addresses().to_vec(),
             Self::Replay(player) => player.replay.header().addresses.clone(),
         }
     }
@@ -129,23 +129,23 @@ impl Input {
     }
 
     /// Sends the requests that are due.
-    pub fn ask(&mut self, wanted: &PollTargets) {
+    pub fn send_due(&mut self, targets: &PollTargets<'_>) {
         if let Self::Live(poller) = self {
-            poller.ask(wanted);
+            poller.send_due(targets);
         }
     }
 
     /// The nodes whose latest samples or status are pending.
     pub fn pending(&self) -> Vec<SocketAddr> {
         match self {
-            Self::Live(poller) => poller.pending(),
+            Self::Live(poller) => poller.nodes.pending().into_iter().collect(),
             Self::Replay(_) => Vec::new(),
         }
     }
 
     /// Whether a request for history is in flight.
     pub fn is_backfilling(&self) -> bool {
-        matches!(self, Self::Live(poller) if poller.is_backfilling())
+        matches!(self, Self::Live(poller) if poller.nodes.is_backfilling())
     }
 
     /// Whether the latest data of every node has been delivered.
@@ -170,10 +170,10 @@ impl Input {
     }
 
     /// The error that ended a replay early, if any.
-    pub fn broken(&self) -> Option<&ReplayError> {
+    pub fn failure(&self) -> Option<&ReplayError> {
         match self {
             Self::Live(_) => None,
-            Self::Replay(player) => player.replay.broken(),
+            Self::Replay(player) => player.replay.failure(),
         }
     }
 
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn its_time_waits_for_the_answers() {
+    async fn clock_never_passes_undelivered_responses() {
         let mut player = player(10..=100);
         assert_eq!(player.now_ms(), 10_000);
         catch_up(&mut player).await;
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn its_time_stands_while_nobody_was_asked() {
+    async fn clock_pauses_during_polling_gaps() {
         let mut player = player((10..=100).step_by(15));
         catch_up(&mut player).await;
         player.seek(15_000);
@@ -237,11 +237,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn behind_its_end_its_time_stands() {
+    async fn clock_stops_at_end_of_recording() {
         let mut player = player(10..=100);
         player.seek(500_000);
         catch_up(&mut player).await;
         assert_eq!(player.now_ms(), 100_000);
-        assert!(player.over_for().is_some());
+        assert!(player.since_end().is_some());
     }
 }

@@ -8,7 +8,7 @@ use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::findings::{Criteria, Viewpoint};
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
-use dynamo_handouts::{Candidate, Wanted, environment, script};
+use dynamo_handouts::{Candidate, CompletionContext, environment, script};
 use dynamo_top::app::{App, Settings};
 use dynamo_top::batch::{Batch, Options};
 use dynamo_top::cli::Cli;
@@ -44,7 +44,7 @@ impl Fatal {
         Self { code, error: error.into(), cause: None, hint: None }
     }
 
-    fn because(mut self, cause: impl Into<String>) -> Self {
+    fn with_cause(mut self, cause: impl Into<String>) -> Self {
         self.cause = Some(cause.into());
         self
     }
@@ -77,7 +77,7 @@ impl From<RecordError> for Fatal {
             _ => None,
         };
         let fatal = Self::new(USAGE, format!("cannot record to {}", error.path.display()));
-        Self { hint: hint.map(str::to_owned), ..fatal.because(error.source.to_string()) }
+        Self { hint: hint.map(str::to_owned), ..fatal.with_cause(error.source.to_string()) }
     }
 }
 
@@ -88,13 +88,13 @@ impl From<ReplayError> for Fatal {
             ReplayError::Corrupt { path, line, source } => (path, format!("line {line}: {source}")),
         };
         let fatal = Self::new(USAGE, format!("cannot replay {}", path.display()));
-        fatal.because(cause).hint("create a recording with `dynamo-top --record FILE`")
+        fatal.with_cause(cause).hint("create a recording with `dynamo-top --record FILE`")
     }
 }
 
 impl From<io::Error> for Fatal {
     fn from(error: io::Error) -> Self {
-        Self::new(FAILED, "I/O error on the terminal or standard output").because(error.to_string())
+        Self::new(FAILED, "I/O error on the terminal or standard output").with_cause(error.to_string())
     }
 }
 
@@ -103,21 +103,18 @@ fn main() -> ExitCode {
     if let Some(answered) = script::serve(&arguments, Cli::command, &mut profiles) {
         return answered;
     }
-    let cli = match environment::matches(Cli::command, &arguments)
-        .and_then(|matches| Cli::from_arg_matches(&matches))
-    {
-        Ok(cli) => cli,
-        Err(error) => error.exit(),
-    };
+    let cli =
+        environment::matches(Cli::command, &arguments).and_then(|matches| Cli::from_arg_matches(&matches));
+    let cli = cli.unwrap_or_else(|error| error.exit());
     // One thread is enough to poll once a second. Terminal input has its own thread.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return report(&Fatal::from(error)),
     };
-    let ran = runtime.block_on(run(&cli));
+    let result = runtime.block_on(run(&cli));
     // Do not wait for a thread that is blocked on terminal input.
     runtime.shutdown_background();
-    match ran {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(fatal) => report(&fatal),
     }
@@ -135,16 +132,16 @@ struct Origin {
 
 async fn run(cli: &Cli) -> Result<(), Fatal> {
     let origin = origin(cli).await?;
-    let is_drawn =
-        !cli.batch && io::stdout().is_terminal() && io::stdin().is_terminal() && is_drawable(variable);
-    let keymap = if is_drawn { keymap(cli)? } else { Keymap::default() };
+    let is_interactive =
+        !cli.batch && io::stdout().is_terminal() && io::stdin().is_terminal() && is_drawable(env_var);
+    let keymap = if is_interactive { keymap(cli)? } else { Keymap::default() };
     let mut app = App::new(settings(cli, &origin), &origin.input.addresses(), skin(cli));
     app.ui.pane = cli.pane;
     let mut header = Header::new(origin.name.clone(), origin.input.now_ms(), origin.input.addresses());
     header.host.clone_from(&origin.viewpoint.host);
     header.authority = origin.viewpoint.authority_dir.as_ref().map(|dir| dir.display().to_string());
     let recorder = cli.record.as_deref().map(|path| Recorder::create(path, &header)).transpose()?;
-    if is_drawn {
+    if is_interactive {
         let dashboard = Dashboard { input: origin.input, app, keymap, recorder, has_mouse: !cli.no_mouse };
         let shown = dashboard.run().await?;
         return check_notices(&shown.app.notices);
@@ -159,7 +156,7 @@ async fn run(cli: &Cli) -> Result<(), Fatal> {
     }
     let tried =
         format!("no response from any address of profile `{}`: {}", origin.name, origin.addresses.join(", "));
-    Err(Fatal::new(NO_NODE_REACHABLE, "no node is reachable").because(tried).hint(
+    Err(Fatal::new(NO_NODE_REACHABLE, "no node is reachable").with_cause(tried).hint(
         "check that the nodes are running and that the addresses in `dynamo-ctl profile show` are correct",
     ))
 }
@@ -197,7 +194,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
 
 fn settings(cli: &Cli, origin: &Origin) -> Settings {
     let zone = if cli.utc || cli.demo.is_some() { TimeZone::UTC } else { TimeZone::system() };
-    let began = jiff::Timestamp::from_millisecond(origin.input.now_ms().cast_signed()).unwrap_or_default();
+    let started = jiff::Timestamp::from_millisecond(origin.input.now_ms().cast_signed()).unwrap_or_default();
     let objective_us = cli.objective.and_then(|objective| u64::try_from(objective.as_micros()).ok());
     let objective_ms = objective_us.map_or(origin.thresholds.objective_ms, |us| us.div_ceil(1000));
     let mut thresholds = origin.thresholds.clone();
@@ -206,7 +203,7 @@ fn settings(cli: &Cli, origin: &Origin) -> Settings {
         profile: origin.name.clone(),
         ctl: origin.ctl.clone(),
         thresholds,
-        viewpoint: Viewpoint { utc_offset_s: zone.to_offset(began).seconds(), ..origin.viewpoint.clone() },
+        viewpoint: Viewpoint { utc_offset_s: zone.to_offset(started).seconds(), ..origin.viewpoint.clone() },
         delay: cli.delay,
         objective_us: objective_us.unwrap_or(objective_ms.saturating_mul(1_000)),
         is_replay: cli.replay.is_some() || cli.demo.is_some(),
@@ -217,8 +214,8 @@ fn settings(cli: &Cli, origin: &Origin) -> Settings {
 
 fn skin(cli: &Cli) -> Skin {
     Skin {
-        glyphs: cli.glyphs.unwrap_or_else(|| Glyphs::detect(variable)),
-        theme: Theme { scheme: cli.theme, depth: cli.colors.unwrap_or_else(|| Depth::detect(variable)) },
+        glyphs: cli.glyphs.unwrap_or_else(|| Glyphs::detect(env_var)),
+        theme: Theme { scheme: cli.theme, depth: cli.colors.unwrap_or_else(|| Depth::detect(env_var)) },
     }
 }
 
@@ -229,7 +226,7 @@ fn keymap(cli: &Cli) -> Result<Keymap, KeymapLoadError> {
     }
 }
 
-fn variable(name: &str) -> Option<String> {
+fn env_var(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
@@ -242,7 +239,7 @@ fn check_notices(notices: &[String]) -> Result<(), Fatal> {
 }
 
 /// Shell completions for `--profile`.
-fn profiles(wanted: &Wanted<'_>) -> Option<Vec<Candidate>> {
+fn profiles(wanted: &CompletionContext<'_>) -> Option<Vec<Candidate>> {
     let file = wanted.given("config").map(std::path::PathBuf::from);
     let profiles = Profiles::load(file.as_deref()).ok().filter(|_| wanted.argument == "profile")?;
     Some(
@@ -255,9 +252,9 @@ fn profiles(wanted: &Wanted<'_>) -> Option<Vec<Candidate>> {
 
 fn report(fatal: &Fatal) -> ExitCode {
     let mut text = format!("error: {}\n", fatal.error);
-    for (label, words) in [("cause", &fatal.cause), ("hint", &fatal.hint)] {
-        if let Some(words) = words {
-            text.extend([label, ": ", words, "\n"]);
+    for (label, detail) in [("cause", &fatal.cause), ("hint", &fatal.hint)] {
+        if let Some(detail) = detail {
+            text.extend([label, ": ", detail, "\n"]);
         }
     }
     // A failure to write to stderr cannot be reported.

@@ -31,7 +31,7 @@ use crate::tui::pane::Pane;
 
 pub use axis::Axis;
 pub use events::EventRow;
-pub use findings::{Finding, Severity};
+pub use findings::{FindingRow, Severity};
 pub use head::Headline;
 pub use latency::Latency;
 pub use maintenance::Maintenance;
@@ -49,7 +49,7 @@ pub struct Model {
     /// The displayed time range.
     pub axis: Axis,
     /// Most severe first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<FindingRow>,
     /// Whether the checks covered all members. If not, empty `findings` do not imply a healthy cluster.
     pub is_judged: bool,
     pub ring: Ring,
@@ -85,15 +85,15 @@ pub struct Model {
 impl Model {
     /// Builds the model for the displayed time, with `columns` columns of history.
     pub fn of(app: &App, columns: usize) -> Self {
-        Self::made(&Scene::of(app, columns, None))
+        Self::from_scene(&Scene::of(app, columns, None))
     }
 
     /// Like [`Self::of`], but skips expensive data that only hidden panes need.
-    pub fn drawn(app: &App, columns: usize) -> Self {
-        Self::made(&Scene::of(app, columns, Some(app.ui.pane)))
+    pub fn for_screen(app: &App, columns: usize) -> Self {
+        Self::from_scene(&Scene::of(app, columns, Some(app.ui.pane)))
     }
 
-    fn made(scene: &Scene<'_>) -> Self {
+    fn from_scene(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
         let topology = zones::of(scene);
         let (findings, is_judged) = findings::of(scene);
@@ -136,9 +136,6 @@ impl Model {
     }
 
     pub fn latency(&self, kind: OpKind) -> &Latency {
-        match kind {
-            OpKind::Reads => &self.reads,
-            OpKind::Writes => &self.writes,
-        }
+        kind.pick(&self.reads, &self.writes)
     }
 }

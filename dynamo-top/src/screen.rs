@@ -12,20 +12,20 @@ use crate::control::Effect;
 use crate::input::Input;
 use crate::input::demo;
 use crate::input::poller::Response;
-use crate::input::recorder::Recorder;
+use crate::input::recorder::{self, Recorder};
 use crate::model::Model;
 use crate::state::clock::Mode;
 use crate::stats::usage::Meter;
 use crate::tui::keymap::{Action, Keymap};
 use crate::tui::mouse::{Hits, Target};
-use crate::tui::terminal::{Interruption, Screen, Signals};
+use crate::tui::terminal::{Screen, SignalEvent, Signals};
 use crate::view;
 
 /// How long a frame waits for pending responses before it is drawn anyway.
-const ANSWERS: Duration = Duration::from_millis(250);
+const RESPONSE_WAIT: Duration = Duration::from_millis(250);
 
 /// Polling is at least this frequent regardless of the refresh rate, because a node is stale after 3 s.
-const ASK_MAX: Duration = Duration::from_secs(1);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
 /// An interactive session.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub struct Dashboard {
 }
 
 /// The model and click targets of the frame on screen.
-struct Drawn {
+struct LastFrame {
     model: Model,
     hits: Hits<Target>,
 }
@@ -47,17 +47,17 @@ struct Drawn {
 impl Dashboard {
     /// Runs until the user quits or a signal arrives.
     pub async fn run(mut self) -> io::Result<Self> {
-        let mut screen = Screen::take(self.has_mouse)?;
-        let ended = self.draw_until_the_end(&mut screen).await;
+        let mut screen = Screen::open(self.has_mouse)?;
+        let ended = self.event_loop(&mut screen).await;
         drop(screen);
         self.input.close().await;
         ended.map(|()| self)
     }
 
-    async fn draw_until_the_end(&mut self, screen: &mut Screen) -> io::Result<()> {
-        let mut pressed = pressed();
+    async fn event_loop(&mut self, screen: &mut Screen) -> io::Result<()> {
+        let mut terminal_events = terminal_events();
         let mut signals = Signals::listen()?;
-        let mut asks = ticks(self.app.settings.delay.min(ASK_MAX));
+        let mut polls = ticks(self.app.settings.delay.min(POLL_INTERVAL_MAX));
         let mut draws = ticks(self.app.settings.delay);
         let mut meter = Meter::default();
         let mut drawn = self.draw(screen)?;
@@ -71,28 +71,28 @@ impl Dashboard {
                         (due, drawn) = (None, self.draw(screen)?);
                     }
                 }
-                input = pressed.recv() => {
+                input = terminal_events.recv() => {
                     // The terminal has closed.
                     let Some(input) = input else { return Ok(()) };
                     if self.press(input, &drawn, screen)? {
                         return Ok(());
                     }
                     // Draw once for all queued input.
-                    if pressed.is_empty() {
+                    if terminal_events.is_empty() {
                         drawn = self.draw(screen)?;
-                        due = due.or(self.catches_up());
+                        due = due.or(self.catch_up_deadline());
                     }
                 }
-                _ = asks.tick() => {
+                _ = polls.tick() => {
                     self.tick(&mut meter);
                 }
-                _ = draws.tick() => due = Some(Instant::now() + ANSWERS),
-                () = until(due) => (drawn, due) = (self.draw(screen)?, self.catches_up()),
+                _ = draws.tick() => due = Some(Instant::now() + RESPONSE_WAIT),
+                () = until(due) => (drawn, due) = (self.draw(screen)?, self.catch_up_deadline()),
                 interruption = signals.next() => {
                     match interruption {
-                        Interruption::End => return Ok(()),
-                        Interruption::Suspend => self.effect(Effect::Suspend, screen)?,
-                        Interruption::Continue => screen.resume()?,
+                        SignalEvent::Terminate => return Ok(()),
+                        SignalEvent::Suspend => self.effect(Effect::Suspend, screen)?,
+                        SignalEvent::Continue => screen.resume()?,
                     }
                     drawn = self.draw(screen)?;
                 }
@@ -101,17 +101,17 @@ impl Dashboard {
     }
 
     /// The deadline for the next frame while a replay catches up after a seek; otherwise `None`.
-    fn catches_up(&self) -> Option<Instant> {
-        self.input.is_behind().then(|| Instant::now() + ANSWERS)
+    fn catch_up_deadline(&self) -> Option<Instant> {
+        self.input.is_behind().then(|| Instant::now() + RESPONSE_WAIT)
     }
 
     /// Restarts a finished demo after a delay, unless the display is frozen.
-    fn repeat(&mut self) {
+    fn loop_demo(&mut self) {
         let Input::Replay(player) = &mut self.input else { return };
         if self.app.clock.mode() == Mode::Frozen {
             return;
         }
-        if player.over_for().is_some_and(|over| over >= demo::LOOP_DELAY)
+        if player.since_end().is_some_and(|over| over >= demo::LOOP_DELAY)
             && let Some(Ok(replay)) = self.app.settings.demo.map(demo::Demo::open)
         {
             player.play(replay);
@@ -120,56 +120,45 @@ impl Dashboard {
     }
 
     fn tick(&mut self, meter: &mut Meter) {
-        self.repeat();
+        self.loop_demo();
         let now_ms = self.input.now_ms();
-        self.app.update(Event::Ticked { now_ms });
-        self.input.ask(&self.app.wanted());
+        self.app.update(Event::Tick { now_ms });
+        self.input.send_due(&self.app.poll_targets());
         // The meter uses real time, even in a replay.
         if let Some(cost) = meter.read() {
             self.app.update(Event::Usage(cost));
         }
-        let broken = self.recorder.as_mut().and_then(|recorder| recorder.flush().err());
-        if let Some(error) = broken {
-            self.stop_recording(error.to_string());
-        }
-        if let Some(broken) = self.input.broken().map(ToString::to_string)
-            && !self.app.notices.contains(&broken)
+        self.app.notices.extend(recorder::attempt(&mut self.recorder, Recorder::flush));
+        if let Some(failure) = self.input.failure().map(ToString::to_string)
+            && !self.app.notices.contains(&failure)
         {
-            self.app.update(Event::Noticed(broken));
+            self.app.update(Event::Notice(failure));
         }
     }
 
     fn ingest(&mut self, response: Response) {
-        let broken = self.recorder.as_mut().and_then(|recorder| recorder.write(&response).err());
-        if let Some(error) = broken {
-            self.stop_recording(error.to_string());
-        }
+        self.app.notices.extend(recorder::attempt(&mut self.recorder, |recorder| recorder.write(&response)));
         self.app.update(Event::Response(response));
     }
 
-    fn stop_recording(&mut self, why: String) {
-        self.recorder = None;
-        self.app.update(Event::Noticed(why));
-    }
-
-    fn draw(&mut self, screen: &mut Screen) -> io::Result<Drawn> {
-        self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
+    fn draw(&mut self, screen: &mut Screen) -> io::Result<LastFrame> {
+        self.app.update(Event::Tick { now_ms: self.input.now_ms() });
         let mut drawn = None;
         let (app, keymap) = (&self.app, &self.keymap);
         screen.draw(|frame| {
             let area = frame.area();
-            let model = Model::drawn(app, view::columns(area.width));
+            let model = Model::for_screen(app, view::columns(area.width));
             let hits = view::draw(&model, &app.ui, &app.settings, keymap, area, frame.buffer_mut());
-            drawn = Some(Drawn { model, hits });
+            drawn = Some(LastFrame { model, hits });
         })?;
         let drawn = drawn.ok_or_else(|| io::Error::other("nothing was drawn"))?;
-        self.app.drew(&drawn.model);
-        self.app.ui.drew(&drawn.hits);
+        self.app.after_draw(&drawn.model);
+        self.app.ui.after_draw(&drawn.hits);
         Ok(drawn)
     }
 
     /// Handles terminal input. Returns true to quit.
-    fn press(&mut self, input: TerminalEvent, drawn: &Drawn, screen: &mut Screen) -> io::Result<bool> {
+    fn press(&mut self, input: TerminalEvent, drawn: &LastFrame, screen: &mut Screen) -> io::Result<bool> {
         let model = &drawn.model;
         let effect = match input {
             TerminalEvent::Key(key) if key.kind != KeyEventKind::Release => {
@@ -187,7 +176,7 @@ impl Dashboard {
         Ok(false)
     }
 
-    fn mouse(&mut self, mouse: MouseEvent, drawn: &Drawn) -> Option<Effect> {
+    fn mouse(&mut self, mouse: MouseEvent, drawn: &LastFrame) -> Option<Effect> {
         match mouse.kind {
             MouseEventKind::Down(MouseButton::Left) => {
                 let (target, at) = drawn.hits.at(mouse.column, mouse.row)?;
@@ -208,7 +197,7 @@ impl Dashboard {
                     player.seek(to_ms);
                 }
             }
-            Effect::Redraw => screen.forget()?,
+            Effect::Redraw => screen.invalidate()?,
             Effect::Suspend => self.app.ui.message = screen.suspend()?.map(str::to_owned),
         }
         Ok(())
@@ -230,14 +219,14 @@ async fn until(due: Option<Instant>) {
 }
 
 /// Reads terminal events on a dedicated thread, because the read blocks.
-fn pressed() -> UnboundedReceiver<TerminalEvent> {
-    let (tell, pressed) = mpsc::unbounded_channel();
+fn terminal_events() -> UnboundedReceiver<TerminalEvent> {
+    let (sender, terminal_events) = mpsc::unbounded_channel();
     std::thread::spawn(move || {
         while let Ok(input) = event::read() {
-            if tell.send(input).is_err() {
+            if sender.send(input).is_err() {
                 return;
             }
         }
     });
-    pressed
+    terminal_events
 }

@@ -1,6 +1,5 @@
 //! The observed state of the cluster and its history, in bounded memory. No I/O and no system clock.
 
-pub mod background;
 pub mod baseline;
 pub mod clock;
 pub mod cluster;

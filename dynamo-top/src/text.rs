@@ -64,12 +64,12 @@ pub fn duration(duration_ms: u64) -> String {
 
 /// The time of day: `10:42:07`.
 pub fn time(at_ms: u64, zone: &TimeZone) -> String {
-    written(at_ms, zone, "%H:%M:%S")
+    format_time(at_ms, zone, "%H:%M:%S")
 }
 
 /// Day and time of day: `11-23 10:42:07`.
 pub fn day_and_time(at_ms: u64, zone: &TimeZone) -> String {
-    written(at_ms, zone, "%m-%d %H:%M:%S")
+    format_time(at_ms, zone, "%m-%d %H:%M:%S")
 }
 
 /// An RFC 3339 timestamp: `2026-11-23T10:42:07.5Z`.
@@ -77,8 +77,8 @@ pub fn stamp(at_ms: u64) -> String {
     timestamp(at_ms).to_string()
 }
 
-fn written(at_ms: u64, zone: &TimeZone, form: &str) -> String {
-    timestamp(at_ms).to_zoned(zone.clone()).strftime(form).to_string()
+fn format_time(at_ms: u64, zone: &TimeZone, pattern: &str) -> String {
+    timestamp(at_ms).to_zoned(zone.clone()).strftime(pattern).to_string()
 }
 
 fn timestamp(at_ms: u64) -> Timestamp {
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_those_of_the_zone() {
+    fn formats_times_in_the_time_zone() {
         assert_eq!(time(1_795_392_000_000, &TimeZone::UTC), "00:00:00");
         assert_eq!(day_and_time(1_795_392_061_500, &TimeZone::UTC), "11-23 00:01:01");
         assert_eq!(stamp(1_795_392_061_500), "2026-11-23T00:01:01.5Z");

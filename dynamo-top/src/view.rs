@@ -44,14 +44,14 @@ use crate::view::canvas::Canvas;
 const HEIGHT_WITH_FOOTER: u16 = 6;
 
 /// The width of a heat map's latency labels.
-const BESIDE_TIME: u16 = 7;
+const GUTTER_WIDTH: u16 = 7;
 
 /// The minimum number of time columns to compute, even on a narrow screen.
-const COLUMNS_LEAST: usize = 20;
+const COLUMNS_MIN: usize = 20;
 
 /// The most time columns that a screen of this width can show.
 pub fn columns(width: u16) -> usize {
-    usize::from(width.saturating_sub(BESIDE_TIME)).max(COLUMNS_LEAST)
+    usize::from(width.saturating_sub(GUTTER_WIDTH)).max(COLUMNS_MIN)
 }
 
 /// Draws a frame and returns its click targets.
@@ -79,8 +79,8 @@ pub fn draw(
         hits: &mut hits,
     };
     // Show a prompt or message even if the screen is too short for the footer.
-    let is_spoken = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
-    let footer = u16::from(is_spoken || area.height >= HEIGHT_WITH_FOOTER);
+    let has_status_line = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
+    let footer = u16::from(has_status_line || area.height >= HEIGHT_WITH_FOOTER);
     let body = head::draw(&mut canvas, Rect { height: area.height - footer, ..area });
     let (body, tab_bar) = canvas::split(body, body.height.saturating_sub(tabs::fits(area).into()));
     pane(&mut canvas, body, ui.pane);
@@ -89,7 +89,7 @@ pub fn draw(
         help::draw(&mut canvas, keymap, Rect { height: area.height - footer, ..area });
     }
     if footer > 0 {
-        foot(&mut canvas, keymap, Rect { y: area.bottom() - 1, height: 1, ..area });
+        draw_footer(&mut canvas, keymap, Rect { y: area.bottom() - 1, height: 1, ..area });
     }
     hits
 }
@@ -109,8 +109,8 @@ pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
 pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
     let command = match ui.focused() {
         Pane::Overview | Pane::Nodes | Pane::NodeDetail => {
-            let chosen = nodes::chosen(model, ui);
-            chosen.map_or_else(|| "status".to_owned(), NodeRow::command)
+            let selected = nodes::selected(model, ui);
+            selected.map_or_else(|| "status".to_owned(), NodeRow::command)
         }
         Pane::Ring => ring::command(model, ui),
         Pane::Zones => "status".to_owned(),
@@ -146,18 +146,11 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
-        Pane::Clients
-        | Pane::Buckets
-        | Pane::Slowlog
-        | Pane::NodeDetail
-        | Pane::LargestKeys
-        | Pane::Zones => {
-            listing::draw(canvas, area, pane);
-        }
+        _ => listing::draw(canvas, area, pane),
     }
 }
 
-fn foot(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
+fn draw_footer(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     if let Some(prompt) = &canvas.ui.prompt {
         return prompt.line(canvas.skin).render(area, canvas.buf);
     }
@@ -169,8 +162,8 @@ fn foot(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     let (hints, actions): (Vec<Hint>, Vec<Action>) = hints.into_iter().unzip();
     let footer = Footer { hints: &hints, skin: canvas.skin };
     (&footer).render(area, canvas.buf);
-    for (place, area) in footer.places(area) {
-        if let Some(action) = actions.get(place) {
+    for (position, area) in footer.positions(area) {
+        if let Some(action) = actions.get(position) {
             canvas.hits.add(area, Target::Key(*action));
         }
     }

@@ -20,7 +20,7 @@ use dynamo_top::tui::pane::Pane;
 /// Replays responses with an update every `delay_s`, and returns each row's second and freshness.
 async fn rows(response: impl Iterator<Item = Response>, delay_s: u64) -> Vec<(u64, String)> {
     let addresses = (1..=3).map(fixture::address).collect();
-    let mut text = Header::new("prod".into(), fixture::BEGAN_MS, addresses).write() + "\n";
+    let mut text = Header::new("prod".into(), fixture::START_MS, addresses).write() + "\n";
     response.for_each(|response| text += &(recording::write(&response) + "\n"));
     let replay = Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap();
     let mut app = fixture::empty();
@@ -32,13 +32,13 @@ async fn rows(response: impl Iterator<Item = Response>, delay_s: u64) -> Vec<(u6
     let written = String::from_utf8(written).unwrap();
     let row = |line: &str| {
         let cells: Vec<&str> = line.split(',').collect();
-        ((cells[0].parse::<u64>().unwrap() - fixture::BEGAN_MS) / 1_000, cells[1].to_owned())
+        ((cells[0].parse::<u64>().unwrap() - fixture::START_MS) / 1_000, cells[1].to_owned())
     };
     written.lines().skip(1).map(row).collect()
 }
 
 #[tokio::test]
-async fn nobody_is_silent_behind_the_end_of_a_recording() {
+async fn nodes_stay_live_at_end_of_recording() {
     let ends = |rows: Vec<(u64, String)>| {
         assert!(rows.iter().all(|(_, freshness)| freshness == "LIVE"), "{rows:?}");
         rows.into_iter().map(|(at_s, _)| at_s).collect::<Vec<_>>()
@@ -74,17 +74,17 @@ fn an_old_recording_says_which_panes_it_lacks() {
 }
 
 #[tokio::test]
-async fn time_goes_on_while_nobody_answers() {
+async fn timestamps_advance_during_an_outage() {
     let silent = (10..40)
         .flat_map(fixture::response)
-        .map(|response| Response { answer: Some(Err("no answer".into())), ..response });
+        .map(|response| Response { answer: Err("no answer".into()), ..response });
     let rows = rows((0..10).flat_map(fixture::response).chain(silent), 10).await;
-    let told: Vec<(u64, &str)> = rows.iter().map(|(at_s, freshness)| (*at_s, freshness.as_str())).collect();
-    assert_eq!(told, [(11, "LIVE"), (21, "DOWN"), (31, "DOWN"), (40, "DOWN")]);
+    let actual: Vec<(u64, &str)> = rows.iter().map(|(at_s, freshness)| (*at_s, freshness.as_str())).collect();
+    assert_eq!(actual, [(11, "LIVE"), (21, "DOWN"), (31, "DOWN"), (40, "DOWN")]);
 }
 
 #[tokio::test]
-async fn nobody_is_silent_who_was_not_asked() {
+async fn polling_gaps_are_not_outages() {
     let rows = rows((0..40).step_by(15).flat_map(fixture::response), 4).await;
     assert_eq!(rows, [1, 16, 31].map(|at_s| (at_s, "LIVE".to_owned())));
 }

@@ -18,13 +18,13 @@ use dynamo_top::tui::pane::Pane;
 use fixture::screen_of;
 
 /// Steps through a demo one second at a time.
-struct Play {
+struct Playback {
     replay: Replay,
     app: App,
     now_ms: u64,
 }
 
-impl Play {
+impl Playback {
     fn new() -> Self {
         Self::of(Demo::Tour)
     }
@@ -40,15 +40,15 @@ impl Play {
     }
 
     /// Plays until the predicate holds. Returns false if the recording ends first.
-    fn until(&mut self, mut is_there: impl FnMut(&App, &Model) -> bool) -> bool {
+    fn until(&mut self, mut predicate: impl FnMut(&App, &Model) -> bool) -> bool {
         while self.replay.next_ms().is_some() {
             self.now_ms += 1_000;
             while let Some(response) = self.replay.take_until(self.now_ms) {
                 self.app.update(Event::Response(response));
             }
-            self.app.update(Event::Ticked { now_ms: self.now_ms });
+            self.app.update(Event::Tick { now_ms: self.now_ms });
             let model = Model::of(&self.app, 60);
-            if is_there(&self.app, &model) {
+            if predicate(&self.app, &model) {
                 return true;
             }
         }
@@ -60,7 +60,7 @@ fn happened(app: &App, kind: EntryKind) -> bool {
     app.state.event_log.between(0, u64::MAX).any(|entry| entry.kind == kind)
 }
 
-fn pictures(play: &mut Play, name: &str, sizes: &[(u16, u16)], panes: &[Pane]) {
+fn snapshots(play: &mut Playback, name: &str, sizes: &[(u16, u16)], panes: &[Pane]) {
     for (width, height) in sizes {
         play.app.ui.pane = Pane::Overview;
         insta::assert_snapshot!(format!("{name}_{width}x{height}"), screen_of(&play.app, *width, *height));
@@ -73,25 +73,25 @@ fn pictures(play: &mut Play, name: &str, sizes: &[(u16, u16)], panes: &[Pane]) {
 }
 
 #[test]
-fn a_node_joins_a_key_is_hot_a_node_dies_and_comes_back() {
-    let mut play = Play::new();
+fn tour_shows_join_hot_key_crash_and_recovery() {
+    let mut play = Playback::new();
     let moves = |_: &App, model: &Model| {
         let count = |mark| model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
         count(Mark::Transfer) > 0 && model.moves.transfers.iter().any(|transfer| transfer.bytes > 0)
     };
     assert!(play.until(moves));
-    pictures(&mut play, "moving", &[(80, 24), (120, 40), (200, 60)], &[Pane::Moves]);
+    snapshots(&mut play, "moving", &[(80, 24), (120, 40), (200, 60)], &[Pane::Moves]);
 
     let is_hot = |_: &App, model: &Model| model.ring.hottest.is_some();
     assert!(play.until(is_hot));
-    pictures(&mut play, "hot", &[(80, 24)], &[Pane::Ring]);
+    snapshots(&mut play, "hot", &[(80, 24)], &[Pane::Ring]);
 
     let is_dead = |app: &App, model: &Model| {
         happened(app, EntryKind::Down)
             && model.nodes.rows.iter().any(|row| row.freshness == Some(Freshness::Down))
     };
     assert!(play.until(is_dead));
-    pictures(&mut play, "dead", &[(80, 24), (120, 40), (200, 60)], &[Pane::Findings, Pane::Events]);
+    snapshots(&mut play, "dead", &[(80, 24), (120, 40), (200, 60)], &[Pane::Findings, Pane::Events]);
 
     let is_back = |app: &App, model: &Model| {
         happened(app, EntryKind::Up)
@@ -99,14 +99,14 @@ fn a_node_joins_a_key_is_hot_a_node_dies_and_comes_back() {
     };
     assert!(play.until(is_back));
     play.until(|_, _| false);
-    assert!(play.replay.broken().is_none());
-    pictures(&mut play, "end", &[(80, 24)], &[Pane::Latency]);
+    assert!(play.replay.failure().is_none());
+    snapshots(&mut play, "end", &[(80, 24)], &[Pane::Latency]);
     let screen = screen_of(&play.app, 80, 24);
     assert!(screen.contains("DEMO") && screen.contains("REPLAY"), "{screen}");
 }
 
 #[test]
-fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
+fn tour_contains_no_local_paths() {
     let mut replay = Demo::Tour.open().unwrap();
     let mut response = Vec::new();
     while let Some(one) = replay.take_until(u64::MAX) {
@@ -121,7 +121,7 @@ fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
 /// `UPDATE=1` regenerates the screenshot.
 #[test]
 fn the_readme_shows_a_screen_of_the_demo() {
-    let mut play = Play::new();
+    let mut play = Playback::new();
     play.app.settings.objective_us = play.app.settings.thresholds.objective_ms * 1_000;
     play.until(|_, _| false);
     let screen = screen_of(&play.app, 100, 24);
@@ -165,9 +165,9 @@ const DRILLS: [(Demo, &[&str], &str); 10] = [
 ];
 
 #[test]
-fn in_every_drill_the_cause_is_first_with_its_whole_command_and_nothing_else_is_blamed() {
+fn drills_show_the_root_cause_first_without_false_findings() {
     for (demo, firsts, true_codes) in DRILLS {
-        let (mut play, mut firsts, mut is_over) = (Play::of(demo), firsts.iter().peekable(), false);
+        let (mut play, mut firsts, mut is_over) = (Playback::of(demo), firsts.iter().peekable(), false);
         play.until(|app, model| {
             for cause in model.findings.iter().filter(|finding| !finding.symptom) {
                 assert!(true_codes.split(' ').any(|code| code == cause.code), "{demo:?}: {cause:?}");

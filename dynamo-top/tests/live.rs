@@ -16,7 +16,7 @@ fn states(sample: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn a_cluster_is_looked_at_and_a_dead_node_is_named() {
+fn records_replays_and_reports_a_dead_node() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&[]);
     let recording = lab.config_home().join("recording.jsonl");
@@ -75,18 +75,18 @@ fn the_first_batch_update_has_clients_buckets_keys_and_links() {
 }
 
 #[test]
-fn it_starts_while_nobody_is_there_and_says_so_in_the_end() {
+fn unreachable_cluster_prints_an_update_then_fails() {
     let lab = Lab::new();
     let cluster = lab.dev(&["--nodes", "1"]);
     cluster.stop().expect_code(0);
     // Without a terminal, `--batch` is implied.
-    let nobody = lab.run("dynamo-top", &["-n", "1"]).expect_code(12);
-    assert!(nobody.text().contains("0 of 1 nodes up"), "{}", nobody.text());
-    assert!(nobody.stderr.starts_with("error: no node is reachable\ncause: "), "{}", nobody.stderr);
+    let output = lab.run("dynamo-top", &["-n", "1"]).expect_code(12);
+    assert!(output.text().contains("0 of 1 nodes up"), "{}", output.text());
+    assert!(output.stderr.starts_with("error: no node is reachable\ncause: "), "{}", output.stderr);
 }
 
 #[test]
-fn a_wrong_profile_is_a_wrong_command_line() {
+fn invalid_profile_is_a_usage_error() {
     let lab = Lab::new();
     let none = lab.run("dynamo-top", &["--batch", "-n", "1"]).expect_code(2);
     assert!(none.stderr.contains("no current profile"), "{}", none.stderr);

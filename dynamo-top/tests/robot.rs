@@ -22,10 +22,10 @@ const SIZES: [(u16, u16); 6] = [(80, 24), (20, 5), (150, 45), (33, 9), (3, 2), (
 const LETTERS: &str = "123456789CBL?/:@yzkjgGsSo ,.<>[]+-btihlxq";
 
 /// A deterministic random number generator.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn throw(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, sides: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).unwrap() % sides
     }
@@ -34,14 +34,14 @@ impl Dice {
 fn draw(app: &mut App, size: (u16, u16)) -> (Model, Hits<Target>, String) {
     let area = Rect::new(0, 0, size.0, size.1);
     let mut buf = Buffer::empty(area);
-    let model = Model::drawn(app, view::columns(size.0));
+    let model = Model::for_screen(app, view::columns(size.0));
     let hits = view::draw(&model, &app.ui, &app.settings, &Keymap::default(), area, &mut buf);
-    app.ui.drew(&hits);
+    app.ui.after_draw(&hits);
     let text = buf.content().iter().map(ratatui::buffer::Cell::symbol).collect();
     (model, hits, text)
 }
 
-fn key(dice: &mut Dice) -> KeyEvent {
+fn key(rng: &mut Rng) -> KeyEvent {
     const CODES: [KeyCode; 10] = [
         KeyCode::Enter,
         KeyCode::Esc,
@@ -55,46 +55,46 @@ fn key(dice: &mut Dice) -> KeyEvent {
         KeyCode::Backspace,
     ];
     let letters: Vec<char> = LETTERS.chars().collect();
-    let code = match dice.throw(3) {
-        0 => CODES[dice.throw(CODES.len())],
-        _ => KeyCode::Char(letters[dice.throw(letters.len())]),
+    let code = match rng.below(3) {
+        0 => CODES[rng.below(CODES.len())],
+        _ => KeyCode::Char(letters[rng.below(letters.len())]),
     };
     KeyEvent::new(code, KeyModifiers::NONE)
 }
 
 #[test]
-fn whatever_is_pressed_something_is_shown_and_time_stands_where_it_is_told_to() {
-    let (mut dice, keymap) = (Dice(2007), Keymap::default());
+fn random_input_keeps_rendering_and_respects_freeze() {
+    let (mut rng, keymap) = (Rng(2007), Keymap::default());
     let (mut app, mut size, mut second) = (fixture::until(30), SIZES[0], 30);
-    let mut stood_at_ms = None;
+    let mut frozen_at_ms = None;
     for step in 0..250 {
         let (model, hits, text) = draw(&mut app, size);
         assert!(size.0 < 20 || text.chars().any(char::is_alphanumeric), "step {step}");
-        if let (Mode::Frozen, Some(stood_at_ms)) = (app.clock.mode(), stood_at_ms) {
-            assert_eq!(model.head.at_ms, stood_at_ms, "step {step}: samples moved what stands");
+        if let (Mode::Frozen, Some(frozen_at_ms)) = (app.clock.mode(), frozen_at_ms) {
+            assert_eq!(model.head.at_ms, frozen_at_ms, "step {step}: samples moved what stands");
         }
-        match dice.throw(8) {
-            0 => size = SIZES[dice.throw(SIZES.len())],
+        match rng.below(8) {
+            0 => size = SIZES[rng.below(SIZES.len())],
             1 => {
                 fixture::play(&mut app, second);
                 second += 1;
-                stood_at_ms = Some(model.head.at_ms);
+                frozen_at_ms = Some(model.head.at_ms);
                 continue;
             }
             2 => {
-                let at = (u16::try_from(dice.throw(150)).unwrap(), u16::try_from(dice.throw(45)).unwrap());
+                let at = (u16::try_from(rng.below(150)).unwrap(), u16::try_from(rng.below(45)).unwrap());
                 if let Some((target, within)) = hits.at(at.0, at.1) {
                     app.click(target, within, at, &model);
                 }
             }
-            _ => _ = app.press(key(&mut dice), &keymap, &model),
+            _ => _ = app.press(key(&mut rng), &keymap, &model),
         }
-        stood_at_ms = None;
+        frozen_at_ms = None;
     }
 }
 
 #[test]
-fn typing_filters_commands_and_leaves() {
+fn prompts_filter_run_commands_and_jump() {
     let keymap = Keymap::default();
     let mut app = fixture::one_died();
     let type_in = |app: &mut App, text: &str| {
@@ -128,7 +128,7 @@ fn typing_filters_commands_and_leaves() {
 }
 
 #[test]
-fn what_the_footer_says_can_be_clicked_and_hidden_columns_are_passed_over() {
+fn footer_is_clickable_and_hidden_columns_are_not_sortable() {
     let mut app = fixture::one_died();
     let (model, hits, _) = draw(&mut app, (80, 24));
     assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::tui::pane::NODE_COLUMNS.len());

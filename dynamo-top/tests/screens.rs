@@ -14,6 +14,7 @@ mod zones;
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::Response;
 use dynamo_top::model::{EventRow, Latency, Model, Severity};
+use dynamo_top::state::event_log::EntryKind;
 use dynamo_top::stats::freshness::Freshness;
 use dynamo_top::stats::op_kind::OpKind;
 use dynamo_top::tui::glyphs::Glyphs;
@@ -21,9 +22,10 @@ use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
 use dynamo_top::tui::theme::Depth;
 use dynamo_top::view;
-use fixture::{BEGAN_MS, DEATH_S, SECOND_DEATH_S, address, empty, one_died, screen_of, until};
+use fixture::{DEATH_S, SECOND_DEATH_S, START_MS, address, empty, one_died, screen_of, until};
 use shared::id::{Boot, NodeId};
-use shared::wire::look::{Liveness, Seen};
+use shared::wire::control::Report;
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Histogram, OtherSample, Packed, Sample};
 
 fn model(app: &App) -> Model {
@@ -44,7 +46,7 @@ fn names(app: &App) -> Vec<String> {
 }
 
 #[test]
-fn the_overview_shows_at_any_size_what_is_wrong() {
+fn overview_shows_a_down_node_at_every_size() {
     for (width, height) in [(80, 24), (120, 40), (200, 60), (40, 12), (20, 5)] {
         let screen = screen_of(&one_died(), width, height);
         assert!(screen.contains("1 down") || width < 30, "{screen}");
@@ -54,7 +56,7 @@ fn the_overview_shows_at_any_size_what_is_wrong() {
 }
 
 #[test]
-fn every_pane_alone() {
+fn renders_each_pane() {
     for pane in Pane::all().filter(|pane| !pane.is_listing()) {
         let mut app = one_died();
         act(&mut app, &[Action::Show(pane), Action::Down]);
@@ -63,7 +65,7 @@ fn every_pane_alone() {
 }
 
 #[test]
-fn plain_ascii_is_enough() {
+fn ascii_mode_renders_only_ascii() {
     let mut app = one_died();
     app.ui.skin.glyphs = Glyphs::Ascii;
     let screen = screen_of(&app, 80, 24);
@@ -75,21 +77,21 @@ fn plain_ascii_is_enough() {
 const CONSOLE: &str = "░▒▓█▄▌│─├┤·○♦▲▼►←→↑↓¼½";
 
 #[test]
-fn the_font_of_a_console_is_enough() {
+fn console_mode_renders_only_cp437() {
     for pane in Pane::all() {
         let mut app = one_died();
         app.ui.skin.glyphs = Glyphs::Console;
         act(&mut app, &[Action::Show(pane), Action::Down]);
         for (width, height) in [(80, 24), (200, 60)] {
             let screen = screen_of(&app, width, height);
-            let stranger = screen.chars().find(|letter| !letter.is_ascii() && !CONSOLE.contains(*letter));
-            assert_eq!(stranger, None, "{screen}");
+            let unsupported = screen.chars().find(|letter| !letter.is_ascii() && !CONSOLE.contains(*letter));
+            assert_eq!(unsupported, None, "{screen}");
         }
     }
 }
 
 #[test]
-fn colour_says_nothing_that_letters_do_not() {
+fn text_is_the_same_at_every_colour_depth() {
     let with = |depth| {
         let mut app = one_died();
         app.ui.skin.theme.depth = depth;
@@ -105,7 +107,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
     let mut app = empty();
     for n in 1..=3 {
         let answer = Err("connection refused".to_owned());
-        app.update(Event::Response(Response::new(BEGAN_MS, address(n), answer)));
+        app.update(Event::Response(Response::new(START_MS, address(n), answer)));
     }
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("DOWN") && screen.contains("3 down"), "{screen}");
@@ -118,7 +120,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
 }
 
 #[test]
-fn help_lies_over_everything_and_goes_again() {
+fn help_overlay_opens_and_closes() {
     let mut app = one_died();
     let before = screen_of(&app, 80, 24);
     act(&mut app, &[Action::Help]);
@@ -144,7 +146,7 @@ fn every_size_shows_something_and_none_panics() {
 }
 
 #[test]
-fn a_node_ages_from_live_over_stale_to_down_and_is_found() {
+fn dead_node_becomes_stale_then_down_with_a_finding() {
     let freshness = |seconds| model(&until(seconds)).nodes.rows[2].freshness;
     assert_eq!(freshness(DEATH_S), Some(Freshness::Live));
     assert_eq!(freshness(DEATH_S + 3), Some(Freshness::Stale));
@@ -166,7 +168,7 @@ fn a_node_ages_from_live_over_stale_to_down_and_is_found() {
 }
 
 #[test]
-fn a_lost_quorum_is_said_under_the_nodes_that_it_was_lost_with() {
+fn lost_quorum_is_a_symptom_of_down_nodes() {
     let app = until(SECOND_DEATH_S + 12);
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
     assert_eq!(codes[..4], ["down", "no-quorum", "failures", "down"]);
@@ -175,12 +177,12 @@ fn a_lost_quorum_is_said_under_the_nodes_that_it_was_lost_with() {
 }
 
 #[test]
-fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
+fn node_reachable_only_by_peers_counts_towards_quorum() {
     let mut app = empty();
     for second in 0..12 {
         for mut response in fixture::response(second) {
             if response.from == address(3) {
-                response.answer = Some(Err("no response within 2 s".to_owned()));
+                response.answer = Err("no response within 2 s".to_owned());
             }
             app.update(Event::Response(response));
         }
@@ -190,7 +192,7 @@ fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
 }
 
 #[test]
-fn where_all_clocks_seem_wrong_it_is_this_machine_s() {
+fn skew_on_all_nodes_blames_the_local_clock() {
     let mut app = empty();
     for mut response in (0..3).flat_map(fixture::response) {
         response.at_ms += 40_000;
@@ -203,27 +205,27 @@ fn where_all_clocks_seem_wrong_it_is_this_machine_s() {
 }
 
 #[test]
-fn nothing_is_said_before_something_is_known() {
+fn values_are_unknown_before_the_first_sample() {
     let mut app = empty();
     let row = &model(&app).nodes.rows[0];
     assert_eq!((row.ops_per_s, row.owned_share, row.freshness), (None, None, None));
     assert_eq!(row.state, "??");
     assert!(screen_of(&app, 80, 24).contains("..."));
     // Cluster metadata arrives before the first samples and must not start the clock.
-    let answer = Ok(Seen::Map(Box::new(fixture::map())));
-    app.update(Event::Response(Response::new(BEGAN_MS, address(1), answer)));
+    let answer = Ok(vec![Report::Map(Box::new(fixture::map()))]);
+    app.update(Event::Response(Response::new(START_MS, address(1), answer)));
     act(&mut app, &[Action::Baseline]);
     assert!(app.baseline.is_none() && app.ui.message.is_some());
     fixture::play(&mut app, 0);
     fixture::play(&mut app, 1);
     act(&mut app, &[Action::Oldest]);
-    assert_eq!(model(&app).head.at_ms, BEGAN_MS + 1_000);
+    assert_eq!(model(&app).head.at_ms, START_MS + 1_000);
     act(&mut app, &[Action::Live]);
     assert_eq!(model(&app).nodes.rows[0].ops_per_s, Some(150.0));
 }
 
 #[test]
-fn what_is_shown_adds_up() {
+fn model_aggregates_all_nodes() {
     let model = model(&until(30));
     assert_eq!(model.head.gets_per_s, Some(300.0));
     assert_eq!(model.head.quorum, Some([3, 2, 2]));
@@ -240,13 +242,13 @@ fn what_is_shown_adds_up() {
 }
 
 #[test]
-fn acknowledgements_are_of_all_the_time_that_is_shown() {
+fn acknowledgements_cover_the_displayed_range() {
     let mut app = until(30);
     let writes = model(&app).writes;
     assert!(writes.ranks[0].p50_us < writes.ranks[2].p50_us);
     assert_eq!([writes.ranks[0].count, writes.ranks[2].count], [3 * 30 * 50; 2]);
     // Quorum shares remain available after samples stop arriving.
-    app.update(Event::Ticked { now_ms: BEGAN_MS + 45_000 });
+    app.update(Event::Tick { now_ms: START_MS + 45_000 });
     let idle = model(&app).writes;
     assert_eq!((idle.done_per_s, &idle.ranks), (None, &writes.ranks));
     let shares = |latency: &Latency| -> Vec<(String, f64)> {
@@ -256,7 +258,7 @@ fn acknowledgements_are_of_all_the_time_that_is_shown() {
 }
 
 #[test]
-fn a_baseline_is_what_everything_is_compared_with() {
+fn baseline_can_be_set_and_cleared() {
     let mut app = until(40);
     act(&mut app, &[Action::Baseline]);
     (40..60).for_each(|second| fixture::play(&mut app, second));
@@ -269,7 +271,7 @@ fn a_baseline_is_what_everything_is_compared_with() {
 }
 
 #[test]
-fn the_command_is_that_of_what_is_chosen() {
+fn command_follows_the_selection() {
     let command = |actions: &[Action]| {
         let mut app = one_died();
         act(&mut app, actions);
@@ -283,14 +285,14 @@ fn the_command_is_that_of_what_is_chosen() {
 }
 
 /// Plays six seconds in which all nodes respond, but `observers` report node 3 down.
-fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
+fn report_node_3_down(app: &mut App, observers: &[u64]) {
     for second in 10..16 {
         for mut response in fixture::response(second) {
-            if let Some(Ok(Seen::Telemetry(page))) = &mut response.answer
+            if let Ok([Report::Telemetry(page)]) = response.answer.as_deref_mut()
                 && observers.contains(&page.node.0)
             {
                 let mut sample = fixture::sample(page.node.0, second);
-                let unheard = OtherSample {
+                let down_peer = OtherSample {
                     node: NodeId(3),
                     liveness: Liveness::Down,
                     since_ms: 2_000,
@@ -298,19 +300,19 @@ fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
                     hints_ms: 0,
                     state_version: Some(7),
                 };
-                sample.state.as_mut().unwrap().noted = vec![unheard];
+                sample.state.as_mut().unwrap().noted = vec![down_peer];
                 page.samples = vec![Packed::new(&sample)];
             }
             app.update(Event::Response(response));
         }
-        app.update(Event::Ticked { now_ms: BEGAN_MS + (second + 1) * 1_000 + 50 });
+        app.update(Event::Tick { now_ms: START_MS + (second + 1) * 1_000 + 50 });
     }
 }
 
 #[test]
-fn who_answers_here_and_not_to_the_other_members_is_down() {
+fn node_cut_off_from_peers_is_down() {
     let mut app = until(10);
-    without_hearing_node_3(&mut app, &[1, 2]);
+    report_node_3_down(&mut app, &[1, 2]);
     let alone = model(&app);
     assert_eq!((alone.head.up, alone.head.down, alone.nodes.rows[2].state.as_str()), (2, 1, "DN"));
     let worst = &alone.findings[0];
@@ -318,7 +320,7 @@ fn who_answers_here_and_not_to_the_other_members_is_down() {
     assert_eq!(worst.text, "node-3 responds to this host, but is cut off from its peers");
 
     let mut app = until(10);
-    without_hearing_node_3(&mut app, &[1]);
+    report_node_3_down(&mut app, &[1]);
     let by_one = model(&app);
     assert_eq!((by_one.head.up, by_one.findings[0].severity), (3, Severity::Warning));
     assert_eq!(by_one.findings[0].text, "node-1 has received nothing from node-3; the other direction works");
@@ -328,7 +330,7 @@ fn who_answers_here_and_not_to_the_other_members_is_down() {
 }
 
 #[test]
-fn a_filter_leaves_what_has_it_in_its_name() {
+fn filter_matches_names_case_insensitively() {
     let mut app = one_died();
     app.ui.filter = "NODE-2".into();
     assert_eq!(names(&app), ["node-2"]);
@@ -346,7 +348,7 @@ fn a_filter_leaves_what_has_it_in_its_name() {
 }
 
 #[test]
-fn nodes_are_sorted_by_what_is_shown_and_the_worst_comes_first() {
+fn sorts_nodes_by_visible_columns_worst_first() {
     let mut app = one_died();
     app.ui.columns = vec![0, 1, 5];
     assert_eq!(names(&app), ["node-3", "node-1", "node-2"]);
@@ -360,12 +362,12 @@ fn nodes_are_sorted_by_what_is_shown_and_the_worst_comes_first() {
 }
 
 #[test]
-fn a_node_that_starts_over_and_over_has_an_event_each_time() {
+fn each_restart_logs_an_event() {
     let mut app = empty();
     for second in 0..24 {
         for mut response in fixture::response(second) {
-            if let (Some(Ok(Seen::Telemetry(page))), true) =
-                (&mut response.answer, response.from == address(2))
+            if let (Ok([Report::Telemetry(page)]), true) =
+                (response.answer.as_deref_mut(), response.from == address(2))
             {
                 // Each incarnation lasts six seconds and has no sample in its first.
                 page.boot = Boot(second / 6 + 1);
@@ -378,7 +380,8 @@ fn a_node_that_starts_over_and_over_has_an_event_each_time() {
         }
     }
     let model = model(&app);
-    let started = |event: &&EventRow| event.kind == "start" && event.node.as_deref() == Some("node-2");
+    let started =
+        |event: &&EventRow| event.kind == EntryKind::Start && event.node.as_deref() == Some("node-2");
     assert_eq!(model.events.iter().filter(started).count(), 4);
 }
 
@@ -393,7 +396,7 @@ fn the_banner_grows_until_every_cause_has_its_command() {
 }
 
 #[test]
-fn what_happened_is_told_with_the_node_however_narrow() {
+fn narrow_events_pane_keeps_type_and_node() {
     let mut app = one_died();
     act(&mut app, &[Action::Show(Pane::Events)]);
     let screen = screen_of(&app, 40, 12);
@@ -403,14 +406,14 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 #[test]
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
-    for response in fixture::response(60) {
-        let Response { at_ms, from, answer: Some(Ok(Seen::Telemetry(mut page))), .. } = response else {
+    for mut response in fixture::response(60) {
+        let Ok([Report::Telemetry(page)]) = response.answer.as_deref_mut() else {
             continue;
         };
         let mut sample = page.unpack().unwrap().remove(0);
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
         page.samples = vec![Packed::new(&sample)];
-        app.update(Event::Response(Response::new(at_ms, from, Ok(Seen::Telemetry(page)))));
+        app.update(Event::Response(response));
     }
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
     assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
@@ -426,7 +429,7 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     let mut status = BackgroundStatus::new(NodeId(1), "node-1".parse().unwrap());
     status.jobs.push(job);
     let mut response = fixture::response(0).remove(0);
-    response.reports.push(shared::wire::control::Report::Background(status));
+    response.answer.as_mut().unwrap().push(Report::Background(status));
     let mut app = empty();
     fixture::play(&mut app, 0);
     let line = dynamo_top::input::recording::write(&response);

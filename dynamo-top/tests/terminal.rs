@@ -59,18 +59,18 @@ impl Home {
 }
 
 #[test]
-fn the_terminal_is_taken_and_always_given_back() {
+fn terminal_is_set_up_and_always_restored() {
     let home = Home::new();
-    keys_and_sizes_are_followed(&home);
+    handles_keys_and_resizes(&home);
     for signal in [Signal::TERM, Signal::HUP, Signal::INT] {
-        a_signal_gives_the_terminal_back(&home, signal);
+        signal_restores_terminal(&home, signal);
     }
-    the_shell_gets_the_terminal_and_gives_it_back(&home);
-    colours_are_left_out_where_nobody_wants_them(&home);
-    keys_that_are_bound_wrongly_are_named(&home);
+    suspends_and_resumes(&home);
+    respects_no_color(&home);
+    reports_invalid_bindings(&home);
 }
 
-fn keys_and_sizes_are_followed(home: &Home) {
+fn handles_keys_and_resizes(home: &Home) {
     let mut pty = Pty::start(&home.top(), 80, 24);
     pty.wait_for("the first line and the last", |screen| {
         let shown = screen.contents();
@@ -96,26 +96,26 @@ fn keys_and_sizes_are_followed(home: &Home) {
         // Do not wait, so that the key arrives while the resize is being handled.
         pty.resize(80, 24 + round % 2);
         pty.press("?");
-        let is_helping = round % 2 == 0;
+        let shows_help = round % 2 == 0;
         pty.wait_for("the help to come and go", |screen| {
-            screen.contents().contains("Quit dynamo-top") == is_helping
+            screen.contents().contains("Quit dynamo-top") == shows_help
         });
     }
     pty.press("q");
-    assert!(pty.wait_for_end().success());
-    pty.expect_restored();
+    assert!(pty.wait_for_exit().success());
+    pty.assert_restored();
 }
 
-fn a_signal_gives_the_terminal_back(home: &Home, signal: Signal) {
+fn signal_restores_terminal(home: &Home, signal: Signal) {
     let mut pty = Pty::start(&home.top(), 80, 24);
     pty.wait_for_text("DOWN");
     kill_process(pty.pid(), signal).unwrap();
-    assert!(pty.wait_for_end().success(), "{signal:?}");
-    pty.expect_restored();
+    assert!(pty.wait_for_exit().success(), "{signal:?}");
+    pty.assert_restored();
 }
 
 /// Suspends and resumes from a shell with job control.
-fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
+fn suspends_and_resumes(home: &Home) {
     let top = home.top();
     let mut shell = Command::new("sh");
     shell.arg("-i").envs(top.get_envs().filter_map(|(name, value)| Some((name, value?))));
@@ -143,17 +143,17 @@ fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
     pty.press("qq");
     pty.wait_for("the shell", |screen| Pty::looks_restored(screen) && screen.contents().contains("shell>"));
     pty.press("exit\n");
-    pty.wait_for_end();
+    pty.wait_for_exit();
 }
 
-fn colours_are_left_out_where_nobody_wants_them(home: &Home) {
+fn respects_no_color(home: &Home) {
     let mut command = home.top();
     command.env("NO_COLOR", "1").env("LC_ALL", "C");
     let mut pty = Pty::start(&command, 80, 24);
     let shown = pty.wait_for_text("DOWN");
     assert!(shown.is_ascii(), "{shown}");
     pty.press("q");
-    pty.wait_for_end();
+    pty.wait_for_exit();
     let written = pty.since(0);
     for colour in ["\u{1b}[38;", "\u{1b}[48;", ";38;5;", "\u{1b}[31m"] {
         assert!(!written.contains(colour), "{colour:?} in {written:?}");
@@ -163,12 +163,12 @@ fn colours_are_left_out_where_nobody_wants_them(home: &Home) {
 /// The error output of a run that exits before setting up the terminal.
 fn refused(home: &Home) -> String {
     let mut pty = Pty::start(&home.top(), 200, 24);
-    assert_eq!(pty.wait_for_end().exit_code(), 2);
-    pty.expect_restored();
+    assert_eq!(pty.wait_for_exit().exit_code(), 2);
+    pty.assert_restored();
     pty.since(0)
 }
 
-fn keys_that_are_bound_wrongly_are_named(home: &Home) {
+fn reports_invalid_bindings(home: &Home) {
     let file = home.configuration().join("top.toml");
     fs::write(&file, "[everywhere]\nquit = 'x'\nfreze = 'y'\n").unwrap();
     let refused = refused(home);
@@ -179,24 +179,24 @@ fn keys_that_are_bound_wrongly_are_named(home: &Home) {
     let mut pty = Pty::start(&home.top(), 80, 24);
     pty.wait_for_text("DOWN");
     pty.press("qx");
-    assert!(pty.wait_for_end().success());
-    pty.expect_restored();
+    assert!(pty.wait_for_exit().success());
+    pty.assert_restored();
 }
 
 /// Tells the child process which thread should panic.
-const PANICS: &str = "DYNAMO_TOP_TEST_PANICS";
+const PANIC_THREAD_VAR: &str = "DYNAMO_TOP_TEST_PANICS";
 
 #[test]
-fn a_panic_in_any_thread_gives_the_terminal_back_and_is_read() {
+fn panic_on_any_thread_restores_terminal_and_prints() {
     for thread in ["main", "other"] {
         let mut command = Command::new(env::current_exe().unwrap());
         command
             .args(["--ignored", "--exact", "a_screen_that_panics", "--nocapture", "--test-threads=1"])
-            .env(PANICS, thread);
+            .env(PANIC_THREAD_VAR, thread);
         let mut pty = Pty::start(&command, 80, 24);
-        let status = pty.wait_for_end();
+        let status = pty.wait_for_exit();
         assert_eq!(status.exit_code(), 101);
-        pty.expect_restored();
+        pty.assert_restored();
         let written = pty.since(0);
         let (_, behind) = written.rsplit_once("\u{1b}[?1049l").unwrap();
         assert!(
@@ -211,8 +211,8 @@ fn a_panic_in_any_thread_gives_the_terminal_back_and_is_read() {
 #[test]
 #[ignore = "the child process of a test"]
 fn a_screen_that_panics() {
-    let Some(thread) = env::var_os(PANICS) else { return };
-    let mut screen = Screen::take(true).unwrap();
+    let Some(thread) = env::var_os(PANIC_THREAD_VAR) else { return };
+    let mut screen = Screen::open(true).unwrap();
     screen.draw(|frame| frame.render_widget("drawn", frame.area())).unwrap();
     if thread == "other" {
         let _ = std::thread::spawn(|| panic!("this is a test")).join();

@@ -70,16 +70,16 @@ fn drawn(width: u16, height: u16, draw: impl Fn(Rect, &mut Buffer)) -> Buffer {
 
 /// Renders once per glyph set.
 fn in_all_glyphs(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
-    let pictures = Glyphs::value_variants().iter().map(|glyphs| {
+    let snapshots = Glyphs::value_variants().iter().map(|glyphs| {
         let picture = drawn(width, height, |area, buffer| draw(skin(*glyphs), area, buffer));
         format!("{glyphs:?}\n{}", text(&picture))
     });
-    pictures.collect::<Vec<_>>().join("\n\n")
+    snapshots.collect::<Vec<_>>().join("\n\n")
 }
 
 /// Renders once per colour depth and scheme, including styles.
 fn in_all_colours(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
-    let mut pictures = Vec::new();
+    let mut snapshots = Vec::new();
     for (scheme, depth) in [
         (Scheme::Dark, Depth::Mono),
         (Scheme::Dark, Depth::Sixteen),
@@ -90,9 +90,9 @@ fn in_all_colours(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer
     ] {
         let skin = Skin { glyphs: Glyphs::Blocks, theme: Theme { scheme, depth } };
         let picture = drawn(width, height, |area, buffer| draw(skin, area, buffer));
-        pictures.push(format!("{scheme:?} {depth:?}\n{}", styled(&picture)));
+        snapshots.push(format!("{scheme:?} {depth:?}\n{}", styled(&picture)));
     }
-    pictures.join("\n\n")
+    snapshots.join("\n\n")
 }
 
 fn ranges() -> Vec<strip::Cell> {
@@ -124,7 +124,7 @@ fn strip() {
 }
 
 #[test]
-fn the_cell_that_is_drawn_is_the_one_that_is_hit() {
+fn every_strip_range_is_clickable() {
     let cells = ranges();
     let strip = Strip { cells: &cells, cursor: None, readout: None, notes: &[], skin: skin(Glyphs::Blocks) };
     for (width, height) in [(80, 8), (80, 3), (24, 2), (200, 40), (3, 1)] {
@@ -205,7 +205,7 @@ fn heatmap() {
 }
 
 #[test]
-fn the_cursor_of_a_heatmap_reads_what_is_drawn() {
+fn heatmap_readout_matches_the_data() {
     let seconds = seconds();
     let columns: Vec<Option<&[Bucket]>> = seconds.iter().map(Option::as_deref).collect();
     let heatmap = Heatmap {
@@ -232,7 +232,7 @@ fn the_cursor_of_a_heatmap_reads_what_is_drawn() {
 }
 
 fn draw_ranks(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let rank = |label, p50_us, p99_us, makes_quorum| Rank { label, p50_us, p99_us, makes_quorum };
+    let rank = |label, p50_us, p99_us, completes_quorum| Rank { label, p50_us, p99_us, completes_quorum };
     let ranks = [
         rank("1st", Some(900.0), Some(2_100.0), false),
         rank("2nd", Some(1_800.0), Some(9_400.0), true),
@@ -300,19 +300,19 @@ fn spark() {
 }
 
 const COLUMNS: [Column; 6] = [
-    Column::words("NODE", 6, 16),
-    Column::words("ST", 2, 2),
-    Column::numbers("OWN%", 5),
-    Column { title: "OWN LOAD TARGET", width_min: 8, width_max: 30, is_right: false, drop_order: 4 },
-    Column::numbers("OP/S", 6).drop_order(2),
-    Column { title: "COURSE", width_min: 6, width_max: 20, is_right: false, drop_order: 5 },
+    Column::text("NODE", 6, 16),
+    Column::text("ST", 2, 2),
+    Column::numeric("OWN%", 5),
+    Column { title: "OWN LOAD TARGET", width_min: 8, width_max: 30, is_right_aligned: false, drop_order: 4 },
+    Column::numeric("OP/S", 6).drop_order(2),
+    Column { title: "COURSE", width_min: 6, width_max: 20, is_right_aligned: false, drop_order: 5 },
 ];
 
 fn rows() -> Vec<Vec<Cell>> {
     let row = |n: u32| {
         let amounts =
             Amounts { owned: Some(11.0), load: Some(f64::from(n) * 2.0), target: Some(12.0), full: 20.0 };
-        let course = (0..n * 3).map(|at| (at % 7 != 0).then_some(f64::from(at % 5))).collect();
+        let history = (0..n * 3).map(|at| (at % 7 != 0).then_some(f64::from(at % 5))).collect();
         vec![
             Cell::text(format!("node-{n}")),
             if n == 3 { Cell::text("DN").role(Role::Bad) } else { Cell::text("UN").role(Role::Good) },
@@ -323,14 +323,14 @@ fn rows() -> Vec<Vec<Cell>> {
             } else {
                 Cell::number(format!("{}.1k", n % 4), Some(f64::from(n % 4)))
             },
-            Cell { content: Content::Spark(course), role: Role::Accent, key: None },
+            Cell { content: Content::Spark(history), role: Role::Accent, key: None },
         ]
     };
     (1..=9).map(row).collect()
 }
 
 fn draw_table(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let (rows, sort) = (rows(), Sort { column: 4, descends: true });
+    let (rows, sort) = (rows(), Sort { column: 4, descending: true });
     let sorted: Vec<Vec<Cell>> = order(&rows, sort).iter().map(|at| rows[*at].clone()).collect();
     let table = Table { columns: &COLUMNS, rows: &sorted, sort: Some(sort), selected: Some(4), skin };
     table.render(area, buffer);
@@ -350,7 +350,7 @@ fn table() {
 }
 
 fn draw_footer(skin: Skin, area: Rect, buffer: &mut Buffer) {
-    let hint = |key: &str, does: &str| Hint { key: key.into(), does: does.into() };
+    let hint = |key: &str, label: &str| Hint { key: key.into(), label: label.into() };
     let hints = [
         hint("/", "filter"),
         hint(":", "command"),
@@ -461,14 +461,14 @@ proptest! {
             let at = |index: usize| pair.get(index).copied().flatten();
             let amounts = Amounts { owned: at(0), load: at(1), target: at(2), full: at(1).unwrap_or(1.0) };
             Bullet { amounts, skin }.render(area, &mut buffer);
-            let rank = Rank { label: "1st", p50_us: at(0), p99_us: at(1), makes_quorum: true };
+            let rank = Rank { label: "1st", p50_us: at(0), p99_us: at(1), completes_quorum: true };
             let decider = Decider { name: "n", share: at(2).unwrap_or(0.0), role: Role::Text };
             Ranks { ranks: &[rank], deciders: &[decider], skin }.render(area, &mut buffer);
         }
     }
 
     #[test]
-    fn what_is_shortened_fits(text in "\\PC{0,30}", columns in 0u16..20) {
-        prop_assert!(paint::width(&paint::shortened(&text, columns, '~')) <= columns);
+    fn truncated_text_fits(text in "\\PC{0,30}", columns in 0u16..20) {
+        prop_assert!(paint::width(&paint::truncate_to(&text, columns, '~')) <= columns);
     }
 }

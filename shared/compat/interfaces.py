@@ -81,7 +81,7 @@ def command_line(old: Path, new: Path) -> str:
         old_help, new_help = (run(at / program, *words, "--help", env={"COLUMNS": "200"}) for at in (old, new))
         before |= {" ".join([*command, word]) for word in accepted_words(old_help)}
         now |= {" ".join([*command, word]) for word in accepted_words(new_help)}
-        listed = old_help.partition("\nCommands:\n")[2].partition("\n\n")[0]
+        listed = "".join(re.findall(r"(?mi)^(?:\w+ )?commands:\n((?:.+\n)+)", old_help))
         commands += [[*command, name] for name in re.findall(r"(?m)^  ([a-z][\w-]*)", listed) if name != "help"]
     return require_all("flags, arguments, values and variables", before, now)
 

@@ -19,6 +19,8 @@
 
 #![warn(missing_docs)]
 
+#[doc(hidden)]
+pub mod compat;
 pub mod context;
 pub mod error;
 pub mod id;
@@ -32,37 +34,5 @@ pub mod text;
 pub mod token;
 pub mod wire;
 
-/// Aliases of standard methods, kept because release 0.2 exported them.
 #[doc(hidden)]
-pub mod order {
-    pub trait Order<T> {
-        fn order_by(&mut self, compare: impl FnMut(&T, &T) -> std::cmp::Ordering);
-
-        fn order_by_key<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
-            self.order_by(|left, right| key(left).cmp(&key(right)));
-        }
-
-        fn order(&mut self)
-        where
-            T: Ord,
-        {
-            self.order_by(T::cmp);
-        }
-    }
-
-    impl<T> Order<T> for [T] {
-        fn order_by(&mut self, compare: impl FnMut(&T, &T) -> std::cmp::Ordering) {
-            self.sort_by(compare);
-        }
-    }
-
-    pub trait InsertAll: Iterator + Sized {
-        fn insert_all<C: Default + Extend<Self::Item>>(self) -> C {
-            let mut all = C::default();
-            all.extend(self);
-            all
-        }
-    }
-
-    impl<I: Iterator> InsertAll for I {}
-}
+pub use compat::order;

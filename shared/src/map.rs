@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::settings::ClusterSettings;
 use crate::id::{BucketId, ClusterId, Name, NodeId};
 use crate::level::Durability;
 use crate::quorum::Quorum;
@@ -73,23 +74,6 @@ impl Bucket {
     }
 }
 
-/// Cluster-wide defaults, which buckets and requests can override. They can be changed at any time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClusterSettings {
-    /// The read quorum.
-    pub r: u8,
-    /// The write quorum.
-    pub w: u8,
-    /// Whether quorums are strict, so that fallback nodes do not count.
-    pub strict: bool,
-    /// The durability that a replica must reach before it acknowledges.
-    pub durability: Durability,
-    /// Maximum value size, in bytes. Buckets can set a lower limit.
-    pub value_bytes_max: u64,
-    /// The sibling limit per key.
-    pub siblings_max: u32,
-}
-
 /// The routing information for a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
@@ -131,18 +115,6 @@ pub struct ClusterMap {
 }
 
 impl ClusterMap {
-    /// The cluster-wide defaults.
-    pub fn settings(&self) -> ClusterSettings {
-        ClusterSettings {
-            r: self.quorum.r(),
-            w: self.quorum.w(),
-            strict: self.strict,
-            durability: self.durability,
-            value_bytes_max: self.value_bytes_max,
-            siblings_max: self.siblings_max,
-        }
-    }
-
     /// The replicas of a partition, in order; empty if there is no such partition.
     pub fn owners(&self, partition: PartitionId) -> &[NodeId] {
         self.replicas.get(partition.0 as usize).map_or(&[], Vec::as_slice)

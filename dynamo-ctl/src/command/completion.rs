@@ -1,13 +1,12 @@
 //! `completion`: a completion script for a shell, printed or installed.
 
-use clap::ValueEnum;
 use dynamo_handouts::{Page, Shell};
 
-use crate::install::{Install, Placed, Places};
+use crate::install::{Install, InstallDirs, InstallFile};
 use crate::manual;
 use crate::prelude::*;
 
-/// Print a completion script, or install the scripts of all three programs.
+/// Print a completion script, or install those of all three programs.
 ///
 /// --install writes the scripts for bash, zsh and fish. They call the program itself, so an upgrade need not replace them.
 /// It does not edit your shell's settings, and prints any line that you have to add.
@@ -17,34 +16,14 @@ use crate::prelude::*;
 pub(super) struct Completion {
     /// Print the script for this shell.
     #[arg(value_name = "SHELL", required_unless_present_any = ["install", "uninstall"], conflicts_with_all = ["install", "uninstall"])]
-    shell: Option<ShellName>,
+    shell: Option<Shell>,
     #[command(flatten)]
     install: Install,
 }
 
-/// The shells that are tried with every change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum ShellName {
-    /// GNU bash.
-    Bash,
-    /// zsh.
-    Zsh,
-    /// fish.
-    Fish,
-}
-
-impl From<ShellName> for Shell {
-    fn from(name: ShellName) -> Self {
-        match name {
-            ShellName::Bash => Self::Bash,
-            ShellName::Zsh => Self::Zsh,
-            ShellName::Fish => Self::Fish,
-        }
-    }
-}
-
-impl Verb for Completion {
+impl Subcommand for Completion {
     const EFFECT: Effect = Effect::Configures;
+    const EXITS: Exits = &[&[Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl completion --install",
         "sudo dynamo-ctl completion --install --system",
@@ -54,18 +33,18 @@ impl Verb for Completion {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(shell) = self.shell {
-            app.output.bytes(manual::completion(shell.into()).contents.as_bytes())?;
+            app.output.bytes(manual::completion(shell).contents.as_bytes())?;
             return Ok(Exit::Ok);
         }
         let places = self.install.places()?;
-        let placed = |page: Page| Placed { path: place(&places, &page), contents: page.contents };
-        let files: Vec<Placed> = manual::all_completions().into_iter().map(placed).collect();
-        self.install.run(app, "completions", &files, &what_is_left(&places))
+        let placed = |page: Page| InstallFile { path: script_path(&places, &page), contents: page.contents };
+        let files: Vec<InstallFile> = manual::all_completions().into_iter().map(placed).collect();
+        self.install.run(app, "completions", &files, &setup_instructions(&places))
     }
 }
 
 /// Where a shell looks for a script.
-fn place(places: &Places, script: &Page) -> PathBuf {
+fn script_path(places: &InstallDirs, script: &Page) -> PathBuf {
     let name = &script.name;
     if let Some(program) = name.strip_suffix(".bash") {
         return places.data.join("bash-completion/completions").join(program);
@@ -84,7 +63,7 @@ fn zsh_folder(data: &Path) -> PathBuf {
 }
 
 /// The manual setup steps for each shell.
-fn what_is_left(places: &Places) -> Vec<String> {
+fn setup_instructions(places: &InstallDirs) -> Vec<String> {
     let data = places.data.display();
     let zsh = zsh_folder(&places.data);
     vec![

@@ -10,11 +10,11 @@ use dynamo_client::{DeleteOptions, GetOptions};
 use crate::command::backup::throttle::Limits;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
-use crate::command::put::{Done, condition, would_write, write_if};
+use crate::command::put::{WriteReport, condition, print_dry_run, write_if};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
-/// Delete a key, all keys with a prefix, or a list of keys.
+/// Delete one key, or many by prefix or list.
 ///
 /// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
 /// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
@@ -72,8 +72,9 @@ pub(super) struct Delete {
     limits: Limits,
 }
 
-impl Verb for Delete {
+impl Subcommand for Delete {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::Partly, Exit::ConditionFalse]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl delete cart:42",
         "dynamo-ctl delete cart:42 --if-exists",
@@ -91,7 +92,7 @@ impl Verb for Delete {
             Some(path) => Some(stdio::context_in(path).await?),
             None => None,
         };
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let context = if given.is_some() || self.if_match.is_some() {
             given
@@ -100,7 +101,7 @@ impl Verb for Delete {
             if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
                 let absent = not_found(&key, bucket);
                 if !self.if_exists {
-                    return Err(absent.try_this("use --if-exists to ignore missing keys").into());
+                    return Err(absent.with_hint("use --if-exists to ignore missing keys").into());
                 }
                 app.output.note(&absent.error);
                 return Ok(Exit::Ok);
@@ -108,16 +109,22 @@ impl Verb for Delete {
             Some(got.context)
         };
         if self.dry_run {
-            let whereabouts = KeyLocation::of(&client, bucket, &key)?;
-            return would_write(&mut app.output, "delete", whereabouts, 0).map_err(Stop::from);
+            let location = KeyLocation::of(&client, bucket, &key)?;
+            return print_dry_run(&mut app.output, "delete", location, 0).map_err(Stop::from);
         }
-        let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;
+        let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;
         if let Some(version) = self.if_match {
-            return write_if(app, &client, bucket, &key, version.into(), Operation::Delete, receipt).await;
+            return write_if(app, &client, bucket, &key, version.into(), Operation::Delete, context_file)
+                .await;
         }
         let options =
             DeleteOptions { context, w: self.write.w, strict, durability: self.write.durability, timeout };
         let written = client.delete(bucket, &key, &options).await?;
-        Done::new("delete", bucket, &key, &written).tell_and_keep(&mut app.output, true, receipt, &written)
+        WriteReport::new("delete", bucket, &key, &written).report_and_save_context(
+            &mut app.output,
+            true,
+            context_file,
+            &written,
+        )
     }
 }

@@ -9,13 +9,12 @@ use crate::command::place::{Place, ReadArgs};
 use crate::command::types::errors::of_operation;
 use crate::command::types::lines::Lines;
 use crate::command::types::totals::warn_of_read;
-use crate::command::types::write::noun;
-use crate::dump::collection::{self, FieldOut};
-use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
+use crate::dump::collection::{self, FieldOut, noun};
+use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::prelude::*;
 use crate::stdio::ContextFile;
-use crate::text::{is_fit_for_a_terminal, preview};
-use crate::units::until;
+use crate::text::is_terminal_safe;
+use crate::units::finite_expiry;
 
 /// Print the value of a key.
 ///
@@ -57,8 +56,9 @@ pub(super) struct Get {
     null: bool,
 }
 
-impl Verb for Get {
+impl Subcommand for Get {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Quorum, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl get cart:42",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
@@ -87,20 +87,19 @@ impl Verb for Get {
             return Err(of_operation(&self.place.bucket, &key, OperationError::WrongType(held)).into());
         }
         let name_of = |entry: &ClockEntry| entry.node.map(|node| client.map().name_of(node));
-        let found = Found::new(&self.place.bucket, &key, &got, &name_of);
+        let found = GetOutput::new(&self.place.bucket, &key, &got, &name_of);
         self.show(&mut app.output, &got, found)
     }
 }
 
 impl Get {
-    fn show(&self, output: &mut Output, got: &Got, found: Found) -> Result<Exit, Stop> {
+    fn show(&self, output: &mut Output, got: &Got, found: GetOutput) -> Result<Exit, Stop> {
         let chosen = self.sibling.map(|number| chosen(got, number)).transpose()?;
         if output.format.is_some() && !self.raw {
             return self.show_document(output, found);
         }
         if DataType::of(got).is_some_and(DataType::is_collection) {
-            let collection =
-                got.siblings.iter().find_map(Collection::of).ok_or_else(crate::members::strange)?;
+            let collection = got.siblings.iter().find_map(Collection::of).ok_or_else(unexpected_response)?;
             Lines::new(self.null).print(output, collection.iter())?;
             return Ok(Exit::Ok);
         }
@@ -116,7 +115,7 @@ impl Get {
     }
 
     /// Prints every sibling, or only the one selected by --sibling.
-    fn show_document(&self, output: &mut Output, found: Found) -> Result<Exit, Stop> {
+    fn show_document(&self, output: &mut Output, found: GetOutput) -> Result<Exit, Stop> {
         let mut document = found.document();
         let is_in_conflict = document.items.len() > 1;
         document.items.retain(|item| self.sibling.is_none_or(|number| number == item.sibling));
@@ -142,7 +141,7 @@ impl Get {
     fn show_all(&self, output: &mut Output, got: &Got) -> Result<Exit, Stop> {
         let values: Vec<&[u8]> =
             got.siblings.iter().filter_map(|s| s.value.as_ref().map(shared::key::Value::as_bytes)).collect();
-        if output.is_terminal && !self.raw && !values.iter().all(|value| is_fit_for_a_terminal(value)) {
+        if output.is_terminal && !self.raw && !values.iter().all(|value| is_terminal_safe(value)) {
             return Err(binary().into());
         }
         for value in values {
@@ -156,7 +155,7 @@ impl Get {
 /// Prints a value byte for byte. Unless `is_raw`, a terminal gets only text, and a newline after it.
 pub(super) fn print_value(output: &mut Output, value: &[u8], is_raw: bool) -> Result<Exit, Stop> {
     let is_shown = output.is_terminal && !is_raw;
-    if is_shown && !is_fit_for_a_terminal(value) {
+    if is_shown && !is_terminal_safe(value) {
         return Err(binary().into());
     }
     output.bytes(value)?;
@@ -169,7 +168,7 @@ pub(super) fn print_value(output: &mut Output, value: &[u8], is_raw: bool) -> Re
 fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
     if path == Path::new("-") {
         return Err(Problem::usage("cannot write the version to standard output")
-            .try_this("give a file name, or use -o json, which includes the version"));
+            .with_hint("give a file name, or use -o json, which includes the version"));
     }
     std::fs::write(path, format!("{version}\n")).map_err(|error| Problem::file("write", path, &error))
 }
@@ -194,12 +193,12 @@ const RESOLVE: &str = "compare them with `dynamo-ctl conflict show`, or merge th
 fn conflict(siblings: usize) -> Problem {
     Problem::new(Exit::Conflict, "siblings", format!("the key has {siblings} siblings"))
         .because("they were written concurrently and have not been resolved")
-        .try_this(format!("{RESOLVE}; -o json prints all of them, and --sibling NUMBER prints one"))
+        .with_hint(format!("{RESOLVE}; -o json prints all of them, and --sibling NUMBER prints one"))
 }
 
 fn binary() -> Problem {
     Problem::new(Exit::Refused, "binary", "refusing to print a binary value to a terminal")
-        .try_this("redirect the output, use -o json, or pass --raw to print it anyway")
+        .with_hint("redirect the output, use -o json, or pass --raw to print it anyway")
 }
 
 /// Looks up a sibling by its one-based number.
@@ -214,13 +213,13 @@ pub(crate) fn chosen(got: &Got, number: usize) -> Result<&Sibling, Problem> {
 
 /// Machine-readable result of `get`.
 #[derive(Debug, Serialize)]
-struct Found {
+struct GetOutput {
     bucket: Name,
     key: JsonBytes,
     context: String,
     version: String,
     replicas: u8,
-    clock: Vec<EntryForm>,
+    clock: Vec<ClockEntryForm>,
     #[serde(rename = "type")]
     data_type: &'static str,
     #[serde(skip)]
@@ -235,7 +234,7 @@ struct SiblingRow {
     deleted: bool,
     value_bytes: usize,
     /// Null for a typed key, whose value results from many writes.
-    dot: Option<EntryForm>,
+    dot: Option<ClockEntryForm>,
     written: String,
     written_ms: u64,
     expires_ms: Option<u64>,
@@ -248,7 +247,7 @@ struct SiblingRow {
     preview: String,
 }
 
-impl Found {
+impl GetOutput {
     fn new(bucket: &Name, key: &Key, got: &Got, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         let shown = |(number, sibling): (usize, &Sibling)| {
             let (data_type, collection) = (DataType::of_sibling(sibling), Collection::of(sibling));
@@ -260,10 +259,10 @@ impl Found {
                 deleted: sibling.value.is_none(),
                 value_bytes: bytes
                     .map_or_else(|| collection.as_ref().map_or(0, Collection::bytes), <[u8]>::len),
-                dot: data_type.is_none().then(|| EntryForm::new(&sibling.dot, name_of)),
-                written: moment(sibling.wall_ms),
+                dot: data_type.is_none().then(|| ClockEntryForm::new(&sibling.dot, name_of)),
+                written: format_timestamp(sibling.wall_ms),
                 written_ms: sibling.wall_ms,
-                expires_ms: until(sibling.expires_ms),
+                expires_ms: finite_expiry(sibling.expires_ms),
                 policy: sibling.policy,
                 data_type: data_type.unwrap_or(DataType::String).name(),
                 members: collection.as_ref().and_then(collection::members),
@@ -276,9 +275,9 @@ impl Found {
             }
         };
         let mut items: Vec<SiblingRow> = (1..).zip(&got.siblings).map(shown).collect();
-        let mut clock: Vec<EntryForm> =
-            got.clock.iter().map(|entry| EntryForm::new(entry, name_of)).collect();
-        tell_starts_apart(items.iter_mut().flat_map(|item| &mut item.dot).chain(&mut clock));
+        let mut clock: Vec<ClockEntryForm> =
+            got.clock.iter().map(|entry| ClockEntryForm::new(entry, name_of)).collect();
+        disambiguate_incarnations(items.iter_mut().flat_map(|item| &mut item.dot).chain(&mut clock));
         Self {
             bucket: bucket.clone(),
             key: key.as_bytes().into(),
@@ -293,7 +292,7 @@ impl Found {
 
     fn document(mut self) -> Document<Self, SiblingRow> {
         let items = std::mem::take(&mut self.items);
-        let clock = clock_for_people(&self.clock);
+        let clock = format_clock(&self.clock);
         let count = match items.len() {
             1 if self.data_type != DataType::String.name() => {
                 format!("{}, version {}", self.data_type, self.version)
@@ -310,10 +309,12 @@ impl Item for SiblingRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("#", |row| cell(row.sibling)),
         Column::new("WRITTEN", |row| cell(&row.written)),
-        Column::new("BY", |row| or_dash(row.dot.as_ref().map(EntryForm::for_people))),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64))),
+        Column::new("BY", |row| or_dash(row.dot.as_ref().map(ClockEntryForm::notation))),
+        Column::new("BYTES", |row| cell(format_bytes(row.value_bytes as u64))),
         Column::wide("ACTOR", |row| or_dash(row.dot.as_ref().map(|dot| &dot.actor))),
-        Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
+        Column::wide("EXPIRES", |row| {
+            cell(row.expires_ms.map_or_else(|| "never".to_owned(), format_timestamp))
+        }),
         Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
         Column::new("VALUE", |row| cell(&row.preview)),
     ];
@@ -362,15 +363,15 @@ mod tests {
         let line =
             CommandLine::parse_from(["get", "cart:42"].into_iter().chain(arguments.split_whitespace()));
         let (mut output, out, _) = captured(format, is_terminal);
-        let found = Found::new(&"default".parse().unwrap(), &Key::new("cart:42").unwrap(), got, &|_| {
+        let found = GetOutput::new(&"default".parse().unwrap(), &Key::new("cart:42").unwrap(), got, &|_| {
             Some("n1".into())
         });
-        let ended = match line.get.show(&mut output, got, found) {
+        let result = match line.get.show(&mut output, got, found) {
             Ok(exit) => Ok(exit.code()),
             Err(Stop::Problem(problem)) => Err(*problem),
             Err(Stop::ClosedPipe) => panic!("nothing was closed"),
         };
-        (out.text(), ended)
+        (out.text(), result)
     }
 
     #[test]
@@ -384,8 +385,8 @@ mod tests {
     #[test]
     fn siblings_are_a_table_on_a_terminal_and_nothing_in_a_pipe() {
         let two = got(&[Some(b"milk"), Some(b"eggs")]);
-        let (table, ended) = shown("", None, true, &two);
-        assert_eq!(ended, Ok(0));
+        let (table, result) = shown("", None, true, &two);
+        assert_eq!(result, Ok(0));
         assert_eq!(
             table,
             "2 siblings (concurrent writes)\n\
@@ -394,10 +395,10 @@ mod tests {
              1  2023-11-14T22:13:20Z  (n1, 1)  4B     milk\n\
              2  2023-11-14T22:13:20Z  (n1, 2)  4B     eggs\n"
         );
-        let (nothing, ended) = shown("", None, false, &two);
-        assert_eq!((nothing.as_str(), ended.unwrap_err().exit.code()), ("", 5));
-        let (json, ended) = shown("", Some(Format::Json), false, &two);
-        assert_eq!(ended, Ok(0));
+        let (nothing, result) = shown("", None, false, &two);
+        assert_eq!((nothing.as_str(), result.unwrap_err().exit.code()), ("", 5));
+        let (json, result) = shown("", Some(Format::Json), false, &two);
+        assert_eq!(result, Ok(0));
         let json: serde_json::Value = serde_json::from_str(&json).unwrap();
         assert_eq!((&json["schema"], &json["kind"]), (&1.into(), &"siblings".into()));
         assert_eq!(json["context"], "c2Vlbg");
@@ -406,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_has_to_choose_between_siblings_with_the_same_bytes() {
+    fn identical_siblings_count_as_one_value() {
         let alike = got(&[Some(b"milk"), Some(b"milk")]);
         assert_eq!(shown("", None, false, &alike), ("milk".into(), Ok(0)));
         assert_eq!(shown("--all", None, false, &alike), ("milk\nmilk\n".into(), Ok(0)));
@@ -419,39 +420,39 @@ mod tests {
         let three = got(&[Some(b"milk"), None, Some(b"eggs")]);
         assert_eq!(shown("--sibling 3", None, false, &three), ("eggs".into(), Ok(0)));
         for number in [0, 2, 4] {
-            let (nothing, ended) = shown(&format!("--sibling {number}"), None, false, &three);
-            assert_eq!((nothing.as_str(), ended.unwrap_err().exit.code()), ("", 4), "{number}");
+            let (nothing, result) = shown(&format!("--sibling {number}"), None, false, &three);
+            assert_eq!((nothing.as_str(), result.unwrap_err().exit.code()), ("", 4), "{number}");
         }
         assert_eq!(shown("--all", None, false, &three), ("milk\neggs\n".into(), Ok(0)));
         assert_eq!(shown("--all -0", None, false, &three), ("milk\0eggs\0".into(), Ok(0)));
     }
 
     #[test]
-    fn a_format_that_was_asked_for_is_kept_to_whichever_siblings_are_wanted() {
+    fn an_explicit_format_applies_to_any_sibling_selection() {
         let three = got(&[Some(b"milk"), None, Some(b"eggs")]);
         for (arguments, numbers) in [("", vec![1, 2, 3]), ("--all", vec![1, 2, 3]), ("--sibling 3", vec![3])]
         {
-            let (json, ended) = shown(arguments, Some(Format::Json), false, &three);
+            let (json, result) = shown(arguments, Some(Format::Json), false, &three);
             let json: serde_json::Value = serde_json::from_str(&json).unwrap();
             let items = json["items"].as_array().unwrap().iter();
             let shown: Vec<u64> = items.map(|item| item["sibling"].as_u64().unwrap()).collect();
-            assert_eq!((shown, ended), (numbers, Ok(0)), "{arguments}");
+            assert_eq!((shown, result), (numbers, Ok(0)), "{arguments}");
         }
         assert_eq!(shown("--sibling 4", Some(Format::Json), false, &three).1.unwrap_err().exit.code(), 4);
         assert_eq!(shown("--all --raw", Some(Format::Json), false, &three).0, "milk\neggs\n");
     }
 
     #[test]
-    fn a_terminal_is_not_given_what_it_would_obey() {
+    fn control_characters_are_not_printed_to_a_terminal() {
         let binary = got(&[Some(b"\x1b[2J")]);
         for arguments in ["", "--all", "--sibling 1"] {
-            let (nothing, ended) = shown(arguments, None, true, &binary);
-            assert_eq!((nothing.as_str(), ended.unwrap_err().exit.code()), ("", 9));
+            let (nothing, result) = shown(arguments, None, true, &binary);
+            assert_eq!((nothing.as_str(), result.unwrap_err().exit.code()), ("", 9));
         }
         assert_eq!(shown("", None, false, &binary).0, "\u{1b}[2J");
         for is_terminal in [true, false] {
-            let (bytes, ended) = shown("--raw", Some(Format::Json), is_terminal, &binary);
-            assert_eq!((bytes.as_str(), ended), ("\u{1b}[2J", Ok(0)), "it was asked for");
+            let (bytes, result) = shown("--raw", Some(Format::Json), is_terminal, &binary);
+            assert_eq!((bytes.as_str(), result), ("\u{1b}[2J", Ok(0)), "it was asked for");
         }
         let two = got(&[Some(b"milk"), Some(b"eggs")]);
         assert_eq!(shown("--raw", None, true, &two).1.unwrap_err().exit.code(), 5);

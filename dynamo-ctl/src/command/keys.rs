@@ -5,7 +5,7 @@ use dynamo_client::keys::ScanOptions;
 use serde::ser::{SerializeStruct, Serializer};
 use shared::error::Failure;
 
-use crate::command::place::{KeyLines, Place, going_on};
+use crate::command::place::{KeyLines, Place, continuation_flags};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::text::KeyEncoding;
@@ -81,15 +81,17 @@ struct Listing {
     partitions_missing: u64,
 }
 
-/// The number of partitions that could not be listed, and the first error.
-#[derive(Debug, Default)]
-struct Missing {
-    count: u64,
-    first: Option<String>,
+/// A listing in progress.
+struct Lister<'a> {
+    args: &'a Keys,
+    stream: KeyStream,
+    lines: KeyLines,
+    missing: Missing,
 }
 
-impl Verb for Keys {
+impl Subcommand for Keys {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl keys",
         "dynamo-ctl keys --prefix cart: --limit 100",
@@ -103,81 +105,69 @@ impl Verb for Keys {
             .place
             .key_encoding
             .decode(&self.prefix)
-            .map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?;
+            .map_err(|cause| Problem::usage("invalid prefix").because(cause))?;
         let after = self.after.as_ref().map(|key| self.place.key(key)).transpose()?;
         app.output.shape.check(&KeyRow::headings(true), &["key".to_owned()], app.output.format())?;
         let client = app.client().await?;
         let mut options = ScanOptions::default();
         (options.prefix, options.after) = (prefix, after);
         (options.r, options.timeout) = (self.r, Some(app.timeout()));
-        let mut stream = client.scan(&self.place.bucket, &options).await?;
-        let mut missing = Missing::default();
-        let mut lines = KeyLines::new(self.place.key_encoding, self.null);
-        let is_sorted = app.output.shape.sort_by.is_some();
-        match app.output.format() {
-            Format::Jsonl => self.pass_on(&mut stream, &mut app.output, &mut missing, &mut lines).await?,
+        let stream = client.scan(&self.place.bucket, &options).await?;
+        let lines = KeyLines::new(self.place.key_encoding, self.null);
+        let mut lister = Lister { args: self, stream, lines, missing: Missing::default() };
+        let output = &mut app.output;
+        let is_sorted = output.shape.sort_by.is_some();
+        match output.format() {
+            Format::Jsonl => lister.print_streaming(output).await?,
             Format::Table | Format::Wide | Format::Name if !is_sorted => {
-                self.pass_on(&mut stream, &mut app.output, &mut missing, &mut lines).await?;
+                lister.print_streaming(output).await?;
             }
-            _ => self.collect(&mut stream, &mut app.output, &mut missing, &mut lines).await?,
+            _ => lister.collect(output).await?,
         }
-        let partitions = client.map().partitions.count();
-        missing.into_problem(partitions).map_or(Ok(()), Err)?;
-        lines.end()?;
+        lister.missing.into_problem(client.map().partitions.count()).map_or(Ok(()), Err)?;
+        lister.lines.end()?;
         Ok(Exit::Ok)
     }
 }
 
-impl Keys {
+impl Lister<'_> {
     /// Prints keys as they arrive, and how to continue if --limit was reached.
-    async fn pass_on(
-        &self,
-        stream: &mut KeyStream,
-        output: &mut Output,
-        missing: &mut Missing,
-        lines: &mut KeyLines,
-    ) -> Result<(), Stop> {
-        let (limit, mut listed, mut last) = (self.limit.unwrap_or(u64::MAX), 0, None);
+    async fn print_streaming(&mut self, output: &mut Output) -> Result<(), Stop> {
+        let (limit, mut listed, mut last) = (self.args.limit.unwrap_or(u64::MAX), 0, None);
         while listed < limit
-            && let Some(next) = self.next(stream, output, missing).await?
+            && let Some(next) = self.next(output).await?
         {
             listed += 1;
             match output.format() {
-                Format::Jsonl => output.json_line(KeyRow::KIND, &self.listed(next.clone(), Format::Jsonl))?,
-                _ => lines.print(output, &self.place.key_encoding.encode(next.as_bytes()))?,
+                Format::Jsonl => output.json_line(KeyRow::KIND, &self.row(next.clone(), Format::Jsonl))?,
+                _ => self.lines.print(output, &self.args.place.key_encoding.encode(next.as_bytes()))?,
             }
             last = Some(next);
         }
         output.flush()?;
         if listed == limit {
-            self.say_more(output, last.as_ref());
+            self.note_continuation(output, last.as_ref());
         }
         Ok(())
     }
 
     /// Notes how to continue after the last key. It does not check for more keys, which could take a scan of
     /// the whole ring.
-    fn say_more(&self, output: &mut Output, last: Option<&Key>) {
+    fn note_continuation(&self, output: &mut Output, last: Option<&Key>) {
         if let Some(last) = last {
-            let go_on = going_on(&self.place.key_encoding.encode(last.as_bytes()));
-            output.note(&format!("there may be more keys; continue with {go_on}"));
+            let continuation = continuation_flags(&self.args.place.key_encoding.encode(last.as_bytes()));
+            output.note(&format!("there may be more keys; continue with {continuation}"));
         }
     }
 
     /// Collects the keys, then prints them. --limit applies after sorting.
-    async fn collect(
-        &self,
-        stream: &mut KeyStream,
-        output: &mut Output,
-        missing: &mut Missing,
-        lines: &mut KeyLines,
-    ) -> Result<(), Stop> {
-        let (limit, is_sorted) = (self.limit.unwrap_or(u64::MAX), output.shape.sort_by.is_some());
+    async fn collect(&mut self, output: &mut Output) -> Result<(), Stop> {
+        let (limit, is_sorted) = (self.args.limit.unwrap_or(u64::MAX), output.shape.sort_by.is_some());
         let mut items = Vec::new();
         while ((items.len() as u64) < limit || is_sorted)
-            && let Some(key) = self.next(stream, output, missing).await?
+            && let Some(key) = self.next(output).await?
         {
-            items.push(self.listed(key, output.format()));
+            items.push(self.row(key, output.format()));
         }
         let last = items.last().map(|listed| listed.key.clone());
         let is_limited = items.len() as u64 == limit;
@@ -185,74 +175,69 @@ impl Keys {
         items.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
         if !matches!(output.format(), Format::Json | Format::Csv) {
             for item in &items {
-                lines.print(output, &item.written())?;
+                self.lines.print(output, &item.written())?;
             }
             return Ok(output.flush()?);
         }
-        let head = Listing { bucket: self.place.bucket.to_string(), partitions_missing: missing.count };
+        let head =
+            Listing { bucket: self.args.place.bucket.to_string(), partitions_missing: self.missing.count };
         output.list("keys", head, items)?;
         // --after can resume only a list in token order.
         if is_limited && !is_sorted {
-            self.say_more(output, last.as_ref());
+            self.note_continuation(output, last.as_ref());
         }
         Ok(())
     }
 
     /// Returns the next key, recording failed partitions in `missing`. Flushes the output before blocking.
-    async fn next(
-        &self,
-        stream: &mut KeyStream,
-        output: &mut Output,
-        missing: &mut Missing,
-    ) -> Result<Option<Key>, Stop> {
+    async fn next(&mut self, output: &mut Output) -> Result<Option<Key>, Stop> {
         loop {
-            let next = if let Some(next) = stream.next_if_there() {
+            let next = if let Some(next) = self.stream.next_if_there() {
                 Some(next)
             } else {
                 output.flush()?;
-                stream.next().await
+                self.stream.next().await
             };
             match next {
                 None => return Ok(None),
                 Some(Ok(key)) => return Ok(Some(key)),
                 Some(Err(partition)) if partition.error.failure() == Some(&Failure::UnknownBucket) => {
-                    let error = format!("bucket `{}` no longer exists", self.place.bucket);
+                    let error = format!("bucket `{}` no longer exists", self.args.place.bucket);
                     return Err(Problem::new(Exit::NotFound, "unknown-bucket", error).into());
                 }
-                Some(Err(partition)) => missing.note(&partition),
+                Some(Err(partition)) => self.missing.note(&partition),
             }
         }
     }
 
-    fn listed(&self, key: Key, format: Format) -> KeyRow {
-        KeyRow { key, encoding: self.place.key_encoding, is_csv: format == Format::Csv }
+    fn row(&self, key: Key, format: Format) -> KeyRow {
+        KeyRow { key, encoding: self.args.place.key_encoding, is_csv: format == Format::Csv }
     }
+}
+
+/// The number of partitions that could not be listed, and the first error.
+#[derive(Debug, Default)]
+struct Missing {
+    count: u64,
+    first: Option<String>,
 }
 
 impl Missing {
     fn note(&mut self, missing: &dynamo_client::PartitionMissing) {
         self.count += 1;
-        // An error from a node already names the partition.
-        let error = missing.error.to_string();
-        let told = if error.starts_with("partition ") { error } else { missing.to_string() };
-        self.first.get_or_insert(told);
+        self.first.get_or_insert_with(|| match missing.error.failure() {
+            // This one already names the partition.
+            Some(failure @ Failure::PartitionUnreachable { .. }) => failure.to_string(),
+            _ => missing.to_string(),
+        });
     }
 
     fn into_problem(self, partitions: u32) -> Option<Problem> {
         let first = self.first?;
-        let count = self.count;
-        Some(
-            Problem::new(
-                Exit::Partly,
-                "partitions-missing",
-                format!("{count} of {partitions} partitions are missing"),
-            )
-            .because(first)
-            .try_this(
-                "run `dynamo-ctl status` to see which nodes are down or catching up, or use --r 1 to \
-                 read from one replica",
-            ),
-        )
+        let error = format!("{} of {partitions} partitions are missing", self.count);
+        let hint = "run `dynamo-ctl status` to see which nodes are down or catching up, or use --r 1 to \
+                    read from one replica";
+        Some(Problem::new(Exit::Partly, "partitions-missing", error).because(first).with_hint(hint))
     }
 }
 
@@ -261,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn missing_partitions_are_counted_and_the_first_is_told() {
+    fn missing_partitions_are_counted() {
         assert_eq!(Missing::default().into_problem(8), None);
         let problem = Missing { count: 2, first: Some("partition 5 …".into()) }.into_problem(8).unwrap();
         assert_eq!((problem.exit.code(), problem.error.as_str()), (3, "2 of 8 partitions are missing"));

@@ -2,7 +2,7 @@
 
 use dynamo_handouts::Page;
 
-use crate::install::{Install, Placed, Places};
+use crate::install::{Install, InstallDirs, InstallFile};
 use crate::manual;
 use crate::prelude::*;
 
@@ -22,8 +22,9 @@ pub(super) struct ManPages {
     install: Install,
 }
 
-impl Verb for ManPages {
+impl Subcommand for ManPages {
     const EFFECT: Effect = Effect::Configures;
+    const EXITS: Exits = &[&[Exit::NotFound, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl man --install",
         "sudo dynamo-ctl man --install --system",
@@ -33,19 +34,19 @@ impl Verb for ManPages {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pages = manual::whole_manual((app.parser)());
+        let pages = manual::whole_manual((app.parser)(), super::TASKS);
         if self.install.is_wanted() {
             let places = self.install.places()?;
             let folder = places.data.join("man");
             let placed = |page: Page| {
                 let section = page.section().unwrap_or("1").to_owned();
-                Placed {
+                InstallFile {
                     path: folder.join(format!("man{section}")).join(&page.name),
                     contents: page.contents,
                 }
             };
-            let files: Vec<Placed> = pages.into_iter().map(placed).collect();
-            return self.install.run(app, "manual pages", &files, &what_is_left(&places, &folder));
+            let files: Vec<InstallFile> = pages.into_iter().map(placed).collect();
+            return self.install.run(app, "manual pages", &files, &setup_instructions(&places, &folder));
         }
         match &self.dir {
             Some(dir) => write(app, dir, &pages),
@@ -61,7 +62,7 @@ impl ManPages {
         else {
             let none =
                 Problem::new(Exit::NotFound, "unknown-page", format!("unknown man page `{}`", self.page));
-            return Err(none.try_this("run `dynamo-ctl man DIR` to write all pages to a directory").into());
+            return Err(none.with_hint("run `dynamo-ctl man DIR` to write all pages to a directory").into());
         };
         app.output.bytes(page.contents.as_bytes())?;
         Ok(Exit::Ok)
@@ -79,10 +80,10 @@ fn write(app: &mut App, dir: &Path, pages: &[Page]) -> Result<Exit, Stop> {
 }
 
 /// Advice to set `MANPATH`, unless `man` finds the pages by itself next to a directory in `PATH`.
-fn what_is_left(places: &Places, folder: &Path) -> Vec<String> {
-    let beside = places.data.parent().map(|parent| parent.join("bin"));
+fn setup_instructions(places: &InstallDirs, folder: &Path) -> Vec<String> {
+    let bin_dir = places.data.parent().map(|parent| parent.join("bin"));
     let path = std::env::var_os("PATH").unwrap_or_default();
-    if std::env::split_paths(&path).any(|known| Some(known) == beside) {
+    if std::env::split_paths(&path).any(|known| Some(known) == bin_dir) {
         return Vec::new();
     }
     vec![format!(

@@ -15,10 +15,10 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::prelude::*;
-use crate::survey::{PATIENCE, Survey};
+use crate::survey::{STATUS_TIMEOUT, Survey};
 
-const BETWEEN_LOOKS: Duration = Duration::from_secs(5);
-const SCRAPE_MAX: Duration = Duration::from_secs(10);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(10);
 const SCRAPES_MAX: usize = 64;
 
 /// Print or serve the findings of `doctor` as Prometheus metrics.
@@ -33,12 +33,12 @@ pub(super) struct Metrics {
     listen: Option<SocketAddr>,
 }
 
-impl Verb for Metrics {
+impl Subcommand for Metrics {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &["dynamo-ctl metrics", "dynamo-ctl metrics --listen 127.0.0.1:9108"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let text = watch::Sender::new(judge(app).await?);
+        let text = watch::Sender::new(collect_metrics(app).await?);
         let Some(address) = self.listen else {
             std::io::Write::write_all(&mut std::io::stdout(), text.borrow().as_bytes())?;
             return Ok(Exit::Ok);
@@ -48,8 +48,8 @@ impl Verb for Metrics {
         app.output.note(&format!("serving http://{}/metrics", listener.local_addr().unwrap_or(address)));
         tokio::spawn(serve(listener, text.subscribe()));
         loop {
-            sleep(BETWEEN_LOOKS).await;
-            match judge(app).await {
+            sleep(REFRESH_INTERVAL).await;
+            match collect_metrics(app).await {
                 Ok(new) => drop(text.send_replace(new)),
                 // Keep serving the previous result; its stale timestamp raises an alert.
                 Err(Stop::Problem(problem)) => app.output.problem(&problem),
@@ -59,8 +59,8 @@ impl Verb for Metrics {
     }
 }
 
-async fn judge(app: &mut App) -> Result<String, Stop> {
-    let findings = match Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await {
+async fn collect_metrics(app: &mut App) -> Result<String, Stop> {
+    let findings = match Members::find_within(app, app.global.timeout.unwrap_or(STATUS_TIMEOUT)).await {
         Ok(members) => Survey::take(app, &members).await?.findings,
         Err(Stop::Problem(problem)) if ["no-node-reachable", "no-answer"].contains(&problem.code) => {
             vec![Diagnosis::new(Severity::Critical, Check::AllDown, "", "")]
@@ -107,7 +107,7 @@ async fn serve(listener: TcpListener, text: watch::Receiver<String>) {
             std::future::ready(Ok::<_, Infallible>(page))
         });
         scrapes.spawn(timeout(
-            SCRAPE_MAX,
+            SCRAPE_TIMEOUT,
             http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service),
         ));
     }

@@ -1,4 +1,4 @@
-//! The command tree. Each command implements [`Verb`](crate::verb::Verb), and each group is a directory with
+//! The command tree. Each command implements [`Subcommand`](crate::subcommand::Subcommand), and each group is a directory with
 //! a list like this one.
 
 mod audit;
@@ -37,53 +37,75 @@ mod status;
 mod token;
 mod trace;
 mod transfer;
-pub(crate) mod types;
+mod types;
 mod upgrade;
 mod version;
 
-use crate::verb::{Entry, verb};
+use crate::subcommand::{Entry, Tasks, subcommand};
 
 /// The top of the command tree, in the order of the help.
-pub(crate) const COMMANDS: &[Entry] = &[
-    verb::<status::Status>("status"),
-    verb::<health::Health>("health"),
-    verb::<doctor::Doctor>("doctor"),
-    verb::<latency::Latency>("latency"),
-    verb::<slowlog::SlowLog>("slowlog"),
-    client::GROUP,
-    verb::<metrics::Metrics>("metrics"),
-    cluster::GROUP,
-    verb::<get::Get>("get"),
-    verb::<put::Put>("put"),
-    verb::<delete::Delete>("delete"),
-    verb::<keys::Keys>("keys"),
+pub(crate) const TASKS: Tasks = &[
+    ("Everyday", EVERYDAY),
+    ("Data", DATA),
+    ("Monitoring", MONITORING),
+    ("Diagnostic", DIAGNOSTIC),
+    ("Cluster", CLUSTER),
+    ("Maintenance", MAINTENANCE),
+    ("Security", SECURITY),
+    ("Setup", SETUP),
+];
+
+const EVERYDAY: &[Entry] = &[
+    subcommand::<status::Status>("status"),
+    subcommand::<doctor::Doctor>("doctor"),
+    subcommand::<get::Get>("get"),
+    subcommand::<put::Put>("put"),
+    subcommand::<delete::Delete>("delete"),
+    subcommand::<keys::Keys>("keys"),
+];
+
+const DATA: &[Entry] = &[
+    bucket::GROUP,
+    conflict::GROUP,
     types::COUNTER,
     types::SET,
     types::MAP,
-    verb::<inspect::Inspect>("inspect"),
-    verb::<trace::Trace>("trace"),
-    verb::<explain::Explain>("explain"),
-    verb::<import::Import>("import"),
-    verb::<export::Export>("export"),
+    subcommand::<import::Import>("import"),
+    subcommand::<export::Export>("export"),
+];
+
+const MONITORING: &[Entry] = &[
+    subcommand::<health::Health>("health"),
+    subcommand::<latency::Latency>("latency"),
+    subcommand::<slowlog::SlowLog>("slowlog"),
+    client::GROUP,
+    subcommand::<metrics::Metrics>("metrics"),
+];
+
+const DIAGNOSTIC: &[Entry] = &[
+    subcommand::<explain::Explain>("explain"),
+    subcommand::<inspect::Inspect>("inspect"),
+    subcommand::<trace::Trace>("trace"),
+    subcommand::<bench::Bench>("bench"),
+];
+
+const CLUSTER: &[Entry] =
+    &[cluster::GROUP, node::GROUP, plan::GROUP, op::GROUP, transfer::GROUP, ring::GROUP];
+
+const MAINTENANCE: &[Entry] = &[
     backup::GROUP,
-    verb::<backup::restore::Restore>("restore"),
-    verb::<bench::Bench>("bench"),
-    node::GROUP,
-    ring::GROUP,
-    plan::GROUP,
-    transfer::GROUP,
-    op::GROUP,
+    subcommand::<backup::restore::Restore>("restore"),
     repair::GROUP,
     hint::GROUP,
-    bucket::GROUP,
-    conflict::GROUP,
     upgrade::GROUP,
-    audit::GROUP,
-    cert::GROUP,
-    token::GROUP,
+];
+
+const SECURITY: &[Entry] = &[cert::GROUP, token::GROUP, audit::GROUP];
+
+const SETUP: &[Entry] = &[
     profile::GROUP,
     config::GROUP,
-    verb::<completion::Completion>("completion"),
-    verb::<man::ManPages>("man"),
-    verb::<version::Version>("version"),
+    subcommand::<completion::Completion>("completion"),
+    subcommand::<man::ManPages>("man"),
+    subcommand::<version::Version>("version"),
 ];

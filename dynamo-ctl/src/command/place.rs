@@ -1,22 +1,21 @@
 //! Options shared by the data commands: bucket, key encoding and quorum.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::shell::quoted;
 use dynamo_client::{Client, ClientError, GetOptions};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::Bucket;
 use shared::token::Token;
-use shared::wire::control::{Query, Report};
+use shared::wire::settings::BucketConfig;
 
 use crate::prelude::*;
-use crate::text::{KeyEncoding, is_fit_for_a_terminal, preview};
+use crate::text::{KeyEncoding, is_terminal_safe};
 
 /// Maximum length of a key preview in a note.
-const KEY_TOLD_MAX: usize = 80;
+const KEY_PREVIEW_MAX: usize = 80;
 
 /// The bucket and the key encoding.
 #[derive(Debug, Clone, Args)]
@@ -32,7 +31,7 @@ pub(super) struct Place {
 impl Place {
     /// Decodes a key argument.
     pub(super) fn key(&self, argument: &OsString) -> Result<Key, Problem> {
-        self.key_encoding.key(argument).map_err(|wrong| Problem::usage("invalid key").because(wrong))
+        self.key_encoding.key(argument).map_err(|cause| Problem::usage("invalid key").because(cause))
     }
 }
 
@@ -57,12 +56,12 @@ impl KeyLines {
         let end = if self.null { b'\0' } else { b'\n' };
         let is_utf8 = self.encoding == KeyEncoding::Utf8;
         let mut line = if is_utf8 && output.is_terminal {
-            let is_fit = is_fit_for_a_terminal(written) && !written.contains(&b'\n');
+            let is_fit = is_terminal_safe(written) && !written.contains(&b'\n');
             if is_fit { written.to_vec() } else { preview(written, usize::MAX).into_bytes() }
         } else if is_utf8 && written.contains(&end) {
             self.left_out += 1;
-            let key = preview(written, KEY_TOLD_MAX);
-            output.note(&format!("skipped `{key}`: it contains a {}", self.end_in_words()));
+            let key = preview(written, KEY_PREVIEW_MAX);
+            output.note(&format!("skipped `{key}`: it contains a {}", self.terminator_name()));
             return Ok(());
         } else {
             written.to_vec()
@@ -71,7 +70,7 @@ impl KeyLines {
         output.bytes(&line)
     }
 
-    fn end_in_words(&self) -> &'static str {
+    fn terminator_name(&self) -> &'static str {
         if self.null { "NUL" } else { "newline" }
     }
 
@@ -81,11 +80,11 @@ impl KeyLines {
             return Ok(());
         }
         let error = format!("{} skipped", were(self.left_out, "key"));
-        let cause = format!("a key that contains a {} would be read as several keys", self.end_in_words());
+        let cause = format!("a key that contains a {} would be read as several keys", self.terminator_name());
         let hint = if self.null { "" } else { "use -0 to separate keys with NUL; " };
         Err(Problem::new(Exit::Partly, "keys-left-out", error)
             .because(cause)
-            .try_this(format!("{hint}--key-encoding hex and -o jsonl can print any key")))
+            .with_hint(format!("{hint}--key-encoding hex and -o jsonl can print any key")))
     }
 }
 
@@ -101,7 +100,7 @@ fn were(number: u64, what: &str) -> String {
 
 /// The flags that continue a listing after this key. They are shell-quoted, so that pasting them cannot run a
 /// command embedded in the key.
-pub(super) fn going_on(written: &[u8]) -> String {
+pub(super) fn continuation_flags(written: &[u8]) -> String {
     let text = std::str::from_utf8(written).ok().filter(|text| !text.contains(char::is_control));
     if let Some(text) = text {
         return format!("--after {}", quoted(text));
@@ -179,9 +178,7 @@ impl KeyLocation {
     /// Locates a key in the client's cluster map.
     pub(crate) fn of(client: &Client, bucket: &Name, key: &Key) -> Result<Self, Problem> {
         let map = client.map();
-        let Some((id, _)) = map.bucket_named(bucket) else {
-            return Err(unknown_bucket(&map, bucket));
-        };
+        let (id, _) = known(&map, bucket)?;
         let token = Token::of(id, key);
         let partition = map.partitions.of(token);
         Ok(Self {
@@ -210,14 +207,14 @@ pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &
 
 /// Asks the fastest member which buckets are linearizable. `None` if it cannot tell.
 pub(super) async fn linearizable_buckets(app: &mut App, client: &Client) -> Option<BTreeSet<BucketId>> {
-    let (map, observer, query) = (client.map(), app.observer().await.ok()?, Query::BucketOptions);
-    let mut answers: FuturesUnordered<_> =
-        map.members.values().map(|member| observer.query(member.address, &query)).collect();
+    let (map, observer, query) = (client.map(), app.observer().await.ok()?, Query::Buckets);
+    let fetch = |address| observer.fetch::<BTreeMap<BucketId, BucketConfig>>(address, &query);
+    let mut answers: FuturesUnordered<_> = map.members.values().map(|member| fetch(member.address)).collect();
     loop {
         match answers.next().await? {
-            Ok(Report::BucketOptions(all)) => {
+            Ok(all) => {
                 return Some(
-                    all.iter().filter(|(_, options)| options.linearizable).map(|(id, _)| *id).collect(),
+                    all.into_iter().filter_map(|(id, bucket)| bucket.linearizable.then_some(id)).collect(),
                 );
             }
             Err(ClientError::NoNodeReachable { .. }) => {}
@@ -242,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_go_out_as_they_are_except_to_a_terminal() {
+    fn keys_are_escaped_only_on_a_terminal() {
         use KeyEncoding::{Hex, Utf8};
         let done = |text: &str| (text.to_owned(), 0);
         assert_eq!(printed(Utf8, false, false, b"a\x1bb"), done("a\x1bb\n"));
@@ -254,7 +251,7 @@ mod tests {
 
     /// `keys -0 | xargs -0 -n1 dynamo-ctl delete --` would delete `b` for the key `a\0b`.
     #[test]
-    fn a_key_that_would_be_taken_for_two_others_is_left_out() {
+    fn a_key_containing_the_terminator_is_skipped() {
         use KeyEncoding::{Hex, Utf8};
         assert_eq!(printed(Utf8, true, false, b"a\0b"), (String::new(), 3));
         assert_eq!(printed(Utf8, false, false, b"a\nb"), (String::new(), 3));
@@ -262,10 +259,10 @@ mod tests {
     }
 
     #[test]
-    fn a_key_runs_nothing_when_the_way_to_go_on_is_pasted() {
-        assert_eq!(going_on(b"cart:7"), "--after cart:7");
-        assert_eq!(going_on(b"x'; rm -r . #"), r"--after 'x'\''; rm -r . #'");
-        assert_eq!(going_on(b"a\nb"), "--key-encoding hex --after 610a62");
-        assert_eq!(going_on(b"\xff"), "--key-encoding hex --after ff");
+    fn continuation_flags_are_shell_safe() {
+        assert_eq!(continuation_flags(b"cart:7"), "--after cart:7");
+        assert_eq!(continuation_flags(b"x'; rm -r . #"), r"--after 'x'\''; rm -r . #'");
+        assert_eq!(continuation_flags(b"a\nb"), "--key-encoding hex --after 610a62");
+        assert_eq!(continuation_flags(b"\xff"), "--key-encoding hex --after ff");
     }
 }

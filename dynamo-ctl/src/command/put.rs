@@ -5,14 +5,12 @@ pub(super) mod condition;
 use dynamo_client::conditional::{Operation, Precondition};
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::context::Context;
-use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::client::Written;
 
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
-use crate::text::preview;
 use crate::units::duration_or_none;
 
 /// Write a value.
@@ -63,8 +61,9 @@ pub(super) struct Put {
     dry_run: bool,
 }
 
-impl Verb for Put {
+impl Subcommand for Put {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::ConditionFalse]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl put cart:42 milk",
         "dynamo-ctl put cart:42 --update eggs",
@@ -77,26 +76,20 @@ impl Verb for Put {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        if stdio::read_it_twice(&self.value, self.literal, self.context_in.as_deref()) {
-            return Err(Problem::usage("value and context cannot both come from standard input").into());
-        }
         let key = self.place.key(&self.key)?;
-        let value = stdio::value(&self.value, self.literal).await?;
-        let given = match &self.context_in {
-            Some(path) => Some(stdio::context_in(path).await?),
-            None => None,
-        };
-        let client = app.client_to_change(self.dry_run).await?;
+        let (value, given) =
+            stdio::value_and_context(&self.value, self.literal, self.context_in.as_deref()).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         if self.dry_run {
-            let whereabouts = KeyLocation::of(&client, &self.place.bucket, &key)?;
-            return would_write(&mut app.output, "put", whereabouts, value.len()).map_err(Stop::from);
+            let location = KeyLocation::of(&client, &self.place.bucket, &key)?;
+            return print_dry_run(&mut app.output, "put", location, value.len()).map_err(Stop::from);
         }
-        let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;
+        let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;
         if let Some(precondition) = self.condition.precondition() {
             let put = condition::put(value, self.ttl);
-            return write_if(app, &client, &self.place.bucket, &key, precondition, put, receipt).await;
+            return write_if(app, &client, &self.place.bucket, &key, precondition, put, context_file).await;
         }
-        let context = if self.update { Some(self.seen(&client, &key, app).await?) } else { given };
+        let context = if self.update { Some(self.read_context(&client, &key, app).await?) } else { given };
         let options = PutOptions {
             context,
             w: self.write.w,
@@ -105,27 +98,17 @@ impl Verb for Put {
             time_to_live: self.ttl,
             timeout: Some(app.timeout()),
         };
-        let written = self.put(&client, &key, value, &options).await?;
-        let done = Done::new("put", &self.place.bucket, &key, &written);
-        done.tell_and_keep(&mut app.output, options.context.is_some(), receipt, &written)
+        let written = client.put(&self.place.bucket, &key, value, &options).await?;
+        let done = WriteReport::new("put", &self.place.bucket, &key, &written);
+        done.report_and_save_context(&mut app.output, options.context.is_some(), context_file, &written)
     }
 }
 
 impl Put {
-    async fn seen(&self, client: &Client, key: &Key, app: &App) -> Result<Context, Stop> {
+    async fn read_context(&self, client: &Client, key: &Key, app: &App) -> Result<Context, Stop> {
         let strict = self.write.strictness.wanted();
         let options = GetOptions { r: None, strict, timeout: Some(app.timeout()) };
         Ok(client.get_any(&self.place.bucket, key, &options).await?.context)
-    }
-
-    async fn put(
-        &self,
-        client: &Client,
-        key: &Key,
-        value: Value,
-        options: &PutOptions,
-    ) -> Result<Written, Stop> {
-        Ok(client.put(&self.place.bucket, key, value, options).await?)
     }
 }
 
@@ -137,7 +120,7 @@ pub(super) async fn write_if(
     key: &Key,
     precondition: Precondition,
     operation: Operation,
-    receipt: Option<ContextFile>,
+    context_file: Option<ContextFile>,
 ) -> Result<Exit, Stop> {
     let verb = if operation == Operation::Delete { "delete" } else { "put" };
     let updated =
@@ -145,12 +128,8 @@ pub(super) async fn write_if(
     condition::check(key, &updated)?;
     let version = Some(updated.version.to_string());
     let written = condition::written(&client.map(), bucket, key, updated);
-    Done { version, ..Done::new(verb, bucket, key, &written) }.tell_and_keep(
-        &mut app.output,
-        true,
-        receipt,
-        &written,
-    )
+    let report = WriteReport { version, ..WriteReport::new(verb, bucket, key, &written) };
+    report.report_and_save_context(&mut app.output, true, context_file, &written)
 }
 
 /// Converts an expiry time to a TTL. `None` becomes zero, which means no expiry regardless of the bucket's
@@ -172,19 +151,19 @@ struct WouldWrite {
     verb: &'static str,
     value_bytes: usize,
     #[serde(flatten)]
-    whereabouts: KeyLocation,
+    location: KeyLocation,
 }
 
 /// Prints the dry run of a put or delete.
-pub(crate) fn would_write(
+pub(crate) fn print_dry_run(
     output: &mut Output,
     verb: &'static str,
-    whereabouts: KeyLocation,
+    location: KeyLocation,
     value_bytes: usize,
 ) -> std::io::Result<Exit> {
-    let what = if verb == "put" { bytes_for_people(value_bytes as u64) } else { "a tombstone".to_owned() };
-    let lines = vec![format!("would write {what} to {}", whereabouts.line())];
-    let head = WouldWrite { verb, value_bytes, whereabouts };
+    let what = if verb == "put" { format_bytes(value_bytes as u64) } else { "a tombstone".to_owned() };
+    let lines = vec![format!("would write {what} to {}", location.line())];
+    let head = WouldWrite { verb, value_bytes, location };
     output.document(&Document::plain("dry-run", head, lines))?;
     Ok(Exit::Ok)
 }
@@ -194,7 +173,7 @@ const RESOLVE: &str = "merge siblings with `dynamo-ctl conflict resolve`";
 
 /// Machine-readable result of a put or delete.
 #[derive(Debug, Serialize)]
-pub(crate) struct Done {
+pub(crate) struct WriteReport {
     verb: &'static str,
     bucket: Name,
     key: JsonBytes,
@@ -210,7 +189,7 @@ pub(crate) struct Done {
     name: String,
 }
 
-impl Done {
+impl WriteReport {
     pub(crate) fn new(verb: &'static str, bucket: &Name, key: &Key, written: &Written) -> Self {
         Self {
             verb,
@@ -229,20 +208,20 @@ impl Done {
 
     /// Reports the write, and saves its context for --context-out. If the write returned no context, clears
     /// that file and fails.
-    pub(crate) fn tell_and_keep(
+    pub(crate) fn report_and_save_context(
         self,
         output: &mut Output,
         had_context: bool,
-        receipt: Option<ContextFile>,
+        context_file: Option<ContextFile>,
         written: &Written,
     ) -> Result<Exit, Stop> {
-        let kept = match (receipt, &written.context) {
+        let kept = match (context_file, &written.context) {
             (None, _) => Ok(()),
             (Some(file), Some(context)) => file.write(context),
             (Some(file), None) => file.clear().and_then(|()| Err(self.no_context())),
         };
-        self.tell(output, had_context)?;
-        kept.map_err(Problem::after_a_change)?;
+        self.report(output, had_context)?;
+        kept.map_err(Problem::after_change)?;
         Ok(Exit::Ok)
     }
 
@@ -251,11 +230,13 @@ impl Done {
         let error = format!("`{}` was {done}, but no context was returned", self.name);
         Problem::new(Exit::Conflict, "no-context", error)
             .because("the key has other siblings, which must be read first")
-            .try_this("run `dynamo-ctl get KEY --all --context-out FILE` to read them and save their context")
+            .with_hint(
+                "run `dynamo-ctl get KEY --all --context-out FILE` to read them and save their context",
+            )
     }
 
     /// Warns from half the sibling limit, which leaves time to act before writes are rejected.
-    fn warn_of_many(&self, output: &mut Output) {
+    fn warn_near_sibling_limit(&self, output: &mut Output) {
         let (siblings, max) = (self.siblings, self.siblings_max);
         if siblings.saturating_mul(2) >= max {
             output.note(&format!(
@@ -265,7 +246,7 @@ impl Done {
     }
 
     /// Without a format, only the version of a conditional put goes to standard output.
-    pub(crate) fn tell(self, output: &mut Output, had_context: bool) -> std::io::Result<()> {
+    pub(crate) fn report(self, output: &mut Output, had_context: bool) -> std::io::Result<()> {
         if self.siblings > 1 {
             let (name, siblings) = (&self.name, self.siblings);
             output.note(&if had_context {
@@ -276,7 +257,7 @@ impl Done {
                      replace a value, or {RESOLVE}"
                 )
             });
-            self.warn_of_many(output);
+            self.warn_near_sibling_limit(output);
         }
         output.detail(&format!(
             "{} on {} replicas, {} of them fallbacks, {}",
@@ -303,11 +284,11 @@ mod tests {
     use crate::output::tests::captured;
     use crate::problem::StateAfter;
 
-    fn told(siblings: u32, had_context: bool, format: Option<Format>) -> (String, String) {
-        told_of(siblings, 64, had_context, format)
+    fn printed(siblings: u32, had_context: bool, format: Option<Format>) -> (String, String) {
+        printed_with_limit(siblings, 64, had_context, format)
     }
 
-    fn told_of(
+    fn printed_with_limit(
         siblings: u32,
         siblings_max: u32,
         had_context: bool,
@@ -315,7 +296,7 @@ mod tests {
     ) -> (String, String) {
         let (mut output, out, err) = captured(format, false);
         let written = written(Some(Context::new("new").unwrap()), siblings, siblings_max);
-        done(&written).tell(&mut output, had_context).unwrap();
+        done(&written).report(&mut output, had_context).unwrap();
         (out.text(), err.text())
     }
 
@@ -324,49 +305,49 @@ mod tests {
         Written { context, siblings, siblings_max, replicas, fallbacks, durability }
     }
 
-    fn done(written: &Written) -> Done {
-        Done::new("put", &"default".parse().unwrap(), &Key::new("cart:42").unwrap(), written)
+    fn done(written: &Written) -> WriteReport {
+        WriteReport::new("put", &"default".parse().unwrap(), &Key::new("cart:42").unwrap(), written)
     }
 
     #[test]
     fn a_put_is_silent_unless_it_made_a_sibling() {
-        assert_eq!(told(1, false, None), (String::new(), String::new()));
-        let (out, err) = told(2, false, None);
+        assert_eq!(printed(1, false, None), (String::new(), String::new()));
+        let (out, err) = printed(2, false, None);
         assert_eq!(out, "");
         assert_eq!(
             err,
             "note: `cart:42` already had a value and now has 2 siblings; use --update to replace a \
              value, or merge siblings with `dynamo-ctl conflict resolve`\n"
         );
-        assert!(told(2, true, None).1.contains("because of a concurrent write"));
+        assert!(printed(2, true, None).1.contains("because of a concurrent write"));
     }
 
     #[test]
-    fn an_old_context_is_not_left_for_the_next_write_where_there_is_no_new_one() {
+    fn a_write_without_a_context_clears_the_context_file() {
         let home = tempfile::tempdir().unwrap();
-        let seen = home.path().join("seen");
-        std::fs::write(&seen, "AQL-\n").unwrap();
+        let path = home.path().join("seen");
+        std::fs::write(&path, "AQL-\n").unwrap();
         let (mut output, _, err) = captured(None, false);
         let written = written(None, 2, 64);
-        let receipt = ContextFile::open(&seen).unwrap();
-        let ended = done(&written).tell_and_keep(&mut output, true, Some(receipt), &written);
-        let Err(Stop::Problem(problem)) = ended else { panic!("{ended:?}") };
+        let context_file = ContextFile::open(&path).unwrap();
+        let result = done(&written).report_and_save_context(&mut output, true, Some(context_file), &written);
+        let Err(Stop::Problem(problem)) = result else { panic!("{result:?}") };
         assert_eq!((problem.exit.code(), problem.outcome), (5, StateAfter::Changed));
         assert!(err.text().contains("`cart:42` now has 2 siblings"), "{}", err.text());
-        assert_eq!(std::fs::read_to_string(&seen).unwrap(), "");
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "");
     }
 
     #[test]
-    fn half_of_what_a_key_may_have_is_warned_of() {
+    fn warns_at_half_the_sibling_limit() {
         let many = "32 of at most 64 siblings: at the limit, writes that add a sibling are rejected\n";
-        assert!(told(32, false, None).1.ends_with(many));
-        assert!(!told(31, false, None).1.contains("at most"));
-        assert!(!told_of(1, 1, false, None).1.contains("at most"), "one value is no conflict");
+        assert!(printed(32, false, None).1.ends_with(many));
+        assert!(!printed(31, false, None).1.contains("at most"));
+        assert!(!printed_with_limit(1, 1, false, None).1.contains("at most"), "one value is no conflict");
     }
 
     #[test]
-    fn programs_are_told_what_was_written() {
-        let (out, _) = told(1, false, Some(Format::Jsonl));
+    fn json_describes_the_write() {
+        let (out, _) = printed(1, false, Some(Format::Jsonl));
         let json: serde_json::Value = serde_json::from_str(&out).unwrap();
         assert_eq!(json["kind"], "written");
         assert_eq!(json["key"]["utf8"], "cart:42");

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::clients::merge_slow_logs;
-use shared::wire::control::{Query, Report};
 use shared::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 
 use super::client::reports::Reports;
@@ -12,8 +11,7 @@ use crate::output::Format;
 use crate::output::Layout;
 use crate::prelude::*;
 use crate::stdio;
-use crate::text::preview;
-use crate::units::micros_for_people;
+use crate::units::format_micros;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -60,8 +58,9 @@ struct Head {
 
 type Cursors = BTreeMap<Name, u64>;
 
-impl Verb for SlowLog {
+impl Subcommand for SlowLog {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl slowlog",
         "dynamo-ctl slowlog --since 10m --min 500ms --bucket default -o wide",
@@ -71,10 +70,10 @@ impl Verb for SlowLog {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.follow && matches!(app.output.format(), Format::Csv | Format::Name) {
             return Err(Problem::usage("--follow prints a table or JSON Lines")
-                .try_this("use -o jsonl")
+                .with_hint("use -o jsonl")
                 .into());
         }
-        app.may_see_nodes()?;
+        app.check_may_monitor()?;
         let (members, mut cursors) = (Members::find(app).await?, Cursors::new());
         let pages = self.read(&members, &mut cursors).await?.any()?;
         let mut rows = self.rows(&pages);
@@ -82,13 +81,13 @@ impl Verb for SlowLog {
         rows.drain(..left_out);
         let threshold_us = pages.iter().map(|page| page.threshold_us).min().unwrap_or(0);
         if rows.is_empty() {
-            let threshold = units::setting_for_people(threshold_us / 1_000);
+            let threshold = units::format_duration_exact(threshold_us / 1_000);
             app.output.note(&format!("no matching slow requests; the threshold is {threshold}"));
         }
         if self.follow {
             return tokio::select! {
-                ended = self.keep_printing(&mut app.output, members, cursors, rows) => ended,
-                () = stdio::nobody_reads() => Err(Stop::ClosedPipe),
+                result = self.keep_printing(&mut app.output, members, cursors, rows) => result,
+                () = stdio::stdout_closed() => Err(Stop::ClosedPipe),
             };
         }
         app.output.list("slowlog", Head { threshold_us, left_out, silent: pages.silent() }, rows)?;
@@ -106,8 +105,7 @@ impl SlowLog {
             (query.after, query.from_ms) = (cursors.get(node).copied().unwrap_or(0), self.since.unwrap_or(0));
             Query::SlowLog(query)
         };
-        let read = |report| if let Report::SlowLog(page) = report { Some(page) } else { None };
-        let pages = Reports::ask(members, self.node.as_ref(), query, read).await?;
+        let pages = Reports::<SlowLogPage>::ask(members, self.node.as_ref(), query).await?;
         cursors.extend(pages.answers.iter().map(|(node, page)| (node.clone(), page.cursor)));
         Ok(pages)
     }
@@ -168,7 +166,7 @@ struct SlowRow {
 impl From<SlowRequest> for SlowRow {
     fn from(entry: SlowRequest) -> Self {
         Self {
-            at: moment(entry.at_ms),
+            at: format_timestamp(entry.at_ms),
             at_ms: entry.at_ms,
             node: entry.node,
             who: Who::from(&entry.client),
@@ -195,7 +193,7 @@ impl SlowRow {
 
     /// Highlights the part that took most of the time.
     fn part(&self, us: u64) -> Cell {
-        cell(micros_for_people(us)).warning_if(us > self.total_us / 2)
+        cell(format_micros(us)).warning_if(us > self.total_us / 2)
     }
 }
 
@@ -212,8 +210,8 @@ impl Item for SlowRow {
         Column::new("BUCKET", |row| or_dash(row.bucket.as_ref())),
         Column::narrow("KEY", |row| row.key(24)),
         Column::wide("KEY", |row| row.key(127)),
-        Column::new("SIZE", |row| cell(bytes_for_people(row.value_bytes))),
-        Column::new("TOTAL", |row| cell(micros_for_people(row.total_us))),
+        Column::new("SIZE", |row| cell(format_bytes(row.value_bytes))),
+        Column::new("TOTAL", |row| cell(format_micros(row.total_us))),
         Column::new("QUEUE", |row| row.part(row.queue_us)),
         Column::new("DISK", |row| row.part(row.disk_us)),
         Column::new("NETWORK", |row| row.part(row.network_us)),

@@ -10,18 +10,18 @@ use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::PartitionHealth;
 use dynamo_client::zones::{Zone, ZoneLink};
-use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
-use shared::wire::look::NodeStatus;
+use shared::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
+use shared::wire::node::NodeReport;
 use shared::wire::operation::OperationState;
 
 use crate::command::health::CUT_OFF;
 use crate::command::status::waiting::waiting;
-use crate::form::change::staged_in_words;
+use crate::form::change::describe_staged;
 use crate::form::operation::OperationForm;
-use crate::form::repair::ReapingForm;
+use crate::form::repair::PurgeStatusForm;
 use crate::output::{Format, Shape};
 use crate::prelude::*;
-use crate::survey::{PATIENCE, Survey, outline};
+use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 use crate::units::percent;
 
 /// Show node liveness, load and any problems.
@@ -55,8 +55,9 @@ pub(super) struct Status {
     from: Option<Name>,
 }
 
-impl Verb for Status {
+impl Subcommand for Status {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Degraded]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl status",
         "dynamo-ctl status -o wide",
@@ -67,11 +68,11 @@ impl Verb for Status {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let within = app.global.timeout.unwrap_or(PATIENCE);
-        let members = match Members::find_within(app, within).await {
+        let timeout = app.global.timeout.unwrap_or(STATUS_TIMEOUT);
+        let members = match Members::find_within(app, timeout).await {
             Ok(members) => members,
             Err(Stop::Problem(problem)) if problem.code == "waiting" => {
-                let observer = app.observer().await?.with_timeout(within);
+                let observer = app.observer().await?.with_timeout(timeout);
                 let answers = observer.whoami_of_all(observer.addresses()).await;
                 app.output.document(&waiting(answers))?;
                 app.output.note(
@@ -82,7 +83,7 @@ impl Verb for Status {
             Err(stop) => return Err(stop),
         };
         if let Some(from) = &self.from {
-            return from::run(app, &members, from, within).await;
+            return from::run(app, &members, from, timeout).await;
         }
         let (survey, more, background) =
             tokio::join!(Survey::take(app, &members), profile::outdated(app, &members), members.activities());
@@ -97,7 +98,7 @@ impl Verb for Status {
             document.items.sort_by(|one, other| one.zone.cmp(&other.zone));
             links = zones::links(&survey.topology, format == Format::Wide);
         }
-        app.output.document_then(&document, &links)?;
+        app.output.document_with_footer(&document, &links)?;
         Ok(document.head.exit())
     }
 }
@@ -157,14 +158,14 @@ struct StatusRow {
     partitions_owned: u64,
     /// Absent if the node did not respond.
     #[serde(flatten)]
-    told: Option<NodeReport>,
+    report: Option<Reported>,
     /// Why the node is down.
     error: Option<String>,
 }
 
 /// A node's self-reported status.
 #[derive(Debug, Serialize)]
-struct NodeReport {
+struct Reported {
     records: u64,
     /// The size of its records, excluding keys.
     stored_bytes: u64,
@@ -185,11 +186,11 @@ struct NodeReport {
     /// Whether the drain is complete.
     drained: bool,
     /// The state of tombstone collection.
-    reaping: ReapingForm,
+    reaping: PurgeStatusForm,
 }
 
-impl NodeReport {
-    fn new(status: &NodeStatus, map: &ClusterMap) -> Self {
+impl Reported {
+    fn new(status: &NodeReport, map: &ClusterMap) -> Self {
         let store = &status.store;
         Self {
             records: store.records,
@@ -207,7 +208,7 @@ impl NodeReport {
             quarantined: store.quarantined,
             draining: status.drain.is_some(),
             drained: status.drain.is_some_and(|drain| drain.is_drained()),
-            reaping: ReapingForm::new(&status.reaping, map),
+            reaping: PurgeStatusForm::new(&status.reaping, map),
         }
     }
 }
@@ -218,23 +219,9 @@ fn degrades(finding: &Diagnosis) -> bool {
         AllDown, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum, Twin,
         Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
-    let codes = [
-        AllDown,
-        CutOff,
-        Down,
-        EmptyMember,
-        NoQuorum,
-        OldState,
-        Refill,
-        Refuses,
-        ShortQuorum,
-        Twin,
-        Uncompared,
-        Unreachable,
-        ZoneDown,
-        ZoneIsolated,
-    ];
-    !finding.is_past() && codes.contains(&finding.code)
+    let is_outage = matches!(finding.code, AllDown | Down | CutOff | Unreachable | ZoneDown | ZoneIsolated);
+    let is_impaired = matches!(finding.code, EmptyMember | OldState | Refill | Refuses | Twin | Uncompared);
+    !finding.is_past() && (is_outage || is_impaired || matches!(finding.code, NoQuorum | ShortQuorum))
 }
 
 fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusRow> {
@@ -254,14 +241,14 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
             .collect()
     };
     let (findings, notices) = (words(true), words(false));
-    let partitions = survey.facts.partitions_without(&survey.isolated, survey.facts.demand());
+    let partitions = survey.snapshot.partitions_without(&survey.isolated, survey.snapshot.demand());
     let health = match partitions.iter().any(PartitionHealth::is_unavailable) {
         true => UNAVAILABLE,
         false if findings.is_empty() => HEALTHY,
         false => DEGRADED,
     };
-    let under_way = view.operations.iter().find(|operation| !operation.state.is_over());
-    let running = under_way.filter(|operation| operation.state == OperationState::Running);
+    let active = view.operations.iter().find(|operation| !operation.state.is_over());
+    let running = active.filter(|operation| operation.state == OperationState::Running);
     let n_target = running.and_then(|operation| Some(survey.replication.operations.get(&operation.id)?.to));
     let mut lines = vec![format!(
         "cluster {} ({})  {}{}  Q={}  ring version {}  {health}",
@@ -275,8 +262,8 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
     lines.extend(zones::summary(&survey.topology));
     lines.extend(outline(&survey.findings));
     let operation =
-        under_way.map(|operation| OperationForm::new(operation, view).with_replication(&survey.replication));
-    let staged = staged_in_words(view, &survey.replication);
+        active.map(|operation| OperationForm::new(operation, view).with_replication(&survey.replication));
+    let staged = describe_staged(view, &survey.replication);
     lines.extend(operation.iter().map(OperationForm::line));
     if !staged.is_empty() {
         lines.push(format!("staged: {}", staged.join(", ")));
@@ -304,33 +291,34 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
 }
 
 /// The status letter for a membership state.
-fn letter(status: Standing) -> char {
+fn letter(status: MemberStatus) -> char {
     match status {
-        Standing::Joining => 'J',
-        Standing::Leaving => 'L',
-        Standing::Lost => 'X',
+        MemberStatus::Joining => 'J',
+        MemberStatus::Leaving => 'L',
+        MemberStatus::Lost => 'X',
         _ => 'N',
     }
 }
 
-fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeStatus, ClientError>) -> StatusRow {
-    let Survey { map, facts, .. } = survey;
+fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeReport, ClientError>) -> StatusRow {
+    let Survey { map, snapshot, .. } = survey;
     let owned = map.replicas.iter().filter(|owners| owners.contains(&node.node)).count() as u64;
     let partitions = u64::from(map.partitions.count());
-    let target_permille = if facts.ring.iter().any(|partition| partition.next.is_some()) {
-        let lists = facts.ring.iter().map(|partition| partition.next.as_ref().unwrap_or(&partition.owners));
+    let target_permille = if snapshot.ring.iter().any(|partition| partition.next.is_some()) {
+        let lists =
+            snapshot.ring.iter().map(|partition| partition.next.as_ref().unwrap_or(&partition.owners));
         lists.filter(|owners| owners.contains(&node.node)).count() as u64 * 1000 / partitions
     } else {
         node.ideal_millireplicas / partitions
     };
     let is_cut_off = survey.is_cut_off(node.node);
-    let (told, error) = match answer {
-        Ok(status) => (Some(NodeReport::new(status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
+    let (report, error) = match answer {
+        Ok(status) => (Some(Reported::new(status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
         Err(error) => (None, Some(error.cause().unwrap_or_else(|| error.to_string()))),
     };
-    let state = match &told {
-        Some(told) if told.state_version.is_none() => 'W',
-        Some(told) if told.draining && letter(node.status) == 'N' => 'D',
+    let state = match &report {
+        Some(report) if report.state_version.is_none() => 'W',
+        Some(report) if report.draining && letter(node.status) == 'N' => 'D',
         _ => letter(node.status),
     };
     StatusRow {
@@ -342,15 +330,15 @@ fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeStatus, ClientErro
         owned_permille: owned * 1000 / partitions,
         target_permille,
         partitions_owned: owned,
-        told,
+        report,
         error,
     }
 }
 
 impl StatusRow {
     /// A cell of the node's own report, or a dash if the node did not answer.
-    fn reported(&self, read: fn(&NodeReport) -> Cell) -> Cell {
-        self.told.as_ref().map_or_else(|| cell("-"), read)
+    fn reported(&self, read: fn(&Reported) -> Cell) -> Cell {
+        self.report.as_ref().map_or_else(|| cell("-"), read)
     }
 }
 
@@ -366,7 +354,7 @@ impl Item for StatusRow {
         Column::new("ZONE", |row| cell(&row.zone)),
         Column::new("OWNED", |row| cell(percent(row.owned_permille))),
         Column::new("TARGET", |row| cell(percent(row.target_permille))),
-        Column::new("LOAD", |row| row.reported(|node| cell(bytes_for_people(node.stored_bytes)))),
+        Column::new("LOAD", |row| row.reported(|node| cell(format_bytes(node.stored_bytes)))),
         Column::new("RECORDS", |row| row.reported(|node| cell(node.records))),
         Column::new("HINTS", |row| row.reported(|node| cell(node.hints))),
         Column::new("CONFLICTS", |row| row.reported(|node| cell(node.conflicts))),
@@ -379,9 +367,9 @@ impl Item for StatusRow {
         Column::wide("ID", |row| cell(&row.id)),
         Column::wide("BOOT", |row| row.reported(|node| cell(node.boot))),
         Column::wide("VERSION", |row: &Self| row.reported(|node| cell(&node.program))).formerly("PROGRAM"),
-        Column::wide("UPTIME", |row| row.reported(|node| cell(duration_for_people(node.uptime_ms)))),
-        Column::wide("DISK USED", |row| row.reported(|node| cell(bytes_for_people(node.disk_used_bytes)))),
-        Column::wide("DISK FREE", |row| row.reported(|node| cell(bytes_for_people(node.disk_free_bytes)))),
+        Column::wide("UPTIME", |row| row.reported(|node| cell(format_duration(node.uptime_ms)))),
+        Column::wide("DISK USED", |row| row.reported(|node| cell(format_bytes(node.disk_used_bytes)))),
+        Column::wide("DISK FREE", |row| row.reported(|node| cell(format_bytes(node.disk_free_bytes)))),
     ];
     const OPTIONAL: &[&str] = &["METADATA", "CONFLICTS", "TARGET", "UNREPAIRED"];
 

@@ -8,30 +8,31 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use shared::map::ConflictPolicy;
 use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
-use shared::wire::control::Command;
-use shared::wire::look::{Look, Seen};
+use shared::wire::admin::BucketExpects;
 use shared::wire::options::TokenOptions;
+use shared::wire::settings::BucketConfigPatch;
 
 use self::rate::{Rate, TokenSet};
+use crate::command::bucket::set::configure;
 use crate::command::cert::authority::random;
 use crate::command::client::reports::Reports;
 use crate::command::place::unknown_bucket;
-use crate::consent::agreed;
-use crate::members::{strange, until_known};
+use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "token",
     "Manage access tokens for the HTTP and Redis APIs",
     &[
-        verb::<TokenIssue>("issue"),
-        verb::<TokenList>("list"),
-        verb::<TokenSet>("set"),
-        verb::<TokenRevoke>("revoke"),
+        subcommand::<TokenIssue>("issue"),
+        subcommand::<TokenList>("list"),
+        subcommand::<TokenSet>("set"),
+        subcommand::<TokenRevoke>("revoke"),
     ],
 );
+
+type Token = (AccessToken, TokenOptions);
 
 /// The Redis port serves this many databases by default, from the buckets redis-0 and up.
 const REDIS_DATABASES: usize = 16;
@@ -73,7 +74,7 @@ struct Changed<'a> {
     secret: Option<&'a str>,
 }
 
-impl Verb for TokenIssue {
+impl Subcommand for TokenIssue {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl token issue shop > shop.token",
@@ -87,24 +88,25 @@ impl Verb for TokenIssue {
             rate::require_support(&members)?;
         }
         // An older node would let the token flush.
-        if self.no_flush && members.view.protocol.number() < 4 {
-            let problem = Problem::new(
-                Exit::Refused,
-                "refused",
-                "--no-flush requires release 0.4; nothing was changed",
-            );
-            return Err(problem.try_this("upgrade every node, then run `dynamo-ctl upgrade finish`").into());
+        if self.no_flush {
+            members
+                .require(Feature::FlushRestriction, "--no-flush requires release 0.4; nothing was changed")?;
         }
         self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {
             format!("would issue the token {name}")
         } else {
-            self.issue(app, &members, SecretHash::of(secret.as_bytes())).await?;
+            let grant =
+                Grant { name: name.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
+            let mut options = TokenOptions::default();
+            options.denies_flush = self.no_flush;
+            let command = Command::IssueToken((SecretHash::of(secret.as_bytes()), grant, options));
+            members.apply(app, &command, &["token list"]).await?;
             app.output.note("save the secret now: it cannot be shown again");
             secret.clone()
         };
-        app.output.fact(
+        app.output.summary(
             "token-issued",
             Changed { name, dry_run, secret: (!dry_run).then_some(&secret) },
             vec![line.clone()],
@@ -123,17 +125,6 @@ impl Verb for TokenIssue {
 }
 
 impl TokenIssue {
-    async fn issue(&self, app: &mut App, members: &Members, hash: SecretHash) -> Result<(), Stop> {
-        let grant =
-            Grant { name: self.token.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
-        if !self.no_flush {
-            return change(app, members, &Admin::IssueToken((hash, grant))).await;
-        }
-        let mut options = TokenOptions::default();
-        options.denies_flush = true;
-        command(app, members, &Command::IssueToken((hash, grant, options))).await
-    }
-
     /// Checks that the buckets exist. A Redis database's bucket normally appears on its first write, which
     /// needs the token, so it is created here as the gateway would.
     async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
@@ -145,28 +136,21 @@ impl TokenIssue {
             return Err(unknown_bucket(&map, name).into());
         }
         // The cluster will reject a duplicate token name, and that failure must leave no new buckets behind.
-        if missing.is_empty() || tokens(members).await?.iter().any(|token| token.grant.name == self.token) {
+        if missing.is_empty() || exists(members, &self.token).await? {
             return Ok(());
         }
         for name in missing {
             if !self.dry_run {
-                let patch = Box::new(BucketPatch {
-                    conflict_policy: Some(ConflictPolicy::Lww),
-                    ..BucketPatch::default()
-                });
-                match members
-                    .change(
-                        app,
-                        &Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch },
-                    )
-                    .await
-                {
+                let mut patch = BucketConfigPatch::default();
+                patch.conflict_policy = Some(ConflictPolicy::Lww);
+                match configure(app, members, name, BucketExpects::Absent, patch).await {
                     Err(Stop::Problem(problem)) if problem.exit == Exit::Conflict => continue,
                     created => _ = created?,
                 }
             }
-            let verb = if self.dry_run { "would create" } else { "created" };
-            app.output.note(&format!("{verb} the last-writer-wins bucket {name} for its Redis database"));
+            let action_label = if self.dry_run { "would create" } else { "created" };
+            app.output
+                .note(&format!("{action_label} the last-writer-wins bucket {name} for its Redis database"));
         }
         Ok(())
     }
@@ -179,30 +163,30 @@ impl TokenIssue {
 #[derive(Debug, Args)]
 struct TokenList;
 
-impl Verb for TokenList {
+impl Subcommand for TokenList {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Refused]];
     const EXAMPLES: &[&str] = &["dynamo-ctl token list", "dynamo-ctl token list -o name"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let (tokens, options) = (tokens(&members).await?, rate::options(&members).await?);
+        let tokens: Vec<Token> = members.fetch(&Query::Tokens).await?;
         let reports = Reports::of_clients(&members.with_timeout(LAST_USE_TIMEOUT), None).await?;
         if !tokens.is_empty() && !reports.failures.is_empty() {
-            app.output.note(&format!("the last use on {} is unknown", few(&reports.silent(), 5)));
+            app.output.note(&format!("the last use on {} is unknown", join_truncated(&reports.silent(), 5)));
         }
         let last_used = |name: &Name| {
             let uses = reports.iter().flat_map(|report| &report.tokens_used);
-            uses.filter(|(token, _)| token == name).map(|(_, at_ms)| *at_ms).max().map(moment)
+            uses.filter(|(token, _)| token == name).map(|(_, at_ms)| *at_ms).max().map(format_timestamp)
         };
-        let row = |AccessToken { grant, issued_ms, issued_by }| TokenRow {
-            rate: options.get(&grant.name).and_then(|options| options.requests_per_second),
-            flush: !grant.is_read_only
-                && options.get(&grant.name).is_none_or(|options| !options.denies_flush),
+        let row = |(AccessToken { grant, issued_ms, issued_by }, options): Token| TokenRow {
+            rate: options.requests_per_second,
+            flush: !grant.is_read_only && !options.denies_flush,
             last_used: last_used(&grant.name),
             name: grant.name,
             buckets: grant.buckets,
             read_only: grant.is_read_only,
-            issued: moment(issued_ms),
+            issued: format_timestamp(issued_ms),
             issued_by,
         };
         let mut items: Vec<TokenRow> = tokens.into_iter().map(row).collect();
@@ -233,7 +217,7 @@ impl Item for TokenRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NAME", |row| cell(&row.name)),
         Column::new("BUCKETS", |row| {
-            if row.buckets.is_empty() { cell("(all)") } else { cell(few(&row.buckets, 8)) }
+            if row.buckets.is_empty() { cell("(all)") } else { cell(join_truncated(&row.buckets, 8)) }
         }),
         Column::new("ACCESS", |row| cell(if row.read_only { "read" } else { "read, write" })),
         Column::new("ISSUED", |row| cell(&row.issued)),
@@ -261,7 +245,7 @@ struct TokenRevoke {
     dry_run: bool,
 }
 
-impl Verb for TokenRevoke {
+impl Subcommand for TokenRevoke {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl token revoke reports --dry-run", "dynamo-ctl token revoke reports --yes"];
@@ -270,16 +254,16 @@ impl Verb for TokenRevoke {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
         require_token(&members, name).await?;
         if !dry_run {
-            agreed(
+            confirm_or_prompt(
                 &mut app.output,
                 self.yes,
                 &format!("revoke access for every application that uses {name}?"),
             )
             .await?;
-            change(app, &members, &Admin::RevokeToken(name.clone())).await?;
+            members.apply(app, &Command::RevokeToken(name.clone()), &["token list"]).await?;
         }
         let line = format!("the token {name} {} revoked", if dry_run { "would be" } else { "is" });
-        app.output.fact(
+        app.output.summary(
             "token-revoked",
             Changed { name, dry_run, secret: None },
             vec![line],
@@ -290,28 +274,13 @@ impl Verb for TokenRevoke {
 }
 
 async fn require_token(members: &Members, name: &Name) -> Result<(), Problem> {
-    if tokens(members).await?.iter().any(|token| token.grant.name == *name) {
+    if exists(members, name).await? {
         return Ok(());
     }
     let problem = Problem::new(Exit::NotFound, "unknown-token", format!("unknown token {name}"));
-    Err(problem.try_this("see `dynamo-ctl token list`"))
+    Err(problem.with_hint("see `dynamo-ctl token list`"))
 }
 
-async fn tokens(members: &Members) -> Result<Vec<AccessToken>, Problem> {
-    match members.observer().ask(*members.order().first().ok_or_else(strange)?, Look::Tokens(())).await? {
-        Seen::Tokens(tokens) => Ok(tokens),
-        _ => Err(strange()),
-    }
-}
-
-async fn change(app: &mut App, members: &Members, change: &Admin) -> Result<(), Stop> {
-    let Done::Set { version } = members.change(app, change).await? else { return Err(strange().into()) };
-    until_known(app, members, version).await;
-    Ok(())
-}
-
-async fn command(app: &mut App, members: &Members, command: &Command) -> Result<(), Stop> {
-    let Done::Set { version } = members.command(app, command).await? else { return Err(strange().into()) };
-    until_known(app, members, version).await;
-    Ok(())
+async fn exists(members: &Members, name: &Name) -> Result<bool, Problem> {
+    Ok(members.fetch::<Vec<Token>>(&Query::Tokens).await?.iter().any(|(token, _)| token.grant.name == *name))
 }

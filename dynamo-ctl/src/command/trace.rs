@@ -8,16 +8,15 @@ use shared::level::Durability;
 use shared::wire::trace::Trace as PlainTrace;
 
 use crate::command::place::{KeyLocation, Place, Strictness, WriteArgs, linearizable_buckets};
-use crate::command::put::{condition, would_write};
+use crate::command::put::{condition, print_dry_run};
 use crate::command::types::{errors, write};
 use crate::form::trace::{EventForm, LEGEND, events, is_convergent, rounds};
-use crate::form::verdict::Verdict;
+use crate::form::verdict::TraceOutcome;
 use crate::prelude::*;
 use crate::stdio;
-use crate::text::preview;
-use crate::units::{duration_or_none, micros_for_people};
+use crate::units::{duration_or_none, format_micros};
 
-/// Read or write a key, and show each replica's response and when the quorum was reached.
+/// Read or write a key, and time each replica and the quorum.
 ///
 /// The request runs like any other. The trace is printed when the coordinator has finished, which with slow
 /// nodes is later than a client would get its response. The value itself is not printed.
@@ -74,8 +73,9 @@ pub(super) struct Trace {
     dry_run: bool,
 }
 
-impl Verb for Trace {
+impl Subcommand for Trace {
     const EFFECT: Effect = Effect::changes::<EventForm>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::ConditionFalse]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl trace cart:42",
         "dynamo-ctl trace cart:42 --r 3 --strict",
@@ -95,32 +95,17 @@ impl Verb for Trace {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
-        let (client, trace) = match &self.put {
-            None if !self.operations.is_empty() => match self.update(app, &key).await? {
-                Some(traced) => traced,
-                None => return Ok(Exit::Ok),
-            },
-            None => {
-                let client = app.client().await?;
-                let trace = if self.is_linearizable(app, &client).await {
-                    self.consensus(app, &client, &key, None, Operation::Get).await?
-                } else {
-                    self.plain(
-                        &client,
-                        client.trace_get_any(&self.place.bucket, &key, &self.get_options(app)).await?,
-                    )
-                };
-                (client, trace)
-            }
-            Some(value) => match self.write(app, &key, value).await? {
-                Some(traced) => traced,
-                None => return Ok(Exit::Ok),
-            },
+        let traced = match &self.put {
+            Some(value) => self.write(app, &key, value).await?,
+            None if self.operations.is_empty() => Some(self.read(app, &key).await?),
+            None => self.update(app, &key).await?,
         };
+        // A dry run has no trace.
+        let Some((client, trace)) = traced else { return Ok(Exit::Ok) };
         let document = self.document(&client, &key, &trace)?;
         let after =
             if document.items.is_empty() { Vec::new() } else { vec![String::new(), LEGEND.to_owned()] };
-        app.output.document_then(&document, &after)?;
+        app.output.document_with_footer(&document, &after)?;
         trace.result?;
         Ok(Exit::Ok)
     }
@@ -135,7 +120,7 @@ struct Traced {
     /// Whether it has several phases, each with a quorum.
     has_phases: bool,
     events: Vec<EventForm>,
-    verdict: Verdict,
+    verdict: TraceOutcome,
     result: Result<(), Problem>,
 }
 
@@ -145,6 +130,16 @@ fn problem(failure: &Failure) -> Problem {
 }
 
 impl Trace {
+    async fn read(&self, app: &mut App, key: &Key) -> Result<(Client, Traced), Stop> {
+        let client = app.client().await?;
+        let trace = if self.is_linearizable(app, &client).await {
+            self.consensus(app, &client, key, None, Operation::Get).await?
+        } else {
+            self.plain(&client, client.trace_get_any(&self.place.bucket, key, &self.get_options(app)).await?)
+        };
+        Ok((client, trace))
+    }
+
     /// Asks the fastest member. False if it cannot tell, since a plain trace works in any bucket.
     async fn is_linearizable(&self, app: &mut App, client: &Client) -> bool {
         let bucket = client.map().bucket_named(&self.place.bucket).map(|(id, _)| id);
@@ -154,7 +149,7 @@ impl Trace {
     fn plain(&self, client: &Client, trace: PlainTrace) -> Traced {
         Traced {
             events: events(&trace, self.put.is_some(), &client.map()),
-            verdict: Verdict::of(&trace),
+            verdict: TraceOutcome::of(&trace),
             result: trace.result.as_ref().map(|_| ()).map_err(problem),
             coordinator: trace.coordinator,
             owners: trace.owners,
@@ -177,7 +172,7 @@ impl Trace {
             client.trace_apply(&self.place.bucket, key, conditions, vec![operation], &options).await?;
         Ok(Traced {
             events: rounds(&trace, false, &client.map()),
-            verdict: Verdict::of_update(&trace),
+            verdict: TraceOutcome::of_update(&trace),
             result: trace.result.as_ref().map_err(problem).and_then(|updated| condition::check(key, updated)),
             coordinator: trace.proposer,
             owners: trace.owners,
@@ -190,7 +185,7 @@ impl Trace {
     /// Updates a counter, set or map, unless it is a dry run.
     async fn update(&self, app: &mut App, key: &Key) -> Result<Option<(Client, Traced)>, Stop> {
         let (bucket, mut operations) = (&self.place.bucket, self.operations.to_operations());
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let quorum =
             WriteArgs { w: self.w, strictness: self.strictness.clone(), durability: self.durability };
         let options = write::options(app, self.r, &quorum);
@@ -206,7 +201,7 @@ impl Trace {
         let result = result.and_then(|updated| errors::check(bucket, key, updated));
         let traced = Traced {
             events: rounds(&trace, is_convergent(&trace), &client.map()),
-            verdict: Verdict::of_typed_update(&trace, result.as_ref().err()),
+            verdict: TraceOutcome::of_typed_update(&trace, result.as_ref().err()),
             result,
             coordinator: trace.proposer,
             is_consensus: !is_convergent(&trace),
@@ -228,19 +223,13 @@ impl Trace {
         key: &Key,
         value: &OsString,
     ) -> Result<Option<(Client, Traced)>, Stop> {
-        if stdio::read_it_twice(value, self.literal, self.context_in.as_deref()) {
-            return Err(Problem::usage("value and context cannot both come from standard input").into());
-        }
-        let value = stdio::value(value, self.literal).await?;
-        let given = match &self.context_in {
-            Some(path) => Some(stdio::context_in(path).await?),
-            None => None,
-        };
-        let client = app.client_to_change(self.dry_run).await?;
+        let (value, given) =
+            stdio::value_and_context(value, self.literal, self.context_in.as_deref()).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let bucket = &self.place.bucket;
         if self.dry_run {
-            let whereabouts = KeyLocation::of(&client, bucket, key)?;
-            would_write(&mut app.output, "put", whereabouts, value.len())?;
+            let location = KeyLocation::of(&client, bucket, key)?;
+            print_dry_run(&mut app.output, "put", location, value.len())?;
             return Ok(None);
         }
         let context = if self.update {
@@ -274,7 +263,7 @@ impl Trace {
     ) -> Result<Document<TraceHead, EventForm>, Problem> {
         let map = client.map();
         let verdict = trace.verdict.clone();
-        let whereabouts = KeyLocation::of(client, &self.place.bucket, key)?;
+        let location = KeyLocation::of(client, &self.place.bucket, key)?;
         // Each phase of a round has a quorum, and only the last one decides.
         let is_decided =
             |problem: &Problem| matches!(problem.exit, Exit::ConditionFalse | Exit::Conflict | Exit::Refused);
@@ -291,20 +280,20 @@ impl Trace {
         let coordinator = map.name_of(trace.coordinator);
         let answered = quorum_us.map_or_else(
             || "quorum not reached".to_owned(),
-            |us| format!("quorum reached in {}", micros_for_people(us)),
+            |us| format!("quorum reached in {}", format_micros(us)),
         );
         let lines = vec![
             format!(
                 "{request} {}  {}  {size}={}  coordinator {coordinator}",
                 preview(key.as_bytes(), 40),
-                whereabouts.line(),
+                location.line(),
                 trace.needed
             ),
             format!("{}; {answered}", verdict.line()),
         ];
         let head = TraceHead {
             request,
-            whereabouts,
+            location,
             coordinator,
             owners_asked: trace.owners.iter().map(|node| map.name_of(*node)).collect(),
             needed: trace.needed,
@@ -321,7 +310,7 @@ impl Trace {
 struct TraceHead {
     request: &'static str,
     #[serde(flatten)]
-    whereabouts: KeyLocation,
+    location: KeyLocation,
     coordinator: String,
     /// The owners according to the coordinator's metadata.
     owners_asked: Vec<String>,
@@ -330,5 +319,5 @@ struct TraceHead {
     /// The time to reach the quorum; null if it was not reached.
     quorum_us: Option<u64>,
     took_us: u64,
-    verdict: Verdict,
+    verdict: TraceOutcome,
 }

@@ -8,14 +8,15 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct Version {}
 
-impl Verb for Version {
+impl Subcommand for Version {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] = &["dynamo-ctl version", "dynamo-ctl version --jq .version"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let version = env!("CARGO_PKG_VERSION");
         let head = serde_json::json!({ "version": version });
-        app.output.fact("version", head, vec![format!("dynamo-ctl {version}")], version)?;
+        app.output.summary("version", head, vec![format!("dynamo-ctl {version}")], version)?;
         Ok(Exit::Ok)
     }
 }

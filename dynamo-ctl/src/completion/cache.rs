@@ -17,10 +17,10 @@ use crate::completion::Subject;
 use crate::text::variant_name;
 
 /// How long an entry is used without querying the cluster: enough to type one command line.
-const FRESH: Duration = Duration::from_secs(5);
+const FRESH_TTL: Duration = Duration::from_secs(5);
 
 /// How long a stale entry serves as a fallback when the cluster does not respond.
-const OLD: Duration = Duration::from_hours(1);
+const STALE_TTL: Duration = Duration::from_hours(1);
 
 /// Names and their descriptions, by kind.
 pub(super) type Names = BTreeMap<String, Vec<(String, String)>>;
@@ -32,7 +32,7 @@ pub(super) struct Cache {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Kept {
+struct CacheFile {
     /// The profile's addresses. The entry is ignored if they change, since it may describe another cluster.
     addresses: Vec<String>,
     names: Names,
@@ -40,23 +40,23 @@ struct Kept {
 
 impl Cache {
     pub(super) fn of(name: &Name, profile: &Profile, subject: Subject) -> Self {
-        let folder = etcetera::choose_base_strategy().ok().map(|base| base.cache_dir());
+        let dir = etcetera::choose_base_strategy().ok().map(|base| base.cache_dir());
         let file = format!("{name}-{}.json", variant_name(&subject));
-        let path = folder.map(|folder| folder.join("dynamo").join("completion").join(file));
+        let path = dir.map(|dir| dir.join("dynamo").join("completion").join(file));
         Self { path, addresses: profile.addresses.clone() }
     }
 
     /// The names, if they are recent enough to skip the query.
     pub(super) fn fresh(&self) -> Option<Names> {
-        self.read(FRESH)
+        self.read(FRESH_TTL)
     }
 
     /// The names, if they are recent enough to serve as a fallback.
-    pub(super) fn old(&self) -> Option<Names> {
-        self.read(OLD)
+    pub(super) fn stale(&self) -> Option<Names> {
+        self.read(STALE_TTL)
     }
 
-    pub(super) fn keep(&self, names: &Names) {
+    pub(super) fn store(&self, names: &Names) {
         // On failure, the next completion queries the cluster again.
         let _ = self.write(names);
     }
@@ -66,19 +66,19 @@ impl Cache {
         let written = fs::metadata(path).ok()?.modified().ok()?;
         // A modification time in the future is a cache miss.
         let age = SystemTime::now().duration_since(written).ok()?;
-        let kept: Kept = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
-        (age <= age_max && kept.addresses == self.addresses).then_some(kept.names)
+        let cached: CacheFile = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
+        (age <= age_max && cached.addresses == self.addresses).then_some(cached.names)
     }
 
     fn write(&self, names: &Names) -> Option<()> {
         let path = self.path.as_ref()?;
-        let folder = path.parent()?;
-        DirBuilder::new().recursive(true).mode(0o700).create(folder).ok()?;
-        let kept = Kept { addresses: self.addresses.clone(), names: names.clone() };
+        let dir = path.parent()?;
+        DirBuilder::new().recursive(true).mode(0o700).create(dir).ok()?;
+        let cached = CacheFile { addresses: self.addresses.clone(), names: names.clone() };
         // Completions may run concurrently. Each writes its own temporary file, and the last rename wins.
-        let beside = folder.join(format!(".{}.new", std::process::id()));
-        fs::write(&beside, serde_json::to_vec(&kept).ok()?).ok()?;
-        fs::rename(&beside, path).ok()
+        let temp_path = dir.join(format!(".{}.new", std::process::id()));
+        fs::write(&temp_path, serde_json::to_vec(&cached).ok()?).ok()?;
+        fs::rename(&temp_path, path).ok()
     }
 }
 
@@ -87,22 +87,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_kept_for_a_while_and_for_their_cluster_only() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("cache/dev-cluster.json");
+    fn cache_entries_expire_and_are_tied_to_their_cluster() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("cache/dev-cluster.json");
         let cache = |address: &str| Cache { path: Some(path.clone()), addresses: vec![address.to_owned()] };
         let names: Names = [("member".to_owned(), vec![("node-1".to_owned(), "up".to_owned())])].into();
-        assert_eq!(cache("a").old(), None);
-        cache("a").keep(&names);
+        assert_eq!(cache("a").stale(), None);
+        cache("a").store(&names);
         assert_eq!(cache("a").fresh(), Some(names.clone()));
         assert_eq!(cache("b").fresh(), None, "another cluster");
         let set = |at: SystemTime| fs::File::open(&path).unwrap().set_modified(at).unwrap();
-        set(SystemTime::now() - FRESH - Duration::from_secs(1));
-        assert_eq!((cache("a").fresh(), cache("a").old()), (None, Some(names)));
-        set(SystemTime::now() - OLD - Duration::from_secs(1));
-        assert_eq!(cache("a").old(), None);
+        set(SystemTime::now() - FRESH_TTL - Duration::from_secs(1));
+        assert_eq!((cache("a").fresh(), cache("a").stale()), (None, Some(names)));
+        set(SystemTime::now() - STALE_TTL - Duration::from_secs(1));
+        assert_eq!(cache("a").stale(), None);
         fs::write(&path, "nonsense").unwrap();
-        assert_eq!(cache("a").old(), None);
+        assert_eq!(cache("a").stale(), None);
         assert_eq!(Cache { path: None, addresses: Vec::new() }.fresh(), None);
     }
 }

@@ -1,24 +1,24 @@
 //! Fetches completion candidates from the cluster, with a short timeout.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Observer, Profile, Settings};
+use dynamo_client::{ClientError, Observer, Profile, Settings};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::conflict::ConflictsAsked;
-use shared::wire::look::{Liveness, Look, Seen};
+use shared::wire::control::{FromReport, Query, Report};
 use shared::wire::replication::ReplicationReport;
-use tokio::task::JoinSet;
+use shared::wire::status::Liveness;
 
 use crate::completion::cache::Names;
 use crate::completion::{Kind, Subject};
-use crate::form::change::{self, in_words};
+use crate::form::change::{self, describe};
 use crate::form::operation::OperationForm;
 use crate::lookup;
-use crate::text::{is_fit_for_a_terminal, variant_name};
+use crate::text::{is_terminal_safe, variant_name};
 
 /// A longer list would be too long to choose from.
 const KEYS_MAX: u32 = 200;
@@ -27,7 +27,7 @@ const KEYS_MAX: u32 = 200;
 pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Option<Names> {
     let credentials = profile.credentials(Plane::Look).ok()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    let asked = runtime.block_on(async {
+    let names = runtime.block_on(async {
         // Requests time out before the overall deadline, so one unresponsive node does not discard the other
         // responses.
         let settings = Settings { timeout: within * 4 / 5, ..Settings::default() };
@@ -43,59 +43,48 @@ pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Opti
     });
     // Do not wait for pending connection attempts.
     runtime.shutdown_background();
-    asked
+    names
 }
 
 async fn cluster(observer: &Observer) -> Option<Names> {
+    // Nodes before release 0.3 refuse this query, so any first response settles it.
+    let replication = async { responses(observer, &Query::Replication).next().await?.ok() };
     let (view, map, report) =
-        tokio::join!(first(observer, Look::Cluster), first(observer, Look::Map), replication(observer));
-    let (Some(Seen::Cluster(view)), Some(Seen::Map(map))) = (view, map) else { return None };
+        tokio::join!(first(observer, &Query::Cluster), first(observer, &Query::Map), replication);
+    let (view, map): (ClusterView, ClusterMap) = (view?, map?);
     let report = report.unwrap_or_else(|| ReplicationReport::unchanged(view.quorum, view.partitions));
     Some(names(&view, &map, &report))
 }
 
-/// From the first node that responds. `None` if that one is older than release 0.3.
-async fn replication(observer: &Observer) -> Option<ReplicationReport> {
-    let mut asked = JoinSet::new();
-    for address in observer.addresses().to_vec() {
-        let observer = observer.clone();
-        asked.spawn(async move { observer.replication_of_any(&[address]).await });
-    }
-    asked.join_next().await?.ok()?.ok()
+/// Queries all addresses and returns the first successful response.
+async fn first<T: FromReport>(observer: &Observer, query: &Query) -> Option<T> {
+    responses(observer, query).filter_map(|response| std::future::ready(response.ok())).next().await
 }
 
-/// Queries all addresses and returns the first successful response.
-async fn first(observer: &Observer, look: Look) -> Option<Seen> {
-    let mut asked = JoinSet::new();
-    for address in observer.addresses().to_vec() {
-        let (observer, look) = (observer.clone(), look.clone());
-        asked.spawn(async move { observer.ask(address, look).await });
-    }
-    while let Some(answer) = asked.join_next().await {
-        if let Ok(Ok(seen)) = answer {
-            return Some(seen);
-        }
-    }
-    None
+fn responses<T: FromReport>(
+    observer: &Observer,
+    query: &Query,
+) -> FuturesUnordered<impl Future<Output = Result<T, ClientError>>> {
+    observer.addresses().iter().map(|&address| observer.fetch(address, query)).collect()
 }
 
 fn names(view: &ClusterView, map: &ClusterMap, report: &ReplicationReport) -> Names {
     // A member is completed by name, even if a pending node has the same name.
-    let typed = |node: &NodeView| match node.status {
-        Status::Waiting => lookup::to_type(&view.nodes, node),
+    let identifier = |node: &NodeView| match node.status {
+        Status::Waiting => lookup::unique_name(&view.nodes, node),
         _ => node.name.to_string(),
     };
     let nodes = |is_wanted: &dyn Fn(&NodeView) -> bool| -> Vec<(String, String)> {
         let wanted = view.nodes.iter().filter(|node| is_wanted(node));
-        wanted.map(|node| (typed(node), node_in_words(node))).collect()
+        wanted.map(|node| (identifier(node), describe_node(node))).collect()
     };
     let zones: BTreeSet<String> = view.nodes.iter().map(|node| node.zone.to_string()).collect();
     let operations = view.operations.iter().map(|operation| {
         let form = OperationForm::new(operation, view).with_replication(report);
-        (form.operation, in_words(&form.changes))
+        (form.operation, describe(&form.changes))
     });
     let staged =
-        change::staged(view, report).into_iter().map(|staged| (staged.number.to_string(), staged.in_words()));
+        change::staged(view, report).into_iter().map(|staged| (staged.number.to_string(), staged.describe()));
     let buckets = map.buckets.values().map(|bucket| (bucket.name.to_string(), String::new()));
     let is_waiting = |node: &NodeView| node.status == Status::Waiting;
     let is_member = |node: &NodeView| !matches!(node.status, Status::Waiting | Status::Left);
@@ -111,52 +100,39 @@ fn names(view: &ClusterView, map: &ClusterMap, report: &ReplicationReport) -> Na
     .into()
 }
 
-fn node_in_words(node: &NodeView) -> String {
+fn describe_node(node: &NodeView) -> String {
     let liveness = match node.liveness {
         Some(Liveness::Down) => ", down",
         Some(Liveness::Suspect) => ", suspect",
         _ => "",
     };
-    let standing = match node.status {
-        Status::Waiting => "waiting",
-        Status::Joining => "joining",
-        Status::Active => "member",
-        Status::Leaving => "leaving",
-        Status::Lost => "lost",
-        Status::Left => "left",
-    };
-    format!("{standing}{liveness}, {}", node.address)
+    let status = if node.status == Status::Active { "member".into() } else { variant_name(&node.status) };
+    format!("{status}{liveness}, {}", node.address)
 }
 
 /// The union of the keys reported by the profile's nodes, without unprintable ones.
 async fn keys(observer: &Observer, kind: Kind) -> Option<Names> {
-    let look = match kind {
-        Kind::Conflict => Look::Conflicts(ConflictsAsked { limit: KEYS_MAX, ..ConflictsAsked::all() }),
-        _ => Look::Quarantine { after: None, limit: KEYS_MAX },
+    let query = match kind {
+        Kind::Conflict => Query::Conflicts(ConflictsAsked { limit: KEYS_MAX, ..ConflictsAsked::all() }),
+        _ => Query::Quarantine { after: None, limit: KEYS_MAX },
     };
-    let addresses: Vec<SocketAddr> = observer.addresses().to_vec();
-    let answers = observer.ask_all(&addresses, &look).await;
+    let answers = observer.fetch_all(observer.addresses(), &query).await;
+    let reports: Vec<Report> = answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect();
     let mut keys = BTreeMap::new();
-    let mut has_answered = false;
-    for (_, answer) in answers {
-        let told: Vec<(Vec<u8>, String)> = match answer {
-            Ok(Seen::Conflicts(page)) => {
-                let told = page.conflicts.iter();
-                told.map(|conflict| {
-                    (conflict.key.as_bytes().to_vec(), format!("{} siblings", conflict.note.siblings))
-                })
-                .collect()
+    for report in &reports {
+        match report {
+            Report::Conflicts(page) => keys.extend(
+                page.conflicts
+                    .iter()
+                    .map(|one| (one.key.as_bytes(), format!("{} siblings", one.note.siblings))),
+            ),
+            Report::Quarantine(page) => {
+                keys.extend(page.records.iter().map(|one| (one.key.as_bytes(), "quarantined".to_owned())));
             }
-            Ok(Seen::Quarantine(page)) => page
-                .records
-                .iter()
-                .map(|record| (record.key.as_bytes().to_vec(), "quarantined".to_owned()))
-                .collect(),
-            _ => continue,
-        };
-        has_answered = true;
-        keys.extend(told.into_iter().filter(|(key, _)| is_fit_for_a_terminal(key)));
+            _ => {}
+        }
     }
-    let keys = keys.into_iter().map(|(key, about)| (String::from_utf8_lossy(&key).into_owned(), about));
-    has_answered.then(|| [(variant_name(&kind), keys.collect())].into())
+    keys.retain(|key, _| is_terminal_safe(key));
+    let keys = keys.into_iter().map(|(key, about)| (String::from_utf8_lossy(key).into_owned(), about));
+    (!reports.is_empty()).then(|| [(variant_name(&kind), keys.collect())].into())
 }

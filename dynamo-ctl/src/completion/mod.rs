@@ -14,7 +14,7 @@ use std::time::Duration;
 use dynamo_client::Profiles;
 use dynamo_client::findings::thresholds::Knob;
 use dynamo_client::findings::{Check, Criteria};
-use dynamo_handouts::{Candidate, Wanted, script};
+use dynamo_handouts::{Candidate, CompletionContext, script};
 use serde::Serialize;
 use shared::id::Name;
 
@@ -24,7 +24,7 @@ use crate::completion::cache::Cache;
 use crate::text::variant_name;
 
 /// Keeps a completion within 150 ms, including the startup of this program and of the shell's subprocess.
-const PATIENCE: Duration = Duration::from_millis(100);
+const FETCH_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The kind of name that an argument takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -63,8 +63,8 @@ enum Subject {
 
 impl Kind {
     /// The kind of an argument, or `None` if it has no dynamic candidates.
-    fn of(wanted: &Wanted<'_>) -> Option<Self> {
-        Some(match (wanted.path.as_slice(), wanted.argument, wanted.value) {
+    fn of(context: &CompletionContext<'_>) -> Option<Self> {
+        Some(match (context.path.as_slice(), context.argument, context.value) {
             (_, "profile", _) | (["profile", "show" | "use" | "remove"], _, "NAME") => Self::Profile,
             (["node", "join"] | ["cluster", "init"], _, "NODE") | (["node", "replace"], "by", _) => {
                 Self::Waiting
@@ -104,20 +104,21 @@ impl Kind {
 
 /// Handles a shell's completion request. Returns `None` for any other command line.
 pub fn serve(arguments: &[OsString]) -> Option<ExitCode> {
-    script::serve(arguments, cli::command, &mut |wanted| Some(known(wanted, Kind::of(wanted)?)))
+    script::serve(arguments, cli::command, &mut |context| Some(candidates(context, Kind::of(context)?)))
 }
 
 /// The candidates of a kind that are not on the command line yet. Empty on any error.
-fn known(wanted: &Wanted<'_>, kind: Kind) -> Vec<Candidate> {
-    let mut words = own(wanted, kind).or_else(|| found(wanted, kind)).unwrap_or_default();
-    words.retain(|candidate| !wanted.before.contains(&candidate.word.as_str()));
+fn candidates(context: &CompletionContext<'_>, kind: Kind) -> Vec<Candidate> {
+    let mut words =
+        builtin_candidates(context, kind).or_else(|| dynamic_candidates(context, kind)).unwrap_or_default();
+    words.retain(|candidate| !context.before.contains(&candidate.word.as_str()));
     words
 }
 
 /// The candidates that are built into the program.
-fn own(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
+fn builtin_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     Some(match kind {
-        Kind::Column => crate::change::fields_named(&wanted.path.join(" "))
+        Kind::Column => crate::change::fields_named(&context.path.join(" "))
             .iter()
             .map(|field| Candidate::new(field, ""))
             .collect(),
@@ -136,8 +137,8 @@ fn own(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     })
 }
 
-fn found(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
-    let profiles = Profiles::load(wanted.given("config").map(PathBuf::from).as_deref()).ok()?;
+fn dynamic_candidates(context: &CompletionContext<'_>, kind: Kind) -> Option<Vec<Candidate>> {
+    let profiles = Profiles::load(context.given("config").map(PathBuf::from).as_deref()).ok()?;
     let Some(subject) = kind.subject() else {
         let about = |addresses: &[String]| addresses.join(", ");
         return Some(
@@ -147,19 +148,11 @@ fn found(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
                 .collect(),
         );
     };
-    let asked_for: Option<Name> = wanted.given("profile").and_then(|name| name.parse().ok());
-    let (name, profile) = profiles.choose(asked_for.as_ref()).ok()?;
+    let requested: Option<Name> = context.given("profile").and_then(|name| name.parse().ok());
+    let (name, profile) = profiles.choose(requested.as_ref()).ok()?;
     let cache = Cache::of(&name, &profile, subject);
-    let names = match cache.fresh() {
-        Some(names) => names,
-        None => match live::ask(&profile, subject, PATIENCE) {
-            Some(names) => {
-                cache.keep(&names);
-                names
-            }
-            None => cache.old()?,
-        },
-    };
+    let fetch = || live::ask(&profile, subject, FETCH_TIMEOUT).inspect(|names| cache.store(names));
+    let names = cache.fresh().or_else(fetch).or_else(|| cache.stale())?;
     let of = |kind: Kind| names.get(&variant_name(&kind));
     let is_both = kind == Kind::MemberOrZone;
     let words = of(if is_both { Kind::Member } else { kind })?
@@ -182,15 +175,15 @@ mod tests {
         let mut tree = cli::command();
         tree.build();
         let mut asked = Vec::new();
-        complete::answer(&tree, before, begun, &mut |wanted| {
-            asked.extend(Kind::of(wanted));
+        complete::answer(&tree, before, begun, &mut |context| {
+            asked.extend(Kind::of(context));
             None
         });
         asked
     }
 
     #[test]
-    fn names_are_of_the_kind_that_the_argument_wants() {
+    fn arguments_complete_the_right_kind_of_name() {
         for (line, kind) in [
             ("dynamo-ctl --profile ", Kind::Profile),
             ("dynamo-ctl profile use ", Kind::Profile),
@@ -240,13 +233,13 @@ mod tests {
             let mut tree = cli::command();
             tree.build();
             let Answer::Words(words) = complete::answer(&tree, &words, "", &mut |_| None) else { return };
-            for below in command.get_subcommands().filter(|below| !below.is_hide_set()) {
+            for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
                 assert!(
-                    words.iter().any(|known| known.word == below.get_name()),
+                    words.iter().any(|candidate| candidate.word == child.get_name()),
                     "{line} {}",
-                    below.get_name()
+                    child.get_name()
                 );
-                walk(below, &format!("{line} {}", below.get_name()));
+                walk(child, &format!("{line} {}", child.get_name()));
             }
         }
         let mut tree = cli::command();

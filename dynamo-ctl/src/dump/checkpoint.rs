@@ -1,6 +1,6 @@
 //! Checkpoint files. They are replaced atomically, so a crash leaves either the old or the new one.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, BufReader, Write};
 use std::path::Path;
 
@@ -8,25 +8,35 @@ use dynamo_transport::files;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::exit::Exit;
 use crate::problem::Problem;
+
+/// How often progress is saved.
+pub const INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
+
+/// The hint for a run that stops after many consecutive failures.
+pub const OUTAGE_HINT: &str =
+    "run `dynamo-ctl status` to see which nodes are down; a run started with --resume can be continued";
+
+const START_OVER: &str = "to start over, give --resume a new file name";
 
 /// Returns `None` if the file does not exist.
 pub fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
     let file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(Problem::file("read", path, &error)),
+        Err(error) => return Err(Problem::unreadable(path, &error)),
     };
     // Checkpoints grow with progress, so there is no size limit. Streaming rejects an invalid file without
     // reading all of it.
-    let text = files::TextReader::new(file).map_err(|error| Problem::file("read", path, &error))?;
+    let text = files::TextReader::new(file).map_err(|error| Problem::unreadable(path, &error))?;
     serde_json::from_reader(BufReader::new(text)).map(Some).map_err(|error| {
         if error.is_io() {
-            return Problem::file("read", path, &error.into());
+            return Problem::unreadable(path, &error.into());
         }
         Problem::usage(format!("{} is not a checkpoint for this command", path.display()))
             .because(error.to_string())
-            .try_this("to start over, give --resume a new file name")
+            .with_hint(START_OVER)
     })
 }
 
@@ -38,21 +48,28 @@ pub fn save<T: Serialize>(path: &Path, checkpoint: &T) -> Result<(), Problem> {
 fn replace<T: Serialize>(path: &Path, checkpoint: &T) -> io::Result<()> {
     let mut text = serde_json::to_vec_pretty(checkpoint)?;
     text.push(b'\n');
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(format!(".{}.new", std::process::id()));
-    let beside = Path::new(&beside);
-    let written = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .open(beside)
+    let mut temp_path = path.as_os_str().to_owned();
+    temp_path.push(format!(".{}.new", std::process::id()));
+    let temp_path = Path::new(&temp_path);
+    let written = File::create(temp_path)
         .and_then(|mut file| file.write_all(&text).and_then(|()| file.sync_all()))
-        .and_then(|()| files::take_place(beside, path));
+        .and_then(|()| files::take_place(temp_path, path));
     if written.is_err() {
         // Report the original error. A leftover temporary file is harmless.
-        let _ = fs::remove_file(beside);
+        let _ = fs::remove_file(temp_path);
     }
     written
+}
+
+/// Fails with the first property in which a checkpoint differs from this run of `command`.
+pub fn check_same(command: &str, differences: &[(&str, bool)]) -> Result<(), Problem> {
+    let Some((what, _)) = differences.iter().find(|(_, differs)| *differs) else { return Ok(()) };
+    Err(mismatch(format!("the checkpoint belongs to another {command}: different {what}")))
+}
+
+/// The error for a checkpoint of another run.
+pub fn mismatch(error: String) -> Problem {
+    Problem::new(Exit::Conflict, "other-checkpoint", error).with_hint(START_OVER)
 }
 
 #[cfg(test)]
@@ -61,7 +78,7 @@ mod tests {
     use crate::dump::ranges::Ranges;
 
     #[test]
-    fn what_was_saved_is_loaded_and_nothing_is_left_beside_it() {
+    fn checkpoint_round_trips_without_leftover_files() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("far");
         assert_eq!(load::<Ranges>(&path).unwrap(), None);

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use dynamo_client::types::Collection;
+use dynamo_client::types::DataType;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use shared::key::Value;
 
-use super::sibling::Spelled;
+use super::sibling::InputBytes;
 use crate::text::{JsonBytes, preview};
 
 /// One field of a map.
@@ -41,8 +42,8 @@ pub struct FieldsIn(Vec<FieldIn>);
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FieldIn {
-    field: Spelled,
-    value: Spelled,
+    field: InputBytes,
+    value: InputBytes,
 }
 
 impl<'de> Deserialize<'de> for FieldsIn {
@@ -67,7 +68,7 @@ impl<'de> Visitor<'de> for FieldsIn {
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut object: A) -> Result<Self, A::Error> {
         while let Some((field, value)) = object.next_entry()? {
-            self.0.push(FieldIn { field: Spelled::Plain(field), value });
+            self.0.push(FieldIn { field: InputBytes::Plain(field), value });
         }
         Ok(self)
     }
@@ -76,10 +77,10 @@ impl<'de> Visitor<'de> for FieldsIn {
 /// The collection that the fields `type`, `members` and `fields` of the input describe, if any.
 pub fn read(
     data_type: Option<&str>,
-    members: Option<Vec<Spelled>>,
+    members: Option<Vec<InputBytes>>,
     fields: Option<FieldsIn>,
 ) -> Result<Option<Collection>, String> {
-    let value = |text: Spelled| text.into_bytes().map(Value::from);
+    let value = |text: InputBytes| text.into_bytes().map(Value::from);
     let collection = match (data_type, members, fields) {
         (None | Some("string" | "counter"), None, None) => return Ok(None),
         (None | Some("set"), Some(members), None) => {
@@ -109,4 +110,9 @@ pub fn read(
         return Err(format!("the {} is empty, and a key cannot hold an empty one", collection.data_type()));
     }
     Ok(Some(collection))
+}
+
+/// The noun for a collection's entries.
+pub(crate) fn noun(data_type: DataType) -> &'static str {
+    if data_type == DataType::Map { "field" } else { "member" }
 }

@@ -6,11 +6,11 @@ use serde::Serialize;
 
 use crate::progress::rate::Rate;
 use crate::progress::{Gauge, Progress};
-use crate::units::{bytes_for_people, count, duration_for_people, in_ms};
+use crate::units::{count, format_bytes, format_duration, in_ms};
 
 /// Measures throughput in records and bytes.
 #[derive(Debug, Default)]
-pub struct Meter {
+pub struct ThroughputMeter {
     records: Rate,
     bytes: Rate,
     parts: Rate,
@@ -18,7 +18,7 @@ pub struct Meter {
 
 /// The totals transferred so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Level {
+pub struct Totals {
     pub records: u64,
     /// Records that failed.
     pub failed: u64,
@@ -29,7 +29,7 @@ pub struct Level {
 
 /// A progress report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Flow {
+pub struct TransferProgress {
     #[serde(skip)]
     name: &'static str,
     pub records: u64,
@@ -47,43 +47,49 @@ pub struct Flow {
     pub is_over: bool,
 }
 
-impl Meter {
+impl ThroughputMeter {
     /// Records a sample and returns the progress. `now` is the time since the start.
-    pub fn read(&mut self, name: &'static str, now: Duration, level: Level, is_over: bool) -> Flow {
+    pub fn read(
+        &mut self,
+        name: &'static str,
+        now: Duration,
+        totals: Totals,
+        is_over: bool,
+    ) -> TransferProgress {
         let now_ms = in_ms(now);
-        self.records.note(now_ms, level.records);
-        self.bytes.note(now_ms, level.bytes);
-        self.parts.note(now_ms, level.parts.map_or(0, |(done, _)| done));
-        Flow {
+        self.records.note(now_ms, totals.records);
+        self.bytes.note(now_ms, totals.bytes);
+        self.parts.note(now_ms, totals.parts.map_or(0, |(done, _)| done));
+        TransferProgress {
             name,
-            records: level.records,
-            failed: level.failed,
-            bytes: level.bytes,
+            records: totals.records,
+            failed: totals.failed,
+            bytes: totals.bytes,
             records_per_second: self.records.per_second(),
             bytes_per_second: self.bytes.per_second(),
-            permille: level.parts.map(|(done, all)| (done * 1000).checked_div(all).unwrap_or(1000)),
-            time_left_ms: level.parts.and_then(|(_, all)| self.parts.left_ms(all)),
+            permille: totals.parts.map(|(done, all)| (done * 1000).checked_div(all).unwrap_or(1000)),
+            time_left_ms: totals.parts.and_then(|(_, all)| self.parts.left_ms(all)),
             is_over,
         }
     }
 }
 
-impl Flow {
+impl TransferProgress {
     fn text(&self) -> String {
-        let mut parts = vec![count(self.records, "record"), bytes_for_people(self.bytes)];
+        let mut parts = vec![count(self.records, "record"), format_bytes(self.bytes)];
         parts.extend(self.records_per_second.map(|rate| format!("{rate}/s")));
-        parts.extend(self.bytes_per_second.map(|rate| format!("{}/s", bytes_for_people(rate))));
+        parts.extend(self.bytes_per_second.map(|rate| format!("{}/s", format_bytes(rate))));
         if self.failed > 0 {
             parts.push(format!("{} failed", self.failed));
         }
         if let Some(left) = self.time_left_ms.filter(|left| *left > 0 && !self.is_over) {
-            parts.push(format!("{} left", duration_for_people(left.max(1000))));
+            parts.push(format!("{} left", format_duration(left.max(1000))));
         }
         parts.join("  ")
     }
 }
 
-impl Progress for Flow {
+impl Progress for TransferProgress {
     fn is_over(&self) -> bool {
         self.is_over
     }
@@ -98,15 +104,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_read_how_far_and_how_fast() {
-        let mut meter = Meter::default();
-        let level =
-            |records| Level { records, failed: 1, bytes: records * 1024, parts: Some((records, 400)) };
-        meter.read("import", Duration::ZERO, level(0), false);
-        let flow = meter.read("import", Duration::from_secs(2), level(100), false);
+    fn progress_shows_totals_rates_and_time_left() {
+        let mut meter = ThroughputMeter::default();
+        let totals =
+            |records| Totals { records, failed: 1, bytes: records * 1024, parts: Some((records, 400)) };
+        meter.read("import", Duration::ZERO, totals(0), false);
+        let flow = meter.read("import", Duration::from_secs(2), totals(100), false);
         assert_eq!(flow.lines(), ["import  25%  100 records  100.0KiB  50/s  50.0KiB/s  1 failed  6s left"]);
         assert_eq!(flow.whole().permille, Some(250));
-        let endless = Level { parts: None, ..level(200) };
+        let endless = Totals { parts: None, ..totals(200) };
         let flow = meter.read("import", Duration::from_secs(4), endless, true);
         assert_eq!(flow.lines(), ["import  200 records  200.0KiB  50/s  50.0KiB/s  1 failed"]);
         assert_eq!(flow.whole().permille, None);

@@ -12,7 +12,7 @@ use shared::id::{Name, NotAName};
 use shared::key::Key;
 
 use crate::dump::collection::FieldsIn;
-use crate::dump::sibling::{SiblingIn, SiblingOut, Spelled, Wanted};
+use crate::dump::sibling::{ImportSibling, InputBytes, SiblingIn, SiblingOut};
 use crate::problem::SCHEMA;
 use crate::text::JsonBytes;
 
@@ -72,20 +72,20 @@ struct Out<'a, T> {
 
 /// Encodes the header as a line.
 pub fn header(header: &Header) -> Vec<u8> {
-    written(HEADER, header)
+    encode_line(HEADER, header)
 }
 
 /// Encodes the trailer as a line.
 pub fn end(end: &End) -> Vec<u8> {
-    written(END, end)
+    encode_line(END, end)
 }
 
 /// Encodes a record as a line.
 pub fn record(record: &RecordOut) -> Vec<u8> {
-    written(RECORD, record)
+    encode_line(RECORD, record)
 }
 
-fn written<T: Serialize>(kind: &'static str, fields: &T) -> Vec<u8> {
+fn encode_line<T: Serialize>(kind: &'static str, fields: &T) -> Vec<u8> {
     // Serializing numbers, strings and lists cannot fail.
     let mut line = serde_json::to_vec(&Out { schema: SCHEMA, kind, fields }).unwrap_or_default();
     line.push(b'\n');
@@ -109,7 +109,7 @@ pub struct Record {
     pub bucket: Option<Name>,
     pub key: Key,
     /// Never empty.
-    pub siblings: Vec<Wanted>,
+    pub siblings: Vec<ImportSibling>,
 }
 
 #[derive(Deserialize)]
@@ -127,11 +127,11 @@ struct RecordIn {
     _schema: Option<u32>,
     kind: Option<String>,
     bucket: Option<Name>,
-    key: Spelled,
+    key: InputBytes,
     #[serde(rename = "type")]
     data_type: Option<String>,
-    value: Option<Spelled>,
-    members: Option<Vec<Spelled>>,
+    value: Option<InputBytes>,
+    members: Option<Vec<InputBytes>>,
     fields: Option<FieldsIn>,
     expires_ms: Option<u64>,
     siblings: Option<Vec<SiblingIn>>,
@@ -142,15 +142,15 @@ pub fn read(line: &[u8]) -> Result<Line, String> {
     if is_blank_or_comment(line) {
         return Ok(Line::Blank);
     }
-    let Kind { schema, kind } = serde_json::from_slice(line).map_err(told)?;
+    let Kind { schema, kind } = serde_json::from_slice(line).map_err(describe_json_error)?;
     if let Some(newer) = schema.filter(|schema| *schema > SCHEMA) {
         return Err(format!("unsupported schema {newer}; this version supports {SCHEMA}"));
     }
     match kind.as_deref() {
-        Some(HEADER) => serde_json::from_slice(line).map(Line::Header).map_err(told),
-        Some(END) => serde_json::from_slice(line).map(Line::End).map_err(told),
+        Some(HEADER) => serde_json::from_slice(line).map(Line::Header).map_err(describe_json_error),
+        Some(END) => serde_json::from_slice(line).map(Line::End).map_err(describe_json_error),
         Some(RECORD) | None => serde_json::from_slice::<RecordIn>(line)
-            .map_err(|error| wrong_type(line).unwrap_or_else(|| told(error)))?
+            .map_err(|error| wrong_type(line).unwrap_or_else(|| describe_json_error(error)))?
             .into_record()
             .map(Line::Record),
         Some(other) => Err(format!("cannot import a line of kind `{other}`")),
@@ -188,52 +188,35 @@ pub fn plain(
     value: String,
     expires_ms: Option<&str>,
 ) -> Result<Record, String> {
-    let moment = |text: &str| {
-        let moment = text.trim().parse();
-        moment.map_err(|_| format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds"))
+    let expiry = |text: &str| {
+        let expiry = text.trim().parse();
+        expiry.map_err(|_| format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds"))
     };
-    let record = RecordIn {
-        _schema: None,
-        kind: None,
-        bucket: bucket
-            .map(|name| name.trim().parse())
-            .transpose()
-            .map_err(|error: NotAName| error.to_string())?,
-        key: Spelled::Plain(key.to_owned()),
-        data_type: None,
-        value: Some(Spelled::Plain(value)),
-        members: None,
-        fields: None,
-        expires_ms: expires_ms.map(moment).transpose()?,
-        siblings: None,
-    };
-    record.into_record()
+    let bucket = bucket.map(|name| name.trim().parse().map_err(|error: NotAName| error.to_string()));
+    let (bucket, expires_ms) = (bucket.transpose()?, expires_ms.map(expiry).transpose()?);
+    expires_ms.map_or(Ok(()), check_is_millis)?;
+    let key = Key::new(key.to_owned()).map_err(|error| error.to_string())?;
+    let sibling = ImportSibling { value: Some(value.into()), collection: None, expires_ms, written_ms: None };
+    Ok(Record { bucket, key, siblings: vec![sibling] })
 }
 
 /// Formats a parse error without its line number, which is always 1. Syntax errors start with "invalid JSON".
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn told(error: serde_json::Error) -> String {
-    let what = error.to_string().replace(" at line 1 column ", " at column ");
-    if error.is_data() { what } else { format!("invalid JSON: {what}") }
+fn describe_json_error(error: serde_json::Error) -> String {
+    let message = error.to_string().replace(" at line 1 column ", " at column ");
+    if error.is_data() { message } else { format!("invalid JSON: {message}") }
 }
 
 impl RecordIn {
     fn into_record(self) -> Result<Record, String> {
         // Exported records have a `kind`, and their expiry is taken as it is.
-        if let (Some(moment), None) = (self.expires_ms, &self.kind) {
-            in_milliseconds(moment)?;
+        if let (Some(expiry), None) = (self.expires_ms, &self.kind) {
+            check_is_millis(expiry)?;
         }
         let Self { data_type, value, members, fields, expires_ms, .. } = self;
         let has_own = data_type.is_some() || value.is_some() || members.is_some() || fields.is_some();
-        let own = has_own.then(|| SiblingIn {
-            data_type,
-            value,
-            members,
-            fields,
-            expires_ms,
-            ..SiblingIn::default()
-        });
-        let siblings = match (own, self.siblings) {
+        let own = SiblingIn { data_type, value, members, fields, expires_ms, ..SiblingIn::default() };
+        let siblings = match (has_own.then_some(own), self.siblings) {
             (Some(own), None) => vec![own],
             (None, Some(siblings)) if self.expires_ms.is_none() => siblings,
             (None, Some(_)) => return Err("with `siblings`, set expires_ms on each sibling".to_owned()),
@@ -244,7 +227,7 @@ impl RecordIn {
             return Err("`siblings` is empty".to_owned());
         }
         let key = Key::new(Bytes::from(self.key.into_bytes()?)).map_err(|error| error.to_string())?;
-        let siblings: Vec<_> = siblings.into_iter().map(SiblingIn::into_wanted).collect::<Result<_, _>>()?;
+        let siblings: Vec<_> = siblings.into_iter().map(SiblingIn::validate).collect::<Result<_, _>>()?;
         if siblings.len() > 1 && siblings.iter().any(|sibling| sibling.collection.is_some()) {
             return Err("a set or a map cannot have siblings".to_owned());
         }
@@ -253,14 +236,14 @@ impl RecordIn {
 }
 
 /// Rejects a timestamp that is plausible only in another unit. The key would expire immediately or never.
-fn in_milliseconds(moment: u64) -> Result<(), String> {
-    let unit = match moment {
+fn check_is_millis(expiry: u64) -> Result<(), String> {
+    let unit = match expiry {
         1_000_000_000..100_000_000_000 => "seconds",
         1_000_000_000_000_000..10_000_000_000_000_000 => "microseconds",
         1_000_000_000_000_000_000..10_000_000_000_000_000_000 => "nanoseconds",
         _ => return Ok(()),
     };
-    Err(format!("expires_ms is {moment}, which looks like {unit}: expected a Unix timestamp in milliseconds"))
+    Err(format!("expires_ms is {expiry}, which looks like {unit}: expected a Unix timestamp in milliseconds"))
 }
 
 #[cfg(test)]
@@ -286,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_exported_is_what_is_imported() {
+    fn records_round_trip() {
         let every_byte: Vec<u8> = (0..=255).collect();
         let siblings = [
             sibling(Some(b"milk"), None),
@@ -312,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn any_set_or_map_survives_an_export_and_a_damaged_one_never_panics() {
+    fn collections_round_trip_and_corrupt_ones_never_panic() {
         for seed in 0..300_u32 {
             let random = *blake3::hash(&seed.to_le_bytes()).as_bytes();
             let piece = |at: usize| Value::from(random[at..at + usize::from(random[at] % 4)].to_vec());
@@ -344,13 +327,18 @@ mod tests {
         assert_eq!((record.bucket, record.key), (None, Key::new("cart:42").unwrap()));
         assert_eq!(
             record.siblings,
-            [Wanted { value: Some("milk".into()), collection: None, expires_ms: None, written_ms: None }]
+            [ImportSibling {
+                value: Some("milk".into()),
+                collection: None,
+                expires_ms: None,
+                written_ms: None
+            }]
         );
         assert_eq!(read(b" \t\r"), Ok(Line::Blank));
     }
 
     #[test]
-    fn header_and_end_come_back() {
+    fn header_and_trailer_round_trip() {
         let head = Header {
             export: "07".into(),
             cluster: "dev".into(),
@@ -366,8 +354,8 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_line_says_what_is_bad_about_it() {
-        for (line, said) in [
+    fn invalid_lines_get_specific_errors() {
+        for (line, expected) in [
             ("milk", "invalid JSON: expected value at column 1"),
             ("{\"key\":\"a\"", "invalid JSON: EOF while parsing"),
             ("7", "invalid type: integer `7`, expected an object with a key and its value at column 1"),
@@ -397,21 +385,21 @@ mod tests {
             (r#"{"schema":2,"kind":"record","key":"a","later":1}"#, "schema 2; this version supports 1"),
         ] {
             let error = read(line.as_bytes()).unwrap_err();
-            assert!(error.contains(said), "{line}: {error}");
+            assert!(error.contains(expected), "{line}: {error}");
         }
     }
 
     #[test]
-    fn a_moment_in_another_unit_than_milliseconds_is_refused() {
+    fn expiry_in_the_wrong_unit_is_rejected() {
         let read =
-            |moment: &str| read(format!(r#"{{"key":"k","value":"v","expires_ms":{moment}}}"#).as_bytes());
-        for (moment, unit) in [
+            |expiry: &str| read(format!(r#"{{"key":"k","value":"v","expires_ms":{expiry}}}"#).as_bytes());
+        for (expiry, unit) in [
             ("1798000000", "seconds"),
             ("1798000000000000", "microseconds"),
             ("1798000000000000000", "nanoseconds"),
         ] {
-            let error = read(moment).unwrap_err();
-            assert!(error.contains(&format!("looks like {unit}")) && error.contains(moment), "{error}");
+            let error = read(expiry).unwrap_err();
+            assert!(error.contains(&format!("looks like {unit}")) && error.contains(expiry), "{error}");
         }
         assert!(read("1798000000000").is_ok() && read("7").is_ok());
         let exported = br#"{"schema":1,"kind":"record","key":"k","value":"v","expires_ms":1798000000000000}"#;
@@ -420,7 +408,7 @@ mod tests {
 
     /// Truncates and corrupts a line at every offset. Parsing must never panic.
     #[test]
-    fn a_damaged_line_is_read_or_refused() {
+    fn corrupt_lines_never_panic() {
         let line = br#"{"schema":1,"kind":"record","bucket":"default","key":{"utf8":"k"},"siblings":[{"value":{"base64":"AAE="}}]}"#;
         assert!(matches!(read(line), Ok(Line::Record(_))));
         for at in 0..line.len() {

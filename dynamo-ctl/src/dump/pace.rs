@@ -13,7 +13,7 @@ pub fn rate(text: &str) -> Result<f64, String> {
 }
 
 /// Parses a byte rate such as `10MiB` or `10MiB/s`.
-pub fn rate_of_bytes(text: &str) -> Result<f64, String> {
+pub fn byte_rate(text: &str) -> Result<f64, String> {
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
     per_second(text, |number| size(number).map(|bytes| bytes as f64))
 }
@@ -31,13 +31,13 @@ fn per_second(text: &str, read: impl Fn(&str) -> Result<f64, String>) -> Result<
 }
 
 #[derive(Debug, Clone)]
-pub struct Pace {
+pub struct RateLimiter {
     /// `None` means unlimited.
     per_second: Option<f64>,
     next: Duration,
 }
 
-impl Pace {
+impl RateLimiter {
     /// A rate of `None` means unlimited.
     pub fn new(per_second: Option<f64>) -> Self {
         Self { per_second, next: Duration::ZERO }
@@ -48,11 +48,11 @@ impl Pace {
         self.next
     }
 
-    /// Consumes `many` units at time `now`.
-    pub fn spend(&mut self, now: Duration, many: u64) {
+    /// Consumes `units` at time `now`.
+    pub fn spend(&mut self, now: Duration, units: u64) {
         let Some(per_second) = self.per_second else { return };
         #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
-        let seconds = many as f64 / per_second;
+        let seconds = units as f64 / per_second;
         let from = self.next.max(now.saturating_sub(CREDIT_MAX));
         self.next = from.saturating_add(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX));
     }
@@ -63,17 +63,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_as_people_type_them() {
+    fn parses_rates() {
         assert_eq!((rate("500"), rate("500/s"), rate("30/m")), (Ok(500.0), Ok(500.0), Ok(0.5)));
-        assert_eq!(rate_of_bytes("1KiB/s"), Ok(1024.0));
+        assert_eq!(byte_rate("1KiB/s"), Ok(1024.0));
         for wrong in ["", "0", "-1", "inf", "NaN", "5/parsec", "x/s"] {
             assert!(rate(wrong).is_err(), "{wrong}");
         }
     }
 
     #[test]
-    fn what_is_spent_is_waited_for() {
-        let mut pace = Pace::new(Some(10.0));
+    fn spending_delays_the_next_request() {
+        let mut pace = RateLimiter::new(Some(10.0));
         let ms = Duration::from_millis;
         pace.spend(ms(0), 1);
         assert_eq!(pace.next(), ms(100));
@@ -82,7 +82,7 @@ mod tests {
         // A long pause earns only `CREDIT_MAX`.
         pace.spend(ms(60_000), 1);
         assert_eq!(pace.next(), ms(60_000));
-        let mut free = Pace::new(None);
+        let mut free = RateLimiter::new(None);
         free.spend(ms(5), 1_000_000);
         assert_eq!(free.next(), Duration::ZERO);
     }

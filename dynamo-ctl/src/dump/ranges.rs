@@ -18,8 +18,7 @@ impl Ranges {
     }
 
     /// Adds all from `first` to `last`, both included.
-    pub fn insert_span(&mut self, first: u64, last: u64) {
-        let (mut first, mut last) = (first, last);
+    pub fn insert_span(&mut self, mut first: u64, mut last: u64) {
         while let Some((begin, end)) = self.touching(first, last) {
             self.spans.remove(&begin);
             (first, last) = (first.min(begin), last.max(end));
@@ -68,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_follow_each_other_are_one_range() {
+    fn consecutive_numbers_merge_into_one_range() {
         let mut ranges = Ranges::default();
         for number in [5, 1, 2, 4, 9, 2] {
             ranges.insert(number);
@@ -82,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_somebody_wrote_by_hand_is_put_in_order() {
+    fn unordered_and_overlapping_ranges_are_normalised() {
         let ranges: Ranges =
             serde_json::from_str("[[9,4],[1,2],[3,5],[20,20],[19,18446744073709551615]]").unwrap();
         assert_eq!(json(&ranges), "[[1,9],[19,18446744073709551615]]");

@@ -11,7 +11,7 @@ use shared::wire::types::{Collection, DataType};
 
 use super::collection::{self, FieldOut, FieldsIn};
 use crate::text::JsonBytes;
-use crate::units::until;
+use crate::units::finite_expiry;
 
 /// Expiry times this close count as equal, to allow for clock skew.
 const EXPIRY_TOLERANCE_MS: u64 = 60_000;
@@ -19,12 +19,12 @@ const EXPIRY_TOLERANCE_MS: u64 = 60_000;
 /// Bytes in the input: `"text"`, `{"utf8": "text"}` or `{"base64": "dGV4dA=="}`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(untagged, expecting = "expected \"text\", {\"utf8\": \"text\"} or {\"base64\": \"dGV4dA==\"}")]
-pub enum Spelled {
+pub enum InputBytes {
     Plain(String),
     Bytes(JsonBytes),
 }
 
-impl Spelled {
+impl InputBytes {
     pub fn into_bytes(self) -> Result<Vec<u8>, String> {
         match self {
             Self::Plain(text) | Self::Bytes(JsonBytes::Utf8(text)) => Ok(text.into_bytes()),
@@ -60,11 +60,11 @@ impl SiblingOut {
     /// Converts a sibling returned by a get.
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
         let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
-        Self { written_by: writer.map(|node| map.name_of(node)), ..Self::unsigned(sibling) }
+        Self { written_by: writer.map(|node| map.name_of(node)), ..Self::without_writer(sibling) }
     }
 
     /// Omits the coordinator's name, which can become unknown while the value is unchanged.
-    pub fn unsigned(sibling: &Sibling) -> Self {
+    pub fn without_writer(sibling: &Sibling) -> Self {
         let data_type = DataType::of_sibling(sibling).filter(|held| held.is_collection());
         let held = Collection::of(sibling);
         Self {
@@ -77,7 +77,7 @@ impl SiblingOut {
                 .filter(|_| data_type.is_none())
                 .map(|value| value.as_bytes().into()),
             deleted: sibling.value.is_none(),
-            expires_ms: until(sibling.expires_ms),
+            expires_ms: finite_expiry(sibling.expires_ms),
             written_ms: sibling.wall_ms,
             written_by: None,
         }
@@ -90,8 +90,8 @@ impl SiblingOut {
 pub struct SiblingIn {
     #[serde(rename = "type")]
     pub(super) data_type: Option<String>,
-    pub(super) value: Option<Spelled>,
-    pub(super) members: Option<Vec<Spelled>>,
+    pub(super) value: Option<InputBytes>,
+    pub(super) members: Option<Vec<InputBytes>>,
     pub(super) fields: Option<FieldsIn>,
     #[serde(default)]
     pub(super) deleted: bool,
@@ -103,7 +103,7 @@ pub struct SiblingIn {
 
 /// A validated sibling to import.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct ImportSibling {
     /// `None` for a collection or a tombstone.
     pub value: Option<Value>,
     /// A set or a map. It is the only version of its key.
@@ -116,7 +116,7 @@ pub struct Wanted {
 
 impl SiblingIn {
     /// Validates the combination of fields.
-    pub fn into_wanted(self) -> Result<Wanted, String> {
+    pub fn validate(self) -> Result<ImportSibling, String> {
         let collection = collection::read(self.data_type.as_deref(), self.members, self.fields)?;
         let value = match (self.value, self.deleted) {
             (None, false) if collection.is_some() => None,
@@ -128,19 +128,19 @@ impl SiblingIn {
             (Some(_), true) => return Err("a sibling must have `value` or `deleted`, not both".to_owned()),
             (None, false) => return Err("a sibling is missing its `value`".to_owned()),
         };
-        Ok(Wanted { value, collection, expires_ms: self.expires_ms, written_ms: self.written_ms })
+        Ok(ImportSibling { value, collection, expires_ms: self.expires_ms, written_ms: self.written_ms })
     }
 }
 
-impl Wanted {
+impl ImportSibling {
     /// Whether `found` has the same contents and expiry.
     pub fn is(&self, found: &Sibling) -> bool {
-        let expires_with = match (until(self.expires_ms), until(found.expires_ms)) {
+        let same_expiry = match (finite_expiry(self.expires_ms), finite_expiry(found.expires_ms)) {
             (None, None) => true,
             (Some(wanted), Some(found)) => wanted.abs_diff(found) <= EXPIRY_TOLERANCE_MS,
             _ => false,
         };
-        expires_with
+        same_expiry
             && if DataType::of_sibling(found).is_some_and(DataType::is_collection) {
                 self.collection.is_some() && self.collection == Collection::of(found)
             } else {

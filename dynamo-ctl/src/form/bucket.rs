@@ -3,13 +3,13 @@
 use serde::Serialize;
 use shared::id::BucketId;
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, ConflictPolicy};
-use shared::wire::options::BucketOptions;
+use shared::map::{ClusterMap, ConflictPolicy};
+use shared::wire::settings::BucketConfig;
 use shared::wire::usage::UsageReport;
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{aligned, becomes, variant_name};
-use crate::units::{bytes_for_people, count, setting_for_people};
+use crate::units::{count, format_bytes, format_duration_exact};
 
 /// Where a setting comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -65,8 +65,13 @@ fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
 
 impl BucketForm {
     /// Resolves the bucket's effective settings. `id` is `None` if the bucket does not exist yet.
-    pub fn new(id: Option<BucketId>, bucket: &Bucket, map: &ClusterMap) -> Self {
-        let n = map.quorum.n();
+    pub fn new(id: Option<BucketId>, bucket: &BucketConfig, map: &ClusterMap) -> Self {
+        let (n, mut bucket) = (map.quorum.n(), bucket.clone());
+        if bucket.linearizable {
+            // Consensus always uses a synced majority.
+            [bucket.r, bucket.w] = [Some(n / 2 + 1); 2];
+            (bucket.strict, bucket.durability) = (Some(true), Some(Durability::Synced));
+        }
         let (r, r_from) = of(bucket.r, map.quorum.r(), Source::Cluster);
         let (w, w_from) = of(bucket.w, map.quorum.w(), Source::Cluster);
         let (strict, strict_from) = of(bucket.strict, map.strict, Source::Cluster);
@@ -94,9 +99,9 @@ impl BucketForm {
             time_to_live_from: bucket.time_to_live_ms.map_or(Source::Default, |_| Source::Bucket),
             siblings_max,
             siblings_max_from,
-            linearizable: false,
-            quota_bytes: None,
-            quota_keys: None,
+            linearizable: bucket.linearizable,
+            quota_bytes: bucket.quota.bytes,
+            quota_keys: bucket.quota.keys,
             keys: None,
             bytes: None,
             expiring_keys: None,
@@ -105,24 +110,7 @@ impl BucketForm {
         }
     }
 
-    /// Adds the bucket's options. A linearizable bucket always uses a synced majority.
-    #[must_use]
-    pub fn with_options(mut self, options: BucketOptions) -> Self {
-        if options.linearizable {
-            let majority = self.n / 2 + 1;
-            (self.r, self.w, self.overlaps) = (majority, majority, true);
-            (self.strict, self.durability) = (true, Durability::Synced);
-            [self.r_from, self.w_from, self.strict_from, self.durability_from] = [Source::Bucket; 4];
-        }
-        Self {
-            linearizable: options.linearizable,
-            quota_bytes: options.quota.bytes,
-            quota_keys: options.quota.keys,
-            ..self
-        }
-    }
-
-    /// Adds the bucket's usage and options, if the report has them.
+    /// Adds the bucket's usage, if the report has it.
     #[must_use]
     pub fn with_usage(self, id: BucketId, report: &UsageReport) -> Self {
         let Some(bucket) = report.buckets.iter().find(|bucket| bucket.id == id) else { return self };
@@ -132,12 +120,12 @@ impl BucketForm {
             expiring_keys: Some(bucket.usage.expiring),
             over_quota: Some(bucket.is_over_quota()),
             estimated: Some(report.is_estimate),
-            ..self.with_options(bucket.options)
+            ..self
         }
     }
 
     fn quota(&self) -> Option<String> {
-        let limits = [self.quota_bytes.map(bytes_for_people), self.quota_keys.map(|keys| count(keys, "key"))];
+        let limits = [self.quota_bytes.map(format_bytes), self.quota_keys.map(|keys| count(keys, "key"))];
         limits.into_iter().flatten().reduce(|bytes, keys| format!("{bytes}, {keys}"))
     }
 
@@ -148,9 +136,7 @@ impl BucketForm {
 
     /// A warning if read and write quorums do not overlap.
     pub fn warning(&self) -> Option<String> {
-        (!self.overlaps).then(|| {
-            format!("R={} + W={} <= N={}: a read may miss an acknowledged write", self.r, self.w, self.n)
-        })
+        super::cluster::overlap_warning(self.n, self.r, self.w)
     }
 
     /// The name, formatted value and source of each setting.
@@ -165,7 +151,7 @@ impl BucketForm {
             ),
             ("durability", self.durability.to_string(), self.durability_from),
             ("conflicts", variant_name(&self.conflict_policy), Source::Bucket),
-            ("value-max", bytes_for_people(self.value_bytes_max), self.value_bytes_max_from),
+            ("value-max", format_bytes(self.value_bytes_max), self.value_bytes_max_from),
             ("ttl", time_to_live(self.time_to_live_ms), self.time_to_live_from),
             ("siblings-max", self.siblings_max.to_string(), self.siblings_max_from),
         ]
@@ -181,7 +167,7 @@ impl BucketForm {
             ("quota", self.quota()),
             ("keys", self.figure(self.keys)),
             ("expiring", self.figure(self.expiring_keys)),
-            ("size", self.figure(self.bytes.map(bytes_for_people))),
+            ("size", self.figure(self.bytes.map(format_bytes))),
         ];
         rows.extend(usage.into_iter().filter_map(|(name, value)| Some(vec![name.to_owned(), value?])));
         let mut lines = vec![self.title()];
@@ -229,7 +215,7 @@ fn strictness(strict: bool) -> &'static str {
 }
 
 fn time_to_live(ms: Option<u64>) -> String {
-    ms.map_or_else(|| "none".to_owned(), setting_for_people)
+    ms.map_or_else(|| "none".to_owned(), format_duration_exact)
 }
 
 impl Item for BucketForm {
@@ -249,7 +235,7 @@ impl Item for BucketForm {
             .formerly("READS MEET WRITES"),
         Column::wide("ID", |row| cell(&row.id)),
         Column::new("KEYS", |row| or_dash(row.figure(row.keys))),
-        Column::new("SIZE", |row| or_dash(row.figure(row.bytes.map(bytes_for_people)))),
+        Column::new("SIZE", |row| or_dash(row.figure(row.bytes.map(format_bytes)))),
         Column::new("QUOTA", |row| {
             let is_over = row.over_quota == Some(true);
             or_dash(row.quota().map(|quota| if is_over { quota + " (exceeded)" } else { quota }))
@@ -263,18 +249,15 @@ mod tests {
     use super::*;
     use crate::form::sample;
 
-    fn carts() -> Bucket {
-        Bucket {
-            r: Some(1),
-            w: Some(1),
-            strict: Some(true),
-            time_to_live_ms: Some(3_600_000),
-            ..Bucket::plain("carts".parse().unwrap())
-        }
+    fn carts() -> BucketConfig {
+        let mut carts = BucketConfig::new("carts".parse().unwrap());
+        (carts.r, carts.w, carts.strict) = (Some(1), Some(1), Some(true));
+        carts.time_to_live_ms = Some(3_600_000);
+        carts
     }
 
     #[test]
-    fn every_setting_tells_where_it_comes_from() {
+    fn every_setting_shows_its_source() {
         let form = BucketForm::new(Some(BucketId(0xca)), &carts(), &sample::map());
         assert_eq!(
             form.lines(),
@@ -301,9 +284,9 @@ mod tests {
     }
 
     #[test]
-    fn a_change_shows_what_was_before() {
+    fn changed_settings_show_their_old_values() {
         let map = sample::map();
-        let plain = Bucket::plain("carts".parse().unwrap());
+        let plain = BucketConfig::new("carts".parse().unwrap());
         let lines = BucketForm::new(None, &carts(), &map).lines_since(&BucketForm::new(None, &plain, &map));
         assert_eq!(
             lines[1..5],
@@ -317,8 +300,9 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_above_the_clusters_is_none() {
-        let wide = Bucket { value_bytes_max: Some(4096), ..carts() };
+    fn value_limit_above_the_cluster_limit_is_ignored() {
+        let mut wide = carts();
+        wide.value_bytes_max = Some(4096);
         let form = BucketForm::new(None, &wide, &sample::map());
         assert_eq!((form.value_bytes_max, form.value_bytes_max_from), (1024, Source::Cluster));
     }

@@ -7,7 +7,7 @@ use shared::wire::plan::{Author, Change};
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::output::{Column, Item, cell, or_dash};
-use crate::units::moment;
+use crate::units::format_timestamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -34,19 +34,14 @@ pub enum Kind {
 pub struct ChangeForm {
     pub change: Kind,
     /// The affected node. Null for a change of the replication factor.
-    #[serde(default)]
     pub node: Option<Name>,
     /// Set for joins and weight changes.
-    #[serde(default)]
     pub weight: Option<u32>,
     /// Set for zone changes, and for joins that override the node's zone.
-    #[serde(default)]
     pub zone: Option<Name>,
     /// For zone changes, whether the zone has no members yet.
-    #[serde(default)]
     pub is_new_zone: Option<bool>,
     /// For replacements, the pending node.
-    #[serde(default)]
     pub by: Option<Name>,
     /// The new replication factor. Omitted for other kinds, because older tools reject unknown fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -138,7 +133,7 @@ impl TryFrom<ChangeForm> for Change {
 }
 
 /// The changes in one line.
-pub fn in_words(changes: &[ChangeForm]) -> String {
+pub fn describe(changes: &[ChangeForm]) -> String {
     let words = changes.iter().map(|form| match parse(std::slice::from_ref(form)) {
         Ok(PlanQuery { replicas: Some(n), .. }) => format!("replication factor {n}"),
         Ok(parsed) => parsed.changes.iter().map(Change::to_string).collect(),
@@ -154,7 +149,7 @@ pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm>
         change,
         author: Some(author.name.clone()),
         author_serial: Some(author.serial.clone()),
-        staged: Some(moment(staged_ms)),
+        staged: Some(format_timestamp(staged_ms)),
     };
     let members =
         view.staged.iter().map(|one| form(one.number, (&one.change).into(), &one.author, one.staged_ms));
@@ -167,8 +162,8 @@ pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm>
 }
 
 /// Describes each staged change.
-pub fn staged_in_words(view: &ClusterView, report: &ReplicationReport) -> Vec<String> {
-    staged(view, report).iter().map(StagedForm::in_words).collect()
+pub fn describe_staged(view: &ClusterView, report: &ReplicationReport) -> Vec<String> {
+    staged(view, report).iter().map(StagedForm::describe).collect()
 }
 
 /// A change that waits to be committed.
@@ -187,8 +182,8 @@ pub struct StagedForm {
 }
 
 impl StagedForm {
-    pub fn in_words(&self) -> String {
-        in_words(std::slice::from_ref(&self.change))
+    pub fn describe(&self) -> String {
+        describe(std::slice::from_ref(&self.change))
     }
 }
 
@@ -196,7 +191,7 @@ impl Item for StagedForm {
     const KIND: &str = "staged";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NUMBER", |row| cell(row.number)),
-        Column::new("CHANGE", |row| cell(row.in_words())),
+        Column::new("CHANGE", |row| cell(row.describe())),
         Column::wide("BY", |row| or_dash(row.author.as_ref())),
         Column::wide("STAGED", |row| or_dash(row.staged.as_ref())),
         Column::wide("CERTIFICATE", |row| or_dash(row.author_serial.as_ref())),
@@ -208,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_change_survives_its_form() {
+    fn changes_round_trip_through_json() {
         let name = |text: &str| text.parse::<Name>().unwrap();
         let changes = [
             Change::Join { node: name("a"), weight: 2, zone: Some(name("z")) },
@@ -247,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_change_cannot_do_without_is_named() {
+    fn missing_required_field_is_named() {
         let form: ChangeForm = serde_json::from_str(r#"{"change": "replace", "node": "b"}"#).unwrap();
         assert_eq!(Change::try_from(form), Err("the change for b is missing `by`".to_owned()));
     }

@@ -1,62 +1,36 @@
 //! The output schema of the cluster-wide settings.
 
 use serde::Serialize;
-use shared::level::Durability;
-use shared::map::ClusterSettings;
-use shared::wire::background::BackgroundSettings;
+use shared::wire::settings::ClusterConfig;
 
 use crate::text::{aligned, becomes};
-use crate::units::bytes_for_people;
+use crate::units::format_bytes;
 
 /// The settings, with N.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SettingsForm {
     pub n: u8,
-    pub r: u8,
-    pub w: u8,
     /// Whether read and write quorums overlap: R+W>N.
     pub overlaps: bool,
-    pub strict: bool,
-    pub durability: Durability,
-    pub value_bytes_max: u64,
-    pub siblings_max: u32,
-    /// Null until the upgrade to protocol 3 is finished.
-    pub background: Option<BackgroundSettings>,
+    #[serde(flatten)]
+    pub config: ClusterConfig,
 }
 
 impl SettingsForm {
-    pub fn new(n: u8, settings: ClusterSettings, background: Option<BackgroundSettings>) -> Self {
-        let ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max } = settings;
-        Self {
-            n,
-            r,
-            w,
-            overlaps: r.saturating_add(w) > n,
-            strict,
-            durability,
-            value_bytes_max,
-            siblings_max,
-            background,
-        }
-    }
-
-    /// A warning if read and write quorums do not overlap.
-    pub fn warning(&self) -> Option<String> {
-        (!self.overlaps).then(|| {
-            format!("R={} + W={} <= N={}: a read may miss an acknowledged write", self.r, self.w, self.n)
-        })
+    pub fn new(n: u8, config: ClusterConfig) -> Self {
+        Self { n, overlaps: config.r.saturating_add(config.w) > n, config }
     }
 
     fn settings(&self) -> Vec<(&'static str, String)> {
         let mut settings = vec![
-            ("r", self.r.to_string()),
-            ("w", self.w.to_string()),
-            ("quorum", if self.strict { "strict" } else { "sloppy" }.to_owned()),
-            ("durability", self.durability.to_string()),
-            ("value-max", bytes_for_people(self.value_bytes_max)),
-            ("siblings-max", self.siblings_max.to_string()),
+            ("r", self.config.r.to_string()),
+            ("w", self.config.w.to_string()),
+            ("quorum", if self.config.strict { "strict" } else { "sloppy" }.to_owned()),
+            ("durability", self.config.durability.to_string()),
+            ("value-max", format_bytes(self.config.value_bytes_max)),
+            ("siblings-max", self.config.siblings_max.to_string()),
         ];
-        if let Some(background) = self.background {
+        if let Some(background) = self.config.background {
             settings.extend([
                 ("latency-objective", format!("{}ms", background.latency_objective_ms)),
                 ("background-min", format!("{}%", background.min_percent)),
@@ -73,4 +47,10 @@ impl SettingsForm {
             both.map(|((name, is), (_, was))| vec![name.to_owned(), becomes(&was, &is)]).collect();
         aligned(&rows)
     }
+}
+
+/// A warning if read and write quorums do not overlap.
+pub fn overlap_warning(n: u8, r: u8, w: u8) -> Option<String> {
+    (r.saturating_add(w) <= n)
+        .then(|| format!("R={r} + W={w} <= N={n}: a read may miss an acknowledged write"))
 }

@@ -8,7 +8,7 @@ use shared::wire::conflict::Cause;
 
 use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, KeyEncoding, preview};
-use crate::units::{bytes_for_people, duration_for_people, moment};
+use crate::units::{format_bytes, format_duration, format_timestamp};
 
 /// Longest key that a table shows.
 const KEY_SHOWN_MAX: usize = 60;
@@ -63,19 +63,19 @@ impl ConflictForm {
         let mut nodes: Vec<String> = nodes.map(|node| map.name_of(*node)).collect();
         nodes.sort_unstable();
         Self {
-            bucket: bucket_for_people(map, known.bucket),
+            bucket: bucket_label(map, known.bucket),
             key: known.key.as_bytes().into(),
             siblings: note.siblings,
             deletions: note.tombstones,
             value_bytes: note.bytes,
-            since: moment(note.since_ms),
+            since: format_timestamp(note.since_ms),
             since_ms: note.since_ms,
-            newest: moment(note.newest_ms),
+            newest: format_timestamp(note.newest_ms),
             newest_ms: note.newest_ms,
             cause: note.cause,
             nodes,
             owners: map.owners_of(known.token).len(),
-            is_agreed: known.known.iter().all(|(_, said)| *said == note),
+            is_agreed: known.known.iter().all(|(_, reported)| *reported == note),
             written: encoding.encode(known.key.as_bytes()),
             age_ms: now_ms.saturating_sub(note.since_ms),
         }
@@ -83,11 +83,11 @@ impl ConflictForm {
 }
 
 /// The bucket's name, or its id if it was deleted.
-pub fn bucket_for_people(map: &ClusterMap, bucket: BucketId) -> String {
+pub fn bucket_label(map: &ClusterMap, bucket: BucketId) -> String {
     map.buckets.get(&bucket).map_or_else(|| bucket.to_string(), |known| known.name.to_string())
 }
 
-pub fn cause_for_people(cause: Cause) -> &'static str {
+pub fn describe_cause(cause: Cause) -> &'static str {
     match cause {
         Cause::TruncatedClock => "truncated clock",
         Cause::Split => "partition or outage",
@@ -102,9 +102,9 @@ impl Item for ConflictForm {
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(preview(&row.written, KEY_SHOWN_MAX))),
         Column::new("SIBLINGS", |row| cell(row.siblings)),
-        Column::<Self>::new("AGE", |row| cell(duration_for_people(row.age_ms))).formerly("FOR"),
-        Column::new("CAUSE", |row| cell(cause_for_people(row.cause))),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes))),
+        Column::<Self>::new("AGE", |row| cell(format_duration(row.age_ms))).formerly("FOR"),
+        Column::new("CAUSE", |row| cell(describe_cause(row.cause))),
+        Column::new("BYTES", |row| cell(format_bytes(row.value_bytes))),
         Column::<Self>::new("REPLICAS", |row| {
             cell(format!("{}/{}", row.nodes.len(), row.owners)).warning_if(row.nodes.len() < row.owners)
         })

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use crate::lookup;
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::variant_name;
-use crate::units::{bytes_for_people, duration_for_people};
+use crate::units::{format_bytes, format_duration};
 
 /// A node, as one member sees it.
 #[derive(Debug, Clone, Serialize)]
@@ -61,13 +61,13 @@ impl NodeForm {
             stored_bytes: node.stored_bytes,
             disk_free_bytes: node.disk_free_bytes,
             staged: staged.map(|staged| staged.change.to_string()).collect(),
-            typed: lookup::to_type(&view.nodes, node),
+            typed: lookup::unique_name(&view.nodes, node),
         }
     }
 
     /// The node's liveness according to the responding member, with the duration if it is suspect or down.
     pub fn seen(&self) -> Cell {
-        let since = duration_for_people(self.since_ms);
+        let since = format_duration(self.since_ms);
         match self.liveness {
             Some(Liveness::Up) if self.draining => cell("up, draining").warning(),
             Some(Liveness::Up) => cell("up").good(),
@@ -98,11 +98,11 @@ impl Item for NodeForm {
         Column::new("WEIGHT", |row| cell(row.weight).dash_if(!is_member(row.status))),
         Column::new("REPLICAS", |row| cell(row.replicas).dash_if(!is_member(row.status))),
         Column::new("IDEAL", |row| cell(row.ideal()).dash_if(!is_member(row.status))),
-        Column::new("STORED", |row| or_dash(row.stored_bytes.map(bytes_for_people))),
+        Column::new("STORED", |row| or_dash(row.stored_bytes.map(format_bytes))),
         Column::new("STAGED", |row| cell(row.staged.join(", ")).dash_if(row.staged.is_empty())),
         Column::wide("PRIMARY", |row: &Self| cell(row.first_replicas).dash_if(!is_member(row.status)))
             .formerly("FIRST"),
-        Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(bytes_for_people))),
+        Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(format_bytes))),
         Column::wide("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
         Column::wide("BOOT", |row| or_dash(row.boot)),
         Column::wide("ID", |row| cell(&row.id)),

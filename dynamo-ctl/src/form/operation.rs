@@ -6,11 +6,12 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::replication::ReplicationReport;
 
-use crate::form::change::{ChangeForm, in_words};
-use crate::members::name_of;
+use crate::form::change::{ChangeForm, describe};
+use crate::members::{Members, name_of};
 use crate::output::{Column, Item, cell, or_dash};
+use crate::problem::Problem;
 use crate::text::variant_name;
-use crate::units::{count, duration_for_people, moment, percent};
+use crate::units::{count, format_duration, format_timestamp, percent};
 
 /// An operation, as reported by one member.
 #[derive(Debug, Clone, Serialize)]
@@ -46,8 +47,8 @@ impl OperationForm {
             changes: operation.changes.iter().map(ChangeForm::from).collect(),
             author: operation.author.name.clone(),
             author_serial: operation.author.serial.clone(),
-            started: moment(operation.started_ms),
-            ended: operation.ended_ms.map(moment),
+            started: format_timestamp(operation.started_ms),
+            ended: operation.ended_ms.map(format_timestamp),
             partitions: operation.partitions,
             waiting: operation.waiting,
             joint: operation.joint,
@@ -58,6 +59,11 @@ impl OperationForm {
             id: operation.id,
             took_ms: operation.ended_ms.map(|ended_ms| ended_ms.saturating_sub(operation.started_ms)),
         }
+    }
+
+    /// An operation with all its changes.
+    pub async fn fetch(operation: &Operation, members: &Members) -> Result<Self, Problem> {
+        Ok(Self::new(operation, &members.view).with_replication(&members.replication().await?))
     }
 
     /// Adds the operation's change of the replication factor, if it has one.
@@ -74,7 +80,7 @@ impl OperationForm {
                 "operation {}  {}  {}",
                 self.operation,
                 variant_name(&self.state),
-                in_words(&self.changes)
+                describe(&self.changes)
             ),
             format!("plan {}, committed by {} at {}", self.plan, self.author, self.started),
             format!(
@@ -90,8 +96,7 @@ impl OperationForm {
             lines.push(format!("old copies not yet deleted on {}", self.dropping.join(", ")));
         }
         if let Some(ended) = &self.ended {
-            let took =
-                self.took_ms.map_or_else(String::new, |ms| format!(" after {}", duration_for_people(ms)));
+            let took = self.took_ms.map_or_else(String::new, |ms| format!(" after {}", format_duration(ms)));
             lines.push(format!("ended at {ended}{took}"));
         }
         lines.extend(self.stalled.iter().map(|reason| format!("! stalled: {reason}")));
@@ -106,7 +111,7 @@ impl OperationForm {
             self.operation,
             variant_name(&self.state),
             self.progress(),
-            in_words(&self.changes)
+            describe(&self.changes)
         )
     }
 
@@ -136,7 +141,7 @@ impl Item for OperationForm {
         Column::new("MOVED", |row| cell(row.progress())),
         Column::new("STARTED", |row| cell(&row.started)),
         Column::new("BY", |row| cell(&row.author)),
-        Column::new("CHANGES", |row| cell(in_words(&row.changes))),
+        Column::new("CHANGES", |row| cell(describe(&row.changes))),
         Column::wide("PLAN", |row| cell(&row.plan)),
         Column::wide("ENDED", |row| or_dash(row.ended.as_ref())),
         Column::wide("WAITING", |row| cell(row.waiting)),

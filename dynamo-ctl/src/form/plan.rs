@@ -7,11 +7,12 @@ use shared::id::{Name, NodeId};
 use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Blocker, Plan, Share};
 
+use crate::compat::repeats_replica_change;
 use crate::form::change::ChangeForm;
 use crate::form::replication::QuorumForm;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
-use crate::units::{bytes_for_people, percent};
+use crate::units::{format_bytes, percent};
 
 /// The `kind` of a plan in JSON.
 pub const KIND: &str = "plan";
@@ -21,7 +22,6 @@ pub const KIND: &str = "plan";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanForm {
     /// The plan id, which covers the base ring, the changes and the result.
-    #[serde(default)]
     pub plan: Option<String>,
     /// The cluster id.
     pub cluster: String,
@@ -48,7 +48,6 @@ pub struct PlanForm {
     #[serde(default)]
     pub bytes: u64,
     /// The estimated time to copy the data. Null without a transfer limit, which scripts may rely on.
-    #[serde(default)]
     pub time_ms: Option<u64>,
     /// The estimate without a transfer limit. Not in the JSON, because older tools reject unknown fields.
     #[serde(skip)]
@@ -167,9 +166,7 @@ impl PlanFile {
         if let Some(n) = replicas {
             file.plan.changes.push(ChangeForm::replicas(n));
             file.plan.quorum_after = view.quorum.resized(n).ok().map(QuorumForm::from);
-            // Nodes repeat the change as a warning, for older tools.
-            let repeated = format!("the replication factor changes from {} to {n},", view.quorum.n());
-            file.plan.warnings.retain(|warning| !warning.starts_with(&repeated));
+            file.plan.warnings.retain(|warning| !repeats_replica_change(warning, view.quorum.n(), n));
         }
         file.plan.unlimited_time_ms = file.plan.time_ms.take_if(|_| view.limits.bytes_per_second == 0);
         file
@@ -286,13 +283,13 @@ impl Item for ShareForm {
         }),
         Column::new("IN", |row| cell(row.replicas_in).dash_if(row.replicas_in == 0)),
         Column::new("OUT", |row| cell(row.replicas_out).dash_if(row.replicas_out == 0)),
-        Column::new("BYTES IN", |row| cell(bytes_for_people(row.bytes_in)).dash_if(row.replicas_in == 0)),
-        Column::new("BYTES OUT", |row| cell(bytes_for_people(row.bytes_out)).dash_if(row.replicas_out == 0)),
+        Column::new("BYTES IN", |row| cell(format_bytes(row.bytes_in)).dash_if(row.replicas_in == 0)),
+        Column::new("BYTES OUT", |row| cell(format_bytes(row.bytes_out)).dash_if(row.replicas_out == 0)),
         Column::new("DISK PEAK", |row| {
-            or_dash(row.disk_peak_bytes.map(bytes_for_people)).bad_if(row.overflows())
+            or_dash(row.disk_peak_bytes.map(format_bytes)).bad_if(row.overflows())
         }),
         Column::new("DISK FREE", |row| {
-            or_dash(row.disk_free_bytes.map(bytes_for_people)).bad_if(row.overflows())
+            or_dash(row.disk_free_bytes.map(format_bytes)).bad_if(row.overflows())
         }),
         Column::wide("ID", |row| cell(&row.id)),
     ];
@@ -306,7 +303,7 @@ mod tests {
     use crate::output::tests::captured;
 
     #[test]
-    fn what_is_printed_is_what_a_file_holds() {
+    fn printed_plan_matches_the_file_format() {
         let file = PlanFile::new(&sample::plan(), 8, 3);
         let (mut output, out, _) = captured(Some(Format::Json), false);
         output.document(&file.clone().into_document(Vec::new())).unwrap();
@@ -315,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_written_by_hand_needs_little() {
+    fn minimal_plan_file_parses() {
         let text = r#"{"schema": 1, "kind": "plan", "cluster": "07", "base_ring_version": 3,
             "changes": [{"change": "leave", "node": "node-1"}]}"#;
         let file: PlanFile = serde_json::from_str(text).unwrap();

@@ -4,11 +4,10 @@ use serde::Serialize;
 use shared::map::ClusterMap;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 
-use crate::command::types::write::noun;
-use crate::dump::collection::{self, FieldOut};
+use crate::dump::collection::{self, FieldOut, noun};
 use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, preview};
-use crate::units::{bytes_for_people, count, moment, until};
+use crate::units::{count, finite_expiry, format_bytes, format_timestamp};
 
 /// A record that a node has quarantined.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -43,11 +42,10 @@ pub struct ValueForm {
 
 impl QuarantinedForm {
     pub fn new(node: &str, record: &Quarantined, map: &ClusterMap) -> Self {
-        let bucket = map.buckets.get(&record.bucket);
         let value = |one: &QuarantinedValue| ValueForm {
             value: one.value.as_ref().map(|value| value.as_bytes().into()),
-            written: moment(one.wall_ms),
-            expires_ms: until(one.expires_ms),
+            written: format_timestamp(one.wall_ms),
+            expires_ms: finite_expiry(one.expires_ms),
         };
         let previews = record.values.iter().map(|one| {
             one.value.as_ref().map_or_else(|| "(deleted)".to_owned(), |value| preview(value.as_bytes(), 40))
@@ -56,9 +54,9 @@ impl QuarantinedForm {
         let damaged = record.values.is_empty();
         Self {
             node: node.to_owned(),
-            bucket: bucket.map_or_else(|| record.bucket.to_string(), |bucket| bucket.name.to_string()),
+            bucket: super::conflict::bucket_label(map, record.bucket),
             key: record.key.as_bytes().into(),
-            quarantined: moment(record.at_ms),
+            quarantined: format_timestamp(record.at_ms),
             bytes: record.bytes,
             damaged,
             values: record.values.iter().filter(|_| held.is_none()).map(value).collect(),
@@ -83,7 +81,7 @@ impl Item for QuarantinedForm {
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(&row.name)),
         Column::new("QUARANTINED", |row: &Self| cell(&row.quarantined)).formerly("SET ASIDE"),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.bytes))),
+        Column::new("BYTES", |row| cell(format_bytes(row.bytes))),
         Column::new("VALUES", |row| cell(&row.preview).bad_if(row.damaged)),
     ];
 

@@ -7,9 +7,10 @@ use shared::wire::repair::{
     Comparison, ComparisonPurpose, HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind,
 };
 
+use crate::form::conflict::bucket_label;
 use crate::output::{Cell, Column, Item, cell};
 use crate::text::variant_name;
-use crate::units::{bytes_for_people, count, duration_for_people, moment, percent};
+use crate::units::{count, format_bytes, format_duration, format_timestamp, percent};
 
 /// The scope of a task. A null field does not restrict it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -23,16 +24,14 @@ impl ScopeForm {
     /// Converts a scope, resolving names in `map`.
     pub fn new(scope: &Scope, map: &ClusterMap) -> Self {
         Self {
-            bucket: scope.bucket.map(|id| {
-                map.buckets.get(&id).map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())
-            }),
+            bucket: scope.bucket.map(|id| bucket_label(map, id)),
             partition: scope.partition.map(|partition| partition.0),
             peer: scope.peer.map(|peer| map.name_of(peer)),
         }
     }
 
     /// For example `all data`, or `bucket carts, partition 7, with node-2`.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let parts = [
             self.bucket.as_ref().map(|bucket| format!("bucket {bucket}")),
             self.partition.map(|partition| format!("partition {partition}")),
@@ -68,8 +67,8 @@ impl TaskForm {
         Self {
             task: task.kind,
             scope: ScopeForm::new(&task.scope, map),
-            started: moment(task.started_ms),
-            ended: task.ended_ms.map(moment),
+            started: format_timestamp(task.started_ms),
+            ended: task.ended_ms.map(format_timestamp),
             total: task.total,
             done: task.done,
             records: task.records,
@@ -83,8 +82,8 @@ impl TaskForm {
 
     /// The progress in thousandths.
     pub fn permille(&self) -> u64 {
-        let of_nothing = if self.ended.is_some() { 1000 } else { 0 };
-        (u64::from(self.done) * 1000).checked_div(self.total.into()).unwrap_or(of_nothing)
+        let when_empty = if self.ended.is_some() { 1000 } else { 0 };
+        (u64::from(self.done) * 1000).checked_div(self.total.into()).unwrap_or(when_empty)
     }
 
     /// The task's state as a table cell.
@@ -102,7 +101,7 @@ impl TaskForm {
 
     /// Summarises the task's results.
     pub fn found(&self) -> String {
-        let records = format!("{}, {}", count(self.records, "record"), bytes_for_people(self.bytes));
+        let records = format!("{}, {}", count(self.records, "record"), format_bytes(self.bytes));
         match self.task {
             TaskKind::Repair => format!("{records} received"),
             TaskKind::Verify => format!(
@@ -119,8 +118,8 @@ impl TaskForm {
             (None, Some(reason)) => format!("stalled: {reason}"),
             (None, None) => format!("since {}", self.started),
         };
-        let far = format!("{} of {}", self.done, self.total);
-        vec![node.to_owned(), variant_name(&self.task), self.scope.in_words(), far, self.found(), state]
+        let progress = format!("{} of {}", self.done, self.total);
+        vec![node.to_owned(), variant_name(&self.task), self.scope.describe(), progress, self.found(), state]
     }
 }
 
@@ -149,7 +148,7 @@ impl RoundForm {
     fn row(&self, node: &str) -> Vec<String> {
         let ended = self.ended_ms_ago.map_or_else(
             || "not compared yet".to_owned(),
-            |ms| format!("compared {} ago", duration_for_people(ms)),
+            |ms| format!("compared {} ago", format_duration(ms)),
         );
         vec![
             node.to_owned(),
@@ -164,14 +163,14 @@ impl RoundForm {
 
 /// A running anti-entropy exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ComparisonForm {
+pub struct ExchangeForm {
     pub peer: String,
     pub purpose: ComparisonPurpose,
     pub partitions: u32,
     pub age_ms: u64,
 }
 
-impl ComparisonForm {
+impl ExchangeForm {
     fn new(comparison: &Comparison, map: &ClusterMap) -> Self {
         Self {
             peer: map.name_of(comparison.peer),
@@ -193,7 +192,7 @@ impl ComparisonForm {
         vec![
             node.to_owned(),
             format!("with {}", self.peer),
-            format!("comparing for {}", duration_for_people(self.age_ms)),
+            format!("comparing for {}", format_duration(self.age_ms)),
             format!("{} left", count(self.partitions.into(), "partition")),
             purpose.to_owned(),
         ]
@@ -202,24 +201,25 @@ impl ComparisonForm {
 
 /// The backlog of tombstone collection, and what blocks it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ReapingForm {
+pub struct PurgeStatusForm {
     pub waiting: u64,
     pub waiting_ms: u64,
-    pub held_up: Vec<HeldUpForm>,
+    pub held_up: Vec<PurgeBlockerForm>,
 }
 
 /// A reason why tombstone collection is blocked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct HeldUpForm {
+pub struct PurgeBlockerForm {
     /// Null if no single node is responsible.
     pub node: Option<String>,
+    /// It names the node, if there is one.
     pub reason: String,
 }
 
-impl ReapingForm {
+impl PurgeStatusForm {
     /// Converts the status, resolving node names in `map`.
     pub fn new(reaping: &Reaping, map: &ClusterMap) -> Self {
-        let held_up = |held: &HeldUp| HeldUpForm {
+        let held_up = |held: &HeldUp| PurgeBlockerForm {
             node: held.node.map(|node| map.name_of(node)),
             reason: held.reason.clone(),
         };
@@ -231,22 +231,12 @@ impl ReapingForm {
     }
 }
 
-impl HeldUpForm {
-    /// For example `node-3: it is down`.
-    fn in_words(&self) -> String {
-        match &self.node {
-            Some(node) if !self.reason.contains(node.as_str()) => format!("{node}: {}", self.reason),
-            _ => self.reason.clone(),
-        }
-    }
-}
-
 /// One line for each distinct blocker of tombstone collection, with the age of the oldest affected tombstone.
-pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String> {
+pub fn held_up<'a>(all: impl IntoIterator<Item = &'a PurgeStatusForm>) -> Vec<String> {
     let mut known: Vec<(String, u64)> = Vec::new();
     for reaping in all {
         for held in &reaping.held_up {
-            let why = held.in_words();
+            let why = held.reason.clone();
             match known.iter_mut().find(|(known, _)| *known == why) {
                 Some((_, waiting_ms)) => *waiting_ms = (*waiting_ms).max(reaping.waiting_ms),
                 None => known.push((why, reaping.waiting_ms)),
@@ -254,7 +244,7 @@ pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String
         }
     }
     let line = |(why, waiting_ms): (String, u64)| {
-        let oldest = duration_for_people(waiting_ms);
+        let oldest = format_duration(waiting_ms);
         format!("tombstone collection is blocked (oldest tombstone {oldest}): {why}")
     };
     known.into_iter().map(line).collect()
@@ -268,8 +258,8 @@ pub struct RepairForm {
     pub interval_ms: u64,
     pub tasks: Vec<TaskForm>,
     pub rounds: Vec<RoundForm>,
-    pub comparisons: Vec<ComparisonForm>,
-    pub reaping: ReapingForm,
+    pub comparisons: Vec<ExchangeForm>,
+    pub reaping: PurgeStatusForm,
     pub quarantined: u64,
 }
 
@@ -281,8 +271,8 @@ impl RepairForm {
             interval_ms: status.interval_ms,
             tasks: status.tasks.iter().map(|task| TaskForm::new(task, map)).collect(),
             rounds: status.rounds.iter().map(|round| RoundForm::new(round, map)).collect(),
-            comparisons: status.comparisons.iter().map(|one| ComparisonForm::new(one, map)).collect(),
-            reaping: ReapingForm::new(&status.reaping, map),
+            comparisons: status.comparisons.iter().map(|one| ExchangeForm::new(one, map)).collect(),
+            reaping: PurgeStatusForm::new(&status.reaping, map),
             quarantined: status.quarantined,
         }
     }
@@ -293,7 +283,7 @@ impl RepairForm {
     }
 
     /// A table row for each running anti-entropy exchange.
-    pub fn comparison_rows(&self) -> impl Iterator<Item = Vec<String>> {
+    pub fn exchange_rows(&self) -> impl Iterator<Item = Vec<String>> {
         self.comparisons.iter().map(|comparison| comparison.row(&self.node))
     }
 
@@ -319,8 +309,7 @@ impl Item for RepairForm {
             cell(format!("with {compared} of {peers}")).dash_if(row.rounds.is_empty())
         }),
         Column::new("TOMBSTONES", |row: &Self| {
-            let (rows, since) =
-                (count(row.reaping.waiting, "key"), duration_for_people(row.reaping.waiting_ms));
+            let (rows, since) = (count(row.reaping.waiting, "key"), format_duration(row.reaping.waiting_ms));
             let waiting = cell(format!("{rows}, oldest {since}")).warning_if(!row.reaping.held_up.is_empty());
             waiting.dash_if(row.reaping.waiting == 0)
         })
@@ -342,9 +331,9 @@ mod tests {
     use crate::text::aligned;
 
     #[test]
-    fn what_a_task_covers_is_told_in_words() {
+    fn describes_task_scope() {
         let map = sample::map();
-        let words = |scope: Scope| ScopeForm::new(&scope, &map).in_words();
+        let words = |scope: Scope| ScopeForm::new(&scope, &map).describe();
         assert_eq!(words(Scope::default()), "all data");
         let scope =
             Scope { bucket: Some(BucketId(1)), partition: Some(PartitionId(7)), peer: Some(NodeId(2)) };
@@ -354,15 +343,15 @@ mod tests {
     }
 
     #[test]
-    fn who_holds_up_reaping_is_told_once_with_the_longest_wait() {
+    fn purge_blockers_are_deduplicated_with_the_longest_wait() {
         let (map, mut long) = (sample::map(), sample::repair().reaping);
         long.waiting_ms *= 2;
-        let forms = [sample::repair().reaping, long].map(|reaping| ReapingForm::new(&reaping, &map));
+        let forms = [sample::repair().reaping, long].map(|reaping| PurgeStatusForm::new(&reaping, &map));
         assert_eq!(
             held_up(&forms),
             ["tombstone collection is blocked (oldest tombstone 2h0m): node-3 does not answer"]
         );
-        assert!(held_up(&[ReapingForm::new(&Reaping::default(), &map)]).is_empty());
+        assert!(held_up(&[PurgeStatusForm::new(&Reaping::default(), &map)]).is_empty());
     }
 
     #[test]
@@ -374,7 +363,7 @@ mod tests {
         let more: Vec<String> = aligned(&rows).into_iter().chain(aligned(&rounds)).collect();
         let (mut output, out, _) = captured(Some(Format::Table), false);
         let document = Document { kind: "repairs", head: (), lines: Vec::new(), items: vec![form] };
-        output.document_then(&document, &more).unwrap();
+        output.document_with_footer(&document, &more).unwrap();
         insta::assert_snapshot!(out.text());
     }
 }

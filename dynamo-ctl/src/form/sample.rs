@@ -11,11 +11,11 @@ use shared::wire::Protocol;
 use shared::wire::cluster::{
     ClusterView, NodeView, PartitionView, Phase, Program, RingChange, RingView, Status, TransferLimits,
 };
-use shared::wire::look::{Liveness, Whoami};
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 use shared::wire::plan::{Author, Blocker, Change, Move, Pair, Plan, Share, Staged};
 use shared::wire::repair::{HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind};
 use shared::wire::replication::ReplicationReport;
+use shared::wire::status::{Liveness, Whoami};
 
 /// 2026-11-22T12:00:00Z.
 pub(crate) const NOON_MS: u64 = 1_795_348_800_000;

@@ -6,10 +6,10 @@ use shared::map::{ClusterMap, ConflictPolicy};
 use shared::wire::client::Sibling;
 use shared::wire::conflict::Circumstances;
 
-use super::clock::{EntryForm, tell_starts_apart};
+use super::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::output::{Column, Item, cell, or_unknown};
 use crate::text::{JsonBytes, variant_name};
-use crate::units::{bytes_for_people, moment, until};
+use crate::units::{finite_expiry, format_bytes, format_timestamp};
 
 /// The length of a sibling's name, in hexadecimal digits.
 const NAME_DIGITS: usize = 6;
@@ -26,7 +26,7 @@ pub struct SiblingForm {
     pub deleted: bool,
     pub value_bytes: usize,
     /// Identifies the write that created the sibling.
-    pub dot: EntryForm,
+    pub dot: ClockEntryForm,
     /// The time of the write.
     pub written: String,
     /// `written` as a Unix timestamp.
@@ -54,10 +54,10 @@ impl SiblingForm {
             value: bytes.map(JsonBytes::from),
             deleted: bytes.is_none(),
             value_bytes: bytes.map_or(0, <[u8]>::len),
-            dot: EntryForm::of(&sibling.dot, map),
-            written: moment(sibling.wall_ms),
+            dot: ClockEntryForm::of(&sibling.dot, map),
+            written: format_timestamp(sibling.wall_ms),
             written_ms: sibling.wall_ms,
-            expires_ms: until(sibling.expires_ms),
+            expires_ms: finite_expiry(sibling.expires_ms),
             policy: sibling.policy,
             circumstances: sibling.circumstances,
             nodes: None,
@@ -70,7 +70,7 @@ impl SiblingForm {
         let named = (1..).zip(names(siblings)).zip(siblings);
         let mut forms: Vec<Self> =
             named.map(|((number, name), sibling)| Self::new(number, name, sibling, map)).collect();
-        tell_starts_apart(forms.iter_mut().map(|form| &mut form.dot));
+        disambiguate_incarnations(forms.iter_mut().map(|form| &mut form.dot));
         forms
     }
 
@@ -104,14 +104,16 @@ impl Item for SiblingForm {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("#", |row| cell(row.sibling)),
         Column::new("KEEP", |row| cell(&row.keep)),
-        Column::new("DOT", |row| cell(row.dot.for_people())),
+        Column::new("DOT", |row| cell(row.dot.notation())),
         Column::new("WRITTEN", |row| cell(&row.written)),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64)).dash_if(row.deleted)),
+        Column::new("BYTES", |row| cell(format_bytes(row.value_bytes as u64)).dash_if(row.deleted)),
         Column::<Self>::new("FORMAT", |row| cell(&row.shown_as)).formerly("AS"),
         Column::<Self>::new("CONDITIONS", |row| cell(row.how())).formerly("HOW"),
         Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
-        Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
+        Column::wide("EXPIRES", |row| {
+            cell(row.expires_ms.map_or_else(|| "never".to_owned(), format_timestamp))
+        }),
         Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
     ];
 }
@@ -124,7 +126,7 @@ mod tests {
     use crate::command::conflict::sample;
 
     #[test]
-    fn a_name_holds_as_long_as_the_siblings_are_the_same() {
+    fn sibling_names_change_only_with_the_sibling_set() {
         let mut siblings = sample::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
         let before = names(&siblings);
         siblings.reverse();

@@ -12,9 +12,9 @@ use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep};
 use shared::wire::update::Version;
 
-use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
+use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
 use crate::output::{Column, Item, Tone, cell};
-use crate::units::micros_for_people;
+use crate::units::format_micros;
 
 /// The width of a bar, in characters.
 const BAR: u64 = 28;
@@ -23,7 +23,7 @@ const BAR: u64 = 28;
 pub const LEGEND: &str = "> request, = waiting, | response, x failure, Q quorum, + read repair or hint";
 
 /// A trace event. Fields that do not apply to its step are null.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct EventForm {
     /// Microseconds since the coordinator began.
     pub at_us: u64,
@@ -33,8 +33,8 @@ pub struct EventForm {
     /// In a consensus round: read, prepare, accept or commit. In a convergent update: read or replicate.
     pub phase: Option<&'static str>,
     pub stands_in_for: Option<String>,
-    pub clock: Option<Vec<EntryForm>>,
-    pub dots: Option<Vec<EntryForm>>,
+    pub clock: Option<Vec<ClockEntryForm>>,
+    pub dots: Option<Vec<ClockEntryForm>>,
     pub same: Option<bool>,
     pub counts: Option<bool>,
     pub note: Option<String>,
@@ -46,21 +46,21 @@ pub struct EventForm {
     #[serde(skip)]
     time: String,
     #[serde(skip)]
-    part: Part,
+    part: NodeRole,
 }
 
 /// A node's role in a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Part {
+enum NodeRole {
     /// A replica in a read.
     #[default]
     Read,
     /// The coordinator of a read.
-    OwnRead,
+    ReadCoordinator,
     /// A replica in a write.
     Write,
     /// The coordinator of a write.
-    OwnWrite,
+    WriteCoordinator,
     /// A convergent update, whose quorums need not be majorities.
     Convergent,
 }
@@ -91,9 +91,9 @@ pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec
             }
             RoundStep::Majority => TraceStep::Quorum { reached: trace.needed },
             RoundStep::Failed(reason) => TraceStep::Failed { reason: reason.clone() },
-            RoundStep::Retry(us) => TraceStep::Failed {
-                reason: format!("round abandoned; retrying in {}", micros_for_people(*us)),
-            },
+            RoundStep::Retry(us) => {
+                TraceStep::Failed { reason: format!("round abandoned; retrying in {}", format_micros(*us)) }
+            }
             other => TraceStep::Failed { reason: format!("{other:?}") },
         };
         TraceEvent { at_us: event.at_us, node: event.node, step }
@@ -108,7 +108,7 @@ pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec
             same: None,
             // The trace has only W.
             reached: form.reached.filter(|_| !is_convergent || event.phase != RoundPhase::Read),
-            part: if is_convergent { Part::Convergent } else { form.part },
+            part: if is_convergent { NodeRole::Convergent } else { form.part },
             ..form
         })
         .collect()
@@ -116,7 +116,7 @@ pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec
 
 fn waterfall(steps: &[TraceEvent], coordinator: NodeId, is_write: bool, map: &ClusterMap) -> Vec<EventForm> {
     let end_us = steps.iter().map(|event| event.at_us).max().unwrap_or(0);
-    let width = micros_for_people(end_us).len();
+    let width = format_micros(end_us).len();
     let mut asked_us = BTreeMap::<NodeId, u64>::new();
     let form = |event: &TraceEvent| {
         if matches!(event.step, TraceStep::Asked { .. }) {
@@ -125,45 +125,32 @@ fn waterfall(steps: &[TraceEvent], coordinator: NodeId, is_write: bool, map: &Cl
         let since_us = asked_us.get(&event.node).copied();
         EventForm {
             bar: bar(event, since_us, end_us),
-            time: format!("{:>width$}", micros_for_people(event.at_us)),
+            time: format!("{:>width$}", format_micros(event.at_us)),
             part: match (is_write, event.node == coordinator) {
-                (false, false) => Part::Read,
-                (false, true) => Part::OwnRead,
-                (true, false) => Part::Write,
-                (true, true) => Part::OwnWrite,
+                (false, false) => NodeRole::Read,
+                (false, true) => NodeRole::ReadCoordinator,
+                (true, false) => NodeRole::Write,
+                (true, true) => NodeRole::WriteCoordinator,
             },
             ..EventForm::new(event, map)
         }
     };
     let mut events: Vec<EventForm> = steps.iter().map(form).collect();
     let clocks = events.iter_mut().flat_map(|event| event.clock.iter_mut().chain(&mut event.dots));
-    tell_starts_apart(clocks.flatten());
+    disambiguate_incarnations(clocks.flatten());
     events
 }
 
 impl EventForm {
     fn new(event: &TraceEvent, map: &ClusterMap) -> Self {
         let entries =
-            |entries: &[ClockEntry]| entries.iter().map(|entry| EntryForm::of(entry, map)).collect();
+            |entries: &[ClockEntry]| entries.iter().map(|entry| ClockEntryForm::of(entry, map)).collect();
         let name = |node: &Option<NodeId>| node.map(|node| map.name_of(node));
         let mut form = Self {
             at_us: event.at_us,
             node: map.name_of(event.node),
             node_id: event.node.to_string(),
-            step: "",
-            phase: None,
-            stands_in_for: None,
-            clock: None,
-            dots: None,
-            same: None,
-            counts: None,
-            note: None,
-            durability: None,
-            reached: None,
-            reason: None,
-            bar: String::new(),
-            time: String::new(),
-            part: Part::Read,
+            ..Self::default()
         };
         match &event.step {
             TraceStep::Asked { stands_in_for } => {
@@ -176,7 +163,7 @@ impl EventForm {
             }
             TraceStep::Minted { dot, clock } => {
                 form.step = "minted";
-                form.dots = Some(dot.iter().map(|dot| EntryForm::of(dot, map)).collect());
+                form.dots = Some(dot.iter().map(|dot| ClockEntryForm::of(dot, map)).collect());
                 form.clock = Some(entries(clock));
             }
             TraceStep::Stored { stands_in_for, durability, counts } => {
@@ -191,38 +178,39 @@ impl EventForm {
         form
     }
 
-    fn what(&self) -> String {
+    fn description(&self) -> String {
         if let Some(phase) = self.phase {
-            let what = match self.step {
+            let description = match self.step {
                 "asked" => "sent",
                 "answered" => "acknowledged",
-                "quorum" if self.part == Part::Convergent => "quorum reached",
+                "quorum" if self.part == NodeRole::Convergent => "quorum reached",
                 "quorum" => "majority reached",
                 _ => self.reason.as_deref().unwrap_or_default(),
             };
-            return format!("{phase}: {what}");
+            return format!("{phase}: {description}");
         }
-        let for_whom = self.stands_in_for.as_deref();
-        let clock = || clock_for_people(self.clock.as_deref().unwrap_or_default());
+        let fallback_for = self.stands_in_for.as_deref();
+        let clock = || format_clock(self.clock.as_deref().unwrap_or_default());
         match self.step {
             "asked" => {
                 let asked = match self.part {
-                    Part::Read | Part::OwnRead => "read requested",
-                    Part::Write | Part::Convergent => "write sent",
-                    Part::OwnWrite => "write received",
+                    NodeRole::Read | NodeRole::ReadCoordinator => "read requested",
+                    NodeRole::Write | NodeRole::Convergent => "write sent",
+                    NodeRole::WriteCoordinator => "write received",
                 };
-                for_whom.map_or_else(|| asked.to_owned(), |whom| format!("{asked}, as fallback for {whom}"))
+                fallback_for
+                    .map_or_else(|| asked.to_owned(), |owner| format!("{asked}, as fallback for {owner}"))
             }
-            "answered" => format!("{}; {}", self.holds(), self.whether_it_counts()),
+            "answered" => format!("{}; {}", self.describe_versions(), self.describe_counted()),
             "minted" => match self.dots.as_deref() {
-                Some([dot]) => format!("assigned dot {}; vector clock {}", dot.for_people(), clock()),
+                Some([dot]) => format!("assigned dot {}; vector clock {}", dot.notation(), clock()),
                 _ => format!("duplicate request, not written again; vector clock {}", clock()),
             },
             "stored" => {
                 let durability = self.durability.unwrap_or_default();
-                let kept = for_whom
-                    .map_or_else(|| "stored".to_owned(), |whom| format!("stored as a hint for {whom}"));
-                format!("{kept}, {durability}; {}", self.whether_it_counts())
+                let kept = fallback_for
+                    .map_or_else(|| "stored".to_owned(), |owner| format!("stored as a hint for {owner}"));
+                format!("{kept}, {durability}; {}", self.describe_counted())
             }
             "quorum" => {
                 format!("quorum of {} reached; response sent to the client", self.reached.unwrap_or(0))
@@ -233,20 +221,23 @@ impl EventForm {
         }
     }
 
-    fn holds(&self) -> String {
+    fn describe_versions(&self) -> String {
         let (dots, clock) =
             (self.dots.as_deref().unwrap_or_default(), self.clock.as_deref().unwrap_or_default());
         if dots.is_empty() && clock.is_empty() {
             return "not found".to_owned();
         }
-        let dots: Vec<String> = dots.iter().map(EntryForm::for_people).collect();
+        let dots: Vec<String> = dots.iter().map(ClockEntryForm::notation).collect();
         let dots = if dots.is_empty() { "no versions".to_owned() } else { dots.join(" ") };
-        let same =
-            if self.same == Some(true) && self.part == Part::Read { ", same as the coordinator" } else { "" };
-        format!("has {dots}, clock {}{same}", clock_for_people(clock))
+        let same = if self.same == Some(true) && self.part == NodeRole::Read {
+            ", same as the coordinator"
+        } else {
+            ""
+        };
+        format!("has {dots}, clock {}{same}", format_clock(clock))
     }
 
-    fn whether_it_counts(&self) -> String {
+    fn describe_counted(&self) -> String {
         let counts = if self.counts == Some(true) { "counted" } else { "not counted" };
         self.note.as_ref().map_or_else(|| counts.to_owned(), |note| format!("{counts}: {note}"))
     }
@@ -289,7 +280,7 @@ impl Item for EventForm {
         Column::new("AT", |row| cell(&row.time)),
         Column::new("", |row| cell(&row.bar).toned(row.tone())),
         Column::new("NODE", |row| cell(&row.node)),
-        Column::<Self>::new("EVENT", |row| cell(row.what()).toned(row.tone())).formerly("WHAT"),
+        Column::<Self>::new("EVENT", |row| cell(row.description()).toned(row.tone())).formerly("WHAT"),
         Column::wide("ID", |row| cell(&row.node_id)),
     ];
 
@@ -307,7 +298,7 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::form::sample;
-    use crate::form::verdict::Verdict;
+    use crate::form::verdict::TraceOutcome;
     use crate::output::tests::captured;
     use crate::output::{Document, Format};
 
@@ -357,7 +348,12 @@ pub(crate) mod tests {
         let (mut output, out, _) = captured(Some(format), false);
         let items = events(trace, is_write, &sample::map());
         output
-            .document(&Document { kind: "trace", head: (), lines: vec![Verdict::of(trace).line()], items })
+            .document(&Document {
+                kind: "trace",
+                head: (),
+                lines: vec![TraceOutcome::of(trace).line()],
+                items,
+            })
             .unwrap();
         out.text()
     }
@@ -369,8 +365,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_write_tells_who_minted_who_stored_and_for_whom() {
-        let stored = |for_whom: Option<u64>, counts| TraceStep::Stored {
-            stands_in_for: for_whom.map(NodeId),
+        let stored = |fallback_for: Option<u64>, counts| TraceStep::Stored {
+            stands_in_for: fallback_for.map(NodeId),
             durability: Durability::Synced,
             counts,
         };
@@ -403,7 +399,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn programs_get_every_field_of_every_step() {
+    fn json_has_every_field_of_each_step() {
         let mut trace = read();
         trace.events.truncate(5);
         trace.events[4].step = answered(0, false, Some("it was not compared since it started"));
@@ -416,15 +412,15 @@ pub(crate) mod tests {
         );
         assert_eq!((&last["counts"], &last["dots"]), (&false.into(), &serde_json::json!([])));
         assert_eq!(last["note"], "it was not compared since it started");
-        let verdict = Verdict::of(&trace);
+        let verdict = TraceOutcome::of(&trace);
         assert_eq!((verdict.ok, verdict.code), (false, Some("quorum-not-met")));
         assert!(verdict.line().starts_with("failed: quorum not met: 1 of 2"), "{}", verdict.line());
     }
 
     #[test]
-    fn times_are_short() {
+    fn formats_microseconds_compactly() {
         assert_eq!(
-            [0, 999, 1_000, 12_345, 2_500_000].map(micros_for_people),
+            [0, 999, 1_000, 12_345, 2_500_000].map(format_micros),
             ["0us", "999us", "1.00ms", "12.34ms", "2.50s"]
         );
     }

@@ -9,11 +9,11 @@ use shared::wire::types::{Collection, DataType};
 use shared::wire::update::{OperationError, Output};
 
 use crate::problem::Problem;
-use crate::units::{bytes_for_people, count};
+use crate::units::{count, format_bytes};
 
 /// How a traced request ended.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct Verdict {
+pub struct TraceOutcome {
     pub ok: bool,
     /// For a read, whether the key has a value.
     pub found: Option<bool>,
@@ -40,10 +40,10 @@ pub struct Verdict {
     pub written: Option<bool>,
 }
 
-impl Verdict {
+impl TraceOutcome {
     /// The outcome of a get or put.
     pub fn of(trace: &Trace) -> Self {
-        let nothing = Self { ok: trace.result.is_ok(), ..Self::default() };
+        let base = Self { ok: trace.result.is_ok(), ..Self::default() };
         match &trace.result {
             Err(failure) => Self::failed(failure.code(), failure.to_string()),
             Ok(TracedAnswer::Got(got)) => {
@@ -58,7 +58,7 @@ impl Verdict {
                     value_bytes: Some(bytes as u64),
                     data_type: DataType::of(got).map(DataType::name),
                     replicas: Some(got.replicas),
-                    ..nothing
+                    ..base
                 }
             }
             Ok(TracedAnswer::Written(written)) => Self {
@@ -66,7 +66,7 @@ impl Verdict {
                 replicas: Some(written.replicas),
                 fallbacks: Some(written.fallbacks),
                 durability: Some(written.durability),
-                ..nothing
+                ..base
             },
         }
     }
@@ -131,9 +131,8 @@ impl Verdict {
                 } else {
                     String::new()
                 };
-                let bytes = self
-                    .value_bytes
-                    .map_or_else(String::new, |bytes| format!(", {}", bytes_for_people(bytes)));
+                let bytes =
+                    self.value_bytes.map_or_else(String::new, |bytes| format!(", {}", format_bytes(bytes)));
                 format!("found: {values}{deleted}{bytes}, from {replicas}")
             }
             (Some(false), _) => format!("not found on {replicas}"),

@@ -4,8 +4,6 @@ use dynamo_handouts::{Page, prose};
 
 /// The source of `dynamo-first-cluster(7)`.
 pub const FIRST_CLUSTER: &str = include_str!("../../../shared/docs/first-cluster.md");
-/// The source of `dynamo-applications(7)`.
-pub const APPLICATIONS: &str = include_str!("../../../shared/docs/applications.md");
 /// The source of `dynamo-types(7)`.
 pub const TYPES: &str = include_str!("../../../shared/docs/types.md");
 /// The source of `dynamo-operations(7)`.
@@ -44,7 +42,7 @@ const GUIDES: &[Guide] = &[
         name: "dynamo-applications",
         summary: "use Dynamo over HTTP, the Redis protocol or from Rust",
         file: "applications.md",
-        text: APPLICATIONS,
+        text: include_str!("../../../shared/docs/applications.md"),
         see_also: "`dynamo-ctl-token`(1), `dynamo-ctl-bucket-set`(1), `dynamo-node.toml`(5)",
     },
     Guide {

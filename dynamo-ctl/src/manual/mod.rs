@@ -11,9 +11,10 @@ use clap::Command;
 use dynamo_client::findings::{Check, Criteria};
 use dynamo_handouts::{Manual, Page, Section, Shell};
 
-use crate::exit;
+use crate::exit::{self, Exit};
+use crate::subcommand::{Entry, Tasks};
 
-pub use self::guides::{APPLICATIONS, AUTHORITY, BACKUP, FIRST_CLUSTER, OPERATIONS, SITES, TYPES};
+pub use self::guides::{AUTHORITY, BACKUP, FIRST_CLUSTER, OPERATIONS, SITES, TYPES};
 pub use self::recipes::RECIPES;
 
 /// The name of this program.
@@ -73,16 +74,31 @@ pub fn all_completions() -> Vec<Page> {
 }
 
 /// The man page of every command, `dynamo-ctl.1` first, followed by the guides.
-pub fn manual(command: Command) -> Vec<Page> {
+pub(crate) fn manual(command: Command, tasks: Tasks) -> Vec<Page> {
+    let sections = |page: &str| sections(page, tasks);
     Manual { command, sections: &sections }.pages().into_iter().chain(guides::pages()).collect()
 }
 
 /// The man pages of all three programs.
-pub fn whole_manual(command: Command) -> Vec<Page> {
-    manual(command).into_iter().chain(others::MANUAL.iter().map(others::page)).collect()
+pub(crate) fn whole_manual(command: Command, tasks: Tasks) -> Vec<Page> {
+    manual(command, tasks).into_iter().chain(others::MANUAL.iter().map(others::page)).collect()
 }
 
-fn sections(page: &str) -> Vec<Section> {
+/// The rows of [`exit::TABLE`] for a page, such as `dynamo-ctl-plan-commit`. A group has those of all its commands.
+fn statuses(page: &str, tasks: Tasks) -> Vec<(Exit, &'static str)> {
+    fn declares(entry: &Entry, path: &str, status: Exit) -> bool {
+        match path.strip_prefix(&format!("-{}", entry.name)).or(path.is_empty().then_some("")) {
+            Some("") => entry.may_exit(status),
+            Some(rest) => entry.children().iter().any(|child| declares(child, rest, status)),
+            None => false,
+        }
+    }
+    let (path, entries) = (page.trim_start_matches(PROGRAM), tasks.iter().flat_map(|(_, entries)| *entries));
+    let is_declared = |status| entries.clone().any(|entry| declares(entry, path, status));
+    exit::TABLE.iter().copied().filter(|(status, _)| is_declared(*status)).collect()
+}
+
+fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
     let others: &[&str] = match page {
         PROGRAM => &[
             "dynamo(7)",
@@ -114,7 +130,10 @@ fn sections(page: &str) -> Vec<Section> {
         _ => &[PROGRAM, "dynamo-ctl-explain", "dynamo(7)"],
     };
     let mut sections = match page {
-        PROGRAM => vec![Section::Terms("VALUES", VALUES)],
+        PROGRAM => {
+            let headings = tasks.iter().filter_map(|(task, entries)| Some((*task, entries.first()?.name)));
+            vec![Section::CommandGroups(headings.collect()), Section::Terms("VALUES", VALUES)]
+        }
         "dynamo-ctl-doctor" => doctor_sections(),
         "dynamo-ctl-import" => {
             let lines = RECIPES.iter().map(|(store, line)| ((*store).to_owned(), format!("`{line}`")));
@@ -123,7 +142,7 @@ fn sections(page: &str) -> Vec<Section> {
         _ => Vec::new(),
     };
     let statuses =
-        exit::statuses(page).into_iter().map(|(exit, text)| (exit.code().to_string(), text.to_owned()));
+        statuses(page, tasks).into_iter().map(|(exit, text)| (exit.code().to_string(), text.to_owned()));
     sections.push(Section::List("EXIT STATUS", statuses.collect()));
     // Lists common to all commands appear only in the main page.
     sections.extend(if page == PROGRAM {
@@ -154,10 +173,11 @@ mod tests {
 
     use super::*;
     use crate::cli;
+    use crate::command::TASKS;
 
     #[test]
     fn every_command_has_a_page() {
-        let pages = whole_manual(cli::command());
+        let pages = whole_manual(cli::command(), TASKS);
         let names: Vec<&str> = pages.iter().map(|page| page.name.as_str()).collect();
         assert_eq!(names[0], "dynamo-ctl.1");
         for wanted in ["dynamo-ctl-get.1", "dynamo-ctl-cluster-init.1", "dynamo-node.toml.5", "dynamo.7"] {
@@ -167,7 +187,7 @@ mod tests {
 
     #[test]
     fn every_page_has_date_source_and_manual_and_all_its_sections() {
-        for page in whole_manual(cli::command()) {
+        for page in whole_manual(cli::command(), TASKS) {
             let text = &page.contents;
             let title = text.lines().find(|line| line.starts_with(".TH")).unwrap();
             assert!(title.contains(DATE) && title.contains("dynamo 0.") && title.contains(MANUAL), "{title}");
@@ -185,8 +205,8 @@ mod tests {
     }
 
     #[test]
-    fn every_page_that_another_one_names_is_there() {
-        let pages = whole_manual(cli::command());
+    fn see_also_references_exist() {
+        let pages = whole_manual(cli::command(), TASKS);
         for page in &pages {
             let named = page.contents.split(".SH \"SEE ALSO\"\n").nth(1).unwrap_or_default();
             for other in named.lines().next().unwrap_or_default().split(", ") {
@@ -199,7 +219,7 @@ mod tests {
 
     #[test]
     fn a_page_lists_the_exit_statuses_of_its_own_command() {
-        let pages = manual(cli::command());
+        let pages = manual(cli::command(), TASKS);
         let lists_not_found = |name: &str| {
             let page = pages.iter().find(|page| page.name == name).unwrap();
             page.contents.split_once("EXIT STATUS").unwrap().1.contains(".TP\n\\fB4\\fR\n")
@@ -210,8 +230,53 @@ mod tests {
 
     #[test]
     fn every_command_has_examples() {
-        for page in manual(cli::command()).iter().filter(|page| page.section() == Some("1")) {
+        for page in manual(cli::command(), TASKS).iter().filter(|page| page.section() == Some("1")) {
             assert!(page.contents.contains(".SH EXAMPLES"), "{}", page.name);
         }
+    }
+
+    fn leaves(command: &Command, path: &str) -> Vec<(String, Command)> {
+        if !command.has_subcommands() {
+            return [(path.trim().to_owned(), command.clone())].into();
+        }
+        command
+            .get_subcommands()
+            .flat_map(|child| leaves(child, &format!("{path} {}", child.get_name())))
+            .collect()
+    }
+
+    fn codes(page: &str) -> Vec<u8> {
+        statuses(page, TASKS).iter().map(|(exit, _)| exit.code()).collect()
+    }
+
+    #[test]
+    fn statuses_promised_by_the_help_are_listed() {
+        let mut checked = 0;
+        for (name, mut command) in leaves(&cli::command(), "") {
+            let listed = codes(&format!("dynamo-ctl-{}", name.replace(' ', "-")));
+            let help = command.render_long_help().to_string().to_lowercase();
+            let words = help.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+            for (word, next) in words.clone().zip(words.skip(1)) {
+                if let ("exit" | "exits", Ok(code)) = (word, next.parse()) {
+                    assert!(listed.contains(&code), "`{name} --help` mentions exit status {code}");
+                    checked += 1;
+                }
+            }
+        }
+        assert!(checked > 30, "only {checked} mentions found");
+    }
+
+    #[test]
+    fn a_group_lists_the_statuses_of_its_commands() {
+        assert_eq!(codes("dynamo-ctl-profile-list"), [0, 1, 2, 130, 143]);
+        assert_eq!(codes("dynamo-ctl-profile"), [0, 1, 2, 4, 5, 130, 143]);
+        assert_eq!(statuses(PROGRAM, TASKS), exit::TABLE);
+    }
+
+    #[test]
+    fn the_main_page_groups_commands_by_task() {
+        let page = cli::man_pages().remove(0).contents;
+        assert!(page.contains(".SH COMMANDS\n.SS Everyday\n.TP\n\\fBdynamo\\-ctl\\-status"), "{page}");
+        assert_eq!(page.matches("\n.SS ").count(), TASKS.len());
     }
 }

@@ -1,81 +1,67 @@
-//! Queries that only nodes of release 0.3 or later answer.
+//! Queries about the whole cluster, and the features of its protocol.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use dynamo_client::findings::background::Activity;
 use futures_util::future::join_all;
+use shared::id::BucketId;
+use shared::wire::Feature;
 use shared::wire::background::JobKind;
-use shared::wire::control::{Query, Report, Tuning};
-use shared::wire::look::Liveness;
-use shared::wire::operation::Operation;
+use shared::wire::control::{FromReport, Query};
 use shared::wire::replication::ReplicationReport;
+use shared::wire::settings::{BucketConfig, ClusterConfig};
+use shared::wire::status::Liveness;
 
-use super::{Members, strange};
-use crate::form::operation::OperationForm;
+use super::Members;
 use crate::problem::Problem;
 
 /// Progress is optional, so a dead node may delay a command only briefly.
 const PROGRESS_TIMEOUT: Duration = Duration::from_millis(700);
 
 impl Members {
-    /// The report of the first member that answers.
-    pub async fn query_any(&self, query: &Query) -> Result<Report, Problem> {
-        let mut problem = strange();
-        for &address in &self.order {
-            match self.observer.query(address, query).await {
-                Ok(report) => return Ok(report),
-                Err(error) => problem = error.into(),
-            }
-        }
-        Err(problem)
+    /// The report of the first member that responds.
+    pub async fn fetch<T: FromReport>(&self, query: &Query) -> Result<T, Problem> {
+        Ok(self.observer.fetch_any(&self.order, query).await?)
+    }
+
+    /// Whether the cluster has finished the upgrade that introduced a feature.
+    pub fn supports(&self, feature: Feature) -> bool {
+        self.view.protocol.supports(feature)
+    }
+
+    /// Fails with this message unless the cluster supports the feature.
+    pub fn require(&self, feature: Feature, error: &str) -> Result<(), Problem> {
+        let hint = "upgrade every node, then run `dynamo-ctl upgrade finish`";
+        if self.supports(feature) { Ok(()) } else { Err(Problem::refused(error).with_hint(hint)) }
+    }
+
+    /// The cluster-wide settings. Those of background work are `None` until the cluster supports them.
+    pub async fn settings(&self) -> Result<ClusterConfig, Problem> {
+        let mut settings: ClusterConfig = self.fetch(&Query::Settings).await?;
+        settings.background.take_if(|_| !self.supports(Feature::BackgroundSettings));
+        Ok(settings)
+    }
+
+    /// The settings of all buckets.
+    pub async fn buckets(&self) -> Result<BTreeMap<BucketId, BucketConfig>, Problem> {
+        self.fetch(&Query::Buckets).await
     }
 
     /// The replication factor and its changes. It cannot change before protocol 3, so older nodes are not asked.
     pub async fn replication(&self) -> Result<ReplicationReport, Problem> {
-        if !self.supports_replica_changes() {
+        if !self.supports(Feature::ReplicaChanges) {
             return Ok(ReplicationReport::unchanged(self.view.quorum, self.view.partitions));
         }
-        Ok(self.observer.replication_of_any(&self.order).await?)
-    }
-
-    /// Whether the cluster's protocol allows the replication factor to change.
-    pub fn supports_replica_changes(&self) -> bool {
-        self.view.protocol.number() >= 3
-    }
-
-    /// An operation with all its changes.
-    pub async fn operation_form(&self, operation: &Operation) -> Result<OperationForm, Problem> {
-        Ok(OperationForm::new(operation, &self.view).with_replication(&self.replication().await?))
-    }
-
-    /// The settings, from the first member that answers.
-    pub async fn tuning(&self) -> Result<Tuning, Problem> {
-        match self.query_any(&Query::Tuning).await? {
-            Report::Tuning(tuning) => Ok(tuning),
-            _ => Err(strange()),
-        }
-    }
-
-    /// Like [`Self::tuning`], for display. `None` until the upgrade to protocol 3 is finished.
-    pub async fn tuning_if_supported(&self) -> Option<Tuning> {
-        if self.supports_tuning() { self.tuning().await.ok() } else { None }
-    }
-
-    /// Whether the cluster metadata can hold [`Tuning`].
-    pub fn supports_tuning(&self) -> bool {
-        self.view.protocol.number() >= 3
+        self.fetch(&Query::Replication).await
     }
 
     /// The background work of the members that report it.
     pub async fn activities(&self) -> Vec<Activity> {
         let observer = self.observer.clone().with_timeout(PROGRESS_TIMEOUT);
         let up = self.members().filter(|node| node.liveness != Some(Liveness::Down));
-        let answers = join_all(up.map(|node| observer.query(node.address, &Query::Background))).await;
-        let statuses = answers.into_iter().filter_map(|answer| match answer {
-            Ok(Report::Background(status)) => Some(status),
-            _ => None,
-        });
-        Activity::summarise(&statuses.collect::<Vec<_>>())
+        let answers = join_all(up.map(|node| observer.fetch(node.address, &Query::Background))).await;
+        Activity::summarise(&answers.into_iter().flatten().collect::<Vec<_>>())
     }
 
     /// The background work of one kind.

@@ -3,6 +3,8 @@
 //! Scripts select columns by position. A document's original fields are in alphabetical order, as in release 0.3.
 //! Later ones follow in the order of `appended-columns.txt`, which the test of `shapes.json` keeps complete.
 
+use std::io;
+
 use serde_json::{Map, Value};
 
 use crate::text::JsonBytes;
@@ -35,18 +37,16 @@ pub(super) fn with_plain_key(mut row: Map<String, Value>) -> Map<String, Value> 
 pub(super) fn cell(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        Value::String(text) => quoted(text),
-        other => quoted(&other.to_string()),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
     }
 }
 
-/// RFC 4180.
-pub(super) fn quoted(text: &str) -> String {
-    if text.contains([',', '"', '\n', '\r']) {
-        format!("\"{}\"", text.replace('"', "\"\""))
-    } else {
-        text.to_owned()
-    }
+/// One record, with its newline.
+pub(super) fn line(cells: impl IntoIterator<Item: AsRef<[u8]>>) -> io::Result<String> {
+    let mut line = Vec::new();
+    csv::WriterBuilder::new().buffer_capacity(256).from_writer(&mut line).write_record(cells)?;
+    String::from_utf8(line).map_err(io::Error::other)
 }
 
 #[cfg(test)]
@@ -58,5 +58,16 @@ mod tests {
         let mut columns = ["age", "kind", "name", "rack", "zone"].map(str::to_owned);
         sort_with("nodes rack\ntokens name\nnodes age\n", "nodes", &mut columns);
         assert_eq!(columns, ["kind", "name", "zone", "rack", "age"]);
+    }
+
+    #[test]
+    fn cells_are_quoted_only_where_a_reader_needs_it() {
+        assert_eq!(
+            line(["# é", "", "a,b", "\"", "\r", "\n"]).unwrap(),
+            "# é,,\"a,b\",\"\"\"\",\"\r\",\"\n\"\n"
+        );
+        assert_eq!(line([""]).unwrap(), "\"\"\n", "most readers skip empty lines");
+        let long = "x".repeat(1000);
+        assert_eq!(line([format!("{long},")]).unwrap(), format!("\"{long},\"\n"));
     }
 }

@@ -5,7 +5,8 @@ use serde_json::Value;
 /// The captured output of one watch iteration.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Frame {
-    at: String,
+    /// The start time, in RFC 3339 format.
+    pub at: String,
     /// Standard output, in the requested format.
     pub out: Vec<u8>,
     /// Standard error.
@@ -15,27 +16,6 @@ pub struct Frame {
 }
 
 impl Frame {
-    pub(super) fn new(at: &str) -> Self {
-        Self { at: at.to_owned(), ..Self::default() }
-    }
-
-    /// The start time, in RFC 3339 format.
-    pub fn at(&self) -> &str {
-        &self.at
-    }
-
-    pub(super) fn write(&mut self, bytes: &[u8]) {
-        self.out.extend_from_slice(bytes);
-    }
-
-    pub(super) fn note(&mut self, text: &str) {
-        self.notes.push_str(text);
-    }
-
-    pub(super) fn keep(&mut self, document: Value) {
-        self.document.get_or_insert(document);
-    }
-
     /// Adds the start time to a JSON object as `at`.
     pub(super) fn stamp(&self, line: &mut Value) {
         if let Value::Object(fields) = line {
@@ -59,24 +39,16 @@ pub fn terminal_columns() -> Option<usize> {
 /// Renders `text` with escape sequences that overwrite the screen line by line, to avoid flicker. Text beyond
 /// the right or bottom edge is clipped.
 pub(super) fn screen(text: &str, rows: Option<usize>, is_first: bool) -> String {
-    const TO_THE_TOP: &str = "\u{1b}[H";
+    const CURSOR_HOME: &str = "\u{1b}[H";
     const CLEAR: &str = "\u{1b}[2J";
-    const CLEAR_TO_THE_RIGHT: &str = "\u{1b}[K";
+    const CLEAR_TO_EOL: &str = "\u{1b}[K";
     const CLEAR_BELOW: &str = "\u{1b}[J";
     const WITHOUT_WRAPPING: (&str, &str) = ("\u{1b}[?7l", "\u{1b}[?7h");
-    let mut screen = String::from(if is_first { CLEAR } else { "" });
-    screen.push_str(WITHOUT_WRAPPING.0);
-    screen.push_str(TO_THE_TOP);
+    let clear = if is_first { CLEAR } else { "" };
     // Leave the last row for the cursor.
     let lines = text.lines().take(rows.map_or(usize::MAX, |rows| rows.saturating_sub(1)));
-    for line in lines {
-        screen.push_str(line);
-        screen.push_str(CLEAR_TO_THE_RIGHT);
-        screen.push('\n');
-    }
-    screen.push_str(CLEAR_BELOW);
-    screen.push_str(WITHOUT_WRAPPING.1);
-    screen
+    let lines: String = lines.flat_map(|line| [line, CLEAR_TO_EOL, "\n"]).collect();
+    [clear, WITHOUT_WRAPPING.0, CURSOR_HOME, &lines, CLEAR_BELOW, WITHOUT_WRAPPING.1].concat()
 }
 
 #[cfg(test)]

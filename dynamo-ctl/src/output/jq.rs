@@ -35,10 +35,10 @@ impl fmt::Debug for Filter {
 impl Filter {
     /// Compiles a filter. Invalid syntax is a usage error.
     pub fn new(text: &str) -> Result<Self, Problem> {
-        let wrong = |why: String| {
+        let invalid = |why: String| {
             Problem::usage(format!("invalid filter `{text}`"))
                 .because(why)
-                .try_this("use jq syntax, for example '.items[].name'")
+                .with_hint("use jq syntax, for example '.items[].name'")
         };
         let own = load::parse(DEFINITIONS, |parser| parser.defs()).unwrap_or_default();
         let definitions = jaq_core::defs().chain(jaq_std::defs()).chain(jaq_json::defs()).chain(own);
@@ -46,12 +46,12 @@ impl Filter {
         let arena = Arena::default();
         let modules = Loader::new(definitions)
             .load(&arena, File { code: text, path: () })
-            .map_err(|errors| wrong(not_read(text, &errors)))?;
+            .map_err(|errors| invalid(describe_syntax_error(text, &errors)))?;
         let compiled = Compiler::default()
             .with_funs(functions)
             .with_global_vars(["$ENV"])
             .compile(modules)
-            .map_err(|errors| wrong(not_known(&errors)))?;
+            .map_err(|errors| invalid(describe_undefined(&errors)))?;
         Ok(Self { text: text.to_owned(), compiled })
     }
 
@@ -63,8 +63,8 @@ impl Filter {
     /// Runs the filter and renders one result per line: strings raw, other values as JSON.
     pub(super) fn lines(&self, value: &Value) -> io::Result<String> {
         let mut lines = String::new();
-        for made in self.run(value)? {
-            match &made {
+        for result in self.run(value)? {
+            match &result {
                 Val::TStr(text) | Val::BStr(text) => lines.push_str(&String::from_utf8_lossy(text)),
                 other => lines.push_str(&other.to_string()),
             }
@@ -82,7 +82,7 @@ impl Filter {
         let failed = |why: String| {
             Problem::new(Exit::Other, "filter-failed", format!("filter `{}` failed", self.text))
                 .because(shortened(&why))
-                .try_this("use -o json without the filter to see its input")
+                .with_hint("use -o json without the filter to see its input")
                 .into_io()
         };
         let input =
@@ -93,16 +93,16 @@ impl Filter {
         let environment = read::parse_single(Value::from(environment).to_string().as_bytes())
             .map_err(|error| failed(error.to_string()))?;
         let context = Ctx::<Data>::new(&self.compiled.lut, Vars::new([environment]));
-        let mut made = Vec::new();
+        let mut result = Vec::new();
         for next in self.compiled.id.run((context, input)) {
             match next.map_err(jaq_core::Exn::get_err) {
-                Ok(next) => made.push(next),
+                Ok(next) => result.push(next),
                 Err(Ok(error)) => return Err(failed(error.to_string())),
                 // The filter halted.
                 Err(Err(_)) => break,
             }
         }
-        Ok(made)
+        Ok(result)
     }
 }
 
@@ -119,7 +119,7 @@ fn shortened(reason: &str) -> String {
 }
 
 /// Describes the first syntax error.
-fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
+fn describe_syntax_error(text: &str, errors: &load::Errors<&str, ()>) -> String {
     let at = |rest: &str| {
         if rest.is_empty() {
             return "unexpected end of filter".to_owned();
@@ -145,7 +145,7 @@ fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
 }
 
 /// Describes the first undefined name.
-fn not_known(errors: &compile::Errors<&str, ()>) -> String {
+fn describe_undefined(errors: &compile::Errors<&str, ()>) -> String {
     let first = errors.iter().find_map(|(_, errors)| errors.first());
     match first {
         Some((name, Undefined::Filter(arity))) if *arity > 0 => {
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn strings_come_raw_and_all_else_as_json() {
+    fn strings_print_raw_and_other_values_as_json() {
         assert_eq!(lines(".name"), "n1\n");
         assert_eq!(lines(".items[] | select(.hints > 9)"), "{\"hints\":30}\n");
         assert_eq!(lines("[.items[].hints] | add, length"), "32\n2\n");
@@ -179,8 +179,8 @@ mod tests {
     }
 
     #[test]
-    fn filters_out_of_scripts_for_jq_work() {
-        for (filter, made) in [
+    fn common_jq_builtins_work() {
+        for (filter, result) in [
             (r#"[.name, .items[0].hints, null, true, "a\"b"] | @csv"#, r#""n1",2,,true,"a""b""#),
             (r#"["a\tb", 1] | @tsv"#, "a\\tb\t1"),
             ("[inputs]", "[]"),
@@ -193,7 +193,7 @@ mod tests {
             ),
             ("$ENV | has(\"PATH\")", "true"),
         ] {
-            assert_eq!(lines(filter), made.to_owned() + "\n", "{filter}");
+            assert_eq!(lines(filter), result.to_owned() + "\n", "{filter}");
         }
     }
 
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_is_judged_by_what_comes_last() {
+    fn condition_uses_the_last_result() {
         let value = json!({"hints": 0, "items": []});
         for (filter, wanted) in [
             (".hints == 0", true),
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_filter_is_told_where_it_goes_wrong() {
+    fn invalid_filters_get_specific_errors() {
         for (filter, why) in [
             (".items[", "`[` is not closed"),
             (".a |", "expected term at the end of the filter"),
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_that_does_not_fit_says_so() {
+    fn runtime_error_is_reported_as_filter_failed() {
         let error = Filter::new(".name.a.x").unwrap().lines(&json!({"name": {"a": 1}})).unwrap_err();
         let stop = crate::problem::Stop::from(error);
         assert!(

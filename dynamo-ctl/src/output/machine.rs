@@ -51,13 +51,8 @@ struct Shaped<'a> {
 
 impl<'a> Shaped<'a> {
     fn new(items: &'a dyn Rows, shape: &Shape) -> io::Result<Self> {
-        let fields = if shape.columns.is_empty() {
-            None
-        } else {
-            let mut fields = Fields::default();
-            (0..items.count()).try_for_each(|row| items.fields(row).map(|row| fields.note(&row)))?;
-            Some(shape.fields(&fields)?)
-        };
+        let fields =
+            if shape.columns.is_empty() { None } else { Some(shape.fields(&Fields::of_all(items)?)?) };
         Ok(Self { items, order: shape.order(items)?, fields })
     }
 
@@ -83,13 +78,13 @@ impl Serialize for Shaped<'_> {
 }
 
 /// A whole document as one JSON object, whose items are serialized lazily.
-struct Whole<'a> {
+struct JsonDocument<'a> {
     fields: Map<String, Value>,
     /// `None` if the document is not a list.
     items: Option<Shaped<'a>>,
 }
 
-impl<'a> Whole<'a> {
+impl<'a> JsonDocument<'a> {
     fn new(document: &'a Erased<'_>, shape: &Shape) -> io::Result<Self> {
         let mut fields = named(document.kind, head(document, shape)?);
         let has_items = document.is_list();
@@ -101,7 +96,7 @@ impl<'a> Whole<'a> {
     }
 }
 
-impl Serialize for Whole<'_> {
+impl Serialize for JsonDocument<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut whole = serializer.serialize_map(Some(self.fields.len()))?;
         for (name, value) in &self.fields {
@@ -126,12 +121,12 @@ fn head(document: &Erased<'_>, shape: &Shape) -> io::Result<Map<String, Value>> 
 
 /// The whole document as one JSON object.
 pub(super) fn whole(document: &Erased<'_>, shape: &Shape) -> io::Result<Value> {
-    Ok(serde_json::to_value(Whole::new(document, shape)?)?)
+    Ok(serde_json::to_value(JsonDocument::new(document, shape)?)?)
 }
 
 /// Writes the whole document as pretty-printed JSON.
 pub(super) fn write_whole(document: &Erased<'_>, shape: &Shape, mut out: &mut dyn Write) -> io::Result<()> {
-    serde_json::to_writer_pretty(&mut out, &Whole::new(document, shape)?)?;
+    serde_json::to_writer_pretty(&mut out, &JsonDocument::new(document, shape)?)?;
     out.write_all(b"\n")
 }
 
@@ -156,17 +151,17 @@ pub(super) fn each_csv_line(
     mut write: impl FnMut(String) -> io::Result<()>,
 ) -> io::Result<()> {
     let has_items = document.is_list();
-    let of_the_whole = if has_items { None } else { Some(named(document.kind, head(document, shape)?)) };
+    let summary_row = if has_items { None } else { Some(named(document.kind, head(document, shape)?)) };
     // A document that is not a list has no items, so selecting their columns cannot fail.
     let items = Shaped::new(document.items, shape)?;
     let rows = || {
-        let of_items =
+        let item_rows =
             items.rows().map(|row| io::Result::Ok(named(document.items.kind(), csv::with_plain_key(row?))));
-        of_the_whole.iter().cloned().map(Ok).chain(of_items)
+        summary_row.iter().cloned().map(Ok).chain(item_rows)
     };
     let mut fields = Fields::default();
     rows().try_for_each(|row: io::Result<_>| row.map(|row| fields.note(&row)))?;
-    if !fields.has_rows() {
+    if !fields.has_rows {
         let mut row: Map<String, Value> = known.iter().map(|field| (field.clone(), Value::Null)).collect();
         if !row.is_empty() {
             row.extend(["kind", "schema"].map(|field| (field.to_owned(), Value::Null)));
@@ -180,17 +175,12 @@ pub(super) fn each_csv_line(
     if columns.is_empty() {
         return Ok(());
     }
-    let line = |fields: Vec<String>| match fields.as_slice() {
-        // Most CSV readers skip empty lines.
-        [only] if only.is_empty() => "\"\"\n".to_owned(),
-        fields => fields.join(",") + "\n",
-    };
     if !shape.no_headers {
-        write(line(columns.iter().map(|column| csv::quoted(column)).collect()))?;
+        write(csv::line(&columns)?)?;
     }
     rows().try_for_each(|row| {
         let row = row?;
         let fields = columns.iter().map(|column| row.get(column).map_or_else(String::new, csv::cell));
-        write(line(fields.collect()))
+        write(csv::line(fields)?)
     })
 }

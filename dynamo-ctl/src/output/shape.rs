@@ -44,14 +44,18 @@ pub(super) enum Selector {
 #[derive(Debug, Default)]
 pub(super) struct Fields {
     names: BTreeSet<String>,
-    has_rows: bool,
+    pub(super) has_rows: bool,
 }
 
 impl Fields {
     pub(super) fn of(row: &Map<String, Value>) -> Self {
+        Self { names: row.keys().cloned().collect(), has_rows: true }
+    }
+
+    pub(super) fn of_all(rows: &dyn Rows) -> io::Result<Self> {
         let mut fields = Self::default();
-        fields.note(row);
-        fields
+        (0..rows.count()).try_for_each(|row| rows.fields(row).map(|row| fields.note(&row)))?;
+        Ok(fields)
     }
 
     /// Adds a row's field names.
@@ -61,18 +65,14 @@ impl Fields {
             self.names.insert(name);
         }
     }
-
-    pub(super) fn has_rows(&self) -> bool {
-        self.has_rows
-    }
 }
 
 #[derive(Debug, Clone, PartialEq)]
-enum Rank {
+enum SortKey {
     Number(f64),
     Text(String),
     /// A missing value, which sorts last in both directions.
-    Nothing,
+    Missing,
 }
 
 impl Shape {
@@ -108,45 +108,39 @@ impl Shape {
 
     /// The row indices in `--sort-by` order.
     pub(super) fn order(&self, rows: &dyn Rows) -> io::Result<Vec<usize>> {
-        let count = rows.count();
-        let mut order: Vec<usize> = (0..count).collect();
-        let Some(by) = &self.sort_by else { return Ok(order) };
+        let order: Vec<usize> = (0..rows.count()).collect();
+        let Some(by) = self.sort_by.as_ref().filter(|_| !order.is_empty()) else { return Ok(order) };
         let (name, is_descending) = by.strip_prefix('-').map_or((by.as_str(), false), |name| (name, true));
-        if count == 0 {
-            return Ok(order);
-        }
-        let mut fields = Fields::default();
-        for number in 0..count {
-            fields.note(&rows.fields(number)?);
-        }
+        let fields = Fields::of_all(rows)?;
         // Prefer a field, which is typed, to a cell, whose text has to be parsed.
         let column = match fields.names.iter().find(|field| is_same(name, field)) {
             Some(field) => Selector::Field(field.clone()),
             None => column(name, &rows.headings(true), &fields.names).map_err(Problem::into_io)?,
         };
-        let rank = |number: usize| {
+        let rank = |number: usize| -> io::Result<SortKey> {
             Ok(match &column {
-                Selector::Field(field) => rows.fields(number)?.get(field).map_or(Rank::Nothing, of_value),
-                Selector::Cell(at) => {
-                    rows.cells(number, true).get(*at).map_or(Rank::Nothing, |cell| of_cell(&cell.text))
+                Selector::Field(field) => {
+                    rows.fields(number)?.get(field).map_or(SortKey::Missing, value_sort_key)
                 }
+                Selector::Cell(at) => rows
+                    .cells(number, true)
+                    .get(*at)
+                    .map_or(SortKey::Missing, |cell| cell_sort_key(&cell.text)),
             })
         };
-        let ranks: Vec<Rank> = order.iter().map(|number| rank(*number)).collect::<io::Result<_>>()?;
-        order.sort_by(|one, other| match (ranks.get(*one), ranks.get(*other)) {
-            (Some(one), Some(other)) => one.compare(other, is_descending),
-            _ => Ordering::Equal,
-        });
-        Ok(order)
+        let mut ranked =
+            order.into_iter().map(|row| Ok((rank(row)?, row))).collect::<io::Result<Vec<_>>>()?;
+        ranked.sort_by(|(one, _), (other, _)| one.compare(other, is_descending));
+        Ok(ranked.into_iter().map(|(_, row)| row).collect())
     }
 }
 
-impl Rank {
+impl SortKey {
     fn compare(&self, other: &Self, is_descending: bool) -> Ordering {
         let order = match (self, other) {
-            (Self::Nothing, Self::Nothing) => return Ordering::Equal,
-            (Self::Nothing, _) => return Ordering::Greater,
-            (_, Self::Nothing) => return Ordering::Less,
+            (Self::Missing, Self::Missing) => return Ordering::Equal,
+            (Self::Missing, _) => return Ordering::Greater,
+            (_, Self::Missing) => return Ordering::Less,
             (Self::Number(one), Self::Number(other)) => one.total_cmp(other),
             (Self::Text(one), Self::Text(other)) => one.cmp(other),
             (Self::Number(_), Self::Text(_)) => Ordering::Less,
@@ -156,31 +150,32 @@ impl Rank {
     }
 }
 
-fn of_value(value: &Value) -> Rank {
+fn value_sort_key(value: &Value) -> SortKey {
     match value {
-        Value::Null => Rank::Nothing,
-        Value::Bool(is) => Rank::Number(f64::from(u8::from(*is))),
-        Value::Number(number) => number.as_f64().map_or(Rank::Nothing, Rank::Number),
-        Value::String(text) => Rank::Text(text.clone()),
-        Value::Array(all) => Rank::Number(f64::from(u32::try_from(all.len()).unwrap_or(u32::MAX))),
-        Value::Object(_) => Rank::Text(value.to_string()),
+        Value::Null => SortKey::Missing,
+        Value::Bool(is) => SortKey::Number(f64::from(u8::from(*is))),
+        Value::Number(number) => number.as_f64().map_or(SortKey::Missing, SortKey::Number),
+        Value::String(text) => SortKey::Text(text.clone()),
+        Value::Array(all) => SortKey::Number(f64::from(u32::try_from(all.len()).unwrap_or(u32::MAX))),
+        Value::Object(_) => SortKey::Text(value.to_string()),
     }
 }
 
 /// Parses sizes, durations and percentages so that they sort numerically.
-fn of_cell(text: &str) -> Rank {
+fn cell_sort_key(text: &str) -> SortKey {
     let text = text.trim();
     if text.is_empty() || text == "-" {
-        return Rank::Nothing;
+        return SortKey::Missing;
     }
     if let Ok(number) = text.trim_end_matches('%').trim().parse::<f64>() {
-        return Rank::Number(number);
+        return SortKey::Number(number);
     }
     if let Ok(duration) = quantity::duration(text) {
-        return Rank::Number(duration.as_secs_f64());
+        return SortKey::Number(duration.as_secs_f64());
     }
-    #[expect(clippy::cast_precision_loss, reason = "only which is more counts")]
-    quantity::size(text).map_or_else(|_| Rank::Text(text.to_owned()), |bytes| Rank::Number(bytes as f64))
+    #[expect(clippy::cast_precision_loss, reason = "only the order matters")]
+    quantity::size(text)
+        .map_or_else(|_| SortKey::Text(text.to_owned()), |bytes| SortKey::Number(bytes as f64))
 }
 
 fn column(name: &str, headings: &[Heading], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
@@ -199,21 +194,19 @@ fn column(name: &str, headings: &[Heading], fields: &BTreeSet<String>) -> Result
 
 fn unknown(name: &str, known: &[String]) -> Problem {
     let problem = Problem::usage(format!("unknown column `{name}`"));
-    let near = near_text(&normal(name), known.iter().map(|known| normal(known)));
+    let near = near_text(&normalise(name), known.iter().map(|known| normalise(known)));
     if let Some(near) = near.first() {
-        return problem.try_this(format!("did you mean {near}?"));
+        return problem.with_hint(format!("did you mean {near}?"));
     }
-    let mut names: Vec<String> = known.iter().map(|known| normal(known)).collect();
-    names.sort_unstable();
-    names.dedup();
-    problem.try_this(format!("available columns: {}", names.join(", ")))
+    let names: BTreeSet<String> = known.iter().map(|known| normalise(known)).collect();
+    problem.with_hint(format!("available columns: {}", Vec::from_iter(names).join(", ")))
 }
 
 fn is_same(one: &str, other: &str) -> bool {
-    !one.is_empty() && normal(one) == normal(other)
+    !one.is_empty() && normalise(one) == normalise(other)
 }
 
-fn normal(name: &str) -> String {
+fn normalise(name: &str) -> String {
     name.trim().to_lowercase().replace([' ', '-'], "_")
 }
 
@@ -251,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_come_in_the_order_of_a_field_or_a_cell_and_the_unknown_comes_last() {
+    fn sorts_by_field_or_cell_with_missing_values_last() {
         assert_eq!(order("hints"), [0, 2, 1], "as numbers");
         assert_eq!(order("-hints"), [2, 0, 1]);
         assert_eq!(order("-name"), [2, 1, 0]);
@@ -260,15 +253,15 @@ mod tests {
     }
 
     #[test]
-    fn cells_are_compared_as_what_they_are() {
+    fn cells_with_units_sort_numerically() {
         for (one, other) in [("9%", "10.5%"), ("900B", "1.0KiB"), ("59s", "1m1s"), ("2", "10"), ("5", "x")] {
-            let order = of_cell(one).compare(&of_cell(other), false);
+            let order = cell_sort_key(one).compare(&cell_sort_key(other), false);
             assert_eq!(order, Ordering::Less, "{one} {other}");
         }
     }
 
     #[test]
-    fn a_mistyped_column_is_answered_with_the_one_that_was_meant() {
+    fn mistyped_column_gets_a_suggestion() {
         let shape = Shape { columns: vec!["hnts".into()], ..Shape::default() };
         let fields = Fields::of(&rows().fields(0).unwrap());
         let stop = crate::problem::Stop::from(shape.fields(&fields).unwrap_err());

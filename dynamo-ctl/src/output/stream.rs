@@ -37,7 +37,7 @@ impl Output {
         for line in lines {
             let line: String =
                 line.iter().zip(&*widths).map(|(text, width)| padded(text, width + 2)).collect();
-            self.write(format!("{}\n", line.trim_end()).as_bytes())?;
+            self.bytes(format!("{}\n", line.trim_end()).as_bytes())?;
         }
         self.flush()
     }

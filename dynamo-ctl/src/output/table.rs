@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::column::{Cell, Heading, Tone, cell};
 use super::document::{Erased, Item, Rows};
 use super::shape::{Fields, Selector, Shape};
-use crate::text::{is_fit_for_a_terminal, visible};
+use crate::text::{is_terminal_safe, visible};
 
 /// The document as text.
 pub(super) fn table(
@@ -50,10 +50,10 @@ fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> St
         column.set_padding((0, 2));
     }
     if colour {
-        table.enforce_styling()
+        table.enforce_styling();
     } else {
-        table.force_no_tty()
-    };
+        table.force_no_tty();
+    }
     table.trim_fmt()
 }
 
@@ -115,6 +115,6 @@ fn styled(Cell { text, tone }: &Cell, colour: bool) -> comfy_table::Cell {
 
 /// Escapes untrusted text for a terminal.
 pub(super) fn safe(text: &str) -> String {
-    let is_fit = is_fit_for_a_terminal(text.as_bytes());
+    let is_fit = is_terminal_safe(text.as_bytes());
     if is_fit { visible(text).into_owned() } else { text.escape_debug().to_string() }
 }

@@ -90,7 +90,7 @@ fn written(format: Format) -> String {
 }
 
 #[test]
-fn people_get_a_table() {
+fn renders_a_table() {
     assert_eq!(
         written(Format::Table),
         "ann's basket\nNAME          WEIGHT\napple         150g\nfig, \"dried\"  9g\n"
@@ -99,7 +99,7 @@ fn people_get_a_table() {
 }
 
 #[test]
-fn programs_get_json_with_a_schema() {
+fn json_includes_schema_and_kind() {
     let json: Value = serde_json::from_str(&written(Format::Json)).unwrap();
     assert_eq!(
         (&json["schema"], &json["kind"], &json["owner"]),
@@ -117,14 +117,14 @@ fn programs_get_json_with_a_schema() {
 }
 
 /// Records, at each write, how many rows have been serialized.
-struct Watched {
-    made: Arc<AtomicUsize>,
+struct RecordingWriter {
+    serialized: Arc<AtomicUsize>,
     seen: Arc<Mutex<Vec<usize>>>,
 }
 
-impl Write for Watched {
+impl Write for RecordingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.seen.lock().unwrap().push(self.made.load(Relaxed));
+        self.seen.lock().unwrap().push(self.serialized.load(Relaxed));
         Ok(bytes.len())
     }
 
@@ -153,16 +153,17 @@ impl Item for Counted {
 }
 
 #[test]
-fn each_row_is_written_before_the_next_one_is_made() {
+fn rows_are_serialized_lazily() {
     for format in [Format::Json, Format::Jsonl, Format::Csv] {
-        let (made, seen) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(Vec::new())));
+        let (serialized, seen) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(Vec::new())));
         let (mut output, ..) = captured(Some(format), false);
-        output.out = Box::new(Watched { made: Arc::clone(&made), seen: Arc::clone(&seen) });
-        let items = (0..5).map(|_| Counted(Arc::clone(&made))).collect();
+        output.out =
+            Box::new(RecordingWriter { serialized: Arc::clone(&serialized), seen: Arc::clone(&seen) });
+        let items = (0..5).map(|_| Counted(Arc::clone(&serialized))).collect();
         output.list("basket", (), items).unwrap();
         let mut seen = seen.lock().unwrap().clone();
         seen.dedup();
-        let last: Vec<usize> = (made.load(Relaxed) - 4..=made.load(Relaxed)).collect();
+        let last: Vec<usize> = (serialized.load(Relaxed) - 4..=serialized.load(Relaxed)).collect();
         assert!(seen.ends_with(&last), "{format:?}: {seen:?}");
     }
 }
@@ -178,12 +179,12 @@ fn csv_is_quoted_where_it_must_be() {
 }
 
 #[test]
-fn names_are_names_only() {
+fn name_format_prints_only_names() {
     assert_eq!(written(Format::Name), "apple\nfig, \"dried\"\n");
 }
 
 #[test]
-fn a_document_without_items_is_its_head() {
+fn document_without_items_prints_its_summary() {
     for (format, wanted) in [
         (Format::Jsonl, "{\"kind\":\"basket\",\"owner\":\"ann\",\"schema\":1}\n"),
         (Format::Csv, "kind,owner,schema\nbasket,ann,1\n"),
@@ -198,20 +199,20 @@ fn a_document_without_items_is_its_head() {
 }
 
 #[test]
-fn what_has_no_items_has_a_name_of_its_own_and_people_read_on_below_a_table() {
+fn name_format_omits_summary_and_footer_lines() {
     let (mut output, out, _) = captured(Some(Format::Name), false);
-    output.fact("basket", Basket { owner: "ann" }, vec!["ann's basket".into()], "ann").unwrap();
+    output.summary("basket", Basket { owner: "ann" }, vec!["ann's basket".into()], "ann").unwrap();
     assert_eq!(out.text(), "ann\n");
     for (format, wanted) in [(Format::Table, "one\ntwo\n"), (Format::Name, "")] {
         let (mut output, out, _) = captured(Some(format), false);
         let document = Document::plain("basket", (), vec!["one".into()]);
-        output.document_then(&document, &["two".to_owned()]).unwrap();
+        output.document_with_footer(&document, &["two".to_owned()]).unwrap();
         assert_eq!(out.text(), wanted);
     }
 }
 
 #[test]
-fn problems_are_json_where_results_are() {
+fn errors_follow_the_output_format() {
     let problem = Problem::usage("no");
     let (mut output, _, err) = captured(Some(Format::Json), false);
     output.problem(&problem);
@@ -226,7 +227,7 @@ fn problems_are_json_where_results_are() {
 }
 
 #[test]
-fn a_table_holds_nothing_that_a_terminal_would_obey() {
+fn tables_escape_control_characters() {
     assert_eq!(safe("a\u{1b}[2Jb"), "a\\u{1b}[2Jb");
     assert_eq!(safe("zürich"), "zürich");
 }
@@ -275,21 +276,21 @@ fn a_renamed_column_is_selected_and_sorted_by_its_former_heading() {
 }
 
 #[test]
-fn without_headings_only_rows_are_left() {
+fn no_headers_prints_only_rows() {
     let shape = || Shape { no_headers: true, ..Shape::default() };
     assert_eq!(shaped(Format::Table, shape(), None), "apple         150g\nfig, \"dried\"  9g\n");
     assert_eq!(shaped(Format::Csv, shape(), None).lines().count(), 2);
 }
 
 #[test]
-fn a_filter_sees_the_document_or_line_after_line() {
+fn filter_applies_to_the_document_or_each_line() {
     let filter = Some(".items[] | .name, .weight_grams");
     assert_eq!(shaped(Format::Json, Shape::default(), filter), "apple\n150\nfig, \"dried\"\n9\n");
     assert_eq!(shaped(Format::Jsonl, Shape::default(), Some(".kind")), "basket\nfruit\nfruit\n");
 }
 
 #[test]
-fn rows_of_different_fields_share_their_columns() {
+fn csv_columns_are_the_union_of_row_fields() {
     #[derive(Serialize)]
     struct Node {
         name: &'static str,
@@ -311,7 +312,7 @@ fn rows_of_different_fields_share_their_columns() {
 }
 
 #[test]
-fn what_comes_line_by_line_is_chosen_and_filtered_but_not_sorted() {
+fn streams_support_columns_but_not_sorting() {
     let fruit = || Fruit { name: "apple", weight_grams: 150, colours: vec![] };
     let (mut output, out, _) = captured(Some(Format::Jsonl), false);
     output.shape.columns = vec!["name".into()];
@@ -325,7 +326,7 @@ fn what_comes_line_by_line_is_chosen_and_filtered_but_not_sorted() {
 }
 
 #[test]
-fn a_look_is_kept_until_all_of_it_is_there_and_is_one_line_with_its_moment() {
+fn frame_is_buffered_and_written_as_one_timestamped_line() {
     let (mut output, out, err) = captured(Some(Format::Json), false);
     output.begin_frame();
     output.document(&basket()).unwrap();
@@ -334,29 +335,29 @@ fn a_look_is_kept_until_all_of_it_is_there_and_is_one_line_with_its_moment() {
     let frame = output.end_frame();
     assert_eq!(frame.document.as_ref().unwrap()["items"][0]["name"], "apple");
     let notes = frame.notes.clone();
-    output.pass_on(&frame, &notes).unwrap();
+    output.write_frame(&frame, &notes).unwrap();
     assert_eq!((out.text().lines().count(), err.text().as_str()), (1, "note: more\n"));
     let line: Value = serde_json::from_str(&out.text()).unwrap();
-    assert_eq!(line["at"], frame.at());
+    assert_eq!(line["at"], frame.at);
 }
 
 #[test]
-fn a_terminal_is_never_told_what_to_do_by_what_programs_read() {
-    const WRITTEN_BY_SOMEBODY: &str = "a\u{9b}31mb\u{1b}[2Jc\u{7f}\rd";
+fn all_formats_escape_control_characters_on_a_terminal() {
+    const UNTRUSTED: &str = "a\u{9b}31mb\u{1b}[2Jc\u{7f}\rd";
     let document = || Document {
         kind: "basket",
-        head: Basket { owner: WRITTEN_BY_SOMEBODY },
-        lines: vec![WRITTEN_BY_SOMEBODY.to_owned()],
-        items: vec![Fruit { name: WRITTEN_BY_SOMEBODY, weight_grams: 1, colours: vec![] }],
+        head: Basket { owner: UNTRUSTED },
+        lines: vec![UNTRUSTED.to_owned()],
+        items: vec![Fruit { name: UNTRUSTED, weight_grams: 1, colours: vec![] }],
     };
     let of = |text: &str| text.chars().any(|character| character.is_control() && character != '\n');
     let formats = [Format::Table, Format::Wide, Format::Json, Format::Jsonl, Format::Csv, Format::Name];
     for format in formats {
         let (mut output, out, err) = captured(Some(format), true);
         output.document(&document()).unwrap();
-        output.problem(&Problem::usage(WRITTEN_BY_SOMEBODY));
-        output.note(WRITTEN_BY_SOMEBODY);
-        output.tell_json("basket", &Basket { owner: WRITTEN_BY_SOMEBODY }).unwrap();
+        output.problem(&Problem::usage(UNTRUSTED));
+        output.note(UNTRUSTED);
+        output.eprint_json("basket", &Basket { owner: UNTRUSTED }).unwrap();
         assert!(!of(&out.text()) && !of(&err.text()), "{format:?}: {:?} {:?}", out.text(), err.text());
     }
     let (mut output, out, _) = captured(Some(Format::Json), true);
@@ -365,5 +366,5 @@ fn a_terminal_is_never_told_what_to_do_by_what_programs_read() {
     assert!(!of(&out.text()), "{:?}", out.text());
     let (mut output, out, _) = captured(Some(Format::Csv), false);
     output.document(&document()).unwrap();
-    assert!(out.text().contains(WRITTEN_BY_SOMEBODY), "a pipe gets what there is: {:?}", out.text());
+    assert!(out.text().contains(UNTRUSTED), "a pipe gets what there is: {:?}", out.text());
 }

@@ -30,7 +30,7 @@ impl Bars {
         let width = names.map(|name| name.chars().count()).max().unwrap_or(0);
         draw(self.whole.get_or_insert_with(|| self.screen.add(bar())), &whole, width);
         let shown = parts.get(..BARS_MAX).unwrap_or(&parts);
-        self.forget_all_but(shown);
+        self.retain_bars(shown);
         for part in shown {
             let bar_of_part = self.parts.entry(part.name.clone()).or_insert_with(|| {
                 // Insert above the "and N more" line and the footer.
@@ -41,7 +41,7 @@ impl Bars {
             });
             draw(bar_of_part, part, width);
         }
-        self.tell_of_more(parts.len() - shown.len(), P::PARTS);
+        self.show_overflow(parts.len() - shown.len(), P::PARTS);
     }
 
     /// Replaces the lines below the bars.
@@ -50,13 +50,13 @@ impl Bars {
             line.finish_and_clear();
             self.screen.remove(line);
         }
-        self.footer.resize_with(lines.len(), || self.screen.add(ProgressBar::new(1).with_style(plain())));
+        self.footer.resize_with(lines.len(), || self.screen.add(text_line()));
         self.footer.iter().zip(lines).for_each(|(line, text)| line.set_message(text));
     }
 
     /// Hides the bars while a closure runs.
-    pub(super) fn aside(&self, something: impl FnOnce()) {
-        self.screen.suspend(something);
+    pub(super) fn suspend(&self, action: impl FnOnce()) {
+        self.screen.suspend(action);
     }
 
     /// Removes the bars from the screen.
@@ -74,7 +74,7 @@ impl Bars {
         let _ = self.screen.clear();
     }
 
-    fn forget_all_but(&mut self, shown: &[Gauge]) {
+    fn retain_bars(&mut self, shown: &[Gauge]) {
         self.parts.retain(|name, bar| {
             let stays = shown.iter().any(|part| part.name == *name);
             if !stays {
@@ -85,16 +85,15 @@ impl Bars {
         });
     }
 
-    fn tell_of_more(&mut self, more: usize, parts: &str) {
+    fn show_overflow(&mut self, more: usize, parts: &str) {
         if more == 0 {
             if let Some(line) = self.more.take() {
                 line.finish_and_clear();
             }
             return;
         }
-        let line = self.more.get_or_insert_with(|| {
-            self.screen.insert_from_back(self.footer.len(), ProgressBar::new(1).with_style(plain()))
-        });
+        let line =
+            self.more.get_or_insert_with(|| self.screen.insert_from_back(self.footer.len(), text_line()));
         line.set_message(format!("and {more} more {parts}"));
     }
 }
@@ -121,8 +120,8 @@ fn bar() -> ProgressBar {
         .with_style(style("{prefix} [{bar:20}] {percent:>3}%  {wide_msg}").progress_chars("=> "))
 }
 
-fn plain() -> ProgressStyle {
-    style("{wide_msg}")
+fn text_line() -> ProgressBar {
+    ProgressBar::new(1).with_style(style("{wide_msg}"))
 }
 
 fn style(template: &str) -> ProgressStyle {
@@ -144,15 +143,15 @@ mod tests {
 
     /// A fake terminal that records all output.
     #[derive(Debug, Clone, Default)]
-    struct Paper(Arc<Mutex<String>>);
+    struct FakeTerminal(Arc<Mutex<String>>);
 
-    impl Paper {
+    impl FakeTerminal {
         fn text(&self) -> String {
             self.0.lock().unwrap().clone()
         }
     }
 
-    impl TermLike for Paper {
+    impl TermLike for FakeTerminal {
         fn width(&self) -> u16 {
             120
         }
@@ -194,14 +193,14 @@ mod tests {
 
     #[test]
     fn there_is_a_bar_for_the_operation_and_one_for_each_pair() {
-        let paper = Paper::default();
-        let target = ProgressDrawTarget::term_like(Box::new(paper.clone()));
+        let terminal = FakeTerminal::default();
+        let target = ProgressDrawTarget::term_like(Box::new(terminal.clone()));
         let mut bars = Bars::on(MultiProgress::with_draw_target(target));
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &view(), &ring());
-        tracker.note_transfers(OPERATION, &[transfer(600)]);
+        tracker.record_ring(&operation(), &view(), &ring());
+        tracker.record_transfers(OPERATION, &[transfer(600)]);
         bars.show(&tracker.report(0, &operation(), &view(), None));
-        let drawn = paper.text();
+        let drawn = terminal.text();
         assert!(drawn.contains("operation        [================>   ]  80%  running"), "{drawn}");
         assert!(drawn.contains("node-1 -> node-4 [================>   ]  80%  1/2  600B"), "{drawn}");
         assert_eq!(bars.parts.len(), 1);
@@ -213,10 +212,10 @@ mod tests {
     }
 
     #[test]
-    fn more_pairs_than_are_any_help_are_counted() {
+    fn excess_pairs_are_summarised() {
         let mut bars = Bars::on(MultiProgress::with_draw_target(ProgressDrawTarget::hidden()));
         let mut tracker = Tracker::default();
-        tracker.note_transfers(OPERATION, &[transfer(600)]);
+        tracker.record_transfers(OPERATION, &[transfer(600)]);
         let mut report = tracker.report(0, &operation(), &view(), None);
         let pair = report.pairs[0].clone();
         report.pairs = (0..20).map(|n| PairReport { source: format!("n{n}"), ..pair.clone() }).collect();

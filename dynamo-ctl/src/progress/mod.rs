@@ -16,9 +16,11 @@ use serde::Serialize;
 
 use crate::output::Output;
 use crate::progress::bars::Bars;
+use crate::text::aligned;
+use crate::units::percent;
 
 /// The interval between plain or JSON reports.
-const BETWEEN_LINES: Duration = Duration::from_secs(5);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How progress is shown, on standard error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -46,8 +48,8 @@ pub trait Progress: Serialize {
     /// The report as plain text, used when there are no bars.
     fn lines(&self) -> Vec<String> {
         let Gauge { name, permille, text } = self.whole();
-        let far = permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
-        vec![format!("{name}  {far}{text}")]
+        let percentage = permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
+        vec![format!("{name}  {percentage}{text}")]
     }
 
     /// The overall progress.
@@ -69,20 +71,29 @@ pub struct Gauge {
     pub text: String,
 }
 
+impl Gauge {
+    /// An indented row for each part of a plain report.
+    fn table(parts: Vec<Self>) -> Vec<String> {
+        let row =
+            |part: Self| vec![format!("  {}", part.name), percent(part.permille.unwrap_or(0)), part.text];
+        aligned(&parts.into_iter().map(row).collect::<Vec<_>>())
+    }
+}
+
 impl Mode {
     /// Disables automatic progress when standard error is not a terminal, for commands that often run in
     /// scripts.
     #[must_use]
-    pub fn quiet_off_a_terminal(self) -> Self {
+    pub fn quiet_unless_terminal(self) -> Self {
         if self == Self::Auto && !io::stderr().is_terminal() { Self::None } else { self }
     }
 
-    fn decided(self, is_terminal: bool, is_json: bool) -> Self {
+    fn resolved(self, is_terminal: bool, is_json: bool) -> Self {
         match self {
             Self::Auto if is_terminal => Self::Bar,
             Self::Auto if is_json => Self::Json,
             Self::Auto => Self::Plain,
-            decided => decided,
+            resolved => resolved,
         }
     }
 }
@@ -99,14 +110,14 @@ struct WithActivity<'a, P> {
 pub struct Display {
     mode: Mode,
     bars: Option<Bars>,
-    told: Option<Instant>,
+    last_report: Option<Instant>,
 }
 
 impl Display {
     pub fn new(mode: Mode, output: &Output) -> Self {
         let is_json = output.format().is_json();
-        let mode = mode.decided(io::stderr().is_terminal(), is_json);
-        Self { mode, bars: (mode == Mode::Bar).then(|| Bars::on(MultiProgress::new())), told: None }
+        let mode = mode.resolved(io::stderr().is_terminal(), is_json);
+        Self { mode, bars: (mode == Mode::Bar).then(|| Bars::on(MultiProgress::new())), last_report: None }
     }
 
     /// Displays a report. Plain and JSON output is throttled, except for the final report.
@@ -128,15 +139,15 @@ impl Display {
             bars.set_footer(footer);
             return Ok(());
         }
-        let is_due = self.told.is_none_or(|told| told.elapsed() >= BETWEEN_LINES);
+        let is_due = self.last_report.is_none_or(|last_report| last_report.elapsed() >= REPORT_INTERVAL);
         if !is_due && !report.is_over() {
             return Ok(());
         }
-        self.told = Some(Instant::now());
+        self.last_report = Some(Instant::now());
         match self.mode {
-            Mode::Plain => output.tell(&[report.lines(), footer].concat()),
+            Mode::Plain => output.eprint(&[report.lines(), footer].concat()),
             Mode::Json => output
-                .tell_json("progress", &WithActivity { report, background: activity.map(|one| [one]) })?,
+                .eprint_json("progress", &WithActivity { report, background: activity.map(|one| [one]) })?,
             Mode::None | Mode::Auto | Mode::Bar => {}
         }
         Ok(())
@@ -145,8 +156,8 @@ impl Display {
     /// Prints lines to standard error, above any bars.
     pub fn above(&self, output: &mut Output, lines: &[String]) {
         match &self.bars {
-            Some(bars) => bars.aside(|| output.tell(lines)),
-            None => output.tell(lines),
+            Some(bars) => bars.suspend(|| output.eprint(lines)),
+            None => output.eprint(lines),
         }
     }
 
@@ -163,10 +174,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bars_are_for_terminals_and_json_for_those_who_read_json() {
-        assert_eq!(Mode::Auto.decided(true, true), Mode::Bar);
-        assert_eq!(Mode::Auto.decided(false, true), Mode::Json);
-        assert_eq!(Mode::Auto.decided(false, false), Mode::Plain);
-        assert_eq!(Mode::None.decided(true, true), Mode::None);
+    fn auto_mode_follows_terminal_and_format() {
+        assert_eq!(Mode::Auto.resolved(true, true), Mode::Bar);
+        assert_eq!(Mode::Auto.resolved(false, true), Mode::Json);
+        assert_eq!(Mode::Auto.resolved(false, false), Mode::Plain);
+        assert_eq!(Mode::None.resolved(true, true), Mode::None);
     }
 }

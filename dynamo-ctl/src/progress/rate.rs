@@ -26,8 +26,8 @@ impl Rate {
     /// The rate, or `None` until the samples span some time.
     pub fn per_second(&self) -> Option<u64> {
         let ((first_ms, first), (last_ms, last)) = (self.samples.front()?, self.samples.back()?);
-        let passed_ms = last_ms.checked_sub(*first_ms).filter(|passed| *passed > 0)?;
-        Some(in_64_bits(u128::from(last - first) * 1000 / u128::from(passed_ms)))
+        let elapsed_ms = last_ms.checked_sub(*first_ms).filter(|passed| *passed > 0)?;
+        Some(saturating_u64(u128::from(last - first) * 1000 / u128::from(elapsed_ms)))
     }
 
     /// The estimated time until the counter reaches `end`, or `None` if it is not growing.
@@ -37,12 +37,12 @@ impl Rate {
         if left == 0 {
             return Some(0);
         }
-        let passed_ms = last_ms.saturating_sub(*first_ms);
-        (u128::from(left) * u128::from(passed_ms)).checked_div(u128::from(grown)).map(in_64_bits)
+        let elapsed_ms = last_ms.saturating_sub(*first_ms);
+        (u128::from(left) * u128::from(elapsed_ms)).checked_div(u128::from(grown)).map(saturating_u64)
     }
 }
 
-fn in_64_bits(number: u128) -> u64 {
+fn saturating_u64(number: u128) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn growth_is_measured_over_the_last_moments() {
+    fn estimates_rate_and_time_left() {
         let mut rate = Rate::default();
         assert_eq!((rate.per_second(), rate.left_ms(10)), (None, None));
         rate.note(0, 100);
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_still_never_arrives() {
+    fn stalled_counter_has_no_time_estimate() {
         let mut rate = Rate::default();
         for second in 0..40 {
             rate.note(second * 1000, 100 + second.min(5));
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_seems_to_shrink_has_not_grown() {
+    fn decrease_counts_as_no_growth() {
         let mut rate = Rate::default();
         rate.note(0, 100);
         rate.note(1000, 50);

@@ -4,14 +4,14 @@ use serde::Serialize;
 use shared::wire::operation::OperationState;
 
 use crate::progress::{Gauge, Progress};
-use crate::text::{aligned, variant_name};
-use crate::units::{bytes_for_people, count, duration_for_people, percent};
+use crate::text::variant_name;
+use crate::units::{count, format_bytes, format_duration, percent};
 
 /// The most node pairs that a plain report lists.
-const PAIRS_TOLD_MAX: usize = 8;
+const PAIRS_SHOWN_MAX: usize = 8;
 
 /// The fixed-point scale of progress: this many units make one partition.
-pub const WHOLE: u64 = 1_000_000;
+pub const PROGRESS_SCALE: u64 = 1_000_000;
 
 /// The progress of an operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -71,7 +71,13 @@ impl Progress for Report {
     }
 
     fn lines(&self) -> Vec<String> {
-        self.lines()
+        let mut lines =
+            vec![format!("operation {}  {}  {}", self.operation, percent(self.permille), self.text())];
+        let mut pairs = if self.is_over { Vec::new() } else { self.parts() };
+        let more = pairs.split_off(pairs.len().min(PAIRS_SHOWN_MAX)).len();
+        lines.extend(Gauge::table(pairs));
+        lines.extend((more > 0).then(|| format!("  and {}", count(more as u64, "more pair"))));
+        lines
     }
 
     fn whole(&self) -> Gauge {
@@ -79,31 +85,14 @@ impl Progress for Report {
     }
 
     fn parts(&self) -> Vec<Gauge> {
-        let under_way = self.pairs.iter().filter(|pair| pair.partitions_copied < pair.partitions);
+        let active = self.pairs.iter().filter(|pair| pair.partitions_copied < pair.partitions);
         let gauge =
             |pair: &PairReport| Gauge { name: pair.name(), permille: Some(pair.permille), text: pair.text() };
-        under_way.map(gauge).collect()
+        active.map(gauge).collect()
     }
 }
 
 impl Report {
-    /// A line for the operation, then one for each active pair.
-    pub fn lines(&self) -> Vec<String> {
-        let mut lines =
-            vec![format!("operation {}  {}  {}", self.operation, percent(self.permille), self.text())];
-        let under_way: Vec<&PairReport> =
-            self.pairs.iter().filter(|pair| pair.partitions_copied < pair.partitions).collect();
-        let rows: Vec<Vec<String>> = under_way.iter().take(PAIRS_TOLD_MAX).map(|pair| pair.cells()).collect();
-        if !self.is_over {
-            lines.extend(aligned(&rows));
-            let more = under_way.len().saturating_sub(PAIRS_TOLD_MAX);
-            if more > 0 {
-                lines.push(format!("  and {}", count(more as u64, "more pair")));
-            }
-        }
-        lines
-    }
-
     /// The text after the operation's bar.
     pub fn text(&self) -> String {
         let mut parts = vec![
@@ -111,11 +100,11 @@ impl Report {
             format!("{} of {}", self.partitions_moved, count(self.partitions.into(), "partition")),
         ];
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));
-        parts.extend(pace(self.bytes_per_second, self.time_left_ms));
+        parts.extend(format_rate_and_eta(self.bytes_per_second, self.time_left_ms));
         if !self.dropping.is_empty() {
             parts.push(format!("cleanup pending on {}", self.dropping.join(", ")));
         }
-        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", duration_for_people(ms))));
+        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", format_duration(ms))));
         parts.join("  ")
     }
 }
@@ -129,21 +118,19 @@ impl PairReport {
     /// The text after the pair's bar.
     pub fn text(&self) -> String {
         let mut parts = vec![format!("{}/{}", self.partitions_copied, self.partitions)];
-        parts.push(bytes_for_people(self.bytes));
-        parts.extend(pace(self.bytes_per_second, self.time_left_ms));
+        parts.push(format_bytes(self.bytes));
+        parts.extend(format_rate_and_eta(self.bytes_per_second, self.time_left_ms));
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));
         parts.join("  ")
-    }
-
-    fn cells(&self) -> Vec<String> {
-        vec![format!("  {}", self.name()), percent(self.permille), self.text()]
     }
 }
 
 /// Formats the rate and the time left, if known.
-fn pace(bytes_per_second: Option<u64>, time_left_ms: Option<u64>) -> impl Iterator<Item = String> {
-    let rate = bytes_per_second.map(|bytes| format!("{}/s", bytes_for_people(bytes)));
-    let left =
-        time_left_ms.filter(|ms| *ms > 0).map(|ms| format!("{} left", duration_for_people(ms.max(1000))));
+pub(super) fn format_rate_and_eta(
+    bytes_per_second: Option<u64>,
+    time_left_ms: Option<u64>,
+) -> impl Iterator<Item = String> {
+    let rate = bytes_per_second.map(|bytes| format!("{}/s", format_bytes(bytes)));
+    let left = time_left_ms.filter(|ms| *ms > 0).map(|ms| format!("{} left", format_duration(ms.max(1000))));
     rate.into_iter().chain(left)
 }

@@ -4,8 +4,8 @@ use serde::Serialize;
 use shared::wire::repair::TaskKind;
 
 use crate::progress::{Gauge, Progress};
-use crate::text::{aligned, variant_name};
-use crate::units::{bytes_for_people, count, duration_for_people, percent};
+use crate::text::variant_name;
+use crate::units::{count, format_bytes, format_duration, percent};
 
 /// The combined progress of all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -47,13 +47,8 @@ impl TasksReport {
     /// The text after the overall bar.
     fn text(&self) -> String {
         let mut parts = vec![format!("{} of {}", self.done, self.total), amount(self.records, self.bytes)];
-        let left = self.time_left_ms.filter(|ms| *ms > 0);
-        parts.extend(left.map(|ms| format!("{} left", duration_for_people(ms.max(1000)))));
+        parts.extend(super::report::format_rate_and_eta(None, self.time_left_ms));
         parts.join("  ")
-    }
-
-    fn under_way(&self) -> impl Iterator<Item = &NodeReport> {
-        self.nodes.iter().filter(|node| !node.is_over)
     }
 }
 
@@ -62,7 +57,7 @@ impl NodeReport {
         let mut parts = vec![format!("{}/{}", self.done, self.total), amount(self.records, self.bytes)];
         parts.extend((self.damaged > 0).then(|| format!("{} corrupt", self.damaged)));
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));
-        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", duration_for_people(ms))));
+        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", format_duration(ms))));
         parts.join("  ")
     }
 }
@@ -77,9 +72,7 @@ impl Progress for TasksReport {
     fn lines(&self) -> Vec<String> {
         let mut lines =
             vec![format!("{}  {}  {}", variant_name(&self.task), percent(self.permille), self.text())];
-        let cells = |node: &NodeReport| vec![format!("  {}", node.node), percent(node.permille), node.text()];
-        let rows: Vec<Vec<String>> = self.under_way().map(cells).collect();
-        lines.extend(aligned(&rows));
+        lines.extend(Gauge::table(self.parts()));
         lines
     }
 
@@ -93,12 +86,12 @@ impl Progress for TasksReport {
             permille: Some(node.permille),
             text: node.text(),
         };
-        self.under_way().map(gauge).collect()
+        self.nodes.iter().filter(|node| !node.is_over).map(gauge).collect()
     }
 }
 
 fn amount(records: u64, bytes: u64) -> String {
-    format!("{}, {}", count(records, "record"), bytes_for_people(bytes))
+    format!("{}, {}", count(records, "record"), format_bytes(bytes))
 }
 
 #[cfg(test)]
@@ -121,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_done_has_no_line_and_no_bar_any_more() {
+    fn finished_nodes_are_hidden() {
         let slow = NodeReport {
             stalled: Some("node-3 is down".into()),
             silent_ms: Some(5000),

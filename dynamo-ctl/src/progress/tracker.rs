@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use shared::id::{NodeId, OperationId};
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView, Status};
-use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+use shared::wire::status::Liveness;
 
 use crate::members::name_of;
 use crate::progress::rate::Rate;
-use crate::progress::report::{PairReport, Report, WHOLE};
+use crate::progress::report::{PROGRESS_SCALE, PairReport, Report};
 
 /// The source of a transfer, if known, and its target.
 type Pair = (Option<NodeId>, NodeId);
@@ -21,16 +21,16 @@ type Pair = (Option<NodeId>, NodeId);
 /// The accumulated observations of an operation.
 #[derive(Debug, Default)]
 pub struct Tracker {
-    parts: BTreeMap<(PartitionId, NodeId), Part>,
-    paces: BTreeMap<Pair, Pace>,
-    whole: Pace,
+    parts: BTreeMap<(PartitionId, NodeId), PartitionTransfer>,
+    rates: BTreeMap<Pair, Rates>,
+    whole: Rates,
     /// Whether a cancellation has been observed.
-    is_taken_back: bool,
+    is_cancelled: bool,
 }
 
 /// The transfer of one partition to one node.
 #[derive(Debug, Clone, Default)]
-struct Part {
+struct PartitionTransfer {
     source: Option<NodeId>,
     bytes: u64,
     bytes_expected: u64,
@@ -39,7 +39,7 @@ struct Part {
 }
 
 #[derive(Debug, Default)]
-struct Pace {
+struct Rates {
     bytes: Rate,
     copied: Rate,
 }
@@ -50,7 +50,7 @@ struct Sum {
     partitions: u32,
     partitions_copied: u32,
     bytes: u64,
-    /// Partitions copied, scaled by [`WHOLE`].
+    /// Partitions copied, scaled by [`PROGRESS_SCALE`].
     copied: u64,
     stalled: Option<String>,
 }
@@ -58,33 +58,33 @@ struct Sum {
 impl Tracker {
     /// Derives pending and finished transfers by comparing the ring with its state before the operation.
     /// After a cancellation, only partitions that must move back count.
-    pub fn note_ring(&mut self, operation: &Operation, view: &ClusterView, ring: &RingView) {
-        if is_taken_back(operation) && !self.is_taken_back {
+    pub fn record_ring(&mut self, operation: &Operation, view: &ClusterView, ring: &RingView) {
+        if is_cancelled(operation) && !self.is_cancelled {
             self.parts.clear();
-            self.is_taken_back = true;
+            self.is_cancelled = true;
         }
         let in_history = view.history.iter().find(|change| change.operation == Some(operation.id));
-        let change = in_history.filter(|_| !is_taken_back(operation));
+        let change = in_history.filter(|_| !is_cancelled(operation));
         let before: BTreeMap<PartitionId, &Vec<NodeId>> = change
             .map(|change| change.before.iter().map(|(partition, list)| (*partition, list)).collect())
             .unwrap_or_default();
-        let is_there = |node: &NodeId| {
+        let is_up = |node: &NodeId| {
             let known = view.nodes.iter().find(|known| known.node == *node);
             known.is_some_and(|known| known.status != Status::Lost && known.liveness != Some(Liveness::Down))
         };
         for (partition, number) in ring.partitions.iter().zip(0..) {
             let id = PartitionId(number);
             let before = before.get(&id).map_or(&partition.owners, |list| *list);
-            self.note_partition(id, before, partition, &is_there);
+            self.record_partition(id, before, partition, &is_up);
         }
     }
 
-    fn note_partition(
+    fn record_partition(
         &mut self,
         id: PartitionId,
         before: &[NodeId],
         now: &PartitionView,
-        is_there: &impl Fn(&NodeId) -> bool,
+        is_up: &impl Fn(&NodeId) -> bool,
     ) {
         let after = now.next.as_ref().unwrap_or(&now.owners);
         let is_copied = now.next.is_none() || now.phase == Phase::Handover;
@@ -92,33 +92,33 @@ impl Tracker {
         let new = after.iter().filter(|node| !before.contains(node));
         for (place, target) in new.enumerate() {
             let part = self.parts.entry((id, *target)).or_default();
-            let given_up = gone.get(place).or(gone.last());
+            let old_owner = gone.get(place).or(gone.last());
             // If the old owner is lost or down, another replica is the source.
-            let source = given_up.filter(|node| is_there(node)).or(before.iter().find(|node| is_there(node)));
-            part.source = source.or(given_up).copied();
+            let source = old_owner.filter(|node| is_up(node)).or(before.iter().find(|node| is_up(node)));
+            part.source = source.or(old_owner).copied();
         }
         // When the replication factor changes, owners that stay also catch up from the others.
         for target in after.iter().filter(|node| before.len() != after.len() && before.contains(node)) {
             let others = || gone.iter().chain(before).filter(|node| *node != target);
-            if let Some(source) = others().find(|node| is_there(node)).or(others().next()) {
+            if let Some(source) = others().find(|node| is_up(node)).or(others().next()) {
                 self.parts.entry((id, *target)).or_default().source = Some(*source);
             }
         }
         let known = self.parts.range_mut((id, NodeId(u64::MIN))..=(id, NodeId(u64::MAX)));
-        let mut taken_back = Vec::new();
+        let mut reverted = Vec::new();
         for (key, part) in known {
             part.is_copied |= is_copied;
             if !after.contains(&key.1) {
-                taken_back.push(*key);
+                reverted.push(*key);
             }
         }
-        for key in taken_back {
+        for key in reverted {
             self.parts.remove(&key);
         }
     }
 
     /// Records the transfers that nodes currently report.
-    pub fn note_transfers(&mut self, operation: OperationId, transfers: &[Transfer]) {
+    pub fn record_transfers(&mut self, operation: OperationId, transfers: &[Transfer]) {
         self.parts.values_mut().for_each(|part| part.stalled = None);
         for transfer in transfers.iter().filter(|transfer| transfer.operation == operation) {
             if matches!(transfer.stage, TransferStage::Verifying | TransferStage::Dropping) {
@@ -155,7 +155,7 @@ impl Tracker {
             whole.add(part);
         }
         let pairs = sums.into_iter().map(|(pair, sum)| {
-            let pace = self.paces.entry(pair).or_default();
+            let pace = self.rates.entry(pair).or_default();
             pace.note(now_ms, &sum);
             sum.into_report(pair, pace, view)
         });
@@ -163,9 +163,9 @@ impl Tracker {
         self.whole.note(now_ms, &whole);
         let moved = moved(operation);
         let by_count = u64::from(moved) * 1000 / u64::from(operation.partitions.max(1));
-        let by_bytes = (whole.partitions > 0 && !is_taken_back(operation)).then(|| whole.permille());
+        let by_bytes = (whole.partitions > 0 && !is_cancelled(operation)).then(|| whole.permille());
         let stalled = stalled(operation, view);
-        let time_left_ms = self.whole.copied.left_ms(u64::from(whole.partitions) * WHOLE);
+        let time_left_ms = self.whole.copied.left_ms(u64::from(whole.partitions) * PROGRESS_SCALE);
         Report {
             operation: operation.id.to_string(),
             state: operation.state.clone(),
@@ -192,13 +192,13 @@ impl Tracker {
 /// The number of partitions that need no further transfer.
 fn moved(operation: &Operation) -> u32 {
     let Operation { partitions, waiting, joint, handed_over, settled, .. } = operation;
-    if is_taken_back(operation) {
+    if is_cancelled(operation) {
         return partitions.saturating_sub(waiting + joint + handed_over + settled);
     }
     handed_over + settled
 }
 
-fn is_taken_back(operation: &Operation) -> bool {
+fn is_cancelled(operation: &Operation) -> bool {
     matches!(operation.state, OperationState::Cancelling | OperationState::Cancelled)
 }
 
@@ -209,21 +209,21 @@ fn stalled(operation: &Operation, view: &ClusterView) -> Option<String> {
     operation.stalled.clone()
 }
 
-impl Part {
-    /// The fraction copied, scaled by [`WHOLE`].
+impl PartitionTransfer {
+    /// The fraction copied, scaled by [`PROGRESS_SCALE`].
     fn copied(&self) -> u64 {
         if self.is_copied {
-            return WHOLE;
+            return PROGRESS_SCALE;
         }
         // The expected size is an estimate, so exceeding it does not complete the transfer.
-        let copied = u128::from(self.bytes) * u128::from(WHOLE);
+        let copied = u128::from(self.bytes) * u128::from(PROGRESS_SCALE);
         let copied = copied.checked_div(self.bytes_expected.into()).unwrap_or(0);
-        u64::try_from(copied).unwrap_or(WHOLE).min(WHOLE - 1)
+        u64::try_from(copied).unwrap_or(PROGRESS_SCALE).min(PROGRESS_SCALE - 1)
     }
 }
 
 impl Sum {
-    fn add(&mut self, part: &Part) {
+    fn add(&mut self, part: &PartitionTransfer) {
         self.partitions += 1;
         self.partitions_copied += u32::from(part.is_copied);
         self.bytes += part.bytes;
@@ -234,10 +234,10 @@ impl Sum {
     }
 
     fn permille(&self) -> u64 {
-        self.copied / (WHOLE / 1000) / u64::from(self.partitions.max(1))
+        self.copied / (PROGRESS_SCALE / 1000) / u64::from(self.partitions.max(1))
     }
 
-    fn into_report(self, (source, target): Pair, pace: &Pace, view: &ClusterView) -> PairReport {
+    fn into_report(self, (source, target): Pair, pace: &Rates, view: &ClusterView) -> PairReport {
         PairReport {
             source: source.map_or_else(|| "?".to_owned(), |source| name_of(view, source)),
             target: name_of(view, target),
@@ -245,14 +245,14 @@ impl Sum {
             partitions_copied: self.partitions_copied,
             bytes: self.bytes,
             bytes_per_second: pace.bytes.per_second(),
-            time_left_ms: pace.copied.left_ms(u64::from(self.partitions) * WHOLE),
+            time_left_ms: pace.copied.left_ms(u64::from(self.partitions) * PROGRESS_SCALE),
             permille: self.permille(),
             stalled: self.stalled,
         }
     }
 }
 
-impl Pace {
+impl Rates {
     fn note(&mut self, now_ms: u64, sum: &Sum) {
         self.bytes.note(now_ms, sum.bytes);
         self.copied.note(now_ms, sum.copied);
@@ -263,6 +263,7 @@ impl Pace {
 mod tests {
     use super::*;
     use crate::form::sample::{self, OPERATION, operation, ring, transfer};
+    use crate::progress::Progress;
 
     /// A view in which all nodes are up.
     fn view() -> ClusterView {
@@ -272,14 +273,15 @@ mod tests {
     }
 
     fn pairs(report: &Report) -> Vec<(String, u32, u32, u64)> {
-        let told = |pair: &PairReport| (pair.name(), pair.partitions_copied, pair.partitions, pair.permille);
-        report.pairs.iter().map(told).collect()
+        let summarise =
+            |pair: &PairReport| (pair.name(), pair.partitions_copied, pair.partitions, pair.permille);
+        report.pairs.iter().map(summarise).collect()
     }
 
     #[test]
-    fn what_is_done_and_what_is_to_come_is_read_from_the_ring() {
+    fn finished_and_pending_transfers_come_from_the_ring() {
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &view(), &ring());
+        tracker.record_ring(&operation(), &view(), &ring());
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 1, 2, 500)]);
         assert_eq!((report.permille, report.partitions_moved), (500, 1));
@@ -294,7 +296,7 @@ mod tests {
         ring.partitions[0].next = Some([1, 2].map(NodeId).into());
         ring.partitions[0].phase = Phase::Joint;
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &view, &ring);
+        tracker.record_ring(&operation(), &view, &ring);
         assert_eq!(
             pairs(&tracker.report(0, &operation(), &view, None)),
             [("node-3 -> node-1".to_owned(), 0, 1, 0), ("node-3 -> node-2".to_owned(), 0, 1, 0)]
@@ -302,9 +304,9 @@ mod tests {
     }
 
     #[test]
-    fn who_is_lost_sends_nothing() {
+    fn down_node_is_not_a_source() {
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &sample::view(), &ring());
+        tracker.record_ring(&operation(), &sample::view(), &ring());
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-1 -> node-4".to_owned(), 1, 2, 500)]);
     }
@@ -312,12 +314,12 @@ mod tests {
     #[test]
     fn bytes_move_the_bar_and_their_pace_tells_the_time_left() {
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &view(), &ring());
-        tracker.note_transfers(OPERATION, &[transfer(200)]);
+        tracker.record_ring(&operation(), &view(), &ring());
+        tracker.record_transfers(OPERATION, &[transfer(200)]);
         tracker.report(0, &operation(), &view(), None);
         // The transfer counts for the planned pair, whichever replica it is streamed from.
         let from_another = Transfer { source: Some(NodeId(1)), ..transfer(600) };
-        tracker.note_transfers(OPERATION, &[from_another]);
+        tracker.record_transfers(OPERATION, &[from_another]);
         let report = tracker.report(1000, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 1, 2, 800)]);
         assert_eq!(report.pairs[0].bytes_per_second, Some(400));
@@ -326,66 +328,66 @@ mod tests {
     }
 
     #[test]
-    fn an_expectation_that_was_too_low_is_no_end() {
+    fn exceeding_the_estimate_does_not_complete_a_transfer() {
         let mut tracker = Tracker::default();
-        tracker.note_transfers(OPERATION, &[transfer(5000)]);
+        tracker.record_transfers(OPERATION, &[transfer(5000)]);
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 0, 1, 999)]);
         let filled = Transfer { stage: TransferStage::Filled, ..transfer(5000) };
-        tracker.note_transfers(OPERATION, &[filled]);
+        tracker.record_transfers(OPERATION, &[filled]);
         assert_eq!(tracker.report(0, &operation(), &view(), None).permille, 1000);
     }
 
     #[test]
-    fn old_copies_and_other_operations_are_not_copied() {
+    fn ignores_cleanup_and_other_operations() {
         let mut tracker = Tracker::default();
         let dropping = Transfer { stage: TransferStage::Dropping, ..transfer(10) };
         let other = Transfer { operation: OperationId(9), ..transfer(10) };
-        tracker.note_transfers(OPERATION, &[dropping, other]);
+        tracker.record_transfers(OPERATION, &[dropping, other]);
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(report.pairs, []);
         assert_eq!(report.permille, 500, "then it is counted in partitions");
     }
 
     #[test]
-    fn what_is_taken_back_is_not_waited_for() {
+    fn reverted_partitions_are_not_counted() {
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation(), &view(), &ring());
+        tracker.record_ring(&operation(), &view(), &ring());
         let mut back = ring();
         back.partitions[1] = PartitionView { next: None, phase: Phase::Old, ..back.partitions[1].clone() };
-        tracker.note_ring(&operation(), &view(), &back);
+        tracker.record_ring(&operation(), &view(), &back);
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 1, 1, 1000)]);
     }
 
     #[test]
-    fn while_it_is_taken_back_what_moves_back_is_counted() {
+    fn cancellation_counts_partitions_moving_back() {
         let mut operation = operation();
         (operation.state, operation.joint, operation.settled) = (OperationState::Cancelling, 0, 1);
         let mut back = ring();
         back.partitions[0].next = Some([1, 2, 3].map(NodeId).into());
         back.partitions[1].next = None;
         let mut tracker = Tracker::default();
-        tracker.note_ring(&operation, &view(), &back);
+        tracker.record_ring(&operation, &view(), &back);
         let report = tracker.report(0, &operation, &view(), None);
         assert_eq!(pairs(&report), [("node-4 -> node-3".to_owned(), 0, 1, 0)]);
         assert_eq!((report.partitions_moved, report.permille), (1, 500));
         back.partitions[0] = back.partitions[2].clone();
-        tracker.note_ring(&operation, &view(), &back);
+        tracker.record_ring(&operation, &view(), &back);
         let report = tracker.report(1000, &operation, &view(), None);
         assert_eq!(pairs(&report), [("node-4 -> node-3".to_owned(), 1, 1, 1000)]);
     }
 
     #[test]
-    fn a_stall_is_named_as_long_as_it_lasts() {
+    fn stall_is_reported_until_it_ends() {
         let mut tracker = Tracker::default();
         let reason = "node-3 does not answer".to_owned();
         let stalled = Transfer { stage: TransferStage::Stalled { reason }, ..transfer(10) };
-        tracker.note_transfers(OPERATION, &[stalled]);
+        tracker.record_transfers(OPERATION, &[stalled]);
         let report = tracker.report(0, &operation(), &view(), Some(9000));
         assert_eq!(report.pairs[0].stalled.as_deref(), Some("node-3 does not answer"));
         assert!(report.text().ends_with("no response for 9s"), "{}", report.text());
-        tracker.note_transfers(OPERATION, &[transfer(10)]);
+        tracker.record_transfers(OPERATION, &[transfer(10)]);
         assert_eq!(tracker.report(0, &operation(), &view(), None).pairs[0].stalled, None);
         let mut paused = view();
         paused.limits.is_paused = true;

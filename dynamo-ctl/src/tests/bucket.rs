@@ -2,27 +2,30 @@
 
 use shared::error::Failure;
 use shared::id::BucketId;
-use shared::map::{Bucket, ConflictPolicy};
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::map::ConflictPolicy;
+use shared::wire::admin::BucketExpects;
+use shared::wire::control::Command;
+use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::fake::FakeCluster;
 
 fn with_carts(fixture: &FakeCluster) {
     fixture.with(|fake| {
-        let carts = Bucket { w: Some(3), ..Bucket::plain("carts".parse().unwrap()) };
+        let mut carts = BucketConfig::new("carts".parse().unwrap());
+        carts.w = Some(3);
         fake.buckets.insert(BucketId(0xca), carts);
     });
 }
 
 #[tokio::test]
-async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one() {
+async fn bucket_set_creates_or_updates() {
     let fixture = FakeCluster::new();
     with_carts(&fixture);
     let dry = fixture.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
     assert!(dry.out.starts_with("would create:\nbucket clicks\n"), "{dry:?}");
     assert!(dry.out.contains("\nttl           1h0m    bucket\n"), "{dry:?}");
     assert!(dry.err.contains("only the newest of concurrent writes"), "{dry:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 
     let created = fixture.run("bucket set clicks --conflicts lww --create -o json").await;
     assert_eq!(created.code, 0, "{created:?}");
@@ -32,13 +35,14 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
         (&json["after"]["id"], &json["after"]["conflict_policy"]),
         (&"0000000000000009".into(), &"lww".into())
     );
-    let patch = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
-    let wanted = Admin::SetBucket {
+    let mut patch = BucketConfigPatch::default();
+    patch.conflict_policy = Some(ConflictPolicy::Lww);
+    let wanted = Command::ConfigureBucket {
         name: "clicks".parse().unwrap(),
         expects: BucketExpects::Absent,
         patch: Box::new(patch),
     };
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(wanted));
+    assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));
 
     let changed = fixture.run("bucket set carts --w default --r 1 --ttl 1h").await;
     assert!(changed.out.starts_with("changed:\nbucket carts (00000000000000ca)\n"), "{changed:?}");
@@ -48,21 +52,22 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
         "{changed:?}"
     );
     assert!(changed.err.contains("existing values are not affected"), "{changed:?}");
-    let Some(Admin::SetBucket { expects, patch, .. }) = fixture.with(|fake| fake.told.pop()) else {
+    let Some(Command::ConfigureBucket { expects, patch, .. }) = fixture.with(|fake| fake.commands.pop())
+    else {
         panic!("not told")
     };
     assert_eq!((expects, patch.w, patch.r), (BucketExpects::Either, Some(None), Some(Some(1))));
 
     let same = fixture.run("bucket set carts --w 3").await;
     assert!(same.out.starts_with("unchanged:\n"), "{same:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()), "nobody was asked for nothing");
+    assert!(fixture.with(|fake| fake.commands.is_empty()), "nobody was asked for nothing");
 }
 
 #[tokio::test]
-async fn what_cannot_be_is_refused_before_anybody_is_asked() {
+async fn invalid_bucket_commands_send_no_admin_request() {
     let fixture = FakeCluster::new();
     with_carts(&fixture);
-    for (code, line, said) in [
+    for (code, line, expected) in [
         (5, "bucket set carts --create", "bucket carts already exists"),
         (4, "bucket set cart --no-create", "did you mean carts?"),
         (4, "bucket show cart", "did you mean carts?"),
@@ -73,9 +78,9 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
     ] {
         let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
-        assert!(ran.err.contains(said), "{line}: {ran:?}");
+        assert!(ran.err.contains(expected), "{line}: {ran:?}");
     }
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
     let reason = "the bucket default cannot be deleted".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
     assert_eq!(fixture.run("bucket delete default --confirm=default").await.code, 9);
@@ -85,9 +90,9 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
 async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
     let fixture = FakeCluster::new();
     with_carts(&fixture);
-    let unasked = fixture.run("bucket delete carts").await;
-    assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("hint: pass --confirm=carts to confirm"), "{unasked:?}");
+    let unconfirmed = fixture.run("bucket delete carts").await;
+    assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
+    assert!(unconfirmed.err.contains("hint: pass --confirm=carts to confirm"), "{unconfirmed:?}");
     assert_eq!(fixture.run("bucket delete carts --confirm=cart").await.code, 2);
     let dry = fixture.run("bucket delete carts --dry-run").await;
     assert!(
@@ -96,11 +101,14 @@ async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
         ),
         "{dry:?}"
     );
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 
     let deleted = fixture.run("bucket delete carts --confirm=carts -o json").await;
     assert_eq!((deleted.code, &deleted.json()["id"]), (0, &"00000000000000ca".into()), "{deleted:?}");
-    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::DeleteBucket { bucket: BucketId(0xca) }));
+    assert_eq!(
+        fixture.with(|fake| fake.commands.pop()),
+        Some(Command::DeleteBucket { bucket: BucketId(0xca) })
+    );
     assert_eq!(fixture.run("bucket list -o name").await.out, "default\n");
     let gone = fixture.run("get cart:42 --bucket carts").await;
     assert_eq!(gone.code, 4);
@@ -109,7 +117,7 @@ async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
 }
 
 #[tokio::test]
-async fn a_bucket_that_goes_while_it_is_listed_is_gone() {
+async fn bucket_deleted_during_listing_is_not_found() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.requests = Box::new(|_| Err(Failure::UnknownBucket)));
     let listed = fixture.run("keys").await;

@@ -9,10 +9,12 @@ use shared::error::Failure;
 use shared::id::{BucketId, NodeId};
 use shared::key::{Key, Value};
 use shared::level::Durability;
+use shared::map::ConflictPolicy;
 use shared::token::Token;
 use shared::wire::client::{Got, Put, Written};
 use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Query, Report};
+use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Verb};
 
 use crate::command::conflict::sample;
@@ -50,8 +52,8 @@ fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
         conflicts.sort_by_key(|conflict| Token::of(conflict.bucket, &conflict.key));
     }
     fixture.with(|fake| {
-        fake.looks = Box::new(move |number, look| match look {
-            Look::Conflicts(_) => Some(Ok(Seen::Conflicts(Box::new(ConflictsPage {
+        fake.queries = Box::new(move |number, query| match query {
+            Query::Conflicts(_) => Some(Ok(Report::Conflicts(Box::new(ConflictsPage {
                 conflicts: known[number].clone(),
                 next: None,
                 uncompared: 0,
@@ -107,7 +109,7 @@ fn script(fixture: &FakeCluster, name: &str, text: &str) {
 }
 
 #[tokio::test]
-async fn what_any_owner_knows_of_is_listed_once() {
+async fn conflicts_from_all_owners_are_deduplicated() {
     let fixture = two_members();
     index(&fixture, &["a", "b"], "c");
     let listed = fixture.run("conflict list -o json").await;
@@ -155,17 +157,17 @@ async fn what_any_owner_knows_of_is_listed_once() {
 }
 
 #[tokio::test]
-async fn a_part_of_the_ring_that_nobody_told_of_is_partly() {
+async fn conflict_list_is_partial_without_any_owner() {
     let fixture = two_members();
     index(&fixture, &["a"], "b");
     let silent = |silent: &'static [usize]| {
         fixture.with(|fake| {
-            let mut known = std::mem::replace(&mut fake.looks, Box::new(|_, _| None));
-            fake.looks = Box::new(move |number, look| match look {
-                Look::Conflicts(_) if silent.contains(&number) => {
+            let mut known = std::mem::replace(&mut fake.queries, Box::new(|_, _| None));
+            fake.queries = Box::new(move |number, query| match query {
+                Query::Conflicts(_) if silent.contains(&number) => {
                     Some(Err(Failure::Stopping { node: format!("node-{}", number + 1) }))
                 }
-                _ => known(number, look),
+                _ => known(number, query),
             });
         });
     };
@@ -181,7 +183,7 @@ async fn a_part_of_the_ring_that_nobody_told_of_is_partly() {
 }
 
 #[tokio::test]
-async fn siblings_are_shown_and_compared_also_where_nobody_can_trace() {
+async fn show_and_diff_work_without_tracing() {
     let fixture = two_members();
     keys(
         &fixture,
@@ -208,7 +210,7 @@ async fn siblings_are_shown_and_compared_also_where_nobody_can_trace() {
 }
 
 #[tokio::test]
-async fn what_was_read_is_replaced_and_nothing_else() {
+async fn resolve_replaces_only_the_siblings_read() {
     let fixture = two_members();
     let siblings: &[Option<&[u8]>] = &[Some(b"[1]"), Some(b"[2]")];
     let all = ["a", "b", "c", "d"].map(|key| (key, siblings));
@@ -243,7 +245,7 @@ async fn name_of(fixture: &FakeCluster, key: &str, place: usize) -> String {
 
 /// A write between `conflict show` and `conflict resolve` can change which sibling a number refers to.
 #[tokio::test]
-async fn a_sibling_that_came_after_the_look_is_not_replaced_by_the_one_that_is_kept() {
+async fn keep_rejects_a_stale_sibling_name() {
     let fixture = two_members();
     keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
     let eggs = name_of(&fixture, "cart", 1).await;
@@ -268,7 +270,7 @@ async fn a_sibling_that_arrives_meanwhile_survives_and_is_reported() {
 }
 
 #[tokio::test]
-async fn a_command_makes_the_value_or_leaves_everything_as_it_is() {
+async fn merge_command_resolves_or_writes_nothing() {
     let fixture = two_members();
     let written = keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
     script(&fixture, "fails", "cat; exit 9");
@@ -297,9 +299,9 @@ async fn many_keys_are_resolved_with_a_line_each() {
     let line = |key| format!("{{\"schema\":1,\"bucket\":\"default\",\"key\":{{\"utf8\":\"{key}\"}}}}\n");
     fs::write(fixture.path("keys"), ["a", "b", "c"].map(line).concat()).unwrap();
     let named = fixture.run("conflict resolve --from {}/keys --union --yes").await;
-    assert!(named.err.contains("use --from-format jsonl"), "they are no keys: {named:?}");
-    let unasked = fixture.run("conflict resolve --from {}/keys --union").await;
-    assert_eq!(unasked.code, 2, "nobody can be asked: {unasked:?}");
+    assert!(named.err.contains("use --format jsonl"), "they are no keys: {named:?}");
+    let unconfirmed = fixture.run("conflict resolve --from {}/keys --union").await;
+    assert_eq!(unconfirmed.code, 2, "nobody can be asked: {unconfirmed:?}");
     assert_eq!(values(&written), []);
 
     let partly =
@@ -320,4 +322,33 @@ async fn many_keys_are_resolved_with_a_line_each() {
     assert!(table.out.contains("sibling 2 is not valid JSON"), "{table:?}");
     fs::write(fixture.path("keys"), "").unwrap();
     assert_eq!(fixture.run("conflict resolve --from {}/keys --union --yes").await.code, 0);
+}
+
+#[tokio::test]
+async fn a_bucket_becomes_linearizable_only_if_every_node_reports_no_siblings() {
+    for (failing, code) in [(Some(1), 9), (None, 0)] {
+        let fixture = two_members();
+        fixture.with(|fake| {
+            fake.buckets.get_mut(&BucketId(1)).unwrap().conflict_policy = ConflictPolicy::Lww;
+            fake.queries = Box::new(move |number, query| match query {
+                Query::Status => {
+                    let mut report = NodeReport::default();
+                    report.whoami = crate::form::sample::whoami(number as u64 + 1);
+                    Some(Ok(Report::Status(Box::new(report))))
+                }
+                Query::Conflicts(_) if failing == Some(number) => {
+                    Some(Err(Failure::Busy { node: "node-2".into() }))
+                }
+                Query::Conflicts(_) => {
+                    let page = ConflictsPage { conflicts: Vec::new(), next: None, uncompared: 0 };
+                    Some(Ok(Report::Conflicts(Box::new(page))))
+                }
+                _ => None,
+            });
+        });
+        let ran = fixture.run("bucket set default --linearizable").await;
+        assert_eq!(ran.code, code, "{ran:?}");
+        assert_eq!(ran.err.contains("cannot check node-2 for siblings"), failing.is_some(), "{ran:?}");
+        assert_eq!(fixture.with(|fake| fake.commands.is_empty()), failing.is_some());
+    }
 }

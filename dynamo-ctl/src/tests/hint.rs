@@ -2,9 +2,9 @@
 
 use shared::error::Failure;
 use shared::id::NodeId;
-use shared::wire::admin::Admin;
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::hint::{HintDrop, HintsKept, HintsView};
-use shared::wire::look::{Liveness, Look, Seen};
+use shared::wire::status::Liveness;
 
 use crate::fake::FakeCluster;
 use crate::form::sample;
@@ -27,16 +27,16 @@ fn drop(stays: u64, ended: bool) -> HintDrop {
 }
 
 /// Sets the hints that the two live nodes report.
-fn tell(fixture: &FakeCluster, views: [HintsView; 2]) {
+fn set_hints(fixture: &FakeCluster, views: [HintsView; 2]) {
     fixture.with(|fake| {
-        fake.looks = Box::new(move |number, look| {
-            let Look::Hints = look else { return None };
-            Some(Ok(Seen::Hints(Box::new(views[number].clone()))))
+        fake.queries = Box::new(move |number, query| {
+            let Query::Hints = query else { return None };
+            Some(Ok(Report::Hints(Box::new(views[number].clone()))))
         });
     });
 }
 
-fn keeping(counts: [u64; 2], drops: &[HintDrop]) -> [HintsView; 2] {
+fn hint_views(counts: [u64; 2], drops: &[HintDrop]) -> [HintsView; 2] {
     counts.map(|count| HintsView {
         kept: if count > 0 { vec![kept(3, count)] } else { Vec::new() },
         drops: drops.to_vec(),
@@ -44,9 +44,9 @@ fn keeping(counts: [u64; 2], drops: &[HintDrop]) -> [HintsView; 2] {
 }
 
 #[tokio::test]
-async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
+async fn hint_list_groups_hints_by_owner() {
     let fixture = FakeCluster::new();
-    tell(&fixture, keeping([2, 7], &[]));
+    set_hints(&fixture, hint_views([2, 7], &[]));
     let list = fixture.run("hint list").await;
     assert_eq!(list.code, 3, "node-3 does not answer: {list:?}");
     assert!(list.out.contains("node-3  down    9      900B   over 1m1s  node-1 2, node-2 7"), "{list:?}");
@@ -64,31 +64,31 @@ async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
 }
 
 #[tokio::test]
-async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
+async fn hint_send_delivers_or_explains_why_not() {
     let fixture = FakeCluster::new();
-    tell(&fixture, keeping([2, 7], &[]));
+    set_hints(&fixture, hint_views([2, 7], &[]));
     let dry = fixture.run("hint send --from node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
     let stays = fixture.run("hint send --owner node-3 --from node-1").await;
     assert_eq!(stays.code, 3, "{stays:?}");
     assert!(
         stays.err.contains("error: 2 hints still pending\ncause: on node-1 for node-3: node-3 is down\n")
     );
-    assert_eq!(fixture.with(|fake| fake.told.clone()), [Admin::SendHints { owner: Some(NodeId(3)) }]);
+    assert_eq!(fixture.with(|fake| fake.commands.clone()), [Command::SendHints { owner: Some(NodeId(3)) }]);
 
     fixture.with(|fake| fake.view.nodes[2].liveness = Some(Liveness::Up));
     let late = fixture.run("hint send --from node-1 --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.err.contains("error: 2 hints not delivered yet\n"), "{late:?}");
     // The hints are delivered by the second poll.
-    let mut looks = 0;
+    let mut queries = 0;
     fixture.with(|fake| {
-        fake.looks = Box::new(move |_, look| {
-            let Look::Hints = look else { return None };
-            looks += 1;
-            let [first, _] = keeping([if looks == 1 { 2 } else { 0 }, 0], &[]);
-            Some(Ok(Seen::Hints(Box::new(first))))
+        fake.queries = Box::new(move |_, query| {
+            let Query::Hints = query else { return None };
+            queries += 1;
+            let [first, _] = hint_views([if queries == 1 { 2 } else { 0 }, 0], &[]);
+            Some(Ok(Report::Hints(Box::new(first))))
         });
     });
     let sent = fixture.run("hint send --from node-1 -o json").await;
@@ -96,33 +96,33 @@ async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
 }
 
 #[tokio::test]
-async fn giving_up_wants_the_owners_name_and_says_what_stays() {
+async fn hint_drop_requires_confirmation_and_reports_leftovers() {
     let fixture = FakeCluster::new();
-    tell(&fixture, keeping([2, 7], &[]));
-    let unasked = fixture.run("hint drop --owner node-3 --from node-1").await;
-    assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("copies 2 hints for node-3 to the other replicas"), "{unasked:?}");
+    set_hints(&fixture, hint_views([2, 7], &[]));
+    let unconfirmed = fixture.run("hint drop --owner node-3 --from node-1").await;
+    assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
+    assert!(unconfirmed.err.contains("copies 2 hints for node-3 to the other replicas"), "{unconfirmed:?}");
     let answers = fixture.run("hint drop --owner node-2 --confirm=node-2").await;
     assert_eq!(answers.code, 9, "{answers:?}");
     assert!(answers.err.contains("`dynamo-ctl hint send --owner node-2`"), "{answers:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 
-    tell(&fixture, keeping([1, 0], &[drop(1, true)]));
+    set_hints(&fixture, hint_views([1, 0], &[drop(1, true)]));
     let some = fixture.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
     assert_eq!(some.code, 3, "{some:?}");
     assert!(some.err.contains("fewer than 2 other owners"), "{some:?}");
     assert!(some.err.contains("--accept-loss to drop them anyway"), "{some:?}");
-    tell(&fixture, keeping([2, 0], &[drop(0, true)]));
+    set_hints(&fixture, hint_views([2, 0], &[drop(0, true)]));
     let line = "hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3 -o json";
     let lost = fixture.run(line).await;
     assert_eq!((lost.code, &lost.json()["items"][0]["outcome"]), (0, &"done".into()), "{lost:?}");
     assert!(lost.err.contains("will be LOST"), "{lost:?}");
-    let told = fixture.with(|fake| std::mem::take(&mut fake.told));
-    let give_up = |accepts_loss| Admin::DropHints { owner: NodeId(3), accepts_loss };
-    assert_eq!(told, [give_up(false), give_up(true)]);
+    let received = fixture.with(|fake| std::mem::take(&mut fake.commands));
+    let drop_hints = |accepts_loss| Command::DropHints { owner: NodeId(3), accepts_loss };
+    assert_eq!(received, [drop_hints(false), drop_hints(true)]);
 
     // The owner is expected to be down, so its missing report is not a failure.
-    tell(&fixture, keeping([2, 2], &[drop(0, true)]));
+    set_hints(&fixture, hint_views([2, 2], &[drop(0, true)]));
     let dry = fixture.run("hint drop --owner node-3 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
     let all = fixture.run("hint drop --owner node-3 --confirm=node-3").await;

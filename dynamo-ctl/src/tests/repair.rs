@@ -8,49 +8,49 @@ use shared::error::Failure;
 use shared::id::{BucketId, NodeId};
 use shared::key::{Key, Value};
 use shared::level::Durability;
-use shared::map::{Bucket, ConflictPolicy};
+use shared::map::ConflictPolicy;
 use shared::token::PartitionId;
-use shared::wire::admin::Admin;
 use shared::wire::client::{ClockEntry, Got, Sibling, Written};
 use shared::wire::conflict::Circumstances;
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, RepairStatus, Scope, Task};
 use shared::wire::rpc::{Answer, Verb};
+use shared::wire::settings::BucketConfig;
 
 use crate::fake::FakeCluster;
 use crate::form::sample;
 use crate::units::now_ms;
 
 /// Makes each node report these statuses in order, then repeat the last one.
-fn tell(fixture: &FakeCluster, statuses: Vec<RepairStatus>) {
+fn set_statuses(fixture: &FakeCluster, statuses: Vec<RepairStatus>) {
     fixture.with(|fake| {
         let mut left = [VecDeque::from(statuses.clone()), VecDeque::from(statuses)];
-        fake.looks = Box::new(move |number, look| {
-            let Look::Repair = look else { return None };
+        fake.queries = Box::new(move |number, query| {
+            let Query::Repair = query else { return None };
             let left = left.get_mut(number)?;
             let status = if left.len() > 1 { left.pop_front() } else { left.front().cloned() };
-            Some(Ok(Seen::Repair(Box::new(status?))))
+            Some(Ok(Report::Repair(Box::new(status?))))
         });
     });
 }
 
 #[tokio::test]
-async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
+async fn repair_starts_on_selected_nodes_and_reports_unreachable_ones() {
     let fixture = FakeCluster::new();
     let dry = fixture.run("repair start --partition 2 --dry-run -o name").await;
     assert_eq!((dry.code, dry.out.as_str()), (0, "node-1\nnode-2\nnode-3\n"), "{dry:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 
     let partly = fixture.run("repair start").await;
     assert_eq!(partly.code, 3, "node-3 is down: {partly:?}");
     assert!(partly.out.starts_with("repair of all data\nNODE    OUTCOME"), "{partly:?}");
     assert!(partly.err.contains("error: 1 of 3 nodes failed to start the task\n"), "{partly:?}");
     assert!(partly.err.contains("check progress with `dynamo-ctl repair status`"), "{partly:?}");
-    let mut asked = fixture.with(|fake| std::mem::take(&mut fake.told_at));
+    let mut asked = fixture.with(|fake| std::mem::take(&mut fake.command_targets));
     asked.sort_unstable();
     assert_eq!(asked, [0, 1]);
 
-    fixture.with(|fake| fake.told.clear());
+    fixture.with(|fake| fake.commands.clear());
     let line = "repair start --node node-1 node-2 --peer node-2 --bucket default --partition 0 -o jsonl";
     let one = fixture.run(line).await;
     assert_eq!(one.code, 0, "{one:?}");
@@ -60,12 +60,12 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
     );
     let scope = Scope { bucket: Some(BucketId(1)), partition: Some(PartitionId(0)), peer: Some(NodeId(2)) };
     assert_eq!(
-        fixture.with(|fake| fake.told.clone()),
-        [Admin::Repair(scope)],
+        fixture.with(|fake| fake.commands.clone()),
+        [Command::Repair(scope)],
         "nobody is compared with himself"
     );
 
-    for (code, line, said) in [
+    for (code, line, expected) in [
         (4, "repair start --bucket defualt", "did you mean default?"),
         (4, "repair start --node node-9", "did you mean node-"),
         (4, "repair start --peer nobody", "node `nobody` not found"),
@@ -75,18 +75,18 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
     ] {
         let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
-        assert!(ran.err.contains(said), "{line}: {ran:?}");
+        assert!(ran.err.contains(expected), "{line}: {ran:?}");
     }
 }
 
 #[tokio::test]
-async fn tasks_are_waited_for_and_what_they_found_is_told() {
+async fn waits_for_tasks_and_reports_results() {
     let fixture = FakeCluster::new();
     let running = sample::repair().tasks[0].clone();
     let with = |task: &Task| RepairStatus { tasks: vec![task.clone()], ..RepairStatus::default() };
     let half = Task { done: 8, stalled: Some("node-3 is down".into()), ..running.clone() };
     let done = Task { done: 16, ended_ms: Some(sample::NOON_MS), damaged: 2, refilled: 2, ..running.clone() };
-    tell(&fixture, vec![with(&running), with(&half), with(&done)]);
+    set_statuses(&fixture, vec![with(&running), with(&half), with(&done)]);
     let waited = fixture.run("repair verify --node node-1 node-2 --wait --progress plain").await;
     assert_eq!(waited.code, 0, "{waited:?}");
     assert!(
@@ -97,18 +97,18 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
     assert!(waited.out.contains("done     100.0%"), "{waited:?}");
 
     let left = Task { refilled: 1, ..done };
-    tell(&fixture, vec![with(&left)]);
-    let damaged = fixture.run("repair verify --node node-1 --wait --progress none -o json").await;
+    set_statuses(&fixture, vec![with(&left)]);
+    let corrupt = fixture.run("repair verify --node node-1 --wait --progress none -o json").await;
     assert_eq!(
-        (damaged.code, &damaged.json()["items"][0]["told"]["damaged"]),
+        (corrupt.code, &corrupt.json()["items"][0]["told"]["damaged"]),
         (10, &2.into()),
-        "{damaged:?}"
+        "{corrupt:?}"
     );
-    tell(&fixture, vec![with(&running), RepairStatus::default()]);
+    set_statuses(&fixture, vec![with(&running), RepairStatus::default()]);
     let lost = fixture.run("repair verify --node node-1 --wait --progress none").await;
     assert_eq!(lost.code, 3, "{lost:?}");
     assert!(lost.err.contains("cause: node-1: aborted: the node restarted\n"), "{lost:?}");
-    tell(&fixture, vec![with(&half)]);
+    set_statuses(&fixture, vec![with(&half)]);
     let late = fixture.run("repair verify --node node-1 --wait --progress none --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.err.contains("cause: node-1 is stalled: node-3 is down\n"), "{late:?}");
@@ -116,9 +116,9 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
 }
 
 #[tokio::test]
-async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
+async fn repair_status_reports_purge_blockers_and_unreachable_nodes() {
     let fixture = FakeCluster::new();
-    tell(&fixture, vec![sample::repair()]);
+    set_statuses(&fixture, vec![sample::repair()]);
     let status = fixture.run("repair status").await;
     assert_eq!(status.code, 3, "node-3 is down: {status:?}");
     let lines: Vec<&str> = status.out.lines().collect();
@@ -153,10 +153,10 @@ fn value(text: &str, expires_ms: Option<u64>) -> QuarantinedValue {
 }
 
 /// Sets the quarantined records of the two live nodes, served one per page.
-fn set_aside(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
+fn set_quarantined(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
     fixture.with(|fake| {
-        fake.looks = Box::new(move |number, look| {
-            let Look::Quarantine { after, .. } = look else { return None };
+        fake.queries = Box::new(move |number, query| {
+            let Query::Quarantine { after, .. } = query else { return None };
             let of = |record: &Quarantined| (record.bucket, record.key.clone());
             let place = match after {
                 None => 0,
@@ -164,7 +164,7 @@ fn set_aside(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
             };
             let record = records[number].get(place).cloned();
             let next = record.as_ref().filter(|_| place + 1 < records[number].len()).map(of);
-            Some(Ok(Seen::Quarantine(Box::new(QuarantinePage {
+            Some(Ok(Report::Quarantine(Box::new(QuarantinePage {
                 records: record.into_iter().collect(),
                 next,
             }))))
@@ -213,10 +213,13 @@ fn store(fixture: &FakeCluster) {
 }
 
 #[tokio::test]
-async fn what_was_set_aside_is_listed_page_by_page() {
+async fn quarantine_list_reads_all_pages() {
     let fixture = FakeCluster::new();
-    let damaged = Quarantined { values: Vec::new(), ..record(1, "b", &[]) };
-    set_aside(&fixture, [vec![record(1, "a", &["milk"]), damaged], vec![record(7, "a", &["eggs", "bread"])]]);
+    let corrupt = Quarantined { values: Vec::new(), ..record(1, "b", &[]) };
+    set_quarantined(
+        &fixture,
+        [vec![record(1, "a", &["milk"]), corrupt], vec![record(7, "a", &["eggs", "bread"])]],
+    );
     let listed = fixture.run("repair quarantine list").await;
     assert_eq!(listed.code, 3, "node-3 is down: {listed:?}");
     assert_eq!(
@@ -232,7 +235,7 @@ async fn what_was_set_aside_is_listed_page_by_page() {
         (0, &"bread".into()),
         "{one:?}"
     );
-    set_aside(&fixture, [Vec::new(), Vec::new()]);
+    set_quarantined(&fixture, [Vec::new(), Vec::new()]);
     let silent = fixture.run("repair quarantine list").await;
     assert_eq!(
         (silent.code, silent.err.contains("no quarantined records")),
@@ -242,7 +245,7 @@ async fn what_was_set_aside_is_listed_page_by_page() {
 }
 
 #[tokio::test]
-async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
+async fn quarantine_restore_skips_expired_values_and_keeps_ttls() {
     let fixture = FakeCluster::new();
     store(&fixture);
     let puts = Arc::new(Mutex::new(Vec::new()));
@@ -259,7 +262,7 @@ async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
     });
     let in_an_hour = now_ms() + 3_600_000;
     let values = vec![value("old", Some(1)), value("young", Some(in_an_hour)), value("for ever", None)];
-    set_aside(&fixture, [vec![Quarantined { values, ..record(1, "session", &[]) }], Vec::new()]);
+    set_quarantined(&fixture, [vec![Quarantined { values, ..record(1, "session", &[]) }], Vec::new()]);
     let restored = fixture.run("repair quarantine restore session -o json").await;
     let item = &restored.json()["items"][0];
     assert_eq!((restored.code, &item["outcome"]), (0, &"restored".into()), "{restored:?}");
@@ -270,15 +273,15 @@ async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
 }
 
 #[tokio::test]
-async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten() {
+async fn quarantine_restore_adds_siblings_then_drops_the_record() {
     let fixture = FakeCluster::new();
     store(&fixture);
     let (two, same) = (record(1, "there", &["milk", "eggs"]), record(1, "there", &["milk"]));
-    set_aside(&fixture, [vec![two], vec![same]]);
+    set_quarantined(&fixture, [vec![two], vec![same]]);
     let dry = fixture.run("repair quarantine restore there --node node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
     assert!(dry.out.contains("node-1  would restore  1"), "the milk is there: {dry:?}");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
 
     fixture.with(|fake| fake.view.nodes.remove(2));
     let restored = fixture.run("repair quarantine restore there -o json").await;
@@ -286,9 +289,9 @@ async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten(
     let item = &restored.json()["items"][0];
     assert_eq!((&item["outcome"], &item["values_put"]), (&"restored".into(), &1.into()));
     let keys = vec![(BucketId(1), Key::new("there").unwrap())];
-    let dropped = Admin::DropQuarantined { keys };
-    assert_eq!(fixture.with(|fake| fake.told.clone()), [dropped.clone(), dropped]);
-    assert_eq!(fixture.with(|fake| fake.told_at.clone()), [0, 1]);
+    let dropped = Command::DropQuarantined { keys };
+    assert_eq!(fixture.with(|fake| fake.commands.clone()), [dropped.clone(), dropped]);
+    assert_eq!(fixture.with(|fake| fake.command_targets.clone()), [0, 1]);
 
     let absent = fixture.run("repair quarantine restore elsewhere").await;
     assert_eq!(absent.code, 4, "{absent:?}");
@@ -296,23 +299,24 @@ async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten(
 }
 
 #[tokio::test]
-async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
+async fn failed_restores_stay_quarantined() {
     let fixture = FakeCluster::new();
     store(&fixture);
     fixture.with(|fake| {
-        let own = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain("newest".parse().unwrap()) };
+        let mut own = BucketConfig::new("newest".parse().unwrap());
+        own.conflict_policy = ConflictPolicy::Lww;
         fake.buckets.insert(BucketId(2), own);
         fake.view.nodes.remove(2);
     });
-    let damaged = Quarantined { values: Vec::new(), ..record(1, "broken", &[]) };
+    let corrupt = Quarantined { values: Vec::new(), ..record(1, "broken", &[]) };
     let records = vec![
         record(1, "full", &["x"]),
         record(1, "new", &["x"]),
-        damaged,
+        corrupt,
         record(2, "there", &["older"]),
         record(7, "gone", &["x"]),
     ];
-    set_aside(&fixture, [records, Vec::new()]);
+    set_quarantined(&fixture, [records, Vec::new()]);
     let restored = fixture.run("repair quarantine restore --all -o json").await;
     assert_eq!(restored.code, 3, "{restored:?}");
     let json = restored.json();
@@ -330,7 +334,7 @@ async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
     assert_eq!(outcome("there"), wanted("failed", "would-replace"));
     assert_eq!(outcome("gone"), wanted("failed", "unknown-bucket"));
     let keys = vec![(BucketId(1), Key::new("new").unwrap())];
-    assert_eq!(fixture.with(|fake| fake.told.clone()), [Admin::DropQuarantined { keys }]);
+    assert_eq!(fixture.with(|fake| fake.commands.clone()), [Command::DropQuarantined { keys }]);
 
     let one = fixture.run("repair quarantine restore there --bucket newest").await;
     assert_eq!(one.code, 5, "{one:?}");
@@ -338,19 +342,22 @@ async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
 }
 
 #[tokio::test]
-async fn what_was_set_aside_is_forgotten_only_with_consent() {
+async fn quarantine_drop_requires_confirmation() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.view.nodes.remove(2));
-    set_aside(&fixture, [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]]);
-    let unasked = fixture.run("repair quarantine drop --all").await;
-    assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("hint: pass --yes to confirm"), "{unasked:?}");
+    set_quarantined(
+        &fixture,
+        [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]],
+    );
+    let unconfirmed = fixture.run("repair quarantine drop --all").await;
+    assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
+    assert!(unconfirmed.err.contains("hint: pass --yes to confirm"), "{unconfirmed:?}");
     assert_eq!(fixture.run("repair quarantine drop --all --dry-run -o name").await.out, "a\nb\n");
-    assert!(fixture.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.commands.is_empty()));
     let dropped = fixture.run("repair quarantine drop b --yes").await;
     assert_eq!(dropped.code, 0, "{dropped:?}");
     assert!(dropped.out.contains("node-2, node-1  dropped"), "{dropped:?}");
-    assert_eq!(fixture.with(|fake| fake.told_at.clone()), [0, 1]);
+    assert_eq!(fixture.with(|fake| fake.command_targets.clone()), [0, 1]);
     let reason = "the store is busy".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
     let refused = fixture.run("repair quarantine drop --all --yes").await;

@@ -21,7 +21,7 @@ fn answer(fixture: &FakeCluster, trace: Trace) {
 }
 
 #[tokio::test]
-async fn a_trace_tells_what_happened_and_not_the_value() {
+async fn trace_shows_events_without_the_value() {
     let fixture = FakeCluster::new();
     answer(&fixture, read());
     let traced = fixture.run("trace cart:42").await;
@@ -47,7 +47,7 @@ async fn a_trace_tells_what_happened_and_not_the_value() {
 }
 
 #[tokio::test]
-async fn a_request_that_failed_is_told_and_ends_as_it_would_have() {
+async fn failed_trace_keeps_the_exit_status_of_the_request() {
     let fixture = FakeCluster::new();
     let result = Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });
     let events = read().events[..4].to_vec();

@@ -6,7 +6,7 @@ use crate::fake::{FakeCluster, Step};
 use crate::form::sample;
 
 #[tokio::test]
-async fn what_is_waited_for_comes_or_does_not() {
+async fn until_succeeds_or_times_out() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| {
         fake.view.operations = vec![sample::operation()];
@@ -34,7 +34,7 @@ async fn what_is_waited_for_comes_or_does_not() {
 }
 
 #[tokio::test]
-async fn a_pipe_gets_a_json_line_a_look_unless_something_else_is_asked_for() {
+async fn watch_defaults_to_json_on_a_pipe() {
     let fixture = FakeCluster::new();
     let watched = fixture.run("node list --watch=10ms --until .cluster==\"prod\"").await;
     assert_eq!(watched.code, 0, "{watched:?}");
@@ -44,7 +44,7 @@ async fn a_pipe_gets_a_json_line_a_look_unless_something_else_is_asked_for() {
 }
 
 #[tokio::test]
-async fn what_is_waited_for_is_judged_by_what_programs_see() {
+async fn until_evaluates_the_json_output() {
     let fixture = FakeCluster::new();
     let ring = fixture.run("ring show --until .moving==1").await;
     assert_eq!(ring.code, 0, "the table has no such field: {ring:?}");
@@ -52,7 +52,7 @@ async fn what_is_waited_for_is_judged_by_what_programs_see() {
 }
 
 #[tokio::test]
-async fn filters_and_columns_are_for_every_command() {
+async fn filters_and_columns_apply_to_any_command() {
     let fixture = FakeCluster::new();
     let names = fixture.run("node list --jq .items[].name").await;
     assert_eq!((names.code, names.out.as_str()), (0, "node-1\nnode-2\nnode-3\nnode-4\n"));

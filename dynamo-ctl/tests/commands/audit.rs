@@ -10,7 +10,7 @@ fn json(output: &Output) -> Value {
 }
 
 #[test]
-fn changes_are_listed_and_a_changed_line_is_found() {
+fn audit_lists_changes_and_detects_tampering() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "2", "--partitions", "16"]);
     let listed = json(&lab.ctl(&["audit", "list", "-o", "json"]).expect_code(0));
@@ -49,12 +49,14 @@ fn changes_are_listed_and_a_changed_line_is_found() {
     let unknown = lab.ctl(&["audit", "list", "--node", "node-9"]).expect_code(4);
     assert!(unknown.stderr.contains("node `node-9` not found"), "{}", unknown.stderr);
 
-    let founder = [1, 2].map(|n| cluster.node(n).join("data/audit.jsonl"));
-    let founder =
-        founder.iter().find(|file| fs::read_to_string(file).unwrap().contains("create cluster")).unwrap();
-    let text = fs::read_to_string(founder).unwrap();
-    let touched = text.replacen("admin dev", "admin eve", 1);
-    fs::write(founder, touched).unwrap();
+    let bootstrap_log = [1, 2].map(|n| cluster.node(n).join("data/audit.jsonl"));
+    let bootstrap_log = bootstrap_log
+        .iter()
+        .find(|file| fs::read_to_string(file).unwrap().contains("create cluster"))
+        .unwrap();
+    let text = fs::read_to_string(bootstrap_log).unwrap();
+    let tampered = text.replacen("admin dev", "admin eve", 1);
+    fs::write(bootstrap_log, tampered).unwrap();
     let broken = lab.ctl(&["audit", "list", "--verify"]).expect_code(10).text().to_owned();
     assert!(broken.contains("hash chain broken: line 2 or the next"), "{broken}");
     let lines = lab.ctl(&["audit", "list", "--verify", "-o", "jsonl"]).expect_code(10).text().to_owned();

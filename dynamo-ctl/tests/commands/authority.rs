@@ -8,7 +8,7 @@ use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
 
 /// Writes to every replica, and reads from every one.
-fn use_all(site: &Site, step: &Step, number: usize) {
+fn check_read_write(site: &Site, step: &Step, number: usize) {
     let (value, what) = (number.to_string(), format!("after {}$ {}", step.machine, step.command));
     let put = site.lab.ctl(&["put", "--update", "steps", &value, "--w", "3"]);
     assert_eq!(put.code, 0, "{what}: {}", put.stderr);
@@ -24,7 +24,7 @@ fn restart(site: &Site, machine: &str) {
 }
 
 #[test]
-fn the_page_leads_to_another_authority_and_every_request_is_served_on_the_way() {
+fn documented_ca_rotation_causes_no_downtime() {
     let site = Site::new();
     let of_three = |step: &Step| step.machine != "d" && !step.command.contains("node-d");
     steps(FIRST_CLUSTER).iter().take_while(|step| of_three(step)).for_each(|step| site.follow(step));
@@ -34,7 +34,7 @@ fn the_page_leads_to_another_authority_and_every_request_is_served_on_the_way() 
     assert!(page.len() > 25, "the page has lost its commands");
     for (number, step) in page.iter().enumerate() {
         site.follow(step);
-        use_all(&site, step, number);
+        check_read_write(&site, step, number);
         // At this point, the nodes have certificates from both CAs.
         if step.machine == "b" && step.command.starts_with("systemctl") {
             restart(&site, "b");
@@ -56,7 +56,7 @@ fn expect(lab: &Lab, code: i32, line: &str) -> Output {
 }
 
 #[test]
-fn what_an_authority_issues_ends_with_it_and_who_asks_for_longer_is_told() {
+fn certificate_lifetime_is_capped_by_the_ca() {
     let lab = Lab::new();
     expect(&lab, 0, "cert init --dir old --no-passphrase --days 2");
     let issue = "cert issue --dir old --role admin --name ann --days 365 --out ann -o json";

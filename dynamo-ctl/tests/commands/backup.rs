@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::{Child, Stdio};
 
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, Output, await_until, disk};
 use serde_json::{Value, json};
 
@@ -52,12 +52,12 @@ fn start_backup(lab: &Lab, options: &str) -> Child {
     let mut command = lab.command("dynamo-ctl");
     command.args(["backup", "create", "backups"]).args(options.split(' ')).stdout(Stdio::null());
     let child = command.spawn().unwrap();
-    assert!(await_until(PATIENCE, || lab.path().join("backups/unfinished.json").exists()));
+    assert!(await_until(TIMEOUT, || lab.path().join("backups/unfinished.json").exists()));
     child
 }
 
 #[test]
-fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
+fn lost_cluster_is_restored_onto_new_nodes() {
     let (old, new) = (Lab::new(), Lab::new());
     let mut cluster = old.dev(&["--partitions", "16"]);
     fill(&old);
@@ -89,7 +89,7 @@ fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
     );
     drop(cluster);
 
-    disk::copy_folder(&old.path().join("backups"), &new.path().join("backups"));
+    disk::copy_dir(&old.path().join("backups"), &new.path().join("backups"));
     ctl(&new, 0, "backup prune backups --keep-last 1 --yes");
     assert_eq!(ctl(&new, 0, "backup verify backups -o name").text().trim(), second["id"]);
     let _cluster = new.dev(&["--nodes", "4", "--partitions", "32"]);
@@ -98,12 +98,12 @@ fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
     // Simulate an interrupted first attempt.
     ctl(&new, 0, "restore backups --prefix k3");
     ctl(&new, 0, "restore backups");
-    assert!(await_until(PATIENCE, || contents(&new) == before), "{}", contents(&new));
+    assert!(await_until(TIMEOUT, || contents(&new) == before), "{}", contents(&new));
     assert_eq!(ctl(&new, 0, "bucket show carts --jq .siblings_max").text(), "7\n");
 }
 
 #[test]
-fn a_restore_undoes_nothing_unless_asked_and_uses_nothing_damaged() {
+fn restore_keeps_newer_changes_and_rejects_corrupt_layers() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     fill(&lab);
@@ -156,7 +156,7 @@ fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
     assert_ne!(lab.bash("dynamo-ctl backup create other --timeout 2s --retry-for 3s").code, 0);
     cluster.restart(2);
     cluster.restart(3);
-    assert!(await_until(PATIENCE, || [0, 4]
+    assert!(await_until(TIMEOUT, || [0, 4]
         .contains(&lab.bash("dynamo-ctl bucket delete doomed --confirm doomed").code)));
     assert!(backup.wait().unwrap().success());
     let saved = records(&lab, "backup cat backups");
@@ -217,7 +217,7 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     ctl(&lab, 0, "bucket set carts --create && dynamo-ctl put -b carts old v --w 3");
     // Takes a backup, compares it with the cluster, and returns how many keys it read.
     let backup = || -> u32 {
-        let said = ctl(&lab, 0, "backup create backups -v").stderr;
+        let stderr = ctl(&lab, 0, "backup create backups -v").stderr;
         let [saved, live] = ["backup cat backups", "export --all-buckets"].map(|line| {
             sorted_lines(records(&lab, line).iter().map(|record| {
                 let values: Vec<_> = siblings(record).map(|one| &one["value"]).collect();
@@ -229,10 +229,10 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
             rows(&lab, 0, "backup list backups").as_array().unwrap().last().unwrap()["keys"],
             saved.lines().count()
         );
-        said.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
+        stderr.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
     };
     assert_eq!(backup(), 401);
-    assert!(await_until(PATIENCE, || backup() == 0));
+    assert!(await_until(TIMEOUT, || backup() == 0));
 
     ctl(&lab, 0, "delete k1 && dynamo-ctl put k2 other --update && dynamo-ctl put k3 sibling");
     ctl(&lab, 0, "bucket delete carts --confirm carts && dynamo-ctl bucket set carts --create");
@@ -240,7 +240,7 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     assert!(backup() >= 3);
 
     ctl(&lab, 0, "put brief v --ttl 3s --w 3 && dynamo-ctl backup create backups");
-    assert!(await_until(PATIENCE, || lab.bash("dynamo-ctl get brief").code == 4));
+    assert!(await_until(TIMEOUT, || lab.bash("dynamo-ctl get brief").code == 4));
     backup();
 
     lab.bash(

@@ -20,7 +20,7 @@ fn timeline(lab: &Lab, file: &str) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn a_load_is_measured_and_cleaned_up_after() {
+fn bench_measures_load_and_cleans_up() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     let bench = |code: i32, line: &str| -> Value {
@@ -104,8 +104,8 @@ fn a_load_is_measured_and_cleaned_up_after() {
     let line: Vec<&str> = line.into_iter().chain(["--cleanup"]).collect();
     let failed = lab.ctl(&line).expect_code(6);
     assert!(failed.text().contains("4 failed: "), "{}", failed.text());
-    let said = "note: some of keys c:0 to c:1 may remain in bucket default\nerror: ";
-    assert!(failed.stderr.starts_with(said), "{}", failed.stderr);
+    let expected = "note: some of keys c:0 to c:1 may remain in bucket default\nerror: ";
+    assert!(failed.stderr.starts_with(expected), "{}", failed.stderr);
     let not_looked =
         lab.ctl(&["bench", "--keys", "2", "--prefix", "c:", "--timeout", "500ms"]).expect_code(6);
     assert!(not_looked.stderr.starts_with("error: "), "nothing was written: {}", not_looked.stderr);
@@ -118,7 +118,7 @@ fn a_load_is_measured_and_cleaned_up_after() {
 }
 
 #[test]
-fn a_timeline_that_breaks_off_is_named_and_the_figures_are_told_all_the_same() {
+fn timeline_write_error_still_reports_results() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     let pipe = lab.path().join("pipe.csv");
@@ -129,6 +129,6 @@ fn a_timeline_that_breaks_off_is_named_and_the_figures_are_told_all_the_same() {
     let broken = lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(1);
     assert!(reader.join().unwrap().unwrap().unwrap().starts_with("began_us,"));
     assert!(broken.stderr.contains("pipe.csv"), "{}", broken.stderr);
-    let told: Value = serde_json::from_slice(&broken.stdout).unwrap();
-    assert_eq!(told["items"][0]["done"], 4000);
+    let report: Value = serde_json::from_slice(&broken.stdout).unwrap();
+    assert_eq!(report["items"][0]["done"], 4000);
 }

@@ -15,7 +15,7 @@ fn json(lab: &Lab, code: i32, line: &[&str]) -> Value {
 }
 
 #[test]
-fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
+fn bucket_is_created_used_changed_and_deleted() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     let dry = expect(&lab, 0, &["bucket", "set", "carts", "--w", "3", "--dry-run"]);
@@ -42,10 +42,10 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
     let back = json(&lab, 0, &["bucket", "set", "carts", "--w", "default", "--r", "default"]);
     assert_eq!((&back["after"]["w"], &back["after"]["w_from"]), (&2.into(), &"cluster".into()));
 
-    let unasked = expect(&lab, 2, &["bucket", "delete", "carts"]);
+    let unconfirmed = expect(&lab, 2, &["bucket", "delete", "carts"]);
     assert!(
-        unasked.stderr.contains("bucket carts contains 1 key; deleting it cannot be undone"),
-        "{unasked:?}"
+        unconfirmed.stderr.contains("bucket carts contains 1 key; deleting it cannot be undone"),
+        "{unconfirmed:?}"
     );
     expect(&lab, 9, &["bucket", "delete", "default", "--confirm=default"]);
     let deleted = json(&lab, 0, &["bucket", "delete", "carts", "--confirm=carts"]);
@@ -57,14 +57,14 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
         assert!(gone.stderr.starts_with("error: bucket `carts` does not exist\n"), "{line:?}: {gone:?}");
     }
     // Reusing the name creates a new, empty bucket.
-    let anew = json(&lab, 0, &["bucket", "set", "carts"]);
-    assert_ne!(anew["after"]["id"], *id);
+    let fresh = json(&lab, 0, &["bucket", "set", "carts"]);
+    assert_ne!(fresh["after"]["id"], *id);
     expect(&lab, 4, &["get", "-b", "carts", "cart:1"]);
     assert_eq!(expect(&lab, 0, &["keys", "-b", "carts"]).text(), "");
 }
 
 #[test]
-fn a_bucket_of_the_last_writer_keeps_one_value_and_a_time_to_live_hides_what_is_old() {
+fn lww_keeps_one_value_and_ttl_expires_values() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     expect(&lab, 0, &["put", "old", "before"]);
@@ -82,7 +82,7 @@ fn a_bucket_of_the_last_writer_keeps_one_value_and_a_time_to_live_hides_what_is_
 }
 
 #[test]
-fn a_trace_tells_who_answered_and_who_was_absent() {
+fn trace_shows_responding_and_failed_replicas() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     let written = json(&lab, 0, &["trace", "cart:42", "--put", "milk", "--w", "3"]);

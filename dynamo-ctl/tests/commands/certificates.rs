@@ -17,7 +17,7 @@ fn json(output: &Output) -> Value {
 }
 
 #[test]
-fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase() {
+fn encrypted_ca_requires_its_passphrase() {
     let lab = Lab::new();
     let write = |name: &str, text: &str, mode| {
         let path = lab.path().join(name);
@@ -28,8 +28,8 @@ fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase(
     write("wrong", "battery\n", 0o600);
     write("open", "correct horse\n", 0o644);
 
-    let nobody_asked = expect(&lab, 2, "cert init --dir ca");
-    assert!(nobody_asked.stderr.contains("--passphrase-file"), "{}", nobody_asked.stderr);
+    let no_terminal = expect(&lab, 2, "cert init --dir ca");
+    assert!(no_terminal.stderr.contains("--passphrase-file"), "{}", no_terminal.stderr);
     let exposed = expect(&lab, 2, "cert init --dir ca --passphrase-file open");
     assert!(exposed.stderr.contains("can be read by others"), "{}", exposed.stderr);
     let made = json(&expect(&lab, 0, "cert init --dir ca --passphrase-file secret -o json"));
@@ -49,8 +49,8 @@ fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase(
     let issued = json(&lab.ctl_with_stdin(&line, b"correct horse\n").expect_code(0));
     assert_eq!(issued["san"], serde_json::json!(["n1.example", "192.0.2.1"]));
 
-    let looked_at = expect(&lab, 0, "cert inspect n1/n1.pem -o json");
-    assert!(looked_at.stderr.contains("expires in"), "{}", looked_at.stderr);
+    let inspected = expect(&lab, 0, "cert inspect n1/n1.pem -o json");
+    assert!(inspected.stderr.contains("expires in"), "{}", inspected.stderr);
     let renew = "cert renew n1/n1.pem --dir ca --passphrase-file secret -o json";
     let planned = json(&expect(&lab, 0, &format!("{renew} --dry-run")));
     assert_eq!(planned["dry_run"], true);

@@ -4,10 +4,10 @@ use std::fs;
 use std::net::UdpSocket;
 use std::process::{Child, Stdio};
 
-use dynamo_testkit::{Lab, Output, await_until, patience::PATIENCE};
+use dynamo_testkit::{Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
-use crate::book::Book;
+use crate::shape_registry::ShapeRegistry;
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
@@ -31,7 +31,7 @@ fn codes(status: &Value) -> Vec<(String, String)> {
 }
 
 #[test]
-fn nodes_that_die_are_named_and_what_still_works_works() {
+fn status_and_requests_degrade_as_nodes_fail() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&[]);
     let healthy = expect(&lab, 0, &["status", "--timeout", "20s", "-o", "json"]);
@@ -62,13 +62,13 @@ fn nodes_that_die_are_named_and_what_still_works_works() {
 
     cluster.kill9(3);
     for line in [&["get", "cart"][..], &["put", "cart", "x"], &["keys"], &["status"], &["cluster", "show"]] {
-        let nobody = expect(&lab, 12, &[line, &["--timeout", "1s"]].concat());
-        assert!(nobody.stderr.starts_with("error: no node is reachable\ncause: "), "{}", nobody.stderr);
+        let failed = expect(&lab, 12, &[line, &["--timeout", "1s"]].concat());
+        assert!(failed.stderr.starts_with("error: no node is reachable\ncause: "), "{}", failed.stderr);
     }
 }
 
 #[test]
-fn who_may_not_is_told_so() {
+fn wrong_role_is_not_authorised() {
     let lab = Lab::new();
     let cluster = lab.dev(&["--nodes", "1"]);
     let certificates = cluster.directory().join("certificates");
@@ -83,16 +83,16 @@ fn who_may_not_is_told_so() {
     let text = of("observer", "operator", "operator") + &of("pretender", "client", "operator");
     let text = text + &of("shop", "client", "client");
     fs::write(lab.path().join("profiles.toml"), text).unwrap();
-    let as_whom = |name| ["--config", "profiles.toml", "--profile", name];
+    let as_profile = |name| ["--config", "profiles.toml", "--profile", name];
     let get = &["get", "cart"][..];
-    let observer = expect(&lab, 13, &[get, &as_whom("observer")].concat());
+    let observer = expect(&lab, 13, &[get, &as_profile("observer")].concat());
     assert!(observer.stderr.contains("no certificate for reading and writing data"), "{}", observer.stderr);
-    expect(&lab, 0, &[&["status", "--timeout", "20s"][..], &as_whom("observer")].concat());
-    let pretender = expect(&lab, 13, &[get, &as_whom("pretender")].concat());
+    expect(&lab, 0, &[&["status", "--timeout", "20s"][..], &as_profile("observer")].concat());
+    let pretender = expect(&lab, 13, &[get, &as_profile("pretender")].concat());
     assert!(pretender.stderr.contains("the certificate's role is operator"), "{}", pretender.stderr);
     // Nodes refuse status requests from a client certificate, which must not be reported as an outage.
     for verb in ["status", "health", "doctor", "latency"] {
-        let shop = expect(&lab, 13, &[&[verb][..], &as_whom("shop")].concat());
+        let shop = expect(&lab, 13, &[&[verb][..], &as_profile("shop")].concat());
         assert!(shop.stderr.contains("profile shop has a client certificate"), "{}", shop.stderr);
     }
 }
@@ -114,18 +114,18 @@ fn node(lab: &Lab, name: &str) -> Node {
     expect(lab, 0, &["cert", "issue", "--dir", "authority", "--role", "node", "--name", name, "--out", name]);
     let port = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let address = format!("127.0.0.1:{port}");
-    let folder = lab.path().join(name);
-    let (at, tls) = (folder.display(), folder.join(name).display().to_string());
+    let dir = lab.path().join(name);
+    let (at, tls) = (dir.display(), dir.join(name).display().to_string());
     let config = format!(
         "listen = \"{address}\"\ndata_dir = \"{at}/data\"\n\
          [tls]\nca = \"{at}/ca.pem\"\ncert = \"{tls}.pem\"\nkey = \"{tls}.key\"\n"
     );
-    fs::write(folder.join("node.toml"), config).unwrap();
-    let log = fs::File::create(folder.join("log")).unwrap();
+    fs::write(dir.join("node.toml"), config).unwrap();
+    let log = fs::File::create(dir.join("log")).unwrap();
     let child = lab
         .command("dynamo-node")
         .args(["run", "--config"])
-        .arg(folder.join("node.toml"))
+        .arg(dir.join("node.toml"))
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(log)
@@ -135,7 +135,7 @@ fn node(lab: &Lab, name: &str) -> Node {
 }
 
 #[test]
-fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
+fn bootstraps_a_cluster_from_pending_nodes() {
     let lab = Lab::new();
     expect(&lab, 0, &["cert", "init", "--dir", "authority", "--no-passphrase"]);
     let again = expect(&lab, 9, &["cert", "init", "--dir", "authority"]);
@@ -168,7 +168,7 @@ fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
         let output = lab.ctl(&["status", "--timeout", "20s", "-o", "json"]);
         output.code == 11 && codes(&json(&output)).iter().filter(|(_, code)| code == "UW").count() == 3
     };
-    assert!(await_until(PATIENCE, all_wait), "{:?}", lab.ctl(&["status"]));
+    assert!(await_until(TIMEOUT, all_wait), "{:?}", lab.ctl(&["status"]));
     let early = expect(&lab, 11, &["put", "cart", "milk"]);
     assert!(
         early.stderr.contains("hint: create the cluster with `dynamo-ctl cluster init`"),
@@ -184,14 +184,15 @@ fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
     assert!(unknown.stderr.contains("did you mean n"), "{}", unknown.stderr);
     expect(&lab, 2, &[&init[..], &["n1", "n2"]].concat());
     expect(&lab, 2, &[&init[..], &["n1", "n2", "n2"]].concat());
-    let mut book = Book::open();
-    let created = book.note(&lab, "cluster init", 0, &[&init[..], &["n1", "n2", &nodes[2].address]].concat());
+    let mut registry = ShapeRegistry::open();
+    let created =
+        registry.record(&lab, "cluster init", 0, &[&init[..], &["n1", "n2", &nodes[2].address]].concat());
     assert_eq!(created["ring_version"], 1);
-    book.close(|name| name == "cluster init");
+    registry.close(|name| name == "cluster init");
     let twice = expect(&lab, 9, &[&init[..], &["n1", "n2", "n3"]].concat());
     assert!(twice.stderr.contains("these nodes already belong to a cluster"), "{}", twice.stderr);
 
-    assert!(await_until(PATIENCE, || lab.ctl(&["status"]).code == 0), "{:?}", lab.ctl(&["status"]));
+    assert!(await_until(TIMEOUT, || lab.ctl(&["status"]).code == 0), "{:?}", lab.ctl(&["status"]));
     expect(&lab, 0, &["put", "--bucket", "carts", "cart", "milk"]);
     assert_eq!(expect(&lab, 0, &["get", "-b", "carts", "cart"]).text(), "milk");
     let shown = json(&expect(&lab, 0, &["cluster", "show", "-o", "json"]));
@@ -199,7 +200,7 @@ fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
 }
 
 #[test]
-fn what_stands_is_told_with_its_origin() {
+fn config_show_reports_origins() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "1"]);
     let mut ctl = lab.command("dynamo-ctl");
@@ -214,7 +215,7 @@ fn what_stands_is_told_with_its_origin() {
 }
 
 #[test]
-fn the_packager_gets_pages_and_scripts() {
+fn generates_man_pages_and_completions() {
     let lab = Lab::new();
     assert_eq!(expect(&lab, 0, &["version"]).text(), expect(&lab, 0, &["--version"]).text());
     expect(&lab, 0, &["man", "pages"]);

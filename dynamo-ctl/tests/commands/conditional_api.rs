@@ -1,4 +1,4 @@
-//! Conditional writes through the Rust client, HTTP and `dynamo-ctl`.
+//! Conditional writes through the Rust client and `dynamo-ctl`.
 
 use std::fs;
 use std::time::Duration;
@@ -10,8 +10,6 @@ use dynamo_client::{
 };
 use dynamo_testkit::{Cluster, Lab};
 use futures_util::future::join_all;
-
-use super::applications::script;
 
 /// Three nodes, with the linearizable bucket `exact`.
 fn start(lab: &Lab) -> Cluster {
@@ -181,14 +179,3 @@ fn a_linearizable_bucket_drops_no_unread_write() {
     ctl(&lab, 3, "export -b default | dynamo-ctl import -b exact");
 }
 
-#[test]
-fn http_writes_honour_preconditions() {
-    let lab = Lab::new();
-    if lab.has("type python3") {
-        let mut cluster = start(&lab);
-        script(&lab, &cluster, "conditional_http");
-        cluster.terminate(2);
-        cluster.terminate(3);
-        script(&lab, &cluster, "conditional_http_minority");
-    }
-}

@@ -6,11 +6,11 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, ChildStdout, Stdio};
 
-use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
+use dynamo_testkit::{Cluster, Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
 /// Long enough for a request to fail over from a frozen node.
-const LONG: &[&str] = &["--timeout", "30s"];
+const WAIT_TIMEOUT: &[&str] = &["--timeout", "30s"];
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
@@ -47,20 +47,20 @@ fn script(lab: &Lab, name: &str, text: &str) -> String {
 const UNION_OF_CARTS: &str = r#"grep -o '"json":\[[^]]*\]' | grep -o '"[a-z]*"' | grep -v '"json"' | sort -u | paste -sd, - | sed 's/.*/[&]/'"#;
 
 /// Updates a cart on both sides of a network partition, and returns its key.
-fn carts_apart(lab: &Lab, cluster: &Cluster, base: &str, one: &str, other: &str) -> String {
-    let put = |line: &[&str]| expect(lab, 0, &[line, LONG].concat());
+fn partitioned_carts(lab: &Lab, cluster: &Cluster, base: &str, one: &str, other: &str) -> String {
+    let put = |line: &[&str]| expect(lab, 0, &[line, WAIT_TIMEOUT].concat());
     cluster.freeze(3);
     // A coordinator notices the partition only after a missed response. Try new keys until a write is marked
     // `apart`.
     let mut key = String::new();
     let mut number = 0;
-    let is_apart = await_until(PATIENCE, || {
+    let is_apart = await_until(TIMEOUT, || {
         number += 1;
         key = format!("cart:{number}");
         put(&["put", &key, base]);
         put(&["get", &key, "--context-out", "seen"]);
         put(&["put", &key, one, "--context-in", "seen"]);
-        json(lab, &[&["conflict", "show", &key], LONG].concat())["items"][0]["apart"] == true
+        json(lab, &[&["conflict", "show", &key], WAIT_TIMEOUT].concat())["items"][0]["apart"] == true
     });
     assert!(is_apart, "nobody has noticed that node-3 is away");
     cluster.thaw(3);
@@ -71,12 +71,12 @@ fn carts_apart(lab: &Lab, cluster: &Cluster, base: &str, one: &str, other: &str)
 }
 
 #[test]
-fn two_carts_that_a_split_has_parted_become_one_and_nothing_that_was_added_is_lost() {
+fn carts_merge_after_a_partition_without_losing_additions() {
     let lab = Lab::new();
     let cluster = lab.dev(&["--partitions", "16"]);
-    let key = carts_apart(&lab, &cluster, r#"["milk"]"#, r#"["milk","eggs"]"#, r#"["milk","bread"]"#);
-    let list = || json(&lab, &[&["conflict", "list", "--all-buckets"], LONG].concat());
-    assert!(await_until(PATIENCE, || keys_of(&list()) == BTreeSet::from([key.clone()])), "{}", list());
+    let key = partitioned_carts(&lab, &cluster, r#"["milk"]"#, r#"["milk","eggs"]"#, r#"["milk","bread"]"#);
+    let list = || json(&lab, &[&["conflict", "list", "--all-buckets"], WAIT_TIMEOUT].concat());
+    assert!(await_until(TIMEOUT, || keys_of(&list()) == BTreeSet::from([key.clone()])), "{}", list());
     let listed = list();
     assert_eq!(listed["items"][0]["cause"], "split", "{listed}");
     let shown = expect(&lab, 0, &["conflict", "show", &key]);
@@ -92,13 +92,13 @@ fn two_carts_that_a_split_has_parted_become_one_and_nothing_that_was_added_is_lo
     assert_eq!(expect(&lab, 0, &["get", &key]).text(), "[\"bread\",\"eggs\",\"milk\"]\n");
     // The merged value supersedes both siblings on every replica.
     let gone = || json(&lab, &["conflict", "list"])["items"].as_array().unwrap().is_empty();
-    assert!(await_until(PATIENCE, gone), "the conflict is still listed");
+    assert!(await_until(TIMEOUT, gone), "the conflict is still listed");
     let shown = json(&lab, &["conflict", "show", &key, "--r", "3"]);
     assert_eq!((&shown["siblings"], &shown["cause"]), (&1.into(), &Value::Null));
 }
 
 #[test]
-fn an_item_that_was_taken_out_on_one_side_comes_back_and_that_is_explained() {
+fn union_resurrects_removed_items_and_warns_about_tombstones() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     // Two clients read milk and eggs. One removes the eggs, and the other adds bread.
@@ -130,20 +130,20 @@ fn an_item_that_was_taken_out_on_one_side_comes_back_and_that_is_explained() {
 }
 
 #[test]
-fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
+fn conflicts_are_listed_counted_and_shown_with_replicas() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     diverge(&lab, "cart:1", &["milk", "eggs"]);
     diverge(&lab, "cart:2", &["milk", "eggs", "bread"]);
     diverge(&lab, "user:1", &["ann"]);
-    let everybody_knows = || {
+    let is_replicated = || {
         let listed = json(&lab, &["conflict", "list"]);
         let items = listed["items"].as_array().unwrap().clone();
         let everywhere =
             |item: &Value| item["nodes"].as_array().unwrap().len() == 3 && item["is_agreed"] == true;
         items.len() == 2 && items.iter().all(everywhere)
     };
-    assert!(await_until(PATIENCE, everybody_knows), "{}", json(&lab, &["conflict", "list"]));
+    assert!(await_until(TIMEOUT, is_replicated), "{}", json(&lab, &["conflict", "list"]));
     let of = |line: &[&str]| keys_of(&json(&lab, &[&["conflict", "list"], line].concat()));
     assert_eq!(of(&["--siblings-min", "3"]), BTreeSet::from(["cart:2".to_owned()]));
     assert_eq!(of(&["--prefix", "cart:1"]), BTreeSet::from(["cart:1".to_owned()]));
@@ -194,23 +194,23 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
     let listed = expect(&lab, 0, &["conflict", "list", "-o", "name", "--timeout", "3s"]);
     assert_eq!(listed.text().lines().count(), 2);
     assert!(listed.stderr.contains("cannot query node-2"), "{listed:?}");
-    let shown = expect(&lab, 0, &[&["conflict", "show", "cart:2"], LONG].concat());
+    let shown = expect(&lab, 0, &[&["conflict", "show", "cart:2"], WAIT_TIMEOUT].concat());
     assert!(shown.text().contains("node-2 did not respond: its versions are not shown"), "{shown:?}");
     assert_eq!(
-        json(&lab, &[&["conflict", "show", "cart:2"], LONG].concat())["silent"],
+        json(&lab, &[&["conflict", "show", "cart:2"], WAIT_TIMEOUT].concat())["silent"],
         serde_json::json!(["node-2"])
     );
 }
 
 #[test]
-fn what_arrives_while_it_is_resolved_is_not_lost() {
+fn concurrent_write_survives_a_resolve() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     diverge(&lab, "cart", &["milk", "eggs"]);
     let ctl = lab.bin("dynamo-ctl").display().to_string();
     // The merge command itself makes the concurrent write.
-    let meddler = format!("{ctl} put cart late 2>/dev/null && printf merged");
-    let resolved = expect(&lab, 5, &["conflict", "resolve", "cart", "--with", &meddler]);
+    let racing_command = format!("{ctl} put cart late 2>/dev/null && printf merged");
+    let resolved = expect(&lab, 5, &["conflict", "resolve", "cart", "--with", &racing_command]);
     assert!(
         resolved.stderr.contains("`cart` still has 2 siblings because of a concurrent write"),
         "{resolved:?}"
@@ -231,7 +231,7 @@ fn what_arrives_while_it_is_resolved_is_not_lost() {
 }
 
 #[test]
-fn an_editor_makes_the_value_or_leaves_everything_as_it_is() {
+fn editor_resolves_or_writes_nothing() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     diverge(&lab, "cart", &["milk", "eggs"]);
@@ -239,7 +239,7 @@ fn an_editor_makes_the_value_or_leaves_everything_as_it_is() {
         let ctl = lab.bin("dynamo-ctl").display().to_string();
         lab.shell(&format!("EDITOR='{editor}' {ctl} conflict resolve cart --edit"))
     };
-    for (editor, said) in [
+    for (editor, expected) in [
         ("true", "the file was not modified; nothing was written"),
         ("false", "the editor `false` failed"),
         ("truncate -s 0", "the file is empty; nothing was written"),
@@ -247,7 +247,7 @@ fn an_editor_makes_the_value_or_leaves_everything_as_it_is() {
     ] {
         let left = edit(editor);
         assert_eq!(left.code, 9, "{editor}: {left:?}");
-        assert!(left.stderr.contains(said), "{editor}: {left:?}");
+        assert!(left.stderr.contains(expected), "{editor}: {left:?}");
     }
     assert_eq!(json(&lab, &["conflict", "show", "cart"])["siblings"], 2);
     let done = edit(&script(&lab, "editor", "sed -i '/^[#<=>]/d' \"$1\""));
@@ -258,7 +258,7 @@ fn an_editor_makes_the_value_or_leaves_everything_as_it_is() {
 }
 
 #[test]
-fn many_keys_go_through_a_pipe() {
+fn resolves_keys_from_a_pipe() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     for number in 0..12 {
@@ -269,8 +269,8 @@ fn many_keys_go_through_a_pipe() {
     let piped = |list: &str, resolve: &str| {
         lab.shell(&format!("{ctl} conflict list {list} | {ctl} conflict resolve --from - {resolve}"))
     };
-    let unasked = piped("-o name", "--union");
-    assert_eq!(unasked.code, 2, "{unasked:?}");
+    let unconfirmed = piped("-o name", "--union");
+    assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
     let partly = piped("--all-buckets -o jsonl", "--from-format jsonl --union --yes -o jsonl");
     assert_eq!(partly.code, 3, "{partly:?}");
     let outcomes = partly.text().lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
@@ -309,35 +309,35 @@ impl Watch {
 }
 
 #[test]
-fn conflicts_are_told_of_as_they_arise_and_go() {
+fn conflict_watch_reports_new_and_resolved_conflicts() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     diverge(&lab, "old", &["a", "b"]);
-    let told = |what: &str, key: &str| (what.to_owned(), key.to_owned());
+    let event = |what: &str, key: &str| (what.to_owned(), key.to_owned());
     let mut watch = Watch::begin(&lab, &["--existing", "--resolved"]);
-    assert_eq!(watch.next(), told("existing", "old"));
+    assert_eq!(watch.next(), event("existing", "old"));
     diverge(&lab, "new", &["a", "b"]);
-    assert_eq!(watch.next(), told("arisen", "new"));
+    assert_eq!(watch.next(), event("arisen", "new"));
     diverge(&lab, "new", &["c"]);
-    assert_eq!(watch.next(), told("changed", "new"));
+    assert_eq!(watch.next(), event("changed", "new"));
     expect(&lab, 0, &["conflict", "resolve", "new", "--newest"]);
     let mut next = watch.next();
     // A lagging replica can cause `changed` events before `resolved`.
     while next.0 == "changed" {
         next = watch.next();
     }
-    assert_eq!(next, told("resolved", "new"));
+    assert_eq!(next, event("resolved", "new"));
     // Closing the pipe ends the command successfully, even without further events.
     drop(watch.lines);
     let mut ended = None;
-    await_until(PATIENCE, || {
+    await_until(TIMEOUT, || {
         ended = watch.child.try_wait().unwrap();
         ended.is_some()
     });
     assert_eq!(ended.and_then(|status| status.code()), Some(0));
 
     let mut watch = Watch::begin(&lab, &["--existing"]);
-    assert_eq!(watch.next(), told("existing", "old"));
+    assert_eq!(watch.next(), event("existing", "old"));
     lab.shell(&format!("kill -INT {}", watch.child.id())).expect_code(0);
     assert_eq!(watch.child.wait().unwrap().code(), Some(130));
 }

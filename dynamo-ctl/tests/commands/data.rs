@@ -48,7 +48,7 @@ fn values_are_bytes() {
 }
 
 #[test]
-fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
+fn siblings_remain_until_a_write_with_their_context() {
     let lab = Lab::new();
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "cart", "milk"]);
@@ -88,7 +88,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
 }
 
 #[test]
-fn what_is_deleted_is_not_found() {
+fn deleted_key_is_not_found() {
     let lab = Lab::new();
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "cart", "milk"]);
@@ -120,11 +120,11 @@ fn what_is_deleted_is_not_found() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said_with_its_own_exit_code() {
+fn invalid_requests_have_specific_exit_statuses() {
     let lab = Lab::new();
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "a", "1", "--context-out", "of-a"]);
-    for (code, line, said) in [
+    for (code, line, expected) in [
         (2, &["get", "a", "--r", "4"][..], "r=4, but it must be between 1 and N=3"),
         (2, &["get", "a", "--r", "0"], "r=0, but it must be between 1 and N=3"),
         (2, &["put", "a", "2", "--w", "9"], "w=9, but it must be between 1 and N=3"),
@@ -138,7 +138,7 @@ fn what_cannot_be_done_is_said_with_its_own_exit_code() {
         (5, &["put", "b", "1", "--context-in", "of-a"], "the context belongs to another key or bucket"),
     ] {
         let output = expect(&lab, code, line);
-        assert!(output.stderr.contains(said), "{line:?}: {}", output.stderr);
+        assert!(output.stderr.contains(expected), "{line:?}: {}", output.stderr);
         assert_eq!(output.text(), "", "{line:?}");
     }
     fs::write(lab.path().join("forged"), "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n").unwrap();
@@ -150,7 +150,7 @@ fn what_cannot_be_done_is_said_with_its_own_exit_code() {
 }
 
 #[test]
-fn keys_go_through_pipes() {
+fn keys_output_works_in_pipelines() {
     let lab = Lab::new();
     let _cluster = lab.dev(&[]);
     let wanted: BTreeSet<String> = (0..20).map(|number| format!("cart:{number}")).collect();

@@ -56,7 +56,7 @@ fn start(lab: &Lab, line: &[&str]) -> Child {
 fn interrupt_once_begun(child: Child, checkpoint: &Path, is_begun: impl Fn(&Value) -> bool) -> (i32, String) {
     let begun = await_until(Duration::from_mins(1), || {
         let text = fs::read_to_string(checkpoint).unwrap_or_default();
-        serde_json::from_str(&text).is_ok_and(|far| is_begun(&far))
+        serde_json::from_str(&text).is_ok_and(|progress| is_begun(&progress))
     });
     assert!(begun, "nothing was done");
     Command::new("sh").args(["-c", &format!("kill -INT {}", child.id())]).status().unwrap();
@@ -65,7 +65,7 @@ fn interrupt_once_begun(child: Child, checkpoint: &Path, is_begun: impl Fn(&Valu
 }
 
 #[test]
-fn what_is_exported_is_imported_as_it_was() {
+fn export_and_import_round_trip() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     let every_byte: Vec<u8> = (0..=255).collect();
@@ -121,8 +121,8 @@ fn what_is_exported_is_imported_as_it_was() {
 
     // Keys that have a different value follow the chosen policy.
     expect(&lab, 0, &["put", "--bucket", "copy", "empty", "--update", "full"]);
-    let told = lab.ctl_with_stdin(&["import", "--bucket", "copy"], exported.as_bytes()).expect_code(3);
-    assert!(told.stderr.ends_with("--siblings to keep both values\n"), "{}", told.stderr);
+    let outcome = lab.ctl_with_stdin(&["import", "--bucket", "copy"], exported.as_bytes()).expect_code(3);
+    assert!(outcome.stderr.ends_with("--siblings to keep both values\n"), "{}", outcome.stderr);
     let occupied = import(&lab, 3, &["--bucket", "copy"], &exported);
     assert_eq!((&occupied["failed"], &occupied["items"][0]["code"]), (&1.into(), &"occupied".into()));
     assert_eq!(import(&lab, 0, &["--bucket", "copy", "--if-absent"], &exported)["kept"], 1);
@@ -136,13 +136,13 @@ fn what_is_exported_is_imported_as_it_was() {
     assert_eq!(import(&lab, 3, &["--bucket", "copy"], &cut)["failed"], 0);
     import(&lab, 0, &["--bucket", "copy", "--allow-partial"], &cut);
     let some_bad = "{\"key\":\"a\",\"value\":\"1\"}\nmilk\n\n{\"key\":\"b\",\"vlaue\":\"2\"}\n{\"key\":\"c\",\"value\":\"3\"}\n";
-    let told = lab.ctl_with_stdin(&["import"], some_bad.as_bytes()).expect_code(3);
+    let outcome = lab.ctl_with_stdin(&["import"], some_bad.as_bytes()).expect_code(3);
     assert!(
-        told.stderr.contains("line 2: invalid JSON: expected value")
-            && told.stderr.contains("line 4: unknown field `vlaue`")
-            && told.stderr.contains("hint: correct the line; run it again: "),
+        outcome.stderr.contains("line 2: invalid JSON: expected value")
+            && outcome.stderr.contains("line 4: unknown field `vlaue`")
+            && outcome.stderr.contains("hint: correct the line; run it again: "),
         "{}",
-        told.stderr
+        outcome.stderr
     );
     assert_eq!(expect(&lab, 0, &["get", "c"]).text(), "3");
     let fast = import(&lab, 3, &["--fail-fast", "--bucket", "copy"], some_bad);
@@ -157,7 +157,7 @@ fn what_is_exported_is_imported_as_it_was() {
     let result = |line: u64| results[&line].as_str();
     assert_eq!([result(1), result(2), result(4), result(5)], ["unchanged", "failed", "failed", "unchanged"]);
 
-    what_cannot_be_shown(&lab);
+    check_output_errors(&lab);
 
     // A closed pipe and invalid arguments.
     let ctl = lab.bin("dynamo-ctl");
@@ -171,7 +171,7 @@ fn what_is_exported_is_imported_as_it_was() {
 
 /// Invalid output options fail before any write. An output error after a write reports that the change was
 /// made.
-fn what_cannot_be_shown(lab: &Lab) {
+fn check_output_errors(lab: &Lab) {
     let one = "{\"key\":\"d\",\"value\":\"4\"}\n";
     let shown = |line: &[&str], code| lab.ctl_with_stdin(line, one.as_bytes()).expect_code(code);
     shown(&["import", "-o", "jsonl", "--columns", "line,reslt"], 2);
@@ -191,17 +191,18 @@ fn what_cannot_be_shown(lab: &Lab) {
 }
 
 #[test]
-fn what_was_interrupted_is_gone_on_with() {
+fn interrupted_import_and_export_resume() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     fs::write(lab.path().join("lines"), lines_of(400)).unwrap();
     let checkpoint = lab.path().join("import.far");
     let line = ["import", "lines", "--resume", "import.far", "--concurrency", "4"];
     let slow: Vec<&str> = line.iter().chain(&["--rate", "40/s"]).copied().collect();
-    let (code, said) =
-        interrupt_once_begun(start(&lab, &slow), &checkpoint, |far| far["done"][0][1].as_u64() >= Some(5));
-    assert_eq!(code, 130, "{said}");
-    assert!(said.contains("run the same command with --resume import.far to continue"), "{said}");
+    let (code, stderr) = interrupt_once_begun(start(&lab, &slow), &checkpoint, |progress| {
+        progress["done"][0][1].as_u64() >= Some(5)
+    });
+    assert_eq!(code, 130, "{stderr}");
+    assert!(stderr.contains("run the same command with --resume import.far to continue"), "{stderr}");
     let wrong = expect(&lab, 5, &["import", "lines", "--resume", "import.far", "--update"]);
     assert!(wrong.stderr.contains("different policy"), "{}", wrong.stderr);
     let rest = import(&lab, 0, &line[1..], "");
@@ -212,10 +213,11 @@ fn what_was_interrupted_is_gone_on_with() {
     let checkpoint = lab.path().join("export.far");
     let line = ["export", "--to", "out", "--resume", "export.far"];
     let slow: Vec<&str> = line.iter().chain(&["--rate", "100/s"]).copied().collect();
-    let (code, said) =
-        interrupt_once_begun(start(&lab, &slow), &checkpoint, |far| far["records"].as_u64() >= Some(20));
-    assert_eq!(code, 130, "{said}");
-    assert!(said.contains("--resume export.far"), "{said}");
+    let (code, stderr) = interrupt_once_begun(start(&lab, &slow), &checkpoint, |progress| {
+        progress["records"].as_u64() >= Some(20)
+    });
+    assert_eq!(code, 130, "{stderr}");
+    assert!(stderr.contains("--resume export.far"), "{stderr}");
     let part = fs::read_to_string(lab.path().join("out")).unwrap();
     assert!(part.ends_with('\n') && records(&part).len() < 400 && !part.contains("export-end"));
     fs::write(lab.path().join("out"), part + "{\"half a li").unwrap();
@@ -228,8 +230,8 @@ fn what_was_interrupted_is_gone_on_with() {
     // A finished checkpoint must not make a nightly export silently keep its first result.
     assert!(expect(&lab, 9, &line).stderr.contains("--force to start over"));
     expect(&lab, 0, &["put", "later", "1"]);
-    let anew = [&line[..], &["--force"]].concat();
-    assert!(expect(&lab, 0, &anew).stderr.contains("starting a new one"));
+    let fresh = [&line[..], &["--force"]].concat();
+    assert!(expect(&lab, 0, &fresh).stderr.contains("starting a new one"));
     assert_eq!(records(&fs::read_to_string(lab.path().join("out")).unwrap()).len(), 401);
     expect(&lab, 0, &["delete", "later"]);
 
@@ -258,7 +260,7 @@ fn what_was_interrupted_is_gone_on_with() {
 
 /// A nightly export must not destroy the last good one.
 #[test]
-fn a_good_export_stays_until_the_next_is_whole_and_nobody_else_writes_there() {
+fn export_replaces_its_file_atomically_and_exclusively() {
     const KEYS: usize = 600;
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
@@ -296,8 +298,8 @@ fn an_import_notices_that_a_line_is_missing() {
         .filter(|(at, _)| *at != 20)
         .map(|(_, line)| line.to_owned() + "\n")
         .collect();
-    let told = lab.ctl_with_stdin(&["import", "--dry-run"], lost.as_bytes()).expect_code(3);
-    assert!(told.stderr.contains("expected 40 records, found 39"), "{}", told.stderr);
+    let outcome = lab.ctl_with_stdin(&["import", "--dry-run"], lost.as_bytes()).expect_code(3);
+    assert!(outcome.stderr.contains("expected 40 records, found 39"), "{}", outcome.stderr);
     import(&lab, 0, &["--dry-run", "--allow-partial"], &lost);
     import(&lab, 0, &["--dry-run"], &(whole.clone() + &whole));
 }

@@ -5,7 +5,7 @@
 //! those that make changes, in order. Certificate examples and long-running ones run in the background
 //! throughout.
 
-#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -22,12 +22,12 @@ use dynamo_testkit::{Lab, Output};
 
 /// A rule from `examples.txt`.
 struct Rule {
-    what: What,
+    directive: Directive,
     /// The examples that it applies to: whole lines, or prefixes followed by `*`.
     examples: Vec<String>,
 }
 
-enum What {
+enum Directive {
     /// A command to run once, before all examples.
     Setup(String),
     /// A command to run before each matching example.
@@ -39,9 +39,9 @@ enum What {
     /// Another acceptable exit status.
     Either(i32),
     /// Read-only: runs in parallel, before the examples that make changes.
-    Looks,
+    ReadOnly,
     /// Runs in order in a separate background sequence.
-    Beside,
+    Background,
     /// Runs in the main sequence, regardless of other rules.
     Alone,
     /// Runs until it is terminated.
@@ -62,43 +62,43 @@ impl Rules {
                 continue;
             }
             let (verb, rest) = line.split_once(' ').unwrap();
-            let what = match verb {
-                "setup" => What::Setup(rest.to_owned()),
-                "before" => What::Before(rest.to_owned()),
-                "after" => What::After(rest.to_owned()),
-                "exit" => What::Exit(rest.split(' ').next().unwrap().parse().unwrap()),
-                "either" => What::Either(rest.split(' ').next().unwrap().parse().unwrap()),
-                "looks" => What::Looks,
-                "beside" => What::Beside,
-                "alone" => What::Alone,
-                "stop" => What::Stop,
-                "skip" => What::Skip,
-                other => panic!("examples.txt: what is `{other}`?"),
+            let directive = match verb {
+                "setup" => Directive::Setup(rest.to_owned()),
+                "before" => Directive::Before(rest.to_owned()),
+                "after" => Directive::After(rest.to_owned()),
+                "exit" => Directive::Exit(rest.split(' ').next().unwrap().parse().unwrap()),
+                "either" => Directive::Either(rest.split(' ').next().unwrap().parse().unwrap()),
+                "read-only" => Directive::ReadOnly,
+                "background" => Directive::Background,
+                "alone" => Directive::Alone,
+                "stop" => Directive::Stop,
+                "skip" => Directive::Skip,
+                other => panic!("examples.txt: unknown directive `{other}`"),
             };
             assert!(rest.contains(' '), "examples.txt gives no reason: {line}");
-            rules.push(Rule { what, examples: Vec::new() });
+            rules.push(Rule { directive, examples: Vec::new() });
         }
         Self(rules)
     }
 
-    fn of<'a>(&'a self, example: &str) -> impl Iterator<Item = &'a What> {
+    fn of<'a>(&'a self, example: &str) -> impl Iterator<Item = &'a Directive> {
         let example = example.to_owned();
         self.0
             .iter()
-            .filter(move |rule| rule.examples.iter().any(|known| fits(known, &example)))
-            .map(|rule| &rule.what)
+            .filter(move |rule| rule.examples.iter().any(|known| matches_pattern(known, &example)))
+            .map(|rule| &rule.directive)
     }
 
     fn unused(&self, examples: &[&Step]) -> Vec<&str> {
         let known = self.0.iter().flat_map(|rule| &rule.examples);
         known
-            .filter(|known| !examples.iter().any(|step| fits(known, &step.command)))
+            .filter(|known| !examples.iter().any(|step| matches_pattern(known, &step.command)))
             .map(String::as_str)
             .collect()
     }
 }
 
-fn fits(known: &str, example: &str) -> bool {
+fn matches_pattern(known: &str, example: &str) -> bool {
     match known.strip_suffix('*') {
         Some(beginning) => example.starts_with(beginning),
         None => known == example,
@@ -109,18 +109,18 @@ fn example(line: &str) -> Step {
     Step { machine: String::new(), command: line.to_owned(), code: 0, output: Vec::new() }
 }
 
-fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
+fn command_examples(command: &Command, found: &mut Vec<Step>) {
     // Skip groups, which only repeat the examples of their subcommands.
     if !command.has_subcommands() || command.get_name() == manual::PROGRAM {
         found.extend(examples_of(command).iter().map(|line| example(line)));
     }
-    for below in command.get_subcommands() {
-        of_the_tree(below, found);
+    for child in command.get_subcommands() {
+        command_examples(child, found);
     }
 }
 
 /// Extracts the examples from the roff source of a man page.
-fn of_a_page(page: &str) -> Vec<Step> {
+fn page_examples(page: &str) -> Vec<Step> {
     let section = page.split(".SH EXAMPLES\n").nth(1).unwrap_or_default();
     let section = section.split("\n.SH ").next().unwrap_or_default();
     let shown = section.split(".nf\n").skip(1).filter_map(|lines| lines.split(".fi\n").next());
@@ -130,14 +130,14 @@ fn of_a_page(page: &str) -> Vec<Step> {
 }
 
 /// The examples of all man pages. They are independent of each other.
-fn of_the_manual() -> Vec<Step> {
+fn manual_examples() -> Vec<Step> {
     let mut tree = cli::command();
     tree.build();
     let mut found = Vec::new();
-    of_the_tree(&tree, &mut found);
-    for page in manual::whole_manual(cli::command()) {
+    command_examples(&tree, &mut found);
+    for page in cli::all_man_pages() {
         if page.section() == Some("1") && !page.name.starts_with(manual::PROGRAM) {
-            found.extend(of_a_page(&page.contents));
+            found.extend(page_examples(&page.contents));
         }
     }
     // Remove duplicates.
@@ -147,7 +147,7 @@ fn of_the_manual() -> Vec<Step> {
 }
 
 /// The examples in the README and the tutorial, which `readme.rs` runs.
-pub(super) fn of_the_readme() -> Vec<Step> {
+pub(super) fn readme_examples() -> Vec<Step> {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let files = ["README.md", "shared/docs/tutorial.md"];
     files.iter().flat_map(|file| steps(&fs::read_to_string(top.join(file)).unwrap())).collect()
@@ -155,13 +155,13 @@ pub(super) fn of_the_readme() -> Vec<Step> {
 
 /// How an example is scheduled.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Lane {
+enum Schedule {
     /// In parallel, before the main sequence.
-    Looks,
+    ReadOnly,
     /// In parallel, in the background.
-    Stops,
+    LongRunning,
     /// In order, in the background.
-    Beside,
+    Background,
     /// In order.
     Main,
 }
@@ -173,7 +173,7 @@ struct Plan<'a> {
     code: i32,
     /// Another acceptable exit status.
     either: Option<i32>,
-    lane: Lane,
+    schedule: Schedule,
     is_stopped: bool,
     is_skipped: bool,
 }
@@ -185,25 +185,25 @@ impl<'a> Plan<'a> {
             after: Vec::new(),
             code: step.code,
             either: None,
-            lane: Lane::Main,
+            schedule: Schedule::Main,
             is_stopped: false,
             is_skipped: false,
         };
-        for what in rules.of(&step.command) {
-            match what {
-                What::Before(line) => plan.before.push(line),
-                What::After(line) => plan.after.push(line),
-                What::Exit(code) => plan.code = *code,
-                What::Either(code) => plan.either = Some(*code),
-                What::Looks if plan.lane == Lane::Main => plan.lane = Lane::Looks,
-                What::Beside => plan.lane = Lane::Beside,
-                What::Stop => (plan.lane, plan.is_stopped) = (Lane::Stops, true),
-                What::Skip => plan.is_skipped = true,
-                What::Looks | What::Alone | What::Setup(_) => {}
+        for directive in rules.of(&step.command) {
+            match directive {
+                Directive::Before(line) => plan.before.push(line),
+                Directive::After(line) => plan.after.push(line),
+                Directive::Exit(code) => plan.code = *code,
+                Directive::Either(code) => plan.either = Some(*code),
+                Directive::ReadOnly if plan.schedule == Schedule::Main => plan.schedule = Schedule::ReadOnly,
+                Directive::Background => plan.schedule = Schedule::Background,
+                Directive::Stop => (plan.schedule, plan.is_stopped) = (Schedule::LongRunning, true),
+                Directive::Skip => plan.is_skipped = true,
+                Directive::ReadOnly | Directive::Alone | Directive::Setup(_) => {}
             }
         }
-        if rules.of(&step.command).any(|what| matches!(what, What::Alone)) {
-            plan.lane = Lane::Main;
+        if rules.of(&step.command).any(|directive| matches!(directive, Directive::Alone)) {
+            plan.schedule = Schedule::Main;
         }
         plan
     }
@@ -212,7 +212,7 @@ impl<'a> Plan<'a> {
 /// Runs examples and collects their failures.
 struct Runner {
     lab: Lab,
-    findings: Mutex<String>,
+    failures: Mutex<String>,
 }
 
 /// The environment of concurrent examples. It pins the profile, because the main sequence changes the current
@@ -223,43 +223,43 @@ const OWN_PROFILE: &[(&str, &str)] = &[("EDITOR", "true"), ("DYNAMO_PROFILE", "d
 const PLAIN: &[(&str, &str)] = &[("EDITOR", "true")];
 
 impl Runner {
-    fn typed(&self, line: &str, settings: &[(&str, &str)]) -> Output {
+    fn run_shell(&self, line: &str, settings: &[(&str, &str)]) -> Output {
         self.lab.shell_in(self.lab.path(), line, settings)
     }
 
-    fn find(&self, finding: &str) {
-        let mut findings = self.findings.lock().unwrap();
-        findings.push_str(finding);
-        findings.push('\n');
+    fn record_failure(&self, failure: &str) {
+        let mut failures = self.failures.lock().unwrap();
+        failures.push_str(failure);
+        failures.push('\n');
     }
 
-    fn must(&self, whose: &str, line: &str, settings: &[(&str, &str)]) {
-        let done = self.typed(line, settings);
+    fn run_setup(&self, example_name: &str, line: &str, settings: &[(&str, &str)]) {
+        let done = self.run_shell(line, settings);
         if done.code != 0 {
-            self.find(&format!("{whose}\n  before it: {line}\n  {}", done.stderr.trim()));
+            self.record_failure(&format!("{example_name}\n  before it: {line}\n  {}", done.stderr.trim()));
         }
     }
 
     /// Runs a command under `timeout`, which exits 124 if the command was still running.
-    fn stopped(&self, line: &str, settings: &[(&str, &str)]) -> Output {
-        let told = "timeout -k 9 2 bash -c \"$EXAMPLE\"";
-        self.typed(told, &[settings, &[("EXAMPLE", line)]].concat())
+    fn run_with_timeout(&self, line: &str, settings: &[(&str, &str)]) -> Output {
+        let wrapper = "timeout -k 9 2 bash -c \"$EXAMPLE\"";
+        self.run_shell(wrapper, &[settings, &[("EXAMPLE", line)]].concat())
     }
 
-    fn follow(&self, step: &Step, plan: &Plan<'_>, settings: &[(&str, &str)]) {
+    fn run_example(&self, step: &Step, plan: &Plan<'_>, settings: &[(&str, &str)]) {
         for line in &plan.before {
-            self.must(&step.command, line, settings);
+            self.run_setup(&step.command, line, settings);
         }
         let wanted = if plan.is_stopped { 124 } else { plan.code };
         let output = if plan.is_stopped {
-            self.stopped(&step.command, settings)
+            self.run_with_timeout(&step.command, settings)
         } else {
-            self.typed(&step.command, settings)
+            self.run_shell(&step.command, settings)
         };
         let text = String::from_utf8_lossy(&output.stdout);
         let is_as_shown = step.output.is_empty() || text.lines().eq(step.output.iter().map(String::as_str));
         if (output.code != wanted && plan.either != Some(output.code)) || !is_as_shown {
-            self.find(&format!(
+            self.record_failure(&format!(
                 "{}\n  exits {}, not {wanted}\n  {}\n  {}",
                 step.command,
                 output.code,
@@ -268,18 +268,18 @@ impl Runner {
             ));
         }
         for line in &plan.after {
-            self.typed(line, settings);
+            self.run_shell(line, settings);
         }
     }
 
     /// Runs examples on a fixed number of threads.
-    fn follow_several(&self, all: &[(&Step, Plan<'_>)], at_once: usize, settings: &[(&str, &str)]) {
+    fn run_parallel(&self, all: &[(&Step, Plan<'_>)], concurrency: usize, settings: &[(&str, &str)]) {
         let next = AtomicUsize::new(0);
         thread::scope(|scope| {
-            for _ in 0..at_once {
+            for _ in 0..concurrency {
                 scope.spawn(|| {
                     while let Some((step, plan)) = all.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        self.follow(step, plan, settings);
+                        self.run_example(step, plan, settings);
                     }
                 });
             }
@@ -288,34 +288,34 @@ impl Runner {
 }
 
 /// Runs the manual's examples according to their schedules.
-fn follow_the_manual(runner: &Runner, steps: Steps<'_>) {
-    let (looks, steps) = of_lane(steps, Lane::Looks);
-    let (stops, steps) = of_lane(steps, Lane::Stops);
-    let (beside, main) = of_lane(steps, Lane::Beside);
+fn run_manual(runner: &Runner, steps: Steps<'_>) {
+    let (read_only, steps) = split_by_schedule(steps, Schedule::ReadOnly);
+    let (long_running, steps) = split_by_schedule(steps, Schedule::LongRunning);
+    let (background, main) = split_by_schedule(steps, Schedule::Background);
     thread::scope(|scope| {
-        scope.spawn(|| runner.follow_several(&stops, 2, OWN_PROFILE));
-        scope.spawn(|| runner.follow_several(&beside, 1, OWN_PROFILE));
-        runner.follow_several(&looks, 3, OWN_PROFILE);
-        runner.follow_several(&main, 1, PLAIN);
+        scope.spawn(|| runner.run_parallel(&long_running, 2, OWN_PROFILE));
+        scope.spawn(|| runner.run_parallel(&background, 1, OWN_PROFILE));
+        runner.run_parallel(&read_only, 3, OWN_PROFILE);
+        runner.run_parallel(&main, 1, PLAIN);
     });
 }
 
 type Steps<'a> = Vec<(&'a Step, Plan<'a>)>;
 
-fn of_lane(steps: Steps<'_>, lane: Lane) -> (Steps<'_>, Steps<'_>) {
-    steps.into_iter().partition(|(_, plan)| plan.lane == lane)
+fn split_by_schedule(steps: Steps<'_>, schedule: Schedule) -> (Steps<'_>, Steps<'_>) {
+    steps.into_iter().partition(|(_, plan)| plan.schedule == schedule)
 }
 
 /// Runs commands one after the other, with no setup between them. Returns what went wrong.
-pub(super) fn follow_in_order(lab: Lab, steps: &[Step]) -> String {
-    let (rules, runner) = (Rules::load(), Runner { lab, findings: Mutex::default() });
+pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
+    let (rules, runner) = (Rules::load(), Runner { lab, failures: Mutex::default() });
     for step in steps {
         let plan = Plan { before: Vec::new(), after: Vec::new(), code: step.code, ..Plan::of(&rules, step) };
         if !plan.is_skipped {
-            runner.follow(step, &plan, PLAIN);
+            runner.run_example(step, &plan, PLAIN);
         }
     }
-    runner.findings.into_inner().unwrap()
+    runner.failures.into_inner().unwrap()
 }
 
 /// Whether a command line starts this program, in a pipeline or a quoted command.
@@ -326,34 +326,31 @@ fn runs(line: &str, program: &str) -> bool {
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
-    let (manual, readme) = (of_the_manual(), of_the_readme());
+    let (manual, readme) = (manual_examples(), readme_examples());
     assert!(
         manual.len() > 200 && readme.len() > 20,
-        "examples have got lost: {}, {}",
+        "too few examples were found: {}, {}",
         manual.len(),
         readme.len()
     );
     let examples: Vec<&Step> = manual.iter().chain(&readme).collect();
-    assert_eq!(rules.unused(&examples), [""; 0], "examples.txt speaks of examples that are not there");
+    assert_eq!(rules.unused(&examples), [""; 0], "examples.txt has rules that match no example");
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "32"]);
     cluster.add(None);
-    let runner = Runner { lab, findings: Mutex::default() };
+    let runner = Runner { lab, failures: Mutex::default() };
     let missing: Vec<_> =
         ["jq", "man"].into_iter().filter(|tool| !runner.lab.has(&format!("type {tool}"))).collect();
     for rule in &rules.0 {
-        if let What::Setup(line) = &rule.what {
-            runner.must("everything", line, PLAIN);
+        if let Directive::Setup(line) = &rule.directive {
+            runner.run_setup("everything", line, PLAIN);
         }
     }
     let is_run = |(step, plan): &(&Step, Plan<'_>)| {
         !plan.is_skipped && !missing.iter().any(|tool| runs(&step.command, tool))
     };
     let planned = |step| (step, Plan::of(&rules, step));
-    follow_the_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
-    let findings = runner.findings.lock().unwrap();
-    assert!(
-        findings.is_empty(),
-        "examples.txt is where what is special about an example is said:\n{findings}"
-    );
+    run_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
+    let failures = runner.failures.lock().unwrap();
+    assert!(failures.is_empty(), "examples failed; fix them, or add a rule to examples.txt:\n{failures}");
 }

@@ -3,13 +3,13 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::site::{PACKAGING, Site, own_network};
+use crate::site::{PACKAGING, Site};
 use dynamo_ctl::manual::{BACKUP, FIRST_CLUSTER, OPERATIONS};
 use dynamo_testkit::transcript::steps;
-use dynamo_testkit::{Lab, await_until, patience::PATIENCE};
+use dynamo_testkit::{Lab, await_until, own_network, wait::TIMEOUT};
 
 #[test]
-fn the_pages_lead_through_the_life_of_a_cluster() {
+fn setup_backup_and_operations_guides_work() {
     let site = Site::new();
     let (first, later) = (steps(FIRST_CLUSTER), [steps(BACKUP), steps(OPERATIONS)].concat());
     assert!(first.len() > 30 && later.len() > 30, "a page has lost its commands");
@@ -33,7 +33,7 @@ fn the_steps_of_the_compose_file_make_a_cluster() {
     setup(&prepare).expect_code(0);
     lab.bash("for file in node-?/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
     // Compose repeats this step until it succeeds, and runs both again at each `up`.
-    assert!(await_until(PATIENCE, || setup("found").code == 0), "{:?}", setup("found"));
+    assert!(await_until(TIMEOUT, || setup("found").code == 0), "{:?}", setup("found"));
     setup(&prepare).expect_code(0);
     setup("found").expect_code(0);
     lab.ctl(&["status", "--until", ".health == \"healthy\""]).expect_code(0);

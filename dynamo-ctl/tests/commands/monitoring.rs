@@ -3,11 +3,11 @@
 use std::fs;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::patience::PATIENCE;
-use dynamo_testkit::{Lab, await_until};
+use dynamo_testkit::wait::TIMEOUT;
+use dynamo_testkit::{Lab, await_until, own_network};
 use serde_json::Value;
 
-use crate::site::{PACKAGING, own_network};
+use crate::site::PACKAGING;
 
 fn alert(code: Check) -> String {
     let name: String = code.as_str().split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect();
@@ -66,7 +66,7 @@ fn prometheus_fills_the_dashboard_and_sees_a_node_die() {
             "curl -sf --noproxy '*' {host}:9109/api/v1/query --data-urlencode 'query={query}' | grep -q '\"value\"'"
         );
         assert!(
-            await_until(PATIENCE, || lab.bash(&format!("{line} || ! sleep 0.5")).code == 0),
+            await_until(TIMEOUT, || lab.bash(&format!("{line} || ! sleep 0.5")).code == 0),
             "{query}\n{}",
             lab.bash("cat log").text()
         );

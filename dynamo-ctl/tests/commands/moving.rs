@@ -6,14 +6,14 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use dynamo_testkit::patience::{PATIENCE, await_until};
+use dynamo_testkit::wait::{TIMEOUT, await_until};
 use dynamo_testkit::{Cluster, Lab, Output};
 use serde_json::Value;
 
-const OVER: &str = "50s";
+const LONG_TIMEOUT: &str = "50s";
 
 /// Switches to a profile with a single address.
-fn know_only(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
+fn use_single_address(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
     let certificates = cluster.directory().join("certificates");
     let (admin, ca) = (certificates.join("admin.pem"), certificates.join("ca.pem"));
     let (admin, ca) = (admin.to_str().unwrap(), ca.to_str().unwrap());
@@ -23,17 +23,17 @@ fn know_only(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
 }
 
 /// The last JSON document in the output of `--until`.
-fn last(told: &Output) -> Value {
-    let values = serde_json::Deserializer::from_str(told.text()).into_iter::<Value>();
+fn last(report: &Output) -> Value {
+    let values = serde_json::Deserializer::from_str(report.text()).into_iter::<Value>();
     values.map(Result::unwrap).last().unwrap()
 }
 
-fn is_well_at(lab: &Lab, addresses: &[SocketAddr]) {
-    let told = lab
-        .ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER, "-o", "json"])
+fn await_healthy_at(lab: &Lab, addresses: &[SocketAddr]) {
+    let report = lab
+        .ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT, "-o", "json"])
         .expect_code(0);
-    let told = last(&told);
-    let mut found: Vec<String> = told["items"]
+    let report = last(&report);
+    let mut found: Vec<String> = report["items"]
         .as_array()
         .unwrap()
         .iter()
@@ -46,7 +46,7 @@ fn is_well_at(lab: &Lab, addresses: &[SocketAddr]) {
 }
 
 #[test]
-fn all_members_come_back_under_other_addresses_and_serve_what_they_had() {
+fn cluster_recovers_after_all_addresses_change() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "cart", "milk"]).expect_code(0);
@@ -57,28 +57,28 @@ fn all_members_come_back_under_other_addresses_and_serve_what_they_had() {
         cluster.relocate(node, &[first]);
     }
     (1..=3).for_each(|node| cluster.restart(node));
-    know_only(&lab, &cluster, first);
-    assert_eq!(lab.ctl(&["get", "cart", "--timeout", OVER]).expect_code(0).text(), "milk");
-    is_well_at(&lab, cluster.addresses());
+    use_single_address(&lab, &cluster, first);
+    assert_eq!(lab.ctl(&["get", "cart", "--timeout", LONG_TIMEOUT]).expect_code(0).text(), "milk");
+    await_healthy_at(&lab, cluster.addresses());
     lab.ctl(&["put", "cart", "eggs", "--w", "3"]).expect_code(0);
 }
 
 #[test]
-fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_beside_it() {
+fn member_can_change_address_and_clones_are_detected() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "4"]);
     cluster.kill9(4);
     let first = cluster.addresses()[0];
     cluster.relocate(4, &[first]);
     cluster.restart(4);
-    is_well_at(&lab, cluster.addresses());
+    await_healthy_at(&lab, cluster.addresses());
 
     cluster.terminate(3);
     let (original, copy) = (cluster.node(3), lab.path().join("copy"));
     let copied = lab.shell(&format!("cp -a '{}' '{}'", original.display(), copy.display()));
     copied.expect_code(0);
     cluster.restart(3);
-    is_well_at(&lab, cluster.addresses());
+    await_healthy_at(&lab, cluster.addresses());
     let at = cluster.addresses()[2];
     let config = fs::read_to_string(copy.join("node.toml")).unwrap().replace(&at.to_string(), "127.0.0.1:0");
     fs::write(copy.join("node.toml"), config.replace(original.to_str().unwrap(), copy.to_str().unwrap()))
@@ -90,21 +90,22 @@ fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_b
         "{}",
         refused.stderr
     );
-    is_well_at(&lab, cluster.addresses());
+    await_healthy_at(&lab, cluster.addresses());
 
     // If the clone cannot reach the original, both run, and the other members hear from them alternately.
     cluster.freeze(3);
     let log = fs::File::create(copy.join("log")).unwrap();
-    let mut twin = lab.command("dynamo-node");
-    twin.args(["run", "--config", copy.join("node.toml").to_str().unwrap()]).stderr(log);
-    let mut twin = twin.spawn().unwrap();
+    let mut cloned_node = lab.command("dynamo-node");
+    cloned_node.args(["run", "--config", copy.join("node.toml").to_str().unwrap()]).stderr(log);
+    let mut cloned_node = cloned_node.spawn().unwrap();
     let is_ready = || fs::read_to_string(copy.join("log")).unwrap().contains("is ready");
-    assert!(await_until(PATIENCE, is_ready), "{}", fs::read_to_string(copy.join("log")).unwrap());
+    assert!(await_until(TIMEOUT, is_ready), "{}", fs::read_to_string(copy.join("log")).unwrap());
     cluster.thaw(3);
     let is_found = "any(.items[]; .code == \"twin\")";
-    let told =
-        last(&lab.ctl(&["doctor", "--until", is_found, "--timeout", OVER, "-o", "json"]).expect_code(0));
-    let found = told["items"].as_array().unwrap().iter().find(|found| found["code"] == "twin").unwrap();
+    let report = last(
+        &lab.ctl(&["doctor", "--until", is_found, "--timeout", LONG_TIMEOUT, "-o", "json"]).expect_code(0),
+    );
+    let found = report["items"].as_array().unwrap().iter().find(|found| found["code"] == "twin").unwrap();
     assert_eq!(found["node"], "node-3");
     assert!(found["what"].as_str().unwrap().contains(&at.to_string()), "{found}");
     let status = lab.ctl(&["status"]).expect_code(10);
@@ -113,12 +114,12 @@ fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_b
         let says = |node| cluster.log(node).contains("two machines are running as member node-3");
         [1, 2, 4].into_iter().any(says)
     };
-    assert!(await_until(PATIENCE, is_logged), "whoever hears both says so in its log");
-    twin.kill().unwrap();
-    twin.wait().unwrap();
+    assert!(await_until(TIMEOUT, is_logged), "whoever hears both says so in its log");
+    cloned_node.kill().unwrap();
+    cloned_node.wait().unwrap();
 }
 
-fn names_that_nobody_looks_up_hold_up_no_command(lab: &Lab, cluster: &Cluster) {
+fn check_slow_dns_does_not_block(lab: &Lab, cluster: &Cluster) {
     let library = lab.path().join("silent.so");
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/silent.c");
     let compiled = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source).status();
@@ -140,7 +141,7 @@ fn names_that_nobody_looks_up_hold_up_no_command(lab: &Lab, cluster: &Cluster) {
         tool.args(["--profile", "silent"]).args(command).env("LD_PRELOAD", &library).stdout(Stdio::null());
         let mut tool = tool.spawn().unwrap();
         let mut ended = None;
-        await_until(PATIENCE, || {
+        await_until(TIMEOUT, || {
             ended = tool.try_wait().unwrap();
             ended.is_some()
         });
@@ -150,20 +151,20 @@ fn names_that_nobody_looks_up_hold_up_no_command(lab: &Lab, cluster: &Cluster) {
 }
 
 #[test]
-fn the_tools_find_a_cluster_of_which_nobody_is_left_whom_the_profile_names() {
+fn cached_members_are_used_when_profile_addresses_are_down() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "4"]);
     lab.ctl(&["put", "cart", "milk"]).expect_code(0);
-    know_only(&lab, &cluster, cluster.addresses()[0]);
-    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
-    names_that_nobody_looks_up_hold_up_no_command(&lab, &cluster);
+    use_single_address(&lab, &cluster, cluster.addresses()[0]);
+    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT]).expect_code(0);
+    check_slow_dns_does_not_block(&lab, &cluster);
     cluster.kill9(1);
     assert_eq!(lab.ctl(&["get", "cart"]).expect_code(0).text(), "milk");
-    assert!(await_until(PATIENCE, || lab.ctl(&["status"]).expect_code(10).text().contains("node-1 is down")));
+    assert!(await_until(TIMEOUT, || lab.ctl(&["status"]).expect_code(10).text().contains("node-1 is down")));
 }
 
 #[test]
-fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_command_that_doctor_names() {
+fn reinstalled_node_rejoins_with_the_command_from_doctor() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "cart", "milk"]).expect_code(0);
@@ -173,7 +174,7 @@ fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_comma
     let config = fs::read_to_string(folder.join("node.toml")).unwrap();
     fs::write(folder.join("node.toml"), format!("seeds = [\"{}\"]\n{config}", cluster.addresses()[0]))
         .unwrap();
-    let anew = |extra: &[&str]| {
+    let reissue = |extra: &[&str]| {
         let out = lab.path().join("anew");
         let _ = fs::remove_dir_all(&out);
         let (dir, out) = (certificates.to_str().unwrap(), out.to_str().unwrap());
@@ -187,11 +188,12 @@ fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_comma
             fs::copy(Path::new(out).join(issued), file).unwrap();
         }
     };
-    anew(&[]);
+    reissue(&[]);
     cluster.restart(3);
     let waits = "any(.items[]; .code == \"stranger\")";
-    let told = last(&lab.ctl(&["doctor", "--until", waits, "--timeout", OVER, "-o", "json"]).expect_code(0));
-    let found = told["items"].as_array().unwrap();
+    let report =
+        last(&lab.ctl(&["doctor", "--until", waits, "--timeout", LONG_TIMEOUT, "-o", "json"]).expect_code(0));
+    let found = report["items"].as_array().unwrap();
     let codes: Vec<&str> = found.iter().map(|found| found["code"].as_str().unwrap()).collect();
     assert!(!codes.contains(&"cut-off") && !codes.contains(&"empty-member"), "{codes:?}");
     let command =
@@ -227,8 +229,8 @@ fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_comma
 
     cluster.terminate(3);
     fs::remove_dir_all(folder.join("data")).unwrap();
-    anew(&["--node-id", id]);
+    reissue(&["--node-id", id]);
     cluster.restart(3);
-    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
+    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT]).expect_code(0);
     assert_eq!(lab.ctl(&["get", "cart", "--r", "3"]).expect_code(0).text(), "milk");
 }

@@ -4,26 +4,25 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
-use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::relay::Relay;
-use dynamo_testkit::{Cluster, Lab, await_until};
+use dynamo_testkit::wait::TIMEOUT;
+use dynamo_testkit::{Cluster, Lab, await_until, own_network};
 use serde_json::json;
 
 use crate::backup::{ctl, rows};
-use crate::site::own_network;
 
 /// Waits until a jq condition holds for the details of node-1.
 #[track_caller]
 fn await_detail(lab: &Lab, condition: &str) {
     let filter = format!(".detail // empty | {condition}");
     let holds = || lab.ctl(&["node", "show", "node-1", "--jq", &filter]).text() == "true\n";
-    assert!(await_until(PATIENCE, holds), "{condition}: {}", ctl(lab, 0, "node show node-1").text());
+    assert!(await_until(TIMEOUT, holds), "{condition}: {}", ctl(lab, 0, "node show node-1").text());
 }
 
 #[track_caller]
 fn await_output(lab: &Lab, line: &str, text: &str) {
     let output = || lab.bash(line).text().to_owned();
-    assert!(await_until(PATIENCE, || output().contains(text)), "no `{text}` in {}", output());
+    assert!(await_until(TIMEOUT, || output().contains(text)), "no `{text}` in {}", output());
 }
 
 fn edit(cluster: &Cluster, node: usize, change: impl FnOnce(String) -> String) {
@@ -44,7 +43,7 @@ fn a_reload_applies_limits_names_the_rest_and_rejects_a_bad_file() {
     await_detail(&lab, r#".pending_restart == ["core.probes_max"]"#);
     await_output(&lab, "dynamo-ctl audit list", "restart required to apply core.probes_max");
     for text in ["restart required to apply core.probes_max", "connection accepted"] {
-        assert!(await_until(PATIENCE, || cluster.log(1).contains(text)), "{}", cluster.log(1));
+        assert!(await_until(TIMEOUT, || cluster.log(1).contains(text)), "{}", cluster.log(1));
     }
 
     let port = ctl(
@@ -54,7 +53,7 @@ fn a_reload_applies_limits_names_the_rest_and_rejects_a_bad_file() {
     );
     let send = |commands: &str| {
         let mut stream = TcpStream::connect(port.text().trim()).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(commands.as_bytes()).unwrap();
         BufReader::new(stream).lines().map(Result::unwrap)
     };
@@ -134,7 +133,7 @@ fn outages_crashes_and_planned_restarts_are_counted_separately() {
 }
 
 #[test]
-fn a_small_mtu_is_told_from_a_cut() {
+fn mtu_black_hole_is_distinguished_from_a_dead_link() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "2", "--partitions", "16"]);
     let relay = Relay::insert(&mut cluster);

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use dynamo_testkit::patience::{PATIENCE, await_until};
+use dynamo_testkit::wait::{TIMEOUT, await_until};
 use dynamo_testkit::{Lab, Output};
 
 fn shell(lab: &Lab, line: &str) -> Output {
@@ -48,8 +48,8 @@ fn in_zsh(lab: &Lab, line: &str, wanted: &str) -> Output {
     shell(lab, "zsh -f tab.zsh")
 }
 
-fn files_below(folder: &Path) -> Vec<String> {
-    let found = Command::new("find").arg(folder).args(["-type", "f"]).output().unwrap();
+fn files_below(dir: &Path) -> Vec<String> {
+    let found = Command::new("find").arg(dir).args(["-type", "f"]).output().unwrap();
     let mut files: Vec<String> =
         String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect();
     files.sort();
@@ -59,7 +59,7 @@ fn files_below(folder: &Path) -> Vec<String> {
 /// Retries a completion until it matches, because a busy cluster can miss the short completion timeout.
 fn offered(press: impl Fn() -> Vec<String>, wanted: &[String]) {
     let mut last = Vec::new();
-    await_until(PATIENCE, || {
+    await_until(TIMEOUT, || {
         last = press();
         last == wanted
     });
@@ -67,7 +67,7 @@ fn offered(press: impl Fn() -> Vec<String>, wanted: &[String]) {
 }
 
 #[test]
-fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
+fn completions_and_man_pages_install_work_and_uninstall() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "3"]);
     cluster.add(None);
@@ -77,8 +77,8 @@ fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
     let planned = lab.ctl(&["completion", "--install", "--dry-run"]).expect_code(0);
     assert!(planned.text().contains("would be installed"), "{}", planned.text());
     assert!(files_below(&lab.path().join("data")).is_empty(), "a dry run installs nothing");
-    let folders: Vec<&str> = planned.text().lines().filter(|line| line.starts_with("  ")).collect();
-    assert_eq!(folders.iter().collect::<BTreeSet<_>>().len(), folders.len(), "{folders:?}");
+    let dirs: Vec<&str> = planned.text().lines().filter(|line| line.starts_with("  ")).collect();
+    assert_eq!(dirs.iter().collect::<BTreeSet<_>>().len(), dirs.len(), "{dirs:?}");
     let installed = lab.ctl(&["completion", "--install"]).expect_code(0);
     assert!(installed.text().contains("fpath=("), "{}", installed.text());
     lab.ctl(&["man", "--install"]).expect_code(0);
@@ -130,7 +130,7 @@ fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
 }
 
 #[test]
-fn the_system_gets_them_below_its_own_prefix() {
+fn system_install_uses_the_prefix() {
     let lab = Lab::new();
     let prefix = lab.path().join("usr/local").display().to_string();
     for what in ["completion", "man"] {

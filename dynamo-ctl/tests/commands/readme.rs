@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use dynamo_testkit::Lab;
 
-use super::examples::{follow_in_order, of_the_readme};
+use super::examples::{readme_examples, run_in_order};
 
 #[test]
 fn the_commands_of_the_readme_work_in_order() {
@@ -25,7 +25,7 @@ fn the_commands_of_the_readme_work_in_order() {
     // The README has the default ports of node-1, and this cluster has free ones.
     let http = format!("127.0.0.1:{}/", port("http_listen = "));
     let redis = format!("-p {} ", port("redis_listen = "));
-    let mut steps = of_the_readme();
+    let mut steps = readme_examples();
     for (program, default, own) in [("curl ", "127.0.0.1:7700/", http), ("redis-cli ", "-p 7800 ", redis)] {
         let calls: Vec<_> = steps.iter_mut().filter(|step| step.command.contains(program)).collect();
         assert!(!calls.is_empty(), "no console block runs {program}");
@@ -34,6 +34,6 @@ fn the_commands_of_the_readme_work_in_order() {
             step.command = step.command.replace(default, &own);
         }
     }
-    let failures = follow_in_order(lab, &steps);
+    let failures = run_in_order(lab, &steps);
     assert!(failures.is_empty(), "{failures}");
 }

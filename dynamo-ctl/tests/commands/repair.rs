@@ -5,16 +5,16 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use dynamo_testkit::{Lab, Output, await_until, patience::PATIENCE};
+use dynamo_testkit::{Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
-use crate::book::Book;
+use crate::shape_registry::ShapeRegistry;
 
 /// A generous timeout for repair tasks.
 const TASK_MAX: &str = "5m";
 
 /// A generous timeout for background work.
-pub(crate) const OVER: Duration = Duration::from_mins(3);
+pub(crate) const LONG_TIMEOUT: Duration = Duration::from_mins(3);
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
@@ -32,7 +32,7 @@ fn items(document: &Value) -> &[Value] {
 }
 
 #[test]
-fn replicas_are_compared_and_read_back_at_once_and_whoever_is_down_is_told() {
+fn repair_and_verify_run_on_demand_and_report_down_nodes() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     for number in 0..20 {
@@ -72,13 +72,13 @@ fn replicas_are_compared_and_read_back_at_once_and_whoever_is_down_is_told() {
     assert!(partly.stderr.contains("error: 1 of 3 nodes failed to start the task\n"), "{partly:?}");
     let is_missed =
         || lab.ctl(&["repair", "start", "--node", "node-1", "--wait", "--timeout", TASK_MAX]).code == 3;
-    assert!(await_until(PATIENCE, is_missed), "node-3 was compared: {:?}", lab.ctl(&["repair", "status"]));
+    assert!(await_until(TIMEOUT, is_missed), "node-3 was compared: {:?}", lab.ctl(&["repair", "status"]));
     expect(&lab, 3, &["repair", "status"]);
     expect(&lab, 3, &["repair", "quarantine", "list"]);
 }
 
 /// Settings that purge tombstones as early as possible.
-pub(crate) const REAPS_SOON: &str =
+pub(crate) const FAST_PURGE: &str =
     "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\n";
 
 /// Replaces the directory `to` with a copy of `from`.
@@ -98,7 +98,7 @@ pub(crate) fn records(lab: &Lab) -> u64 {
 }
 
 #[test]
-fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_by_hand() {
+fn stale_records_are_quarantined_then_restored_or_dropped() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "8"]);
     for n in 1..=3 {
@@ -106,11 +106,11 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
         let file = cluster.node(n).join("node.toml");
         let text = fs::read_to_string(&file).unwrap();
         assert!(!text.contains("[core]"), "it has settings of the core already");
-        fs::write(&file, format!("{text}\n{REAPS_SOON}")).unwrap();
+        fs::write(&file, format!("{text}\n{FAST_PURGE}")).unwrap();
         cluster.restart(n);
     }
     let is_up = || lab.ctl(&["status", "--timeout", "10s"]).code == 0;
-    assert!(await_until(PATIENCE, is_up), "{:?}", lab.ctl(&["status"]));
+    assert!(await_until(TIMEOUT, is_up), "{:?}", lab.ctl(&["status"]));
     for key in ["wanted", "unwanted", "kept"] {
         expect(&lab, 0, &["put", key, key, "--w", "3"]);
     }
@@ -118,24 +118,28 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     cluster.kill9(1);
     copy(&data, &copied);
     cluster.restart(1);
-    assert!(await_until(PATIENCE, is_up), "{:?}", lab.ctl(&["status"]));
+    assert!(await_until(TIMEOUT, is_up), "{:?}", lab.ctl(&["status"]));
     expect(&lab, 0, &["delete", "wanted"]);
     expect(&lab, 0, &["delete", "unwanted"]);
-    assert!(await_until(OVER, || records(&lab) == 3), "not reaped: {:?}", lab.ctl(&["repair", "status"]));
+    assert!(
+        await_until(LONG_TIMEOUT, || records(&lab) == 3),
+        "not reaped: {:?}",
+        lab.ctl(&["repair", "status"])
+    );
 
     // Restore the node from an old copy of its disk.
     cluster.kill9(1);
     copy(&copied, &data);
     cluster.restart(1);
     let mut listed = Vec::new();
-    let is_set_aside = || {
+    let is_quarantined = || {
         let list = lab.ctl(&["repair", "quarantine", "list", "-o", "name"]);
         listed = list.text().lines().map(str::to_owned).collect();
         listed.sort();
         listed.contains(&"wanted".to_owned()) && listed.contains(&"unwanted".to_owned())
     };
-    assert!(await_until(OVER, is_set_aside), "{:?}", lab.ctl(&["repair", "status"]));
-    assert!(await_until(PATIENCE, is_up), "{:?}", lab.ctl(&["status"]));
+    assert!(await_until(LONG_TIMEOUT, is_quarantined), "{:?}", lab.ctl(&["repair", "status"]));
+    assert!(await_until(TIMEOUT, is_up), "{:?}", lab.ctl(&["status"]));
     let noticed = expect(&lab, 0, &["status"]);
     assert!(noticed.text().contains("records in quarantine"), "{noticed:?}");
     for key in ["wanted", "unwanted"] {
@@ -151,15 +155,15 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     let dry = expect(&lab, 0, &["repair", "quarantine", "restore", "wanted", "--dry-run"]);
     assert!(dry.text().contains("would restore"), "{dry:?}");
     expect(&lab, 4, &["get", "wanted"]);
-    let mut book = Book::open();
+    let mut registry = ShapeRegistry::open();
     let restore = ["repair", "quarantine", "restore", "wanted"];
-    book.note(&lab, "repair quarantine restore", 0, &restore);
+    registry.record(&lab, "repair quarantine restore", 0, &restore);
     assert_eq!(expect(&lab, 0, &["get", "wanted"]).text(), "wanted");
     expect(&lab, 4, &["repair", "quarantine", "restore", "wanted"]);
     expect(&lab, 2, &["repair", "quarantine", "drop", "unwanted"]);
     let drop = ["repair", "quarantine", "drop", "unwanted", "--yes"];
-    book.note(&lab, "repair quarantine drop", 0, &drop);
-    book.close(|name| name.starts_with("repair quarantine ") && name != "repair quarantine list");
+    registry.record(&lab, "repair quarantine drop", 0, &drop);
+    registry.close(|name| name.starts_with("repair quarantine ") && name != "repair quarantine list");
     expect(&lab, 4, &["repair", "quarantine", "drop", "unwanted", "--yes"]);
     expect(&lab, 4, &["get", "unwanted"]);
     assert_eq!(expect(&lab, 0, &["get", "kept"]).text(), "kept");

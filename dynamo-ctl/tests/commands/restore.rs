@@ -56,7 +56,7 @@ fn concurrent_writes_win_against_restore_and_import() {
 }
 
 #[test]
-fn the_same_siblings_come_back_whatever_the_settings_have_become() {
+fn siblings_are_restored_despite_changed_settings() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     run(
@@ -124,7 +124,7 @@ fn a_resolved_conflict_stays_resolved_and_a_half_restored_one_is_completed() {
 }
 
 #[test]
-fn the_intact_parts_of_a_damaged_backup_are_restored() {
+fn intact_parts_of_a_corrupt_backup_are_restored() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     fill(&lab);
@@ -139,7 +139,7 @@ fn the_intact_parts_of_a_damaged_backup_are_restored() {
     // The layer above a corrupt one is still valid. The layer below it has a stale k1.
     for (layer, copy, lost) in [(0, "base", keys - 1), (1, "top", keys)] {
         let file = format!("{copy}/layers/{}.jsonl.gz", slice["layers"][layer]["hash"].as_str().unwrap());
-        disk::copy_folder(&lab.path().join("b"), &lab.path().join(copy));
+        disk::copy_dir(&lab.path().join("b"), &lab.path().join(copy));
         disk::flip(&lab.path().join(&file));
         let printed = ctl(&lab, 3, &format!("backup cat {copy}"));
         assert!(printed.stderr.contains(&file), "{}", printed.stderr);
@@ -160,7 +160,7 @@ fn restore_does_not_guess_between_series() {
     let cluster = old.dev(&["--partitions", "16"]);
     run(&old, &["put k v", "bucket set carts --create"]);
     let full = ctl(&old, 0, "backup create b -o name").text().trim().to_owned();
-    disk::copy_folder(&old.path().join("b"), &new.path().join("b"));
+    disk::copy_dir(&old.path().join("b"), &new.path().join("b"));
     run(&old, &["put -b carts later v", "backup create b -b carts"]);
     assert!(ctl(&old, 2, "restore b").stderr.contains(&full));
     run(&old, &["backup cat b -b default --key k", "backup cat b -b carts --key later"]);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until, disk};
 use serde_json::{Value, json};
 
@@ -45,7 +45,7 @@ fn contents(lab: &Lab) -> Vec<String> {
 
 fn back_up(old: &Lab, new: &Lab) {
     run(old, &["backup create b", "backup verify b"]);
-    disk::copy_folder(&old.path().join("b"), &new.path().join("b"));
+    disk::copy_dir(&old.path().join("b"), &new.path().join("b"));
 }
 
 /// Runs the commands that the messages advise.
@@ -84,7 +84,7 @@ fn data_that_its_settings_would_now_refuse_is_restored() {
 
     // The second run finds the bucket over its quota.
     ctl(&new, 0, "restore b --key cart --key user");
-    assert!(await_until(PATIENCE, || shown(&new, "bucket show shop")["over_quota"] == true));
+    assert!(await_until(TIMEOUT, || shown(&new, "bucket show shop")["over_quota"] == true));
     let restored = ctl(&new, 0, "restore b");
     assert!(contents(&new) == saved, "{}", restored.stderr);
     assert_eq!(settings(&new, "shop"), settings(&old, "shop"));

@@ -4,11 +4,11 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Stdio};
 
-use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
+use dynamo_testkit::{Cluster, Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
 /// A generous timeout for ring changes.
-const OVER: &str = "10m";
+const LONG_TIMEOUT: &str = "10m";
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
@@ -29,50 +29,37 @@ fn status(lab: &Lab, name: &str) -> Option<String> {
 }
 
 /// Starts three members and a pending node.
-fn with_a_node_that_waits(lab: &Lab) -> Cluster {
+fn cluster_with_pending_node(lab: &Lab) -> Cluster {
     let mut cluster = lab.dev(&["--partitions", "16"]);
     assert_eq!(cluster.add(None), 4);
     let waits = || status(lab, "node-4").as_deref() == Some("waiting");
-    assert!(await_until(PATIENCE, waits), "node-4 does not wait: {:?}", lab.ctl(&["node", "list"]));
+    assert!(await_until(TIMEOUT, waits), "node-4 does not wait: {:?}", lab.ctl(&["node", "list"]));
     cluster
-}
-
-/// Commits with `--yes`. Retries if a node is briefly unreachable, which happens on a busy machine.
-pub(crate) fn commit_with(lab: &Lab, arguments: &[&str]) -> Output {
-    let line = [&["plan", "commit", "--yes"], arguments].concat();
-    let mut output = None;
-    await_until(PATIENCE, || {
-        let told = lab.ctl(&line);
-        let is_told = told.code != 9 || !told.stderr.contains("cause: unreachable");
-        output = Some(told);
-        is_told
-    });
-    output.unwrap().expect_code(0)
 }
 
 /// Commits the staged changes and returns the operation id.
 fn commit(lab: &Lab) -> String {
-    commit_with(lab, &["-o", "name"]).text().trim().to_owned()
+    lab.commit_plan(&["-o", "name"]).text().trim().to_owned()
 }
 
 /// Waits until the staged plan has no blockers, and returns it.
-fn free_plan(lab: &Lab) -> Value {
+fn unblocked_plan(lab: &Lab) -> Value {
     let mut plan = Value::Null;
     let is_free = || {
         plan = json(lab, &["plan", "show"]);
         plan["blockers"].as_array().unwrap().is_empty()
     };
-    assert!(await_until(PATIENCE, is_free), "{plan}");
+    assert!(await_until(TIMEOUT, is_free), "{plan}");
     plan
 }
 
 #[test]
-fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
+fn join_and_leave_lose_no_keys() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
+    let _cluster = cluster_with_pending_node(&lab);
     let keys: Vec<String> = (0..20).map(|number| format!("cart:{number}")).collect();
     keys.iter().for_each(|key| drop(expect(&lab, 0, &["put", key, "milk"])));
-    let all_are_there = || {
+    let assert_all_keys = || {
         let mut listed: Vec<String> = expect(&lab, 0, &["keys"]).text().lines().map(str::to_owned).collect();
         listed.sort_by_key(|key| key["cart:".len()..].parse::<u32>().unwrap());
         assert_eq!(listed, keys);
@@ -84,17 +71,18 @@ fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
     let joined = expect(&lab, 0, &["node", "join", "node-4"]);
     assert!(joined.text().contains("join node-4 (weight 1)"), "{joined:?}");
     assert!(joined.stderr.contains("then run `dynamo-ctl plan commit`"), "{joined:?}");
-    let plan = free_plan(&lab);
+    let plan = unblocked_plan(&lab);
     assert_eq!(plan["plan"], dry["plan"], "what was looked at is what is staged");
     assert_eq!(plan["live_replicas_least"], 3);
     let newcomer = plan["items"].as_array().unwrap().iter().find(|node| node["name"] == "node-4").unwrap();
     assert_eq!((&newcomer["replicas_before"], &newcomer["replicas_after"]), (&0.into(), &12.into()));
 
-    let unasked = expect(&lab, 2, &["plan", "commit"]);
-    assert!(unasked.stderr.contains("hint: pass --yes to confirm"), "{unasked:?}");
-    let operation = commit_with(&lab, &[plan["plan"].as_str().unwrap(), "-o", "name"]);
+    let unconfirmed = expect(&lab, 2, &["plan", "commit"]);
+    assert!(unconfirmed.stderr.contains("hint: pass --yes to confirm"), "{unconfirmed:?}");
+    let operation = lab.commit_plan(&[plan["plan"].as_str().unwrap(), "-o", "name"]);
     let operation = operation.text().trim();
-    let waited = expect(&lab, 0, &["op", "wait", operation, "--progress", "plain", "--timeout", OVER]);
+    let waited =
+        expect(&lab, 0, &["op", "wait", operation, "--progress", "plain", "--timeout", LONG_TIMEOUT]);
     assert!(waited.text().starts_with(&format!("operation {operation}  done  join node-4")), "{waited:?}");
     assert!(waited.stderr.lines().last().unwrap().contains("100.0%  done"), "{waited:?}");
     let ring = json(&lab, &["ring", "show"]);
@@ -102,12 +90,12 @@ fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
     let shares: Vec<&Value> =
         ring["nodes"].as_array().unwrap().iter().map(|node| &node["replicas"]).collect();
     assert_eq!(shares, vec![&Value::from(12); 4]);
-    all_are_there();
+    assert_all_keys();
 
     expect(&lab, 0, &["node", "leave", "node-2"]);
-    commit_with(&lab, &["--wait", "--progress", "none", "--timeout", OVER]);
+    lab.commit_plan(&["--wait", "--progress", "none", "--timeout", LONG_TIMEOUT]);
     assert_eq!(status(&lab, "node-2").as_deref(), Some("left"));
-    all_are_there();
+    assert_all_keys();
     let late = expect(&lab, 5, &["plan", "commit", plan["plan"].as_str().unwrap(), "--yes"]);
     assert!(late.stderr.contains(&format!("committed it: operation {operation}")), "{late:?}");
 
@@ -124,10 +112,10 @@ fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
 }
 
 #[test]
-fn what_does_not_fit_is_refused_with_the_reason_and_nothing_is_staged_by_halves() {
+fn invalid_ring_changes_stage_nothing() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
-    for (code, line, said) in [
+    let _cluster = cluster_with_pending_node(&lab);
+    for (code, line, messages) in [
         (5, &["node", "join", "node-4", "node-1"][..], "node-1 is already a member"),
         (4, &["node", "join", "node-5"], "did you mean node-"),
         (2, &["node", "join", "node-4", "--weight", "0"], "0 is not in 1.."),
@@ -142,7 +130,7 @@ fn what_does_not_fit_is_refused_with_the_reason_and_nothing_is_staged_by_halves(
         (2, &["transfer", "limit", "--bytes-per-second", "fast"], "`fast` is not a size"),
     ] {
         let refused = expect(&lab, code, line);
-        assert!(refused.stderr.contains(said), "{line:?}: {}", refused.stderr);
+        assert!(refused.stderr.contains(messages), "{line:?}: {}", refused.stderr);
         assert_eq!(refused.text(), "", "{line:?}");
     }
     expect(&lab, 4, &["plan", "show"]);
@@ -153,9 +141,9 @@ fn what_does_not_fit_is_refused_with_the_reason_and_nothing_is_staged_by_halves(
 }
 
 #[test]
-fn a_plan_is_committed_only_as_it_was_read_and_travels_as_a_file() {
+fn stale_plans_are_rejected_and_plan_files_apply() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
+    let _cluster = cluster_with_pending_node(&lab);
     expect(&lab, 0, &["node", "join", "node-4"]);
     expect(&lab, 0, &["plan", "export", "join.json"]);
     let read = json(&lab, &["plan", "show"])["plan"].as_str().unwrap().to_owned();
@@ -177,35 +165,35 @@ fn a_plan_is_committed_only_as_it_was_read_and_travels_as_a_file() {
     expect(&lab, 0, &["plan", "apply", "join.json"]);
     assert_eq!(json(&lab, &["plan", "show"])["plan"], *read);
     let operation = commit(&lab);
-    expect(&lab, 0, &["op", "wait", &operation, "--progress", "none", "--timeout", OVER]);
+    expect(&lab, 0, &["op", "wait", &operation, "--progress", "none", "--timeout", LONG_TIMEOUT]);
     let old = expect(&lab, 5, &["plan", "apply", "join.json"]);
     assert!(old.stderr.contains("error: the plan is stale\n"), "{old:?}");
     expect(&lab, 4, &["plan", "show"]);
 }
 
 /// A running `op wait` and its standard error.
-struct Waiting {
+struct OpWait {
     child: Child,
-    said: BufReader<std::process::ChildStderr>,
+    messages: BufReader<std::process::ChildStderr>,
 }
 
-impl Waiting {
+impl OpWait {
     /// Returns once the command has printed its first progress line.
     fn start(lab: &Lab, operation: &str) -> Self {
         let mut command = lab.command("dynamo-ctl");
-        command.args(["op", "wait", operation, "--progress", "plain", "--timeout", OVER]);
+        command.args(["op", "wait", operation, "--progress", "plain", "--timeout", LONG_TIMEOUT]);
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        let mut said = BufReader::new(child.stderr.take().unwrap());
+        let mut messages = BufReader::new(child.stderr.take().unwrap());
         let mut first = String::new();
-        said.read_line(&mut first).unwrap();
+        messages.read_line(&mut first).unwrap();
         assert!(first.starts_with(&format!("operation {operation}")), "{first}");
-        Self { child, said }
+        Self { child, messages }
     }
 
     /// Waits for the exit status and the rest of standard error.
     fn finish(mut self) -> (i32, String) {
         let mut rest = String::new();
-        self.said.read_to_string(&mut rest).unwrap();
+        self.messages.read_to_string(&mut rest).unwrap();
         (self.child.wait().unwrap().code().unwrap(), rest)
     }
 }
@@ -213,18 +201,18 @@ impl Waiting {
 #[test]
 fn a_slow_ring_change_names_what_limits_it() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
+    let _cluster = cluster_with_pending_node(&lab);
     let rows: Vec<_> = (1..=400).map(|key| format!("{key},{}\n", key.to_string().repeat(50))).collect();
     lab.ctl_with_stdin(&["import"], format!("key,value\n{}", rows.concat()).as_bytes()).expect_code(0);
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
-    assert!(free_plan(&lab)["time_ms"].is_null(), "as in earlier releases");
+    assert!(unblocked_plan(&lab)["time_ms"].is_null(), "as in earlier releases");
     assert!(lab.ctl(&["plan", "show"]).text().contains("to copy, about "));
     expect(&lab, 0, &["transfer", "limit", "--bytes-per-second", "1", "--partitions", "1"]);
     commit(&lab);
     let says = |line: &[&str], text: &str| {
         let has_text = |output: Output| output.stderr.contains(text) || output.text().contains(text);
-        assert!(await_until(PATIENCE, || has_text(lab.ctl(line))), "{text}: {:?}", lab.ctl(line));
+        assert!(await_until(TIMEOUT, || has_text(lab.ctl(line))), "{text}: {:?}", lab.ctl(line));
     };
     says(&["op", "wait", "--timeout", "1s", "--progress", "json"], r#""limit":"paused""#);
     expect(&lab, 0, &["transfer", "resume"]);
@@ -236,9 +224,9 @@ fn a_slow_ring_change_names_what_limits_it() {
 }
 
 #[test]
-fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on() {
+fn operation_survives_interrupted_waits_and_node_restarts() {
     let lab = Lab::new();
-    let mut cluster = with_a_node_that_waits(&lab);
+    let mut cluster = cluster_with_pending_node(&lab);
     expect(&lab, 0, &["put", "cart", "milk"]);
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
@@ -248,52 +236,52 @@ fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on
     assert!(late.stderr.contains("error: operation "), "{late:?}");
     assert!(late.stderr.contains("transfers are paused"), "{late:?}");
     for (signal, wanted) in [("-INT", 130), ("-TERM", 143)] {
-        let waiting = Waiting::start(&lab, &operation);
+        let waiting = OpWait::start(&lab, &operation);
         lab.shell(&format!("kill {signal} {}", waiting.child.id())).expect_code(0);
-        let (code, said) = waiting.finish();
-        assert_eq!(code, wanted, "{said}");
-        assert!(said.contains(&format!("follow it with `dynamo-ctl op wait {operation}`")), "{said}");
+        let (code, messages) = waiting.finish();
+        assert_eq!(code, wanted, "{messages}");
+        assert!(messages.contains(&format!("follow it with `dynamo-ctl op wait {operation}`")), "{messages}");
     }
 
     // Restart, in turn, every node that the tool could be polling.
-    let waiting = Waiting::start(&lab, &operation);
+    let waiting = OpWait::start(&lab, &operation);
     for number in 1..=3 {
         cluster.kill9(number);
         cluster.restart(number);
     }
     expect(&lab, 0, &["transfer", "resume"]);
-    let (code, said) = waiting.finish();
-    assert_eq!(code, 0, "{said}");
+    let (code, messages) = waiting.finish();
+    assert_eq!(code, 0, "{messages}");
     assert_eq!(status(&lab, "node-4").as_deref(), Some("active"));
     assert_eq!(expect(&lab, 0, &["get", "cart"]).text(), "milk");
 }
 
 #[test]
-fn what_is_cancelled_is_taken_back_and_is_no_success_for_those_who_wait() {
+fn cancellation_rolls_back_and_fails_op_wait() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
+    let _cluster = cluster_with_pending_node(&lab);
     let before = json(&lab, &["ring", "show"])["items"].clone();
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
     let operation = commit(&lab);
     let moving = expect(&lab, 0, &["status"]);
     assert!(moving.text().contains(&format!("operation {operation}  running")), "{moving:?}");
-    let waiting = Waiting::start(&lab, &operation);
+    let waiting = OpWait::start(&lab, &operation);
     expect(&lab, 0, &["op", "cancel", &operation[..8]]);
     expect(&lab, 0, &["transfer", "resume"]);
-    let (code, said) = waiting.finish();
-    assert_eq!(code, 14, "{said}");
-    assert!(said.contains(&format!("error: operation {operation} was cancelled\n")), "{said}");
+    let (code, messages) = waiting.finish();
+    assert_eq!(code, 14, "{messages}");
+    assert!(messages.contains(&format!("error: operation {operation} was cancelled\n")), "{messages}");
     assert_eq!(json(&lab, &["ring", "show"])["items"], before);
     let waits = || status(&lab, "node-4").as_deref() == Some("waiting");
-    assert!(await_until(PATIENCE, waits), "it may try again: {:?}", lab.ctl(&["node", "list"]));
+    assert!(await_until(TIMEOUT, waits), "it may try again: {:?}", lab.ctl(&["node", "list"]));
     expect(&lab, 5, &["op", "cancel", &operation]);
 }
 
 #[test]
 fn a_replication_factor_is_staged_exported_committed_and_remembered() {
     let lab = Lab::new();
-    let _cluster = with_a_node_that_waits(&lab);
+    let _cluster = cluster_with_pending_node(&lab);
     let shows = |line: &[&str], wanted: &str| {
         let output = expect(&lab, 0, line);
         assert!(output.text().contains(wanted), "{line:?}: {output:?}");
@@ -304,25 +292,25 @@ fn a_replication_factor_is_staged_exported_committed_and_remembered() {
     shows(&["cluster", "set", "--replicas", "4", "--dry-run"], "resulting quorums: N=4 R=3 W=3");
     let number = json(&lab, &["cluster", "set", "--replicas", "4"])["items"][0]["number"].to_string();
     shows(&["node", "list"], "2 changes staged");
-    let plan = free_plan(&lab);
+    let plan = unblocked_plan(&lab);
     assert_eq!(plan["quorum_after"], serde_json::json!({"n": 4, "r": 3, "w": 3}));
 
     expect(&lab, 0, &["plan", "export", "four.json"]);
     shows(&["plan", "clear", &number], "replication factor 4");
-    assert_eq!(free_plan(&lab)["changes"].as_array().unwrap().len(), 1, "the join stays");
+    assert_eq!(unblocked_plan(&lab)["changes"].as_array().unwrap().len(), 1, "the join stays");
     expect(&lab, 5, &["plan", "apply", "four.json"]);
     expect(&lab, 0, &["plan", "clear"]);
     shows(&["plan", "apply", "four.json"], "replication factor 4");
-    assert_eq!(free_plan(&lab)["plan"], plan["plan"]);
+    assert_eq!(unblocked_plan(&lab)["plan"], plan["plan"]);
 
     expect(&lab, 0, &["transfer", "pause"]);
     let operation = commit(&lab);
     shows(&["cluster", "show"], "the replication factor is changing from 3 to 4");
     expect(&lab, 0, &["transfer", "resume"]);
-    shows(&["op", "wait", &operation, "--timeout", OVER], "replication factor 4");
+    shows(&["op", "wait", &operation, "--timeout", LONG_TIMEOUT], "replication factor 4");
     for line in [["op", "list"], ["ring", "history"]] {
         shows(&line, "join node-4 (weight 1), replication factor 4");
     }
     shows(&["ring", "show"], "N=4 R=3 W=3");
-    assert!(await_until(PATIENCE, || lab.ctl(&["get", "cart", "--r", "4"]).text() == "milk"));
+    assert!(await_until(TIMEOUT, || lab.ctl(&["get", "cart", "--r", "4"]).text() == "milk"));
 }

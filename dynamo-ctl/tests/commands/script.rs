@@ -17,7 +17,7 @@ fn script(lab: &Lab, text: &str) -> Output {
 }
 
 #[test]
-fn a_script_can_rely_on_what_it_is_told() {
+fn scripts_can_rely_on_exit_statuses_and_pipes() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
 

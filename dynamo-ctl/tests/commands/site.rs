@@ -5,11 +5,10 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::transcript::Step;
-use dynamo_testkit::{Lab, Output, await_until, is_alive};
+use dynamo_testkit::wait::TIMEOUT;
+use dynamo_testkit::{Lab, Output, await_until, is_alive, own_network};
 
 /// Each machine and the last octet of its address.
 const MACHINES: [(&str, Option<u8>); 6] =
@@ -20,17 +19,7 @@ pub(crate) struct Site {
     network: String,
 }
 
-/// The number of networks that this process has allocated.
-static SITES: AtomicU32 = AtomicU32::new(0);
-
 pub(crate) const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/packaging");
-
-/// The first three octets of a loopback network that no other test uses.
-pub(crate) fn own_network() -> String {
-    let number = std::process::id().wrapping_mul(8).wrapping_add(SITES.fetch_add(1, Relaxed));
-    let [.., high, low] = number.to_be_bytes();
-    format!("127.{}.{low}", 64 + high % 128)
-}
 
 impl Site {
     /// Creates the empty machines.
@@ -54,7 +43,7 @@ impl Site {
     }
 
     /// Rewrites the paths and addresses in a command to their local equivalents.
-    fn typed(&self, step: &Step) -> String {
+    fn localised(&self, step: &Step) -> String {
         let root = |machine: &str| self.lab.path().join(machine).display().to_string();
         let mut command = step.command.clone();
         for (machine, number) in MACHINES {
@@ -80,15 +69,16 @@ impl Site {
         }
         let reloads = self.reloads(&step.machine);
         let output = self.run(step);
-        let told = || format!("{}$ {}\n{}\n{}", step.machine, step.command, output.stderr, self.logs());
+        let diagnostics =
+            || format!("{}$ {}\n{}\n{}", step.machine, step.command, output.stderr, self.logs());
         if !step.output.is_empty() {
-            assert_eq!(output.text().lines().collect::<Vec<_>>(), step.output, "{}", told());
+            assert_eq!(output.text().lines().collect::<Vec<_>>(), step.output, "{}", diagnostics());
         }
-        assert_eq!(output.code, step.code, "{}", told());
+        assert_eq!(output.code, step.code, "{}", diagnostics());
         // Wait for the command to take effect, as it would before a person types the next one.
         if step.command.starts_with("dynamo-node run") {
-            let folder = self.lab.path().join(&step.machine).join("var/lib/dynamo");
-            self.wait(|| fs::read_dir(&folder).is_ok_and(|mut entries| entries.next().is_some()));
+            let dir = self.lab.path().join(&step.machine).join("var/lib/dynamo");
+            self.wait(|| fs::read_dir(&dir).is_ok_and(|mut entries| entries.next().is_some()));
         }
         if step.command.starts_with("systemctl reload") {
             self.wait(|| self.reloads(&step.machine) > reloads);
@@ -113,19 +103,19 @@ impl Site {
     }
 
     fn run(&self, step: &Step) -> Output {
-        let folder = self.lab.path().join(&step.machine);
-        let typed = self.typed(step);
+        let dir = self.lab.path().join(&step.machine);
+        let localised = self.localised(step);
         // The page runs nodes in their own terminals, so run them in the background.
         let line = if step.command.starts_with("dynamo-node run") {
-            format!("{typed} >>node.log 2>&1 </dev/null & echo $! >node.pid")
+            format!("{localised} >>node.log 2>&1 </dev/null & echo $! >node.pid")
         } else {
-            typed
+            localised
         };
-        self.lab.shell_in(&folder, &line, &[])
+        self.lab.shell_in(&dir, &line, &[])
     }
 
-    fn wait(&self, is_so: impl Fn() -> bool) {
-        assert!(await_until(PATIENCE, is_so), "{}", self.logs());
+    fn wait(&self, condition: impl Fn() -> bool) {
+        assert!(await_until(TIMEOUT, condition), "{}", self.logs());
     }
 
     /// How often a machine's node has reloaded its certificates.

@@ -4,7 +4,7 @@ use dynamo_ctl::manual::SITES;
 use dynamo_testkit::Lab;
 use dynamo_testkit::transcript::steps;
 
-use crate::examples::follow_in_order;
+use crate::examples::run_in_order;
 
 #[test]
 fn the_examples_of_the_page_work_on_three_zones() {
@@ -13,6 +13,6 @@ fn the_examples_of_the_page_work_on_three_zones() {
     // `examples.txt` skips what starts with `dynamo-node dev`, but these cut and heal the zone.
     steps.iter_mut().for_each(|step| step.command.insert_str(0, "env "));
     let _cluster = lab.dev(&["--zones", "3", "--latency", "40ms", "--partitions", "8"]);
-    let failures = follow_in_order(lab, &steps);
+    let failures = run_in_order(lab, &steps);
     assert!(failures.is_empty(), "{failures}");
 }

@@ -1,10 +1,8 @@
 //! Bucket usage, the largest keys, quotas and bulk deletes.
 
 use dynamo_testkit::Lab;
-use dynamo_testkit::patience::{PATIENCE, await_until};
+use dynamo_testkit::wait::{TIMEOUT, await_until};
 use serde_json::{Value, json};
-
-use super::applications::script;
 
 fn run(lab: &Lab, line: &str) -> Value {
     serde_json::from_slice(
@@ -23,7 +21,7 @@ fn fill(lab: &Lab, bucket: &str, keys: u32) {
 #[track_caller]
 fn await_usage(lab: &Lab, bucket: &str, keys: u64, bytes: u64) {
     let mut shown = Value::Null;
-    let is_exact = await_until(PATIENCE, || {
+    let is_exact = await_until(TIMEOUT, || {
         shown = run(lab, &format!("bucket show {bucket}"));
         shown["keys"] == keys && shown["bytes"] == bytes && shown["estimated"] == false
     });
@@ -59,7 +57,7 @@ fn each_key_counts_once_with_a_node_down_after_a_crash_and_during_a_move() {
 
     run(&lab, "node leave node-2");
     lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
-    assert!(await_until(PATIENCE, || {
+    assert!(await_until(TIMEOUT, || {
         let shown = run(&lab, "bucket show carts");
         assert!(shown["keys"] == 1401 || shown["estimated"] == true, "{shown}");
         lab.ctl(&["op", "wait", "--timeout", "100ms"]).code == 0
@@ -68,14 +66,6 @@ fn each_key_counts_once_with_a_node_down_after_a_crash_and_during_a_move() {
     run(&lab, "bucket delete carts --confirm carts");
     run(&lab, "bucket set carts");
     await_usage(&lab, "carts", 0, 0);
-}
-
-#[test]
-fn a_quota_stops_writes_on_every_interface_until_keys_are_deleted() {
-    let lab = Lab::new();
-    if lab.has("python3 -c 'import redis'") {
-        script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "quota");
-    }
 }
 
 #[test]

@@ -4,11 +4,11 @@ use std::fs;
 use std::time::Duration;
 
 /// How many times per turn duration the servers are polled for idleness.
-const LOOKS_A_TURN: u32 = 6;
+const POLLS_PER_TURN: u32 = 6;
 
-/// Between two polls, idle servers use at most 1/25 of a CPU and write at most `QUIET_BYTES`.
-const QUIET_PART: u32 = 25;
-const QUIET_BYTES: u64 = 256 * 1024;
+/// Between two polls, idle servers use at most 1/25 of a CPU and write at most `IDLE_BYTES_MAX`.
+const IDLE_CPU_DIVISOR: u32 = 25;
+const IDLE_BYTES_MAX: u64 = 256 * 1024;
 
 /// The combined resource usage of some processes since they started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -42,18 +42,23 @@ impl Cost {
 
     /// Waits up to three turns for the processes to become idle, and returns their usage. Flushes and
     /// compactions that outlast a turn are part of its cost, and would slow the next system down.
-    pub(crate) async fn when_quiet(cost: impl Fn() -> Self, turn: Duration) -> Self {
-        let (look, mut last) = (turn / LOOKS_A_TURN, cost());
-        for _ in 0..3 * LOOKS_A_TURN {
-            tokio::time::sleep(look).await;
+    pub(crate) async fn when_idle(cost: impl Fn() -> Self, turn: Duration) -> Self {
+        let (poll_interval, mut last) = (turn / POLLS_PER_TURN, cost());
+        for _ in 0..3 * POLLS_PER_TURN {
+            tokio::time::sleep(poll_interval).await;
             let now = cost();
             let used = now.since(std::mem::replace(&mut last, now));
-            if used.cpu <= look / QUIET_PART && used.written_bytes <= QUIET_BYTES {
+            if used.cpu <= poll_interval / IDLE_CPU_DIVISOR && used.written_bytes <= IDLE_BYTES_MAX {
                 break;
             }
         }
         last
     }
+}
+
+/// The largest resident set size that a process has had.
+pub(crate) fn peak_memory_bytes(pid: u32) -> std::io::Result<u64> {
+    Ok(1024 * number_after(&fs::read_to_string(format!("/proc/{pid}/status"))?, "VmHWM:"))
 }
 
 /// Assumes 100 clock ticks per second, as on all common Linux platforms.
@@ -75,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_linux_says_is_read() {
+    fn parses_proc_files() {
         let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 250 50 0 0 20 0 1 0 100 1000 10";
         assert_eq!(cpu(stat), Duration::from_secs(3));
         let io = "wchar: 5\nwrite_bytes: 4096\ncancelled_write_bytes: 7\n";
@@ -84,7 +89,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn work_that_is_left_after_a_turn_is_counted() {
+    async fn background_work_after_a_turn_is_counted() {
         let at = |cpu_ms, written_mib: u64| Cost {
             cpu: Duration::from_millis(cpu_ms),
             written_bytes: written_mib << 20,
@@ -94,11 +99,11 @@ mod tests {
         let seen =
             std::cell::RefCell::new([at(0, 0), at(30, 0), at(30, 8), at(30, 8), at(90, 9)].into_iter());
         let cost = || seen.borrow_mut().next().unwrap();
-        assert_eq!(Cost::when_quiet(cost, Duration::from_millis(6)).await, at(30, 8));
+        assert_eq!(Cost::when_idle(cost, Duration::from_millis(6)).await, at(30, 8));
     }
 
     #[test]
-    fn a_process_has_memory_and_one_that_is_gone_has_none() {
+    fn exited_process_has_zero_usage() {
         assert!(Cost::of(&[std::process::id()]).memory_bytes > 0);
         assert_eq!(Cost::of(&[u32::MAX]), Cost::default());
     }

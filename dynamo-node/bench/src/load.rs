@@ -10,23 +10,24 @@ use bytes::Bytes;
 use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::Problem;
+use crate::BoxError;
 use crate::cost::Cost;
+use crate::data;
 use crate::options::Options;
 use crate::report::Report;
-use crate::system::{self, Hand, System};
+use crate::system::{System, WorkerSession};
 use crate::workload::{Cell, Operation, Worker};
 
 /// An operation that takes longer has failed.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The maximum number of operations in flight at a fixed rate.
-const WORKERS_AT_A_RATE: u32 = 8_192;
+const OPEN_LOOP_WORKERS: u32 = 8_192;
 
 /// The measurements of one system in one round.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Turn {
-    pub(crate) done: Done,
+    pub(crate) done: OperationStats,
     /// The measured successes of each worker.
     pub(crate) successes: Vec<usize>,
     pub(crate) took: Duration,
@@ -37,7 +38,7 @@ pub(crate) struct Turn {
 
 /// The operation counts and latencies of a turn.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Done {
+pub(crate) struct OperationStats {
     /// Successful operations, including the warm-up. `puts` counts the writes among them.
     pub(crate) operations: usize,
     pub(crate) puts: u64,
@@ -48,13 +49,12 @@ pub(crate) struct Done {
     /// Compare-and-swap conflicts after the warm-up.
     pub(crate) conflicts: u64,
     /// The message of the first failure.
-    pub(crate) complaint: Option<String>,
+    pub(crate) first_error: Option<String>,
 }
 
 /// Runs the selected benchmarks, and prints each cell as it completes.
-pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
-    let directory = options.dir.clone().unwrap_or_else(std::env::temp_dir);
-    let directory = tempfile::Builder::new().prefix("dynamo-bench-").tempdir_in(directory)?;
+pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
+    let directory = options.locations.scratch()?;
     // Must be dropped before their directory.
     let mut systems = System::start(options, directory.path()).await?;
     let report = Report::begin(options, &systems);
@@ -62,16 +62,16 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
     for cell in options.cells() {
         for system in systems.iter_mut().filter(|system| system.runs(cell.workload)) {
             system.prepare(cell).await?;
-            Cost::when_quiet(|| system.cost(), options.duration).await;
+            Cost::when_idle(|| system.cost(), options.duration).await;
         }
-        let closed = take_rounds(&mut systems, options, cell, &[], &mut turn).await?;
-        report.tell(cell, &closed);
-        report.tell_contention(&closed);
+        let closed = run_rounds(&mut systems, options, cell, &[], &mut turn).await?;
+        report.print_table(cell, &closed);
+        report.print_contention(&closed);
         for &percent in &options.offers {
             let gaps: Vec<Duration> = closed.iter().map(|turns| gap(turns) * 100 / percent).collect();
-            let turns = take_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
-            report.tell(format_args!("the same, offered at {percent} % of that rate"), &turns);
-            report.tell_shortfall(&turns, &gaps);
+            let turns = run_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
+            report.print_table(format_args!("the same, offered at {percent} % of that rate"), &turns);
+            report.warn_of_shortfall(&turns, &gaps);
         }
     }
     for system in systems.iter().filter(|_| options.redis_benchmark) {
@@ -89,13 +89,13 @@ fn gap(turns: &[Turn]) -> Duration {
 
 /// Runs all rounds and returns each system's turns. `gaps` has each system's interval between operations, or
 /// is empty for a closed loop.
-async fn take_rounds(
+async fn run_rounds(
     systems: &mut [System],
     options: &Options,
     cell: Cell,
     gaps: &[Duration],
     turn: &mut u32,
-) -> Result<Vec<Vec<Turn>>, Problem> {
+) -> Result<Vec<Vec<Turn>>, BoxError> {
     let mut turns = vec![Vec::new(); systems.len()];
     for round in 0..options.rounds {
         *turn += 1;
@@ -106,7 +106,7 @@ async fn take_rounds(
             order.reverse();
         }
         for (at, (system, turns)) in order {
-            turns.push(take_turn(system, options, cell, *turn, gaps.get(at).copied()).await?);
+            turns.push(run_turn(system, options, cell, *turn, gaps.get(at).copied()).await?);
         }
     }
     Ok(turns)
@@ -130,22 +130,23 @@ impl Window {
     }
 }
 
-async fn take_turn(
+async fn run_turn(
     system: &mut System,
     options: &Options,
     cell: Cell,
     turn: u32,
     gap: Option<Duration>,
-) -> Result<Turn, Problem> {
-    let noise = system::value(usize::try_from(cell.value_bytes)? + OFFSETS);
-    let hands = system.take_hands(if gap.is_some() { WORKERS_AT_A_RATE } else { cell.in_flight }).await?;
+) -> Result<Turn, BoxError> {
+    let noise = data::value(usize::try_from(cell.value_bytes)? + OFFSETS);
+    let sessions =
+        system.take_sessions(if gap.is_some() { OPEN_LOOP_WORKERS } else { cell.in_flight }).await?;
     let (duration, start) = (options.duration, Arc::new(SetOnce::new()));
-    let workers = (0..).zip(hands).map(|(number, hand)| {
+    let workers = (0..).zip(sessions).map(|(number, session)| {
         let (worker, noise, start) = (Worker::new(cell, turn, number), noise.clone(), Arc::clone(&start));
         tokio::spawn(async move {
             let start: Instant = *start.wait().await;
-            let schedule = gap.map(|gap| (start + gap * number, gap * WORKERS_AT_A_RATE));
-            work(hand, worker, noise, Window::after(start, duration), schedule).await
+            let schedule = gap.map(|gap| (start + gap * number, gap * OPEN_LOOP_WORKERS));
+            work(session, worker, noise, Window::after(start, duration), schedule).await
         })
     });
     let workers: Vec<_> = workers.collect();
@@ -161,15 +162,15 @@ async fn take_turn(
     sleep_until(window.to).await;
     drop(frozen);
     let (took, memory_bytes) = (began.elapsed(), system.cost().memory_bytes);
-    let (mut done, mut hands, mut successes) = (Done::default(), Vec::new(), Vec::new());
+    let (mut done, mut sessions, mut successes) = (OperationStats::default(), Vec::new(), Vec::new());
     for worker in workers {
-        let (hand, did) = worker.await?;
-        hands.push(hand);
-        successes.push(did.latencies.len());
-        done.add(did);
+        let (session, stats) = worker.await?;
+        sessions.push(session);
+        successes.push(stats.latencies.len());
+        done.add(stats);
     }
-    system.give_back(hands);
-    let used = Cost::when_quiet(|| system.cost(), duration).await.since(before);
+    system.return_sessions(sessions);
+    let used = Cost::when_idle(|| system.cost(), duration).await.since(before);
     Ok(Turn { done, successes, took, used: Cost { memory_bytes, ..used } })
 }
 
@@ -177,17 +178,17 @@ async fn take_turn(
 const OFFSETS: usize = 1 << 20;
 
 async fn work(
-    mut hand: Hand,
+    mut session: WorkerSession,
     mut worker: Worker,
     noise: Bytes,
     window: Window,
     mut schedule: Schedule,
-) -> (Hand, Done) {
-    let mut done = Done::default();
+) -> (WorkerSession, OperationStats) {
+    let mut done = OperationStats::default();
     loop {
         let began = schedule.map_or_else(Instant::now, |(due, _)| due);
         if began.max(Instant::now()) >= window.to {
-            return (hand, done);
+            return (session, done);
         }
         if let Some((due, every)) = &mut schedule {
             sleep_until(*due).await;
@@ -197,7 +198,7 @@ async fn work(
         let offset = ((window.to - began).subsec_nanos() as usize).wrapping_mul(7_919) % OFFSETS;
         let value = noise.slice(offset..offset + noise.len() - OFFSETS);
         let (ended, now) = loop {
-            let ended = timeout(TIMEOUT, hand.operate(&operation, &value)).await;
+            let ended = timeout(TIMEOUT, session.execute(&operation, &value)).await;
             let now = Instant::now();
             if !matches!(ended, Ok(Ok(false))) || now > window.to {
                 break (ended, now);
@@ -213,16 +214,16 @@ async fn work(
         }
         match ended {
             Ok(Ok(_)) => done.latencies.push(now - began),
-            Ok(Err(problem)) => done.fail(problem.to_string()),
+            Ok(Err(error)) => done.fail(error.to_string()),
             Err(_) => done.fail(format!("no answer within {TIMEOUT:?}")),
         }
     }
 }
 
-impl Done {
-    fn fail(&mut self, complaint: String) {
+impl OperationStats {
+    fn fail(&mut self, message: String) {
         self.failed += 1;
-        self.complaint.get_or_insert(complaint);
+        self.first_error.get_or_insert(message);
     }
 
     pub(crate) fn add(&mut self, other: Self) {
@@ -231,6 +232,6 @@ impl Done {
         self.puts += other.puts;
         self.failed += other.failed;
         self.conflicts += other.conflicts;
-        self.complaint = self.complaint.take().or(other.complaint);
+        self.first_error = self.first_error.take().or(other.first_error);
     }
 }

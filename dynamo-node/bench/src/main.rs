@@ -1,67 +1,129 @@
 //! Measures the cost of puts and gets, and compares it with a minimal baseline, etcd, Redis or another build.
 //!
 //! ```console
-//! $ cargo build --release -p dynamo-node -p dynamo-bench && target/release/dynamo-bench
+//! $ cargo build --release -p dynamo-node -p dynamo-ctl -p dynamo-bench && target/release/dynamo-bench
 //! ```
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `options` | the command line |
+//! | `options` | command-line options |
+//! | `data` | generates values |
 //! | `workload` | generates operations and their keys |
 //! | `system/` | the three-node clusters under test, and their clients |
 //! | `baseline/` | a minimal replicated store |
 //! | `load` | closed-loop or fixed-rate load, and its latencies |
 //! | `cost` | CPU, memory and disk usage |
 //! | `report` | the result tables |
+//! | `compare` | repeated runs of two builds |
+//! | `scenario/` | recovery, expiry and scaling |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
 //! from the same run are comparable.
 
 mod baseline;
+mod compare;
 mod cost;
+mod data;
 mod load;
 mod options;
 mod report;
+mod scenario;
 mod system;
 mod wide_area;
 mod workload;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{Parser, Subcommand};
+use tokio::signal::unix::{SignalKind, signal};
 
-use crate::options::{Cli, Verb};
+use crate::options::{BaselineNode, Options, WideArea};
+use crate::scenario::{anti_entropy, catch_up, cores, expiry, growth, recovery};
 
 // Baseline nodes use the same allocator as the store.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-pub(crate) type Problem = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Benchmark Dynamo against a minimal baseline, etcd and Redis.
+///
+/// Starts three nodes of each system on loopback, runs the same load on each in turn, and prints what an operation
+/// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
+/// with any of them, every combination of what is named. The cas workloads run only on dynamo, unshared and etcd;
+/// the counter and set workloads only on dynamo, unshared, resp and redis.
+#[derive(Debug, Parser)]
+#[command(version, args_conflicts_with_subcommands = true)]
+struct Cli {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    options: Options,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Print the CPU per operation of one dynamo-node divided by that of another, over several runs.
+    Compare(compare::Options),
+    /// Measure recovery and bulk work on three nodes, with JSON values of about 1 KiB.
+    Recovery(recovery::Options),
+    /// Measure records and disk space while new keys expire after 5 s.
+    Expiry(expiry::Options),
+    /// Measure latency, traffic between zones, listings and backups on six nodes in three distant zones.
+    ///
+    /// All clients are in one zone.
+    WideArea(WideArea),
+    /// Measure how long a zone takes to catch up, with and without delay between three zones of two nodes.
+    ///
+    /// In each job, zone c misses new keys of about 1 KiB and returns under continuing writes. The job ends when the
+    /// zone has every key and both its nodes have caught up. It is timed from the restart or the healing, and also from
+    /// the first key, which leaves out the time to start and reconnect.
+    CatchUp(catch_up::Options),
+    /// Measure one node's throughput on different numbers of processors. Needs redis-benchmark and taskset.
+    Cores(cores::Options),
+    /// Measure memory, CPU and restart time as one node grows.
+    Growth(growth::Options),
+    /// Measure anti-entropy repair as two replicas grow.
+    AntiEntropy(anti_entropy::Options),
+    /// Run one node of the baseline.
+    #[command(hide = true)]
+    BaselineNode(BaselineNode),
+}
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
-    let ended = match cli.verb {
-        Some(Verb::BaselineNode(node)) => baseline::run(&node),
-        Some(Verb::WideArea(options)) => run(wide_area::measure(&options)),
+    let ended = match cli.command {
+        Some(Command::Compare(options)) => run(compare::measure(&options)),
+        Some(Command::Recovery(options)) => run(recovery::measure(&options)),
+        Some(Command::Expiry(options)) => run(expiry::measure(&options)),
+        Some(Command::WideArea(options)) => run(wide_area::measure(&options)),
+        Some(Command::CatchUp(options)) => run(catch_up::measure(&options)),
+        Some(Command::Cores(options)) => run(cores::measure(&options)),
+        Some(Command::Growth(options)) => run(growth::measure(&options)),
+        Some(Command::AntiEntropy(options)) => run(anti_entropy::measure(&options)),
+        Some(Command::BaselineNode(node)) => baseline::run(&node),
         None => run(load::measure(&cli.options)),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,
-        Err(problem) => {
-            report::complain(&format!("dynamo-bench: {problem}"));
+        Err(error) => {
+            report::print_error(&format!("dynamo-bench: {error}"));
             ExitCode::FAILURE
         }
     }
 }
 
-fn run(measurement: impl Future<Output = Result<(), Problem>>) -> Result<(), Problem> {
+fn run(measurement: impl Future<Output = Result<(), BoxError>>) -> Result<(), BoxError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
+        let (mut interrupt, mut terminate) =
+            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
         tokio::select! {
             ended = measurement => ended,
             // Dropping the measurement stops its servers and removes their directory.
-            _ = tokio::signal::ctrl_c() => Err("interrupted; all servers are stopped".into()),
+            _ = interrupt.recv() => Err("interrupted; all servers are stopped".into()),
+            _ = terminate.recv() => Err("terminated; all servers are stopped".into()),
         }
     })
 }

@@ -1,40 +1,16 @@
-//! The command line, which selects systems, workloads and rounds.
+//! Options that select systems, workloads and rounds, and those that subcommands share.
 
+use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::builder::RangedI64ValueParser;
+use clap::{Args, ValueEnum};
 use shared::quantity;
+use tempfile::TempDir;
 
 use crate::workload::{Cell, Workload};
-
-/// What a put and a get cost, beside the baseline, etcd and Redis.
-///
-/// Starts three nodes of each system on loopback, puts the same load on one after the other, round by round, and prints what an operation
-/// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
-/// with any of them, every combination of what is named. The cas workloads run only on dynamo, unshared and etcd;
-/// the counter and set workloads only on dynamo, unshared, resp and redis.
-#[derive(Debug, Parser)]
-#[command(version, args_conflicts_with_subcommands = true)]
-pub(crate) struct Cli {
-    #[command(subcommand)]
-    pub(crate) verb: Option<Verb>,
-    #[command(flatten)]
-    pub(crate) options: Options,
-}
-
-/// Other measurements, and what the benchmark starts by itself.
-#[derive(Debug, Subcommand)]
-pub(crate) enum Verb {
-    /// Measure latency, traffic between zones, listings and backups on six nodes in three distant zones.
-    ///
-    /// All clients are in one zone. catch_up.py measures how fast a zone recovers.
-    WideArea(WideArea),
-    /// One node of the baseline.
-    #[command(hide = true)]
-    BaselineNode(BaselineNode),
-}
 
 /// The options of `wide-area`.
 #[derive(Debug, Args)]
@@ -54,39 +30,61 @@ pub(crate) struct WideArea {
     /// The pause after each series of requests, in which the replicas outside the quorum finish.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = quantity::duration)]
     pub(crate) settle: Duration,
-    /// The directory with dynamo-node and dynamo-ctl [default: where this program is].
-    #[arg(long, value_name = "DIR")]
-    pub(crate) programs: Option<PathBuf>,
-    /// Where the temporary data directory is created [default: the system's temporary directory].
-    #[arg(long, value_name = "DIR")]
-    pub(crate) dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) locations: Locations,
 }
 
-/// Where a node of the baseline is, and the others.
+#[derive(Debug, Args)]
+pub(crate) struct Locations {
+    /// The directory with the dynamo-node to measure, and dynamo-ctl [default: where this program is].
+    #[arg(long, value_name = "DIR")]
+    programs: Option<PathBuf>,
+    /// Where the temporary data directory is created, which selects the disk [default: the system's temporary directory].
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+}
+
+impl Locations {
+    pub(crate) fn programs(&self) -> io::Result<PathBuf> {
+        self.programs.clone().map_or_else(|| Ok(std::env::current_exe()?.with_file_name("")), Ok)
+    }
+
+    /// A temporary directory. Servers in it must be dropped first.
+    pub(crate) fn scratch(&self) -> io::Result<TempDir> {
+        let parent = self.dir.clone().unwrap_or_else(std::env::temp_dir);
+        tempfile::Builder::new().prefix("dynamo-bench-").tempdir_in(parent)
+    }
+}
+
+/// Parses a count of at least 1. The upper limit keeps sums of a few counts within `u32`.
+pub(crate) fn count() -> RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(1..=1_000_000_000)
+}
+
 #[derive(Debug, Args)]
 pub(crate) struct BaselineNode {
-    /// Where it listens.
+    /// The listen address.
     #[arg(long)]
     pub(crate) listen: SocketAddr,
-    /// The other two.
+    /// The addresses of the other two nodes.
     #[arg(long, value_delimiter = ',')]
     pub(crate) others: Vec<SocketAddr>,
-    /// Where its data lies.
+    /// The data directory.
     #[arg(long)]
     pub(crate) data: PathBuf,
-    /// Where the certificate and the key of all of them lie.
+    /// The directory with the shared certificate and key.
     #[arg(long)]
     pub(crate) identity: PathBuf,
 }
 
 /// A system under test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Choice {
+pub(crate) enum SystemKind {
     /// A minimal replicated store that does only the network and disk work.
     Baseline,
     /// This store.
     Dynamo,
-    /// This store, with a client of its own for each operation in flight, as the Redis protocol has it.
+    /// This store, with a client of its own for each operation in flight, like Redis connections.
     Unshared,
     /// This store, through its Redis port.
     Resp,
@@ -105,11 +103,8 @@ pub(crate) struct Options {
         value_delimiter = ',',
         default_value = "baseline,dynamo,unshared,resp,etcd,redis"
     )]
-    pub(crate) systems: Vec<Choice>,
-    /// The directory with the dynamo-node to measure [default: where this program is].
-    #[arg(long, value_name = "DIR")]
-    pub(crate) programs: Option<PathBuf>,
-    /// A directory with another dynamo-node: both are measured, and how the first one does beside this one is printed.
+    pub(crate) systems: Vec<SystemKind>,
+    /// A directory with another dynamo-node to measure and compare with.
     #[arg(long, value_name = "DIR")]
     pub(crate) before: Option<PathBuf>,
     /// The workloads to run.
@@ -121,7 +116,7 @@ pub(crate) struct Options {
     /// How many operations are in flight.
     #[arg(long = "in-flight", value_name = "COUNT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=65_536))]
     in_flights: Vec<u32>,
-    /// After each cell, offer so many percent of the throughput that it reached, whether answers come or not: 200 is overload.
+    /// After each cell, offer this percentage of its throughput in an open loop: 200 is overload.
     #[arg(long = "offer", value_name = "PERCENT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) offers: Vec<u32>,
     /// Keep the servers on these processors, as taskset names them. Start the benchmark on the others, so that it can overload them.
@@ -133,15 +128,14 @@ pub(crate) struct Options {
     /// At the end, run redis-benchmark against each system that speaks its protocol.
     #[arg(long)]
     pub(crate) redis_benchmark: bool,
-    /// How often each system has its turn.
+    /// Number of turns for each system.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,
-    /// How long a turn is timed, after a quarter of it that warms up.
+    /// The measured length of a turn, after a warm-up of a quarter of it.
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = turn)]
     pub(crate) duration: Duration,
-    /// Where all data lies, in a directory that is removed at the end: the disk that is measured [default: the system's temporary directory].
-    #[arg(long, value_name = "DIR")]
-    pub(crate) dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) locations: Locations,
 }
 
 const SIZE: u64 = 1024;
@@ -185,20 +179,23 @@ fn turn(text: &str) -> Result<Duration, String> {
     }
 }
 
-fn or_else<'a, T>(chosen: &'a [T], usual: &'a [T]) -> &'a [T] {
-    if chosen.is_empty() { usual } else { chosen }
+fn or_else<'a, T>(chosen: &'a [T], defaults: &'a [T]) -> &'a [T] {
+    if chosen.is_empty() { defaults } else { chosen }
 }
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+
     use super::*;
+    use crate::Cli;
 
     fn cells(words: &[&str]) -> Vec<Cell> {
         Cli::try_parse_from([&["dynamo-bench"], words].concat()).unwrap().options.cells()
     }
 
     #[test]
-    fn what_is_named_is_combined_and_the_rest_is_usual() {
+    fn flags_are_combined_with_defaults() {
         let named = cells(&["--workload", "new,get", "--in-flight", "1,64"]);
         let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight };
         let (new, get) = (Workload::New, Workload::Get);
@@ -207,13 +204,13 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_that_is_too_short_to_measure_is_refused() {
+    fn too_short_duration_is_rejected() {
         let refusal = Cli::try_parse_from(["dynamo-bench", "--duration", "0s"]).err().unwrap().to_string();
         assert!(refusal.contains("'0s'") && refusal.contains("10ms at least"), "{refusal}");
     }
 
     #[test]
-    fn the_table_has_every_workload_and_size_and_number_in_flight() {
+    fn default_cells_cover_all_workloads_sizes_and_concurrency() {
         let cells = cells(&[]);
         for workload in Workload::value_variants() {
             assert!(cells.iter().any(|cell| cell.workload == *workload));

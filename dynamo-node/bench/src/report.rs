@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::load::{Done, Turn};
+use crate::load::{OperationStats, Turn};
 use crate::options::Options;
 use crate::system::System;
 
@@ -22,8 +22,8 @@ pub(crate) struct Report {
 }
 
 /// All turns of one system in one cell.
-struct Sum {
-    done: Done,
+struct Summary {
+    done: OperationStats,
     took: Duration,
     cpu: Duration,
     written_bytes: u64,
@@ -36,20 +36,20 @@ impl Report {
     /// Prints the hardware, and the number and length of rounds.
     pub(crate) fn begin(options: &Options, systems: &[System]) -> Self {
         let (rounds, duration) = (options.rounds, options.duration);
-        say(&format!("{}; {rounds} rounds of {duration:?} for each system", machine()));
+        print_line(&format!("{}; {rounds} rounds of {duration:?} for each system", machine()));
         Self { names: systems.iter().map(|system| system.name.clone()).collect() }
     }
 
     /// Prints one cell's table, with a row per system.
-    pub(crate) fn tell(&self, cell: impl std::fmt::Display, turns: &[Vec<Turn>]) {
+    pub(crate) fn print_table(&self, cell: impl std::fmt::Display, turns: &[Vec<Turn>]) {
         let measured = self.names.iter().zip(turns).filter(|(_, turns)| !turns.is_empty());
-        let sums: Vec<_> = measured.map(|(name, turns)| (name.as_str(), Sum::of(turns))).collect();
-        say(&format!("\n**{cell}**\n\n{}", table(&sums)));
-        for (name, Sum { done, .. }) in &sums {
-            if let Some(complaint) = &done.complaint {
+        let sums: Vec<_> = measured.map(|(name, turns)| (name.as_str(), Summary::of(turns))).collect();
+        print_line(&format!("\n**{cell}**\n\n{}", table(&sums)));
+        for (name, Summary { done, .. }) in &sums {
+            if let Some(first_error) = &done.first_error {
                 let all = done.latencies.len() as u64 + done.failed;
-                complain(&format!(
-                    "{name}: {} of {all} operations failed, for example: {complaint}",
+                print_error(&format!(
+                    "{name}: {} of {all} operations failed, for example: {first_error}",
                     done.failed
                 ));
             }
@@ -57,23 +57,23 @@ impl Report {
     }
 
     /// Where clients competed for a key, prints how evenly they succeeded.
-    pub(crate) fn tell_contention(&self, turns: &[Vec<Turn>]) {
+    pub(crate) fn print_contention(&self, turns: &[Vec<Turn>]) {
         for (name, turns) in self.names.iter().zip(turns) {
             if let Some(contention) = contention(turns) {
-                say(&format!("\n{name}: {contention}"));
+                print_line(&format!("\n{name}: {contention}"));
             }
         }
     }
 
     /// Warns if the load generator fell short of the offered rate, because latencies then reflect its own
     /// backlog.
-    pub(crate) fn tell_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
+    pub(crate) fn warn_of_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
         for ((name, turns), gap) in self.names.iter().zip(turns).zip(gaps) {
-            let Sum { done, took, .. } = Sum::of(turns);
+            let Summary { done, took, .. } = Summary::of(turns);
             let ended = u128::from(done.latencies.len() as u64 + done.failed);
             let percent = ended * gap.as_nanos() * 100 / took.as_nanos().max(1);
             if percent < 95 && !turns.is_empty() {
-                complain(&format!(
+                print_error(&format!(
                     "{name}: only {percent} % of what was due has ended; the load itself is behind"
                 ));
             }
@@ -81,12 +81,12 @@ impl Report {
     }
 }
 
-impl Sum {
+impl Summary {
     fn of(turns: &[Turn]) -> Self {
-        let mut done = Done::default();
+        let mut done = OperationStats::default();
         turns.iter().for_each(|turn| done.add(turn.done.clone()));
         done.latencies.sort_unstable();
-        let cpu_us = turns.iter().map(|turn| each_us(turn.used.cpu, turn.done.operations));
+        let cpu_us = turns.iter().map(|turn| micros_per_operation(turn.used.cpu, turn.done.operations));
         Self {
             done,
             took: turns.iter().map(|turn| turn.took).sum(),
@@ -98,7 +98,7 @@ impl Sum {
     }
 
     fn cpu_us(&self) -> f64 {
-        each_us(self.cpu, self.done.operations)
+        micros_per_operation(self.cpu, self.done.operations)
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
@@ -133,7 +133,7 @@ impl Sum {
     }
 
     /// A row of ratios to `before`. For CPU it shows the median and interquartile range over the rounds.
-    fn beside(&self, before: &Self) -> [String; 9] {
+    fn ratio_row(&self, before: &Self) -> [String; 9] {
         let ratio = |now: f64, then: f64| rounded(now / then);
         let ms = |per_mille| ratio(self.ms_at(per_mille), before.ms_at(per_mille));
         let mut rounds: Vec<f64> =
@@ -156,6 +156,24 @@ impl Sum {
     }
 }
 
+/// Prints a title and the head of a Markdown table. Rows follow as they are measured.
+pub(crate) fn begin_table(title: &str, headings: &[&str]) {
+    print_line(&format!("\n**{title}**\n"));
+    row(headings);
+    print_line(&format!("|{}", "---|".repeat(headings.len())));
+}
+
+pub(crate) fn row(cells: &[impl AsRef<str>]) {
+    let cells: Vec<&str> = cells.iter().map(AsRef::as_ref).collect();
+    print_line(&format!("| {} |", cells.join(" | ")));
+}
+
+/// Reads the CPU ratio of two builds back from a printed table.
+pub(crate) fn cpu_ratio(table: &str) -> Option<f64> {
+    let (_, cells) = table.split_once(&format!("{STORE}/{BEFORE}"))?;
+    cells.split('|').nth(1)?.trim().parse().ok().filter(|ratio| *ratio > 0.0)
+}
+
 /// The number and model of the processors.
 pub(crate) fn machine() -> String {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
@@ -176,11 +194,11 @@ fn contention(turns: &[Turn]) -> Option<String> {
     })
 }
 
-fn table(sums: &[(&str, Sum)]) -> String {
+fn table(sums: &[(&str, Summary)]) -> String {
     let named = |wanted: &str| sums.iter().find(|(name, _)| *name == wanted).map(|(_, sum)| sum);
     let mut rows = vec![HEADINGS.map(str::to_owned), WIDTHS.map(|width| "-".repeat(width))];
     rows.extend(sums.iter().map(|(name, sum)| sum.row(name, named(BASELINE))));
-    rows.extend(named(STORE).zip(named(BEFORE)).map(|(now, before)| now.beside(before)));
+    rows.extend(named(STORE).zip(named(BEFORE)).map(|(now, before)| now.ratio_row(before)));
     let line = |row: [String; 9]| {
         let cells = row.iter().zip(WIDTHS).map(|(cell, width)| format!("{cell:<width$}"));
         format!("| {} |", cells.collect::<Vec<_>>().join(" | "))
@@ -189,11 +207,11 @@ fn table(sums: &[(&str, Sum)]) -> String {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "a mean is not exact")]
-fn each_us(whole: Duration, operations: usize) -> f64 {
+fn micros_per_operation(whole: Duration, operations: usize) -> f64 {
     whole.as_secs_f64() * 1e6 / operations as f64
 }
 
-#[expect(clippy::cast_precision_loss, reason = "nobody counts the bytes")]
+#[expect(clippy::cast_precision_loss, reason = "the result is rounded")]
 fn kib(bytes: u64) -> f64 {
     bytes as f64 / 1024.0
 }
@@ -209,12 +227,12 @@ pub(crate) fn rounded(number: f64) -> String {
 }
 
 #[expect(clippy::print_stdout, reason = "this is the output module of the program")]
-pub(crate) fn say(text: &str) {
+pub(crate) fn print_line(text: &str) {
     println!("{text}");
 }
 
 #[expect(clippy::print_stderr, reason = "this is the output module of the program")]
-pub(crate) fn complain(text: &str) {
+pub(crate) fn print_error(text: &str) {
     eprintln!("{text}");
 }
 
@@ -224,37 +242,38 @@ mod tests {
     use crate::cost::Cost;
 
     /// A hundred puts in a second, of 1 ms to 100 ms.
-    fn sum(cpu_ms: u64) -> Sum {
+    fn sum(cpu_ms: u64) -> Summary {
         let latencies = (1..=100).map(Duration::from_millis).collect();
-        let done = Done { latencies, operations: 100, puts: 100, ..Done::default() };
+        let done = OperationStats { latencies, operations: 100, puts: 100, ..OperationStats::default() };
         let cpu = Duration::from_millis(cpu_ms);
         let used = Cost { cpu, written_bytes: 200 * 1024, memory_bytes: 3 << 20 };
-        Sum::of(&[Turn { done, successes: vec![100], took: Duration::from_secs(1), used }])
+        Summary::of(&[Turn { done, successes: vec![100], took: Duration::from_secs(1), used }])
     }
 
     #[test]
-    fn an_operation_costs_its_share_and_is_held_against_the_baseline() {
+    fn row_shows_cost_per_operation_and_baseline_ratio() {
         let row = sum(50).row(STORE, Some(&sum(10)));
-        let told = [STORE, "500 us", "5.00", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
-        assert_eq!(row, told.map(str::to_owned));
+        let expected = [STORE, "500 us", "5.00", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
+        assert_eq!(row, expected.map(str::to_owned));
     }
 
     #[test]
     fn the_successes_of_each_client_are_summed_over_its_turns() {
-        let done = Done { conflicts: 10, ..Done::default() };
+        let done = OperationStats { conflicts: 10, ..OperationStats::default() };
         let turn = |successes| Turn { done: done.clone(), successes, ..Turn::default() };
         let text = contention(&[turn(vec![5, 0, 1]), turn(vec![4, 2, 0])]).unwrap();
         assert_eq!(text, "20 conflicts; successes per client: min 1, median 2, max 9");
     }
 
     #[test]
-    fn two_builds_are_held_against_each_other() {
+    fn table_compares_two_builds() {
         let table = table(&[(STORE, sum(10)), (BEFORE, sum(20))]);
         let last = table.lines().last().unwrap();
         assert!(
             last.contains("this store/before") && last.contains("| 0.50") && last.contains("(0.50-0.50)"),
             "{last}"
         );
+        assert_eq!(cpu_ratio(&table), Some(0.5));
         let widths: Vec<usize> = table.lines().map(str::len).collect();
         assert!(widths.iter().all(|width| *width == widths[0]), "{table}");
     }

@@ -9,13 +9,13 @@ use clap::ValueEnum;
 pub(crate) enum Workload {
     /// Puts, each of a key that was never written.
     New,
-    /// Puts in the place of values that were replaced 64 times before.
+    /// Puts to keys that were overwritten 64 times before.
     Overwritten,
-    /// Gets of keys that are there.
+    /// Gets of existing keys.
     Get,
-    /// A put of a new key and a get by turns.
+    /// Alternating puts of new keys and gets.
     Mixed,
-    /// A put and a get of one key by turns, by everybody at once; the last writer wins.
+    /// Alternating puts and gets, by all clients on one key; the last writer wins.
     Hot,
     /// Puts if absent, each of a key that was never written.
     CasNew,
@@ -68,7 +68,7 @@ impl Workload {
     }
 
     /// The name shown in reports.
-    pub(crate) fn words(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::New => "puts of new keys",
             Self::Overwritten => "puts, overwritten keys",
@@ -91,21 +91,21 @@ impl Workload {
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.workload.is_typed() {
-            return write!(f, "{}, {} in flight", self.workload.words(), self.in_flight);
+            return write!(f, "{}, {} in flight", self.workload.label(), self.in_flight);
         }
         let size = match self.value_bytes {
             bytes if bytes >= 1024 && bytes % 1024 == 0 => format!("{} KiB", bytes / 1024),
             bytes => format!("{bytes} B"),
         };
-        write!(f, "{}, {size}, {} in flight", self.workload.words(), self.in_flight)
+        write!(f, "{}, {size}, {} in flight", self.workload.label(), self.in_flight)
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Operation {
-    Put { key: String, how: How },
-    Get { key: String, how: How },
-    Swap { key: String, how: How },
+    Put { key: String, usage: KeyUsage },
+    Get { key: String, usage: KeyUsage },
+    Swap { key: String, usage: KeyUsage },
     Update { key: String, change: Change },
 }
 
@@ -119,11 +119,11 @@ pub(crate) enum Change {
 
 /// How a key is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum How {
+pub(crate) enum KeyUsage {
     /// Only once.
     New,
     /// Repeatedly by one worker, which replaces its previous value.
-    Again,
+    Overwritten,
     /// By any worker. Among plain puts, the last one wins.
     Shared,
 }
@@ -163,12 +163,12 @@ pub(crate) struct Worker {
     turn: u32,
     number: u32,
     count: u64,
-    chance: u64,
+    rng_state: u64,
 }
 
 impl Worker {
     pub(crate) fn new(cell: Cell, turn: u32, number: u32) -> Self {
-        Self { cell, turn, number, count: 0, chance: u64::from(number) + 1 }
+        Self { cell, turn, number, count: 0, rng_state: u64::from(number) + 1 }
     }
 
     pub(crate) fn next(&mut self) -> Operation {
@@ -177,20 +177,22 @@ impl Worker {
         let is_put = self.count % 2 == u64::from(self.number % 2);
         match (self.cell.workload, is_put) {
             (Workload::Overwritten, _) => {
-                Operation::Put { key: overwritten_key(self.number), how: How::Again }
+                Operation::Put { key: overwritten_key(self.number), usage: KeyUsage::Overwritten }
             }
-            (Workload::Hot, true) => Operation::Put { key: "hot".into(), how: How::Shared },
-            (Workload::Hot, false) => Operation::Get { key: "hot".into(), how: How::Shared },
+            (Workload::Hot, true) => Operation::Put { key: "hot".into(), usage: KeyUsage::Shared },
+            (Workload::Hot, false) => Operation::Get { key: "hot".into(), usage: KeyUsage::Shared },
             (Workload::New, _) | (Workload::Mixed, true) => {
-                Operation::Put { key: self.new_key(), how: How::New }
+                Operation::Put { key: self.new_key(), usage: KeyUsage::New }
             }
             (Workload::Get, _) | (Workload::Mixed, false) => self.get(),
-            (Workload::CasNew, _) => Operation::Swap { key: self.new_key(), how: How::New },
+            (Workload::CasNew, _) => Operation::Swap { key: self.new_key(), usage: KeyUsage::New },
             (Workload::CasOverwritten, _) => {
-                Operation::Swap { key: format!("cas:{}", self.number), how: How::Again }
+                Operation::Swap { key: format!("cas:{}", self.number), usage: KeyUsage::Overwritten }
             }
-            (Workload::CasHot, _) => Operation::Swap { key: "cas:hot".into(), how: How::Shared },
-            (Workload::Lww, _) => Operation::Put { key: format!("lww:{}", self.number), how: How::Shared },
+            (Workload::CasHot, _) => Operation::Swap { key: "cas:hot".into(), usage: KeyUsage::Shared },
+            (Workload::Lww, _) => {
+                Operation::Put { key: format!("lww:{}", self.number), usage: KeyUsage::Shared }
+            }
             (Workload::Counter, _) => {
                 Operation::Update { key: format!("counter:{}", self.number), change: Change::Increment }
             }
@@ -215,10 +217,10 @@ impl Worker {
 
     fn get(&mut self) -> Operation {
         // Knuth's linear congruential generator: its upper bits are even enough for choosing keys.
-        self.chance =
-            self.chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let number = (self.chance >> 33) % read_keys(self.cell.value_bytes);
-        Operation::Get { key: read_key(self.cell.value_bytes, number), how: How::New }
+        self.rng_state =
+            self.rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        let number = (self.rng_state >> 33) % read_keys(self.cell.value_bytes);
+        Operation::Get { key: read_key(self.cell.value_bytes, number), usage: KeyUsage::New }
     }
 }
 
@@ -234,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn new_keys_are_new_in_every_turn_and_for_every_worker() {
+    fn new_keys_are_unique_across_turns_and_workers() {
         let all =
             [(0, 0), (0, 1), (1, 0)].map(|(turn, worker)| operations(Workload::New, turn, worker)).concat();
         let keys: BTreeSet<String> = all.iter().map(|operation| format!("{operation:?}")).collect();
@@ -242,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn half_of_what_is_mixed_are_puts_and_only_keys_that_are_there_are_read() {
+    fn mixed_workloads_are_half_puts_and_gets_use_loaded_keys() {
         for workload in [Workload::Mixed, Workload::Hot] {
             let puts =
                 operations(workload, 0, 1).into_iter().filter(|one| matches!(one, Operation::Put { .. }));

@@ -13,7 +13,7 @@ use crate::view::View;
 const DOUBLINGS_MAX: u32 = 4;
 
 /// The assumed minimum bandwidth of a link, about 1 MB/s.
-const BYTES_A_MS_MIN: u64 = 1_000;
+const BYTES_PER_MS_MIN: u64 = 1_000;
 
 /// The round trips that a timeout allows for. A congestion window takes several to open.
 const ROUND_TRIPS: u64 = 8;
@@ -25,7 +25,7 @@ pub(crate) fn timeout_ms(view: View<'_>, node: NodeId, config: &Config) -> u64 {
 
 /// How long `bytes` may take on a slow link.
 pub(crate) fn transfer_ms(bytes: u64) -> u64 {
-    bytes / BYTES_A_MS_MIN
+    bytes / BYTES_PER_MS_MIN
 }
 
 /// Counts consecutive timeouts per node.
@@ -33,7 +33,7 @@ pub(crate) fn transfer_ms(bytes: u64) -> u64 {
 pub(crate) struct Backoff(BTreeMap<NodeId, u32>);
 
 impl Backoff {
-    pub(crate) fn gave_up(&mut self, node: NodeId) {
+    pub(crate) fn timed_out(&mut self, node: NodeId) {
         let times = self.0.entry(node).or_default();
         *times = (*times + 1).min(DOUBLINGS_MAX);
     }
@@ -49,7 +49,7 @@ impl Backoff {
 
     /// The current timeout for a node that was sent `bytes`.
     pub(crate) fn wait_ms(&self, view: View<'_>, node: NodeId, bytes: u64, config: &Config) -> u64 {
-        let times = if config.flaws.never_waits_longer { 0 } else { self.doublings(node) };
+        let times = if flaw!(config, never_waits_longer) { 0 } else { self.doublings(node) };
         (timeout_ms(view, node, config) + transfer_ms(bytes)) << times
     }
 }

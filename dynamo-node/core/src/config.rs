@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::flaws::Flaws;
 use crate::ids::ShardCount;
 
 /// Timeouts, intervals and batch sizes of the replication protocol.
@@ -145,7 +144,8 @@ pub struct Config {
     pub shards: ShardCount,
     /// Deliberate bugs, for the simulator only.
     #[serde(skip)]
-    pub flaws: Flaws,
+    #[cfg(feature = "flaws")]
+    pub flaws: crate::flaws::Flaws,
 }
 
 impl Default for Config {
@@ -180,7 +180,8 @@ impl Default for Config {
             reap_after_ms: 600_000,
             reap_rows: 1_024,
             shards: ShardCount::ONE,
-            flaws: Flaws::default(),
+            #[cfg(feature = "flaws")]
+            flaws: crate::flaws::Flaws::default(),
         }
     }
 }

@@ -4,21 +4,21 @@ use std::collections::VecDeque;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
-use shared::wire::look::Counters;
 use shared::wire::rpc::{Answer, Response};
+use shared::wire::status::Counters;
 
 use crate::admission::{Admission, Priority, Throttle};
 use crate::config::Config;
-use crate::durable::Me;
+use crate::durable::NodeIdentity;
 use crate::effect::{Effect, Effects, Notice, Reply};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, OpId};
 use crate::measure::Measure;
 use crate::message::{Body, Envelope};
-use crate::pending::{Pending, PendingTable, ReapStep};
+use crate::pending::{Pending, PendingTable, PurgeStep};
 use crate::row::Row;
-use crate::state::Edition;
-use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
+use crate::state::VersionId;
+use crate::store::{LaneOp, Raise, StoreOp, StoreQuery, Ticket};
 use crate::time::{Instant, Now, Timestamp};
 
 /// The origin of an operation, which receives its response.
@@ -29,7 +29,7 @@ pub(crate) enum Caller {
     /// A peer that forwarded its client's request.
     Node(NodeId, OpId),
     /// An internal get that runs only for its read repair.
-    Nobody,
+    Internal,
     /// A round of convergent updates on this node, which collects the result itself.
     Round,
 }
@@ -39,12 +39,12 @@ pub(crate) enum Background<'a> {
     /// With exclusive access to the node, work goes through admission control.
     Admitted(&'a mut Admission),
     /// In a shard, work is passed to the node, which receives its completions.
-    HandedOver(&'a mut HandedOver),
+    Deferred(&'a mut Deferred),
 }
 
 /// The background work that a shard passes to the node.
 #[derive(Debug, Default)]
-pub(crate) struct HandedOver {
+pub(crate) struct Deferred {
     /// Store operations whose completions go to modules outside the shard.
     pub(crate) work: Vec<(Ticket, Pending)>,
     /// Whether a read has failed because an owner has not caught up.
@@ -56,10 +56,10 @@ pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     /// The wall time for requests: this node's clock, unless most members disagree with it.
     pub(crate) cluster_time: Timestamp,
-    pub(crate) me: &'a Me,
+    pub(crate) me: &'a NodeIdentity,
     pub(crate) boot: Boot,
     /// This node's current metadata version.
-    pub(crate) edition: Option<Edition>,
+    pub(crate) version_id: Option<VersionId>,
     /// The round-trip time to the farthest member; zero on a LAN.
     pub(crate) farthest_ms: u64,
     pub(crate) is_draining: bool,
@@ -71,9 +71,9 @@ pub(crate) struct Context<'a> {
     pub(crate) counters: &'a mut Counters,
     pub(crate) effects: &'a mut Effects,
     /// Messages from this node to itself. They are delivered after the current input.
-    pub(crate) own: &'a mut VecDeque<Body>,
+    pub(crate) local_messages: &'a mut VecDeque<Body>,
     /// Corrupt rows found in the local store. Their repair starts after the current input.
-    pub(crate) damaged: &'a mut Vec<Row>,
+    pub(crate) corrupt_rows: &'a mut Vec<Row>,
     /// The duration of the request's store operation that has just completed.
     pub(crate) disk_us: u32,
     /// Set while a write's timer is handled: the nodes whose last acknowledgement was for an earlier write,
@@ -86,10 +86,10 @@ impl Context<'_> {
     /// Sends a message. One addressed to this node is queued locally.
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         if to == self.me.node {
-            return self.own.push_back(body);
+            return self.local_messages.push_back(body);
         }
-        let (from, boot, edition) = (self.me.node, self.boot, self.edition);
-        let envelope = Envelope { from, boot, to, edition, is_draining: self.is_draining, body };
+        let (from, boot, version_id) = (self.me.node, self.boot, self.version_id);
+        let envelope = Envelope { from, boot, to, version_id, is_draining: self.is_draining, body };
         self.timing.has_sent = true;
         self.effects.push(Effect::Send(envelope));
     }
@@ -102,8 +102,9 @@ impl Context<'_> {
     }
 
     /// Submits a read. Background reads of rows go through admission control.
-    pub(crate) fn query(&mut self, query: Query, pending: Pending) {
-        let is_short = matches!(query, Query::Roots { .. } | Query::Sums { .. } | Query::HintedOwners);
+    pub(crate) fn query(&mut self, query: StoreQuery, pending: Pending) {
+        let is_short =
+            matches!(query, StoreQuery::Roots { .. } | StoreQuery::Sums { .. } | StoreQuery::HintedOwners);
         match &mut self.background {
             Background::Admitted(admission) if pending.is_background() && !is_short => {
                 let priority = match pending {
@@ -119,11 +120,11 @@ impl Context<'_> {
     }
 
     fn ticket(&mut self, pending: Pending, value_bytes: usize) -> Ticket {
-        if !pending.is_of_shard()
-            && let Background::HandedOver(handed_over) = &mut self.background
+        if !pending.belongs_to_shard()
+            && let Background::Deferred(deferred) = &mut self.background
         {
             let ticket = self.ids.ticket_for_node();
-            handed_over.work.push((ticket, pending));
+            deferred.work.push((ticket, pending));
             return ticket;
         }
         let ticket = self.ids.ticket();
@@ -135,7 +136,7 @@ impl Context<'_> {
     pub(crate) fn throttle(&self) -> Throttle {
         match &self.background {
             Background::Admitted(admission) => admission.throttle(),
-            Background::HandedOver(_) => Throttle::NONE,
+            Background::Deferred(_) => Throttle::NONE,
         }
     }
 
@@ -148,7 +149,7 @@ impl Context<'_> {
     pub(crate) fn page_records(&self, wanted: usize) -> usize {
         match &self.background {
             Background::Admitted(admission) => admission.page_records(wanted),
-            Background::HandedOver(_) => wanted,
+            Background::Deferred(_) => wanted,
         }
     }
 
@@ -166,14 +167,14 @@ impl Context<'_> {
 
     /// Advances the local purge epoch to a peer's. The store reports a failure if it is more than one behind.
     pub(crate) fn follow_epoch(&mut self, raise: Raise) {
-        let step = ReapStep::Follow { partition: raise.partition, heard: raise.to };
-        self.store(StoreOp::Raise(raise), Pending::Reap(step));
+        let step = PurgeStep::Follow { partition: raise.partition, heard: raise.to };
+        self.store(StoreOp::Raise(raise), Pending::Purge(step));
     }
 
     /// Responds to a client request, directly or through the node that forwarded it.
     pub(crate) fn answer(&mut self, caller: Caller, state_version: u64, result: Result<Answer, Failure>) {
         if let Err(failure) = &result
-            && caller != Caller::Nobody
+            && caller != Caller::Internal
         {
             self.count_failure(failure);
         }
@@ -187,7 +188,7 @@ impl Context<'_> {
         match caller {
             Caller::Client(call) => self.reply(call, Reply::Client(response)),
             Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),
-            Caller::Nobody | Caller::Round => {}
+            Caller::Internal | Caller::Round => {}
         }
     }
 
@@ -207,9 +208,9 @@ impl Context<'_> {
         self.counters.refused_requests += u64::from(is_refusal);
         if let Failure::QuorumNotMet { uncompared: 1.., .. } | Failure::DeadlinePassed { uncompared: 1.., .. } =
             failure
-            && let Background::HandedOver(handed_over) = &mut self.background
+            && let Background::Deferred(deferred) = &mut self.background
         {
-            handed_over.is_urgent = true;
+            deferred.is_urgent = true;
         }
     }
 

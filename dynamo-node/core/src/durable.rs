@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use shared::id::{Boot, ClusterId, Name, NodeId};
 use shared::wire::cluster::Program;
 
-use crate::state::Declared;
+use crate::state::ClusterMetadata;
 use crate::state::consensus::Vote;
 use crate::version::Actor;
 
 /// A node's identity, from its certificate and configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Me {
+pub struct NodeIdentity {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub name: Name,
@@ -38,9 +38,9 @@ pub enum Recovery {
 
 /// The node's own persistent state, stored as one row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Kept {
+pub struct PersistentState {
     /// The newest cluster metadata.
-    pub declared: Arc<Declared>,
+    pub metadata: Arc<ClusterMetadata>,
     /// Whether the store has lost acknowledged data and is not yet rebuilt (rule P7). This is persisted
     /// because a half-rebuilt store looks intact after a crash.
     pub lacks_data: bool,
@@ -48,39 +48,37 @@ pub struct Kept {
     pub vote: Option<Vote>,
     /// A random id, redrawn whenever the store may have lost votes. They count again once a metadata version
     /// records it. `None` if no votes were ever lost.
-    pub memory: Option<u64>,
+    pub storage_id: Option<u64>,
     /// Set once this node has been removed from the cluster.
-    pub farewell: Option<Farewell>,
+    pub eviction_notice: Option<EvictionNotice>,
     /// The boot number known to peers, if it exceeds the store's own counter. The next boot uses a higher
     /// one.
     pub boot: Boot,
     /// Each peer's highest known boot number, with its incarnation id. This detects a restored store even
     /// after all nodes have restarted.
-    pub lives: BTreeMap<NodeId, (Boot, u64)>,
+    pub incarnations: BTreeMap<NodeId, (Boot, u64)>,
 }
 
 /// How a node was removed from the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Farewell {
+pub enum EvictionNotice {
     /// It left or was declared lost. It never serves again, even after a restart (invariant M5).
     Left,
     /// Its join was cancelled. It is waiting again, and ignores metadata up to `version`.
-    Dismissed {
-        version: u64,
-    },
+    Dismissed { version: u64 },
 }
 
-impl Kept {
+impl PersistentState {
     /// The state of a member that has all its data and has never voted.
-    pub fn of(declared: Arc<Declared>) -> Self {
+    pub fn of(metadata: Arc<ClusterMetadata>) -> Self {
         Self {
-            declared,
+            metadata,
             lacks_data: false,
             vote: None,
-            memory: None,
-            farewell: None,
+            storage_id: None,
+            eviction_notice: None,
             boot: Boot::default(),
-            lives: BTreeMap::new(),
+            incarnations: BTreeMap::new(),
         }
     }
 }
@@ -89,8 +87,8 @@ impl Kept {
 ///
 /// It must be synced before the node sends a message, because peers take a reused number for a restored
 /// store.
-pub fn next_boot(counted: Boot, kept: Option<&Kept>) -> Boot {
-    kept.map_or(counted, |kept| kept.boot.max(counted)).next()
+pub fn next_boot(counted: Boot, persisted: Option<&PersistentState>) -> Boot {
+    persisted.map_or(counted, |persisted| persisted.boot.max(counted)).next()
 }
 
 /// The persistent state that a node starts from.
@@ -100,7 +98,7 @@ pub struct Durable {
     pub boot: Boot,
     pub recovery: Recovery,
     /// `None` if the node belongs to no cluster yet.
-    pub kept: Option<Kept>,
+    pub persisted: Option<PersistentState>,
     /// Every actor that this node has written with, in order of first use.
     pub actors: Vec<Actor>,
 }

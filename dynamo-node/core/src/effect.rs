@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 
 use shared::id::NodeId;
 use shared::wire::admin::AdminResult;
-use shared::wire::look::{Liveness, LookResult};
+use shared::wire::control::QueryResult;
 use shared::wire::rpc::Response;
+use shared::wire::status::Liveness;
 
 use crate::ids::CallId;
 use crate::measure::Measure;
@@ -16,7 +17,7 @@ use crate::store::{StoreOp, Ticket};
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Registers an address for a node, which the cluster metadata may not have yet.
-    Introduce(NodeId, SocketAddr),
+    SetAddress(NodeId, SocketAddr),
     /// Sends a message if the peer is connected. It may be dropped.
     Send(Envelope),
     /// Submits a store operation.
@@ -34,48 +35,37 @@ pub enum Effect {
 pub enum Reply {
     Client(Response),
     /// A status response. The runtime fills in the fields that only the store knows.
-    Look(LookResult),
-    Admin(AdminResult),
+    Query(QueryResult),
+    Command(AdminResult),
 }
 
 /// An event for the log.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Notice {
     /// This node has adopted a metadata version.
-    Adopted {
-        version: u64,
-    },
+    Adopted { version: u64 },
     /// A peer's metadata was rejected: it has an unrelated lineage, or different contents at the same
     /// version.
-    Forked {
-        node: NodeId,
-    },
+    Forked { node: NodeId },
     /// The failure detector has changed a peer's status.
-    Liveness {
-        node: NodeId,
-        liveness: Liveness,
-    },
+    Liveness { node: NodeId, liveness: Liveness },
     /// Every partition has caught up, so this node's "not found" counts towards quorums.
-    Compared,
+    CaughtUp,
     /// This node lost data in these partitions, and had no intact replica to rebuild them from. Published before the
     /// node state stops recording the loss.
     Unrecovered(Vec<shared::token::PartitionId>),
     /// All hints for a node were delivered.
-    HandoffDone {
-        node: NodeId,
-    },
+    HandoffDone { node: NodeId },
     /// This node has been removed from the cluster.
     Left,
     /// This node's join was cancelled, and it is waiting again.
     Dismissed,
     /// This node has started or stopped draining.
-    Draining {
-        is_draining: bool,
-    },
+    Draining { is_draining: bool },
     /// A problem that an operator should know about.
     Warning(String),
     /// A bug was detected. Its impact is limited to what the message describes.
-    Defect(String),
+    Bug(String),
 }
 
 /// The effects of handling an input, in order.

@@ -1,4 +1,6 @@
-//! Deliberate protocol bugs. Only the simulator enables them, to test its own checks.
+//! Deliberate protocol bugs, with which the simulator tests its own checks.
+//!
+//! Only the simulator enables the `flaws` feature, so the programs do not contain them. Read a flag with `flaw!`.
 
 /// Each flag breaks one safety rule. They cannot be set in a node's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -12,9 +14,6 @@ pub struct Flaws {
     pub counts_joiners: bool,
     /// A new owner reports completion without repairing from any old owner (rule P14).
     pub fills_nothing: bool,
-    /// A new owner starts its transfer before the fence is complete, and replicas accept requests of any
-    /// phase (rule P14).
-    pub skips_fence: bool,
     /// When a partition's replication factor changes, owners that stay count as complete (rule P14).
     pub stayers_skip_filling: bool,
     /// A write needs the cluster's W of each list, whatever its length (rule P14).
@@ -24,9 +23,9 @@ pub struct Flaws {
     /// Hints for a former owner are dropped (rule P8).
     pub forgets_hints_of_leavers: bool,
     /// Tombstones are purged although hints or old copies exist (rule P9).
-    pub reaps_over_leftovers: bool,
+    pub purges_over_leftovers: bool,
     /// The first owner purges tombstones on a timer, without coordination (rule P9).
-    pub reaps_on_a_timer: bool,
+    pub purges_on_a_timer: bool,
     /// Stalled transfers restart with a fixed timeout instead of backing off.
     pub never_waits_longer: bool,
     /// A node ignores the clocks of the other members (rule P5).
@@ -40,7 +39,7 @@ pub struct Flaws {
     /// An accept of an outdated purge epoch is resent under the new one (rule P17).
     pub restamps_accept: bool,
     /// A record is purged with its pending proposal (rule P17).
-    pub reaps_pending: bool,
+    pub purges_pending: bool,
     /// An acceptor acknowledges a proposal that it only holds a copy of (rule P17).
     pub counts_copies: bool,
     /// A proposer ignores the pending proposal that it finds (rule P17).

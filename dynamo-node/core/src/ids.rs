@@ -33,9 +33,9 @@ impl ShardCount {
     }
 
     /// The shard that issued an id, if this node has that shard.
-    fn giver_of(self, name: u64) -> Option<ShardId> {
-        let giver = u8::try_from(name % GIVERS).ok()?.checked_sub(1)?;
-        (giver < self.0).then_some(ShardId(giver))
+    fn issuer_of(self, name: u64) -> Option<ShardId> {
+        let issuer = u8::try_from(name % ISSUERS).ok()?.checked_sub(1)?;
+        (issuer < self.0).then_some(ShardId(issuer))
     }
 }
 
@@ -56,9 +56,9 @@ impl ShardId {
     }
 }
 
-/// An id is `count * GIVERS + giver`. The issuer is 0 for the node, 1 to 8 for a shard, and 9 to 16 for a
+/// An id is `count * ISSUERS + issuer`. The issuer is 0 for the node, 1 to 8 for a shard, and 9 to 16 for a
 /// shard on behalf of the node.
-const GIVERS: u64 = 32;
+const ISSUERS: u64 = 32;
 
 /// Identifies a store operation until it completes. Unique within an incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,17 +67,17 @@ pub struct Ticket(pub u64);
 impl Ticket {
     /// The sequence number within its issuer.
     pub(crate) fn number(self) -> u64 {
-        self.0 / GIVERS
+        self.0 / ISSUERS
     }
 
     /// Whether any shard waits for it.
-    pub(crate) fn is_of_shard(self) -> bool {
+    pub(crate) fn belongs_to_shard(self) -> bool {
         self.shard(ShardCount(ShardCount::MAX)).is_some()
     }
 
     /// The shard that waits for this ticket, or `None` if the node does.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
-        shards.giver_of(self.0)
+        shards.issuer_of(self.0)
     }
 }
 
@@ -88,30 +88,30 @@ impl Ticket {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OpId {
     /// A random id, drawn at each start of the node.
-    pub life: u64,
+    pub incarnation: u64,
     pub sequence: u64,
 }
 
 impl OpId {
     /// For an id of this node, the shard that runs the operation. `None` if it runs outside the shards.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
-        shards.giver_of(self.sequence)
+        shards.issuer_of(self.sequence)
     }
 
     /// The shard or module that issued this id.
-    pub(crate) fn giver(self) -> u64 {
-        self.sequence % GIVERS
+    pub(crate) fn issuer(self) -> u64 {
+        self.sequence % ISSUERS
     }
 
     /// The sequence number within its issuer.
     pub(crate) fn number(self) -> u64 {
-        self.sequence / GIVERS
+        self.sequence / ISSUERS
     }
 }
 
 impl fmt::Debug for OpId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "op{:04x}.{}", self.life >> 48, self.sequence)
+        write!(f, "op{:04x}.{}", self.incarnation >> 48, self.sequence)
     }
 }
 
@@ -122,34 +122,34 @@ pub struct CallId(pub u64);
 /// Generates operation ids and tickets.
 #[derive(Debug, Clone)]
 pub struct Ids {
-    life: u64,
+    incarnation: u64,
     operations: u64,
     tickets: u64,
 }
 
 impl Ids {
     /// The node's generator for an incarnation.
-    pub fn new(life: u64) -> Self {
-        Self { life, operations: 0, tickets: 0 }
+    pub fn new(incarnation: u64) -> Self {
+        Self { incarnation, operations: 0, tickets: 0 }
     }
 
     /// A shard's generator.
-    pub(crate) fn of_shard(life: u64, shard: ShardId) -> Self {
-        let giver = u64::from(shard.0) + 1;
-        Self { life, operations: giver, tickets: giver }
+    pub(crate) fn for_shard(incarnation: u64, shard: ShardId) -> Self {
+        let issuer = u64::from(shard.0) + 1;
+        Self { incarnation, operations: issuer, tickets: issuer }
     }
 
-    pub fn life(&self) -> u64 {
-        self.life
+    pub fn incarnation(&self) -> u64 {
+        self.incarnation
     }
 
     pub fn operation(&mut self) -> OpId {
-        self.operations += GIVERS;
-        OpId { life: self.life, sequence: self.operations }
+        self.operations += ISSUERS;
+        OpId { incarnation: self.incarnation, sequence: self.operations }
     }
 
     pub fn ticket(&mut self) -> Ticket {
-        self.tickets += GIVERS;
+        self.tickets += ISSUERS;
         Ticket(self.tickets)
     }
 

@@ -45,33 +45,33 @@ impl<T> InFlight<T> {
         if self.queue.is_empty() {
             self.first = number;
         }
-        let place = self.place(number).unwrap_or_default();
+        let index = self.index(number).unwrap_or_default();
         self.queued += 1;
-        if let Some(gap) = self.queue.get_mut(place) {
+        if let Some(gap) = self.queue.get_mut(index) {
             *gap = Some(value);
         } else {
-            self.queue.resize_with(place, || None);
+            self.queue.resize_with(index, || None);
             self.queue.push_back(Some(value));
         }
     }
 
     pub(crate) fn get(&self, number: u64) -> Option<&T> {
-        match self.place(number) {
-            Some(place) => self.queue.get(place)?.as_ref(),
+        match self.index(number) {
+            Some(index) => self.queue.get(index)?.as_ref(),
             None => self.old.get(&number),
         }
     }
 
     pub(crate) fn get_mut(&mut self, number: u64) -> Option<&mut T> {
-        match self.place(number) {
-            Some(place) => self.queue.get_mut(place)?.as_mut(),
+        match self.index(number) {
+            Some(index) => self.queue.get_mut(index)?.as_mut(),
             None => self.old.get_mut(&number),
         }
     }
 
     pub(crate) fn remove(&mut self, number: u64) -> Option<T> {
-        let Some(place) = self.place(number) else { return self.old.remove(&number) };
-        let value = self.queue.get_mut(place)?.take()?;
+        let Some(index) = self.index(number) else { return self.old.remove(&number) };
+        let value = self.queue.get_mut(index)?.take()?;
         self.queued -= 1;
         while let Some(None) = self.queue.front() {
             self.queue.pop_front();
@@ -87,7 +87,7 @@ impl<T> InFlight<T> {
         self.old.iter().map(|(&number, value)| (number, value)).chain(queued)
     }
 
-    fn place(&self, number: u64) -> Option<usize> {
+    fn index(&self, number: u64) -> Option<usize> {
         usize::try_from(number.checked_sub(self.first)?).ok()
     }
 }
@@ -98,19 +98,20 @@ mod tests {
     use crate::entropy::Entropy;
 
     #[test]
-    fn it_holds_what_a_tree_holds_and_those_that_stay_keep_no_gaps() {
-        let (mut ours, mut model, mut chance) = (InFlight::default(), BTreeMap::new(), Entropy::new([7; 32]));
+    fn matches_a_btree_map_with_a_bounded_queue() {
+        let (mut ours, mut model, mut entropy) =
+            (InFlight::default(), BTreeMap::new(), Entropy::new([7; 32]));
         let mut newest = 0;
         for _ in 0..20_000 {
-            newest += [1, 1, 1, 2, 3, 700][chance.draw_below(6)];
-            for number in [newest, newest - chance.draw_below(9).min(1) as u64] {
+            newest += [1, 1, 1, 2, 3, 700][entropy.draw_below(6)];
+            for number in [newest, newest - entropy.draw_below(9).min(1) as u64] {
                 if model.insert(number, number).is_none() {
                     ours.insert(number, number);
                 }
             }
             for _ in 0..2 {
-                let back = [2, 20, 10_000][chance.draw_below(3)];
-                let number = (newest + 1).saturating_sub(chance.draw_below(back) as u64);
+                let back = [2, 20, 10_000][entropy.draw_below(3)];
+                let number = (newest + 1).saturating_sub(entropy.draw_below(back) as u64);
                 assert_eq!(ours.get(number), model.get(&number));
                 assert_eq!(ours.remove(number), model.remove(&number));
             }

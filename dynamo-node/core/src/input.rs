@@ -4,9 +4,7 @@ use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::level::Durability;
 use shared::token::Token;
-use shared::wire::admin::Admin;
-use shared::wire::control::Command;
-use shared::wire::look::Look;
+use shared::wire::control::{Command, Query};
 use shared::wire::plan::Author;
 use shared::wire::rpc::{Request, Verb};
 use shared::wire::trace::Traced;
@@ -14,8 +12,7 @@ use shared::wire::trace::Traced;
 use crate::ids::{CallId, ShardCount, ShardId};
 use crate::load::Load;
 use crate::message::{Body, Envelope, Replicate, ReplicateEncoded};
-use crate::store::TokenRange;
-use crate::store::{Outcome, StoreFailure, Ticket};
+use crate::store::{Outcome, StoreFailure, Ticket, TokenRange};
 
 /// An event for the node to handle.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,10 +26,8 @@ pub enum Input {
     /// off, or from the gateway, where it has already queued.
     Unlimited(CallId, Request),
     /// A status request.
-    Look(CallId, Look),
+    Query(CallId, Query),
     /// An admin request, with the author from its certificate.
-    Admin(CallId, Author, Admin),
-    /// An admin request of protocol 3 or later.
     Command(CallId, Author, Command),
     /// A message from a peer.
     Peer(Envelope),
@@ -46,9 +41,9 @@ pub enum Input {
     /// lacks them.
     Lost(TokenRange),
     /// A peer has connected.
-    Linked(NodeId),
+    Connected(NodeId),
     /// A peer has disconnected. Messages in flight may have been lost.
-    Unlinked(NodeId),
+    Disconnected(NodeId),
     /// A link's base round-trip time in microseconds, without queueing. A link counts as near until this is
     /// reported.
     RoundTrip(NodeId, u64),
@@ -106,9 +101,9 @@ pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
         Body::Stored { op, .. }
         | Body::NotStored { op, .. }
         | Body::Version((op, _))
-        | Body::Misplaced { op }
+        | Body::WrongPlacement { op }
         | Body::Outdated { op, .. }
-        | Body::Holding { op, .. }
+        | Body::ReadReply { op, .. }
         | Body::Scanned((op, _))
         | Body::Forwarded { op, .. } => op.shard(shards),
         _ => None,

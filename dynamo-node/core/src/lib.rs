@@ -18,23 +18,41 @@
 //! panic.
 //!
 //! The top-level modules have no import cycle. Protocol modules, such as `coordinator` and `hint`, do not
-//! import each other: [`node`] routes between them, and `look` reads their status. `tests/claims/modules.rs`
-//! checks both.
+//! import each other: [`node`] routes between them, and `query` reads their status.
+//! `shared/testkit/tests/structure` checks both.
 //!
 //! Comments cite the rules and invariants of `shared/docs/protocol.md` by number. An *owner* is a node on a
 //! partition's replica list. An *incarnation* is one run of a node.
+
+/// Whether a deliberate bug is switched on in `$holder.flaws`. Without the `flaws` feature that field does not
+/// exist, and this is the constant `false`, so the compiler drops the bug's branch.
+#[cfg(feature = "flaws")]
+macro_rules! flaw {
+    ($holder:expr, $name:ident) => {
+        $holder.flaws.$name
+    };
+}
+#[cfg(not(feature = "flaws"))]
+macro_rules! flaw {
+    ($holder:expr, $name:ident) => {{
+        // The holder may have no other use.
+        let _ = &$holder;
+        false
+    }};
+}
 
 mod admin;
 mod admission;
 mod anti_entropy;
 mod backoff;
-mod comparison;
 pub mod config;
 mod context;
 mod coordinator;
 pub mod durable;
 pub mod effect;
 pub mod entropy;
+mod exchange;
+#[cfg(feature = "flaws")]
 pub mod flaws;
 pub mod gateway;
 mod hint;
@@ -43,14 +61,14 @@ mod in_flight;
 mod in_transit;
 pub mod input;
 pub mod load;
-mod look;
 pub mod measure;
 mod membership;
 pub mod message;
 mod metadata;
 pub mod node;
 mod pending;
-mod reap;
+mod purge;
+mod query;
 pub mod record;
 mod repair;
 mod replica;

@@ -26,8 +26,8 @@ use crate::load::Load;
 use crate::record::{Encoded, Record, RecordHash};
 use crate::row::Row;
 use crate::state::consensus::{Base, Consensus};
-use crate::state::{Declared, Edition};
-use crate::store::{ReapEpoch, Reaped, Span};
+use crate::state::{ClusterMetadata, VersionId};
+use crate::store::{PurgeEpoch, Purged, Span};
 use crate::time::Timestamp;
 use crate::version::{Actor, Stamp};
 
@@ -44,7 +44,7 @@ pub struct Envelope {
     pub boot: Boot,
     pub to: NodeId,
     /// The metadata version that the sender has stored.
-    pub edition: Option<Edition>,
+    pub version_id: Option<VersionId>,
     /// Whether the sender is about to stop, so that other nodes should be preferred.
     pub is_draining: bool,
     pub body: Body,
@@ -59,7 +59,7 @@ pub enum Body {
     Stored {
         op: OpId,
         /// The intended owner, if the record was stored as a hint.
-        stands_in_for: Option<NodeId>,
+        fallback_for: Option<NodeId>,
         /// The durability reached.
         durability: Durability,
         /// The replica's last-writer-wins stamp, if it is higher than the write's (rule P5).
@@ -76,7 +76,7 @@ pub enum Body {
     },
     /// Rejects a request whose placement version differs from the replica's (rule P14). The stale node
     /// catches up by gossip, and the request is retried.
-    Misplaced {
+    WrongPlacement {
         op: OpId,
     },
     /// Rejects a record that was read before the replica's purge epoch (rule P9). The sender rereads and
@@ -86,7 +86,7 @@ pub enum Body {
         /// The replica's purge epoch.
         raised: u64,
     },
-    /// Reads a row. Answered by [`Body::Holding`].
+    /// Reads a row. Answered by [`Body::ReadReply`].
     Read {
         op: OpId,
         row: Row,
@@ -102,13 +102,13 @@ pub enum Body {
         wants_digest: bool,
     },
     /// The response to [`Body::Read`].
-    Holding {
+    ReadReply {
         op: OpId,
         held: Held,
         /// Whether this response counts towards the quorum.
-        standing: Standing,
+        validity: ReadValidity,
         /// The replica's purge epoch before the read.
-        stamped: u64,
+        purge_epoch: u64,
         /// The time spent in the store.
         #[serde(with = "InfoSince::<3>")]
         disk_us: u32,
@@ -135,36 +135,36 @@ pub enum Body {
     /// after the last hint is delivered.
     AskHints {
         /// The sender's incarnation id.
-        life: u64,
+        incarnation: u64,
     },
     /// The number of hints that the sender holds for the receiver.
     HintsHeld {
         count: u64,
         /// The receiver's highest boot number known to the sender, and the first incarnation id seen with it.
-        your_start: Option<(Boot, u64)>,
+        your_incarnation: Option<(Boot, u64)>,
     },
     /// Tells the receiver that it is not a member as of this metadata version.
-    Farewell {
+    EvictionNotice {
         version: u64,
         /// True for a former member. Otherwise the node may wait to join again.
-        for_good: bool,
+        is_permanent: bool,
     },
     /// Anti-entropy.
-    Compare(Compare),
+    AntiEntropy(AntiEntropyMessage),
     /// Cluster bootstrap.
-    Founding(Founding),
+    Bootstrap(BootstrapMessage),
     /// Consensus on the cluster metadata.
     Consensus(Consensus),
     /// Partition transfers during a ring change.
     Transfer(Transfer),
     /// Tombstone collection.
-    Reap(Reap),
+    Purge(PurgeMessage),
     /// Describes the sender's machine, for diagnosing it when it is down. The daemon handles this, and the
     /// core ignores it.
     Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
     /// Like [`Body::Replicate`] with an encoded record. Sent to owners by puts and hinted handoff.
     ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
-    /// Reads rows for a scan. Answered by [`Body::Scanned`] or [`Body::Misplaced`].
+    /// Reads rows for a scan. Answered by [`Body::Scanned`] or [`Body::WrongPlacement`].
     Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
     /// The rows of a scan, or the store's error.
     Scanned(#[serde(with = "MessageSince::<3>")] (OpId, Result<Box<ScanBatch>, String>)),
@@ -203,13 +203,13 @@ pub struct Replicate {
     /// The whole merged record, never the bare write (rule P1).
     pub record: Arc<Record>,
     /// Store the record as a hint for this owner. `None` if the receiver is an owner.
-    pub stands_in_for: Option<NodeId>,
+    pub fallback_for: Option<NodeId>,
     /// The durability required before acknowledging.
     pub durability: Durability,
     /// Whether the record contains every acknowledged write, and so may replace a corrupt row.
     pub refills: bool,
     /// The purge epoch of the record's source before it was read (rule P9).
-    pub stamped: u64,
+    pub purge_epoch: u64,
 }
 
 /// A request to merge a record into an owner, in the encoding that the sender stored.
@@ -224,7 +224,7 @@ pub struct ReplicateEncoded {
     /// The durability required before acknowledging.
     pub durability: Durability,
     /// The purge epoch before the record was read (rule P9).
-    pub stamped: u64,
+    pub purge_epoch: u64,
 }
 
 /// The result of reading a row on a replica.
@@ -243,11 +243,11 @@ pub enum Held {
 
 /// Determines which of a replica's responses count towards a read quorum (rule P7).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Standing {
+pub enum ReadValidity {
     /// An owner that has caught up since it started. Every response counts.
-    Compared,
+    CaughtUp,
     /// An owner that is still catching up. Its "not found" does not count.
-    Uncompared,
+    CatchingUp,
     /// An owner that lost data and is not yet rebuilt. No response counts.
     LostData,
     /// Not an owner: its "not found" does not count.
@@ -260,14 +260,14 @@ pub struct Digest {
     /// The version and hash of its metadata. `None` for a waiting node.
     pub state: Option<Base>,
     /// The lineages from which its metadata branched.
-    pub ancestors: Vec<Edition>,
-    pub actors: ActorsKnown,
+    pub ancestors: Vec<VersionId>,
+    pub actors: ActorSummary,
     /// Describes the sender, since a waiting node is not in any metadata.
-    pub sender: Newcomer,
+    pub sender: NodeInfo,
     /// The receiver's highest boot number known to the sender. A wiped node continues from it (invariant M4).
     pub your_boot: Boot,
     /// Recently seen waiting nodes, each with the milliseconds since it was seen.
-    pub waiting: Vec<(NodeId, Newcomer, u64)>,
+    pub waiting: Vec<(NodeId, NodeInfo, u64)>,
     /// Members that advertise a different address than the metadata has.
     #[serde(with = "InfoSince::<2>")]
     pub moved: Vec<(NodeId, SocketAddr)>,
@@ -275,7 +275,7 @@ pub struct Digest {
 
 /// A node's description of itself. It need not be a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Newcomer {
+pub struct NodeInfo {
     pub name: Name,
     pub address: SocketAddr,
     /// From its configuration.
@@ -289,7 +289,7 @@ pub struct Newcomer {
 
 /// A summary of a node's actor directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ActorsKnown {
+pub enum ActorSummary {
     /// A hash over all counts.
     Tag(u64),
     /// The number of actors per node. Sent when the hashes differ.
@@ -300,7 +300,7 @@ pub enum ActorsKnown {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Delta {
     /// Set if the sender's metadata is newer.
-    pub declared: Option<Arc<Declared>>,
+    pub metadata: Option<Arc<ClusterMetadata>>,
     /// All known actors of each member whose count in the digest was lower.
     pub actors: Vec<(NodeId, Vec<Actor>)>,
 }
@@ -337,28 +337,28 @@ pub struct Progress {
     /// Why the node is stalled, if known.
     pub stalled: Option<String>,
     /// The node's storage id, if it has drawn one (rule P12).
-    pub memory: Option<u64>,
+    pub storage_id: Option<u64>,
 }
 
 /// The messages of tombstone collection (rule P9). The leader resends unanswered requests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Reap {
-    /// Advances purge epochs to at least these values. Answered by [`Reap::Stand`].
+pub enum PurgeMessage {
+    /// Advances purge epochs to at least these values. Answered by [`PurgeMessage::RaiseReply`].
     Raise {
         op: OpId,
         /// The target epoch of each partition.
         to: Vec<(PartitionId, u64)>,
     },
     /// Reports a member's synced purge epochs.
-    Stand {
+    RaiseReply {
         op: OpId,
         /// The requested partitions whose epochs are synced.
-        epochs: Vec<(PartitionId, ReapEpoch)>,
+        epochs: Vec<(PartitionId, PurgeEpoch)>,
         /// Partitions that cannot advance, because the store was restored from a copy and must quarantine
         /// them first.
         behind: Vec<PartitionId>,
     },
-    /// Asks an owner which of these exact records it has synced. Answered by [`Reap::Agreed`].
+    /// Asks an owner which of these exact records it has synced. Answered by [`PurgeMessage::Agreed`].
     Agree {
         op: OpId,
         partition: PartitionId,
@@ -366,29 +366,26 @@ pub enum Reap {
         placement: u64,
         rows: Vec<(Row, RecordHash)>,
     },
-    /// The response to [`Reap::Agree`].
+    /// The response to [`PurgeMessage::Agree`].
     Agreed {
         op: OpId,
         partition: PartitionId,
         /// The matching rows, and what may be purged from each by the owner's clock.
-        rows: Vec<(Row, Reaped)>,
+        rows: Vec<(Row, Purged)>,
         /// The owner's purge epoch after the read.
-        epoch: ReapEpoch,
+        epoch: PurgeEpoch,
     },
-    /// Tells an owner to purge rows. Answered by [`Reap::Gone`].
-    Go {
+    /// Tells an owner to purge rows. Answered by [`PurgeMessage::Deleted`].
+    Delete {
         op: OpId,
         partition: PartitionId,
         /// The purge epoch that every member has reached.
         epoch: u64,
         /// Each row, its agreed hash, and what to purge from it.
-        rows: Vec<(Row, RecordHash, Reaped)>,
+        rows: Vec<(Row, RecordHash, Purged)>,
     },
     /// The rows were purged, except those that had changed.
-    Gone {
-        op: OpId,
-        partition: PartitionId,
-    },
+    Deleted { op: OpId, partition: PartitionId },
 }
 
 /// The messages of an anti-entropy exchange: Merkle roots, then ever smaller spans of leaves, then row
@@ -396,8 +393,8 @@ pub enum Reap {
 ///
 /// Exchanges only pull: the requester sends no records. Each side runs its own.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Compare {
-    /// Compares Merkle roots. Answered by [`Compare::Differ`].
+pub enum AntiEntropyMessage {
+    /// Compares Merkle roots. Answered by [`AntiEntropyMessage::RootsReply`].
     Roots {
         op: OpId,
         /// Each partition with the requester's root and purge epoch.
@@ -406,8 +403,8 @@ pub enum Compare {
         #[serde(with = "InfoSince::<3>")]
         is_fill: bool,
     },
-    /// The response to [`Compare::Roots`].
-    Differ {
+    /// The response to [`AntiEntropyMessage::Roots`].
+    RootsReply {
         op: OpId,
         /// The partitions whose roots differ.
         partitions: Vec<PartitionId>,
@@ -417,11 +414,11 @@ pub enum Compare {
         absent: Vec<PartitionId>,
         /// The responder's purge epochs for the other partitions, where they differ from the requester's.
         epochs: Vec<(PartitionId, u64)>,
-        /// Whether the responder supports [`Compare::Stream`].
+        /// Whether the responder supports [`AntiEntropyMessage::Stream`].
         #[serde(with = "InfoSince::<3>")]
         streams: bool,
     },
-    /// Compares one level of the Merkle tree. Answered by [`Compare::Apart`].
+    /// Compares one level of the Merkle tree. Answered by [`AntiEntropyMessage::SumsReply`].
     Sums {
         op: OpId,
         partition: PartitionId,
@@ -431,12 +428,12 @@ pub enum Compare {
         sums: Vec<u128>,
     },
     /// The child spans in which the responder may have records that the requester lacks.
-    Apart {
+    SumsReply {
         op: OpId,
         /// Indices into the request's `sums`.
         places: Vec<u16>,
     },
-    /// Lists the rows in these spans. Answered by [`Compare::Rows`].
+    /// Lists the rows in these spans. Answered by [`AntiEntropyMessage::Rows`].
     List {
         op: OpId,
         partition: PartitionId,
@@ -452,22 +449,22 @@ pub enum Compare {
         /// The row to resume after, if there are more.
         next: Option<Row>,
     },
-    /// Requests records. Answered by [`Compare::Records`].
+    /// Requests records. Answered by [`AntiEntropyMessage::Records`].
     Fetch {
         op: OpId,
         partition: PartitionId,
         rows: Vec<Row>,
     },
-    /// The response to [`Compare::Fetch`].
+    /// The response to [`AntiEntropyMessage::Fetch`].
     Records {
         op: OpId,
         /// The requested records that the responder has.
         records: Vec<(Row, Arc<Record>)>,
         /// The responder's purge epoch before the read.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// The responder cannot serve the request now.
-    Unable {
+    Unavailable {
         op: OpId,
         reason: String,
     },
@@ -476,15 +473,15 @@ pub enum Compare {
     Invite {
         partitions: Vec<PartitionId>,
     },
-    /// Requests a page of streamed records. Answered by [`Compare::Page`].
+    /// Requests a page of streamed records. Answered by [`AntiEntropyMessage::Page`].
     Stream(#[serde(with = "MessageSince::<3>")] Box<StreamRequest>),
     Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
 }
 
 /// The messages by which waiting nodes agree on the first metadata version. `op` is always the initiator's.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Founding {
-    /// Asks a waiting node for its promise. Answered by [`Founding::Waiting`] or [`Founding::Refused`].
+pub enum BootstrapMessage {
+    /// Asks a waiting node for its promise. Answered by [`BootstrapMessage::Waiting`] or [`BootstrapMessage::Refused`].
     Ask {
         op: OpId,
         /// The initiator's address.
@@ -497,36 +494,28 @@ pub enum Founding {
         #[serde(with = "InfoSince::<2>")]
         speaks: Protocol,
     },
-    /// Delivers the first version once all nodes have promised. Answered by [`Founding::Adopted`] or
-    /// [`Founding::Refused`].
-    Adopt {
-        op: OpId,
-        declared: Box<Declared>,
-    },
+    /// Delivers the first version once all nodes have promised. Answered by [`BootstrapMessage::Adopted`] or
+    /// [`BootstrapMessage::Refused`].
+    Adopt { op: OpId, metadata: Box<ClusterMetadata> },
     /// The node has synced the metadata.
-    Adopted {
-        op: OpId,
-    },
+    Adopted { op: OpId },
     /// Rejects the bootstrap. From the initiator, this releases the promise.
-    Refused {
-        op: OpId,
-        failure: Failure,
-    },
+    Refused { op: OpId, failure: Failure },
 }
 
-impl Compare {
+impl AntiEntropyMessage {
     /// The id of the request or response. An invitation has none.
     pub(crate) fn op(&self) -> Option<OpId> {
         match self {
             Self::Roots { op, .. }
-            | Self::Differ { op, .. }
+            | Self::RootsReply { op, .. }
             | Self::Sums { op, .. }
-            | Self::Apart { op, .. }
+            | Self::SumsReply { op, .. }
             | Self::List { op, .. }
             | Self::Rows { op, .. }
             | Self::Fetch { op, .. }
             | Self::Records { op, .. }
-            | Self::Unable { op, .. } => Some(*op),
+            | Self::Unavailable { op, .. } => Some(*op),
             Self::Stream(request) => Some(request.op),
             Self::Page(reply) => Some(reply.op),
             Self::Invite { .. } => None,

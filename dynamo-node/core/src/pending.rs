@@ -5,6 +5,7 @@ mod steps;
 use std::collections::BTreeMap;
 
 use shared::token::PartitionId;
+use shared::wire::control::Query;
 
 use crate::config::Config;
 use crate::ids::{CallId, OpId};
@@ -13,8 +14,8 @@ use crate::store::Ticket;
 use crate::time::Instant;
 
 pub(crate) use steps::{
-    About, AfterSync, ExchangeStep, HandoffStep, Origin, Page, ReapStep, RepairStep, ReplicaStep, RetireStep,
-    ScanStep, VoteKind, VoteStep,
+    AfterSync, ExchangeStep, HandoffStep, Origin, PeerRequest, PurgeStep, RepairStep, ReplicaStep,
+    RetireStep, ScanStep, VoteKind, VoteStep,
 };
 
 /// New writes are rejected once this many bytes of values are queued for the store.
@@ -43,24 +44,20 @@ pub(crate) enum Pending {
     /// A check for leftover rows in partitions that this node does not own.
     Leftovers(Vec<PartitionId>),
     /// Tombstone collection.
-    Reap(ReapStep),
+    Purge(PurgeStep),
     /// The removal of deleted buckets' data.
     Retire(RetireStep),
     /// A status request.
-    Look(CallId),
-    /// A status request for this node's hints.
-    LookAtHints(CallId),
-    /// A paginated status request.
-    Page(Box<Page>),
+    Query(CallId, Box<Query>),
     /// A repair task that an administrator requested.
     Repair(RepairStep),
     /// No continuation: a repair or hint that no client waits for.
-    Nobody,
+    Ignored,
 }
 
 impl Pending {
     /// Whether a shard waits for it.
-    pub(crate) fn is_of_shard(&self) -> bool {
+    pub(crate) fn belongs_to_shard(&self) -> bool {
         matches!(self, Self::Coordinator(_) | Self::Replica(_) | Self::Scan(_) | Self::Acceptor(_))
     }
 
@@ -88,7 +85,7 @@ struct Entry {
 #[derive(Debug, Default)]
 pub(crate) struct PendingTable {
     /// Operations that requests wait for. All these tickets come from one shard.
-    of_requests: InFlight<Entry>,
+    requests: InFlight<Entry>,
     others: BTreeMap<Ticket, Entry>,
     value_bytes: usize,
 }
@@ -98,16 +95,16 @@ impl PendingTable {
     pub(crate) fn insert(&mut self, ticket: Ticket, pending: Pending, since: Instant, value_bytes: usize) {
         self.value_bytes += value_bytes;
         let entry = Entry { pending, since, value_bytes };
-        if ticket.is_of_shard() {
-            self.of_requests.insert(ticket.number(), entry);
+        if ticket.belongs_to_shard() {
+            self.requests.insert(ticket.number(), entry);
         } else {
             self.others.insert(ticket, entry);
         }
     }
 
     pub(crate) fn get_mut(&mut self, ticket: Ticket) -> Option<&mut Pending> {
-        let entry = if ticket.is_of_shard() {
-            self.of_requests.get_mut(ticket.number())
+        let entry = if ticket.belongs_to_shard() {
+            self.requests.get_mut(ticket.number())
         } else {
             self.others.get_mut(&ticket)
         };
@@ -116,8 +113,8 @@ impl PendingTable {
 
     /// Removes a finished operation. Returns its continuation and submission time.
     pub(crate) fn remove(&mut self, ticket: Ticket) -> Option<(Pending, Instant)> {
-        let entry = if ticket.is_of_shard() {
-            self.of_requests.remove(ticket.number())
+        let entry = if ticket.belongs_to_shard() {
+            self.requests.remove(ticket.number())
         } else {
             self.others.remove(&ticket)
         }?;
@@ -133,7 +130,7 @@ impl PendingTable {
 
     /// The submission time of the oldest operation that a single-key request waits for.
     pub(crate) fn oldest_request(&self) -> Option<Instant> {
-        self.of_requests
+        self.requests
             .iter()
             .find(|(_, entry)| !matches!(entry.pending, Pending::Scan(_)))
             .map(|(_, entry)| entry.since)
@@ -142,6 +139,6 @@ impl PendingTable {
     /// Whether this shard's store backlog is full, so that further writes would only consume memory.
     pub(crate) fn is_backlogged(&self, config: &Config) -> bool {
         self.value_bytes >= BACKLOG_BYTES_MAX / config.shards.get()
-            || (self.value_bytes > 0 && self.of_requests.len() >= config.shard_operations_max())
+            || (self.value_bytes > 0 && self.requests.len() >= config.shard_operations_max())
     }
 }

@@ -15,46 +15,46 @@ use crate::message::{Body, Held, Replicate, ReplicateEncoded};
 use crate::pending::{Pending, ReplicaStep};
 use crate::record::RecordHash;
 use crate::row::Row;
-use crate::store::{Found, HintBody, OpKind, Outcome, Query, StoreFailure};
+use crate::store::{Found, HintBody, OpKind, Outcome, StoreFailure, StoreQuery};
 use crate::view::View;
 
 /// Stores a replicated record, as an owner or as a hint.
-pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Replicate) {
-    let Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped } = asked;
+pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
+    let Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch } = request;
     let is_holder = view.is_holder(&row, cx.me.node);
-    if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || stands_in_for.is_some()) {
+    if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || fallback_for.is_some()) {
         return cx.send(from, refusal);
     }
-    let kind = match stands_in_for {
+    let kind = match fallback_for {
         Some(_) if !is_holder && view.state().is_leaving(cx.me.node) => {
             let reason = format!("{} is leaving and accepts no hints", cx.me.name);
             return cx.send(from, Body::NotStored { op, reason });
         }
-        Some(_) if !is_holder && view.members.unheard.contains(view.partition_of(&row)) => {
+        Some(_) if !is_holder && view.members.unknown_epochs.contains(view.partition_of(&row)) => {
             let what = "accepts no hints for this partition until it learns its tombstone collection epoch";
             return cx.send(from, Body::NotStored { op, reason: format!("{} {what}", cx.me.name) });
         }
         // An owner stores the record as its own, even if it was addressed as a fallback.
         Some(owner) if !is_holder => {
             cx.counters.hints_kept += 1;
-            OpKind::Keep { owner, body: HintBody::Full(record), stamped }
+            OpKind::StoreHint { owner, body: HintBody::Full(record), purge_epoch }
         }
-        _ if refills && !view.state().has_consensus() => OpKind::Refill { record, stamped },
-        _ => OpKind::Merge { record, stamped },
+        _ if refills && !view.state().has_consensus() => OpKind::Repair { record, purge_epoch },
+        _ => OpKind::Merge { record, purge_epoch },
     };
     let pending = Pending::Replica(ReplicaStep::Store {
         to: from,
         op,
         row: row.clone(),
-        stands_in_for,
+        fallback_for,
         outranked_by: None,
     });
     cx.lane(view.lane(row, durability, kind), pending);
 }
 
 /// Stores a pre-encoded record, as an owner.
-pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ReplicateEncoded) {
-    let ReplicateEncoded { op, row, epoch, encoded, durability, stamped } = asked;
+pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: ReplicateEncoded) {
+    let ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch } = request;
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
         return cx.send(from, refusal);
     }
@@ -62,13 +62,13 @@ pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, a
         to: from,
         op,
         row: row.clone(),
-        stands_in_for: None,
+        fallback_for: None,
         outranked_by: None,
     });
-    cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, stamped }), pending);
+    cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
 }
 
-/// The rejection of a write, for reasons other than its content. `has_place`: this node is an owner or a
+/// The rejection of a write, for reasons other than its content. `is_target`: this node is an owner or a
 /// fallback.
 fn refusal(
     cx: &mut Context<'_>,
@@ -76,30 +76,30 @@ fn refusal(
     op: OpId,
     row: &Row,
     epoch: u64,
-    has_place: bool,
+    is_target: bool,
 ) -> Option<Body> {
     if view.is_retired(row) {
         // The sender does not know that the bucket was deleted. This response reveals the newer metadata,
         // which ends its retries.
-        return Some(Body::Misplaced { op });
+        return Some(Body::WrongPlacement { op });
     }
     // Reject an older placement (rule P14). An owner or fallback may serve a newer one before it has learnt
     // of it.
     let ours = view.placed(row).epoch;
-    let is_stale = epoch < ours && !cx.config.flaws.skips_fence;
-    if is_stale || (epoch > ours && !has_place) {
+    let is_stale = epoch < ours;
+    if is_stale || (epoch > ours && !is_target) {
         cx.counters.misplaced_requests += 1;
-        return Some(Body::Misplaced { op });
+        return Some(Body::WrongPlacement { op });
     }
     if cx.pending.is_backlogged(cx.config) {
         return Some(Body::NotStored { op, reason: format!("the disk of {} is overloaded", cx.me.name) });
     }
-    (!has_place)
+    (!is_target)
         .then(|| Body::NotStored { op, reason: format!("{} is not a replica of this key", cx.me.name) })
 }
 
 /// A coordinator's read request.
-pub(crate) struct Asked {
+pub(crate) struct ReadRequest {
     pub(crate) op: OpId,
     pub(crate) row: Row,
     pub(crate) epoch: u64,
@@ -109,25 +109,25 @@ pub(crate) struct Asked {
 }
 
 /// Reads a row for a coordinator. An older placement version is rejected (rule P14).
-pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Asked) {
-    let Asked { op, row, epoch, known, is_poll, wants_digest } = asked;
+pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: ReadRequest) {
+    let ReadRequest { op, row, epoch, known, is_poll, wants_digest } = request;
     if view.is_retired(&row) {
-        return cx.send(from, Body::Misplaced { op });
+        return cx.send(from, Body::WrongPlacement { op });
     }
     let placed = view.placed(&row);
-    let is_stale = epoch < placed.epoch && !cx.config.flaws.skips_fence;
+    let is_stale = epoch < placed.epoch;
     // This node is a reader in a placement that it has yet to learn of.
     let is_early = epoch > placed.epoch && !placed.readers().contains(&cx.me.node);
     if is_stale || is_early {
         cx.counters.misplaced_requests += 1;
-        return cx.send(from, Body::Misplaced { op });
+        return cx.send(from, Body::WrongPlacement { op });
     }
-    let standing = view.standing(&row);
+    let validity = view.validity(&row);
     let partition = view.partition_of(&row);
-    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing, is_poll, wants_digest };
+    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, validity, is_poll, wants_digest };
     let query = match known {
-        Some(known) => Query::HeldUnless { row, partition, known },
-        None => Query::Held { row, partition },
+        Some(known) => StoreQuery::HeldUnless { row, partition, known },
+        None => StoreQuery::Held { row, partition },
     };
     cx.query(query, Pending::Replica(step));
 }
@@ -135,32 +135,32 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
 /// Handles a completed store operation.
 pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
     match (step, outcome) {
-        (ReplicaStep::Read { to, op, row, known, standing, wants_digest, .. }, Outcome::Query(found)) => {
-            let (held, stamped) = match found {
-                Found::Same { stamped } => (Held::Same, stamped),
-                Found::Held { record: Some(record), stamped, hash }
+        (ReplicaStep::Read { to, op, row, known, validity, wants_digest, .. }, Outcome::Query(found)) => {
+            let (held, purge_epoch) = match found {
+                Found::Same { purge_epoch } => (Held::Same, purge_epoch),
+                Found::Held { record: Some(record), purge_epoch, hash }
                     if known.is_some_and(|known| known == hash.unwrap_or_else(|| record.hash())) =>
                 {
-                    (Held::Same, stamped)
+                    (Held::Same, purge_epoch)
                 }
                 // A record that holds only votes is a "not found", which a digest would hide.
-                Found::Held { record: Some(record), stamped, hash }
+                Found::Held { record: Some(record), purge_epoch, hash }
                     if *wants_digest && !record.clock.is_empty() =>
                 {
-                    (Held::Digest(hash.unwrap_or_else(|| record.hash())), stamped)
+                    (Held::Digest(hash.unwrap_or_else(|| record.hash())), purge_epoch)
                 }
-                Found::Held { record: Some(record), stamped, .. } => (Held::Record(record), stamped),
-                Found::Held { record: None, stamped, .. } => (Held::Nothing, stamped),
+                Found::Held { record: Some(record), purge_epoch, .. } => (Held::Record(record), purge_epoch),
+                Found::Held { record: None, purge_epoch, .. } => (Held::Nothing, purge_epoch),
                 _ => return,
             };
             // Report the worse of the states before and after the read: the store may have lost data in
             // between.
-            let standing = view.standing(row).max(*standing);
-            cx.send(*to, Body::Holding { op: *op, held, standing, stamped, disk_us: cx.disk_us });
+            let validity = view.validity(row).max(*validity);
+            cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us: cx.disk_us });
         }
-        (ReplicaStep::Store { .. }, Outcome::Lane(effected)) => {
-            cx.counters.lww_losses += effected.losses.lww;
-            cx.counters.superseded_overflow += effected.losses.superseded_overflow;
+        (ReplicaStep::Store { .. }, Outcome::Lane(write_result)) => {
+            cx.counters.lww_losses += write_result.losses.lww;
+            cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
         }
         _ => {}
     }
@@ -168,8 +168,8 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
 
 /// Acknowledges a write once it is durable.
 pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
-    if let &ReplicaStep::Store { to, op, stands_in_for, outranked_by, .. } = step {
-        cx.send(to, Body::Stored { op, stands_in_for, durability, outranked_by, disk_us: cx.disk_us });
+    if let &ReplicaStep::Store { to, op, fallback_for, outranked_by, .. } = step {
+        cx.send(to, Body::Stored { op, fallback_for, durability, outranked_by, disk_us: cx.disk_us });
     }
 }
 
@@ -181,17 +181,17 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
                 cx.counters.outdated_records += 1;
                 return cx.send(to, Body::Outdated { op, raised });
             }
-            if matches!(failure, StoreFailure::Damaged(_)) {
+            if matches!(failure, StoreFailure::Corrupt(_)) {
                 // The row rejects every write until it is repaired.
-                cx.damaged.push(row.clone());
+                cx.corrupt_rows.push(row.clone());
             }
             cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }
-        ReplicaStep::Read { to, op, standing, .. } => {
+        ReplicaStep::Read { to, op, validity, .. } => {
             // The epoch is meaningless without a record.
             cx.send(
                 to,
-                Body::Holding { op, held: Held::Unreadable, standing, stamped: 0, disk_us: cx.disk_us },
+                Body::ReadReply { op, held: Held::Unreadable, validity, purge_epoch: 0, disk_us: cx.disk_us },
             );
         }
     }

@@ -11,7 +11,7 @@ use shared::token::PartitionId;
 use crate::context::Context;
 use crate::pending::{Pending, RetireStep};
 use crate::row::Row;
-use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreOp};
+use crate::store::{Found, OpKind, Outcome, StoreOp, StoreQuery, WriteResult};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -25,12 +25,12 @@ const PAGE_ROWS_MIN: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Retirement {
     /// The number of the current pass.
-    look: u64,
+    pass: u64,
     /// The number of deleted buckets that the current or last pass covers. A further deletion starts a new
     /// pass.
     known: usize,
     /// A stack of the remaining partitions, with the current one on top.
-    ahead: Vec<PartitionId>,
+    remaining: Vec<PartitionId>,
     stage: RetireState,
 }
 
@@ -39,7 +39,7 @@ enum RetireState {
     #[default]
     Idle,
     /// Waiting for the store.
-    Asked,
+    AwaitingStore,
     /// Paused. Resumes after this row of the current partition, or at its start if `None`.
     Pause { until: Instant, after: Option<Row> },
     /// `left` deletions are in flight. Continues after `next`, or with the next partition if `None`.
@@ -48,14 +48,14 @@ enum RetireState {
 
 impl Retirement {
     /// Starts a pass if the new metadata version has deleted a bucket.
-    pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+    pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let state = view.state();
         if state.retired.len() <= self.known {
             return;
         }
         self.known = state.retired.len();
-        self.look += 1;
-        self.ahead = state.partitions.iter().collect();
+        self.pass += 1;
+        self.remaining = state.partitions.iter().collect();
         self.ask_roots(cx, view);
     }
 
@@ -88,21 +88,21 @@ impl Retirement {
         outcome: Outcome,
     ) {
         match (step, outcome) {
-            (RetireStep::Roots { look }, Outcome::Query(Found::Roots(roots))) if look == self.look => {
+            (RetireStep::Roots { pass }, Outcome::Query(Found::Roots(roots))) if pass == self.pass => {
                 let me = cx.me.node;
-                let roots = std::mem::take(&mut self.ahead).into_iter().zip(roots);
-                let concerned = roots.filter(|&(partition, (root, _))| {
+                let roots = std::mem::take(&mut self.remaining).into_iter().zip(roots);
+                let relevant = roots.filter(|&(partition, (root, _))| {
                     root != 0 || view.state().placed(partition).is_holder(me)
                 });
-                self.ahead = concerned.map(|(partition, _)| partition).rev().collect();
+                self.remaining = relevant.map(|(partition, _)| partition).rev().collect();
                 self.begin_partition(cx, view);
             }
-            (RetireStep::Page { look }, Outcome::Query(Found::Hashes { rows, next }))
-                if look == self.look =>
+            (RetireStep::Page { pass }, Outcome::Query(Found::Hashes { rows, next }))
+                if pass == self.pass =>
             {
                 self.page(cx, view, rows.into_iter().map(|(row, _)| row), next);
             }
-            (RetireStep::Drop { .. }, Outcome::Lane(Effected { removed: true, .. })) => {
+            (RetireStep::Drop { .. }, Outcome::Lane(WriteResult { removed: true, .. })) => {
                 cx.counters.dropped_records += 1;
             }
             _ => {}
@@ -112,49 +112,52 @@ impl Retirement {
     /// Handles a synced barrier or deletion.
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: RetireStep) {
         match step {
-            RetireStep::Barrier { look } if look == self.look => self.read(cx, view, None),
-            RetireStep::Drop { look } if look == self.look => self.dropped(cx),
+            RetireStep::Barrier { pass } if pass == self.pass => self.read(cx, view, None),
+            RetireStep::Drop { pass } if pass == self.pass => self.dropped(cx),
             _ => {}
         }
     }
 
     /// Restarts the current partition after a delay.
     pub(crate) fn failed(&mut self, cx: &Context<'_>, step: RetireStep) {
-        let (RetireStep::Roots { look }
-        | RetireStep::Barrier { look }
-        | RetireStep::Page { look }
-        | RetireStep::Drop { look }) = step;
-        if look == self.look {
+        let (RetireStep::Roots { pass }
+        | RetireStep::Barrier { pass }
+        | RetireStep::Page { pass }
+        | RetireStep::Drop { pass }) = step;
+        if pass == self.pass {
             let until = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
             // Ignore the remaining completions of this attempt.
-            self.look += 1;
+            self.pass += 1;
             self.stage = RetireState::Pause { until, after: None };
         }
     }
 
     fn ask_roots(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let arcs = self.ahead.iter().map(|&partition| (partition, view.arc(partition))).collect();
-        self.stage = RetireState::Asked;
-        cx.query(Query::Roots { partitions: arcs }, Pending::Retire(RetireStep::Roots { look: self.look }));
+        let arcs = self.remaining.iter().map(|&partition| (partition, view.arc(partition))).collect();
+        self.stage = RetireState::AwaitingStore;
+        cx.query(
+            StoreQuery::Roots { partitions: arcs },
+            Pending::Retire(RetireStep::Roots { pass: self.pass }),
+        );
     }
 
     fn begin_partition(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let Some(&partition) = self.ahead.last() else {
+        let Some(&partition) = self.remaining.last() else {
             self.stage = RetireState::Idle;
             return;
         };
-        self.stage = RetireState::Asked;
+        self.stage = RetireState::AwaitingStore;
         let barrier = StoreOp::Barrier { partition, first: view.arc(partition).first };
-        cx.store(barrier, Pending::Retire(RetireStep::Barrier { look: self.look }));
+        cx.store(barrier, Pending::Retire(RetireStep::Barrier { pass: self.pass }));
     }
 
     fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>) {
-        let Some(&partition) = self.ahead.last() else { return };
-        self.stage = RetireState::Asked;
+        let Some(&partition) = self.remaining.last() else { return };
+        self.stage = RetireState::AwaitingStore;
         let most = cx.config.sweep_rows;
         let limit = cx.page_records(most).max(PAGE_ROWS_MIN).min(most);
-        let query = Query::Hashes { arc: view.arc(partition), after, limit };
-        cx.query(query, Pending::Retire(RetireStep::Page { look: self.look }));
+        let query = StoreQuery::Hashes { arc: view.arc(partition), after, limit };
+        cx.query(query, Pending::Retire(RetireStep::Page { pass: self.pass }));
     }
 
     /// Deletes a page's rows that belong to deleted buckets.
@@ -172,7 +175,7 @@ impl Retirement {
         cx.charge(retired.len());
         self.stage = RetireState::Dropping { left: retired.len(), next };
         for row in retired {
-            cx.lane(view.synced(row, OpKind::Drop), Pending::Retire(RetireStep::Drop { look: self.look }));
+            cx.lane(view.synced(row, OpKind::Drop), Pending::Retire(RetireStep::Drop { pass: self.pass }));
         }
     }
 
@@ -192,13 +195,13 @@ impl Retirement {
         if next.is_some() {
             return self.pause(cx, next);
         }
-        self.ahead.pop();
+        self.remaining.pop();
         self.begin_partition(cx, view);
     }
 
     fn pause(&mut self, cx: &Context<'_>, after: Option<Row>) {
         if after.is_none() {
-            self.ahead.pop();
+            self.remaining.pop();
         }
         self.stage = RetireState::Pause { until: cx.now.monotonic.plus_ms(PAUSE_MS), after };
     }

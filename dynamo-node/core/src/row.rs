@@ -10,7 +10,7 @@ use shared::token::Token;
 
 /// A key in a bucket. Rows sort by token first, which gives ring order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(from = "Named")]
+#[serde(from = "WireRow")]
 pub struct Row {
     token: Token,
     bucket: BucketId,
@@ -50,17 +50,17 @@ impl fmt::Debug for Row {
 
 /// The wire encoding of a row, without its token.
 #[derive(Serialize, Deserialize)]
-struct Named<K = Key>(BucketId, K);
+struct WireRow<K = Key>(BucketId, K);
 
-impl From<Named> for Row {
-    fn from(Named(bucket, key): Named) -> Self {
+impl From<WireRow> for Row {
+    fn from(WireRow(bucket, key): WireRow) -> Self {
         Self::new(bucket, key)
     }
 }
 
 impl Serialize for Row {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Named(self.bucket, &self.key).serialize(serializer)
+        WireRow(self.bucket, &self.key).serialize(serializer)
     }
 }
 

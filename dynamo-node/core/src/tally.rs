@@ -124,8 +124,8 @@ impl OwnerTally {
         }
         let mut possible = self.counted.len();
         for (at, owner) in self.awaited.values().enumerate() {
-            let is_again = self.awaited.values().take(at).any(|before| before == owner);
-            possible += usize::from(!is_again && !self.counted.contains(owner));
+            let is_duplicate = self.awaited.values().take(at).any(|before| before == owner);
+            possible += usize::from(!is_duplicate && !self.counted.contains(owner));
         }
         if possible >= needed { Verdict::Pending } else { Verdict::Lost }
     }
@@ -135,15 +135,24 @@ impl OwnerTally {
 #[derive(Debug, Clone)]
 pub(crate) struct Tallies {
     lists: SmallVec<[(Nodes, OwnerTally); 1]>,
-    /// A deliberate bug for the simulator: every node counts towards every list.
-    counts_joiners: bool,
+    #[cfg(feature = "flaws")]
+    flaws: crate::flaws::Flaws,
 }
 
 impl Tallies {
     /// `needed` returns each list's quorum.
-    pub(crate) fn new(lists: &[Nodes], needed: impl Fn(&[NodeId]) -> u8, counts_joiners: bool) -> Self {
+    pub(crate) fn new(lists: &[Nodes], needed: impl Fn(&[NodeId]) -> u8) -> Self {
         let tally = |list: &Nodes| (list.clone(), OwnerTally::new(needed(list)));
-        Self { lists: lists.iter().map(tally).collect(), counts_joiners }
+        Self {
+            lists: lists.iter().map(tally).collect(),
+            #[cfg(feature = "flaws")]
+            flaws: crate::flaws::Flaws::default(),
+        }
+    }
+
+    #[cfg(feature = "flaws")]
+    pub(crate) fn with_flaws(self, flaws: crate::flaws::Flaws) -> Self {
+        Self { flaws, ..self }
     }
 
     /// Expects a response from `node`, which is `owner` or its fallback.
@@ -198,7 +207,7 @@ impl Tallies {
     }
 
     fn of(&mut self, owner: NodeId) -> impl Iterator<Item = &mut OwnerTally> {
-        let everywhere = self.counts_joiners;
+        let everywhere = flaw!(self, counts_joiners);
         let of = self.lists.iter_mut().filter(move |(list, _)| everywhere || list.contains(&owner));
         of.map(|(_, tally)| tally)
     }
@@ -211,7 +220,7 @@ mod tests {
     #[test]
     fn a_moving_partition_needs_a_quorum_of_both_lists() {
         let [old, new] = [[1, 2, 3], [1, 4, 5]].map(|list| Nodes::from(list.map(NodeId)));
-        let mut tallies = Tallies::new(&[old, new], |_| 2, false);
+        let mut tallies = Tallies::new(&[old, new], |_| 2);
         for node in 1..=5 {
             tallies.await_node(NodeId(node), NodeId(node));
         }
@@ -229,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_falls_as_soon_as_it_can() {
+    fn the_verdict_is_reached_as_early_as_possible() {
         let mut tally = Tally::new(2);
         for node in 1..=3 {
             tally.await_node(NodeId(node));

@@ -8,14 +8,13 @@ use shared::token::PartitionId;
 use shared::wire::client::ClockEntry;
 
 use crate::membership::Members;
-use crate::message::Standing;
+use crate::message::ReadValidity;
 use crate::ring::phase::Placed;
 use crate::ring::preference::PreferenceList;
 use crate::row::Row;
 use crate::state::consensus::Base;
-use crate::state::{ClusterState, Declared};
-use crate::store::TokenRange;
-use crate::store::{LaneOp, OpKind, Raise};
+use crate::state::{ClusterMetadata, ClusterState};
+use crate::store::{LaneOp, OpKind, Raise, TokenRange};
 use crate::time::Timestamp;
 use crate::version::Dot;
 use crate::version::directory::ActorDirectory;
@@ -23,7 +22,7 @@ use crate::version::directory::ActorDirectory;
 /// A module's read-only view of the cluster. It exists only while this node is a member.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
-    pub(crate) declared: &'a Arc<Declared>,
+    pub(crate) metadata: &'a Arc<ClusterMetadata>,
     /// The version and hash of the metadata.
     pub(crate) base: Base,
     pub(crate) members: &'a Members,
@@ -32,7 +31,7 @@ pub(crate) struct View<'a> {
 
 impl<'a> View<'a> {
     pub(crate) fn state(&self) -> &'a ClusterState {
-        &self.declared.state
+        &self.metadata.state
     }
 
     pub(crate) fn partition_of(&self, row: &Row) -> PartitionId {
@@ -62,12 +61,18 @@ impl<'a> View<'a> {
         self.placed(row).is_holder(node)
     }
 
+    /// Whether both nodes serve reads of the partition. An incoming owner runs its own exchanges.
+    pub(crate) fn is_shared(&self, partition: PartitionId, me: NodeId, peer: NodeId) -> bool {
+        let readers = self.state().placed(partition).readers();
+        readers.contains(&me) && readers.contains(&peer)
+    }
+
     /// Which of this node's responses for a row count towards a read quorum (rule P7).
-    pub(crate) fn standing(&self, row: &Row) -> Standing {
+    pub(crate) fn validity(&self, row: &Row) -> ReadValidity {
         if self.placed(row).readers().contains(&self.members.me) {
-            self.members.caught_up.standing(self.partition_of(row))
+            self.members.caught_up.validity(self.partition_of(row))
         } else {
-            Standing::Fallback
+            ReadValidity::Fallback
         }
     }
 
@@ -97,8 +102,8 @@ impl<'a> View<'a> {
         if node == self.members.me {
             return state.version;
         }
-        let heard = self.members.liveness.edition_of(node);
-        heard.filter(|edition| edition.lineage == state.lineage).map_or(0, |edition| edition.version)
+        let known = self.members.liveness.version_id_of(node);
+        known.filter(|id| id.lineage == state.lineage).map_or(0, |id| id.version)
     }
 
     /// Builds a synced store operation on a row.

@@ -1,5 +1,7 @@
 //! Measures large clusters: the idle cost of gossip and the core, planning time, and how fast a metadata
-//! version spreads. `shared/docs/performance.md` has the command and its figures.
+//! version spreads.
+//!
+//! `cargo run --release -p dynamo-sim --example size -- 1000x16384`
 //!
 //! All nodes run in one process, without clients or faults. *By pairs alone* delivers only digests and
 //! deltas, so only each round's random pair spreads the version. *By everything* also delivers probes, which
@@ -15,13 +17,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dynamo_core::config::Config;
-use dynamo_core::durable::{Durable, Kept, Me, Recovery};
+use dynamo_core::durable::{Durable, NodeIdentity, PersistentState, Recovery};
 use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Delta, Envelope};
 use dynamo_core::node::Node;
-use dynamo_core::state::Declared;
+use dynamo_core::state::ClusterMetadata;
 use dynamo_core::store::{MemoryStore, Outcome, StoreOp, answer};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_sim::rng::Rng;
@@ -30,14 +32,15 @@ use shared::id::{Boot, ClusterId, NodeId};
 use shared::token::Partitions;
 use shared::wire;
 use shared::wire::cluster::Program;
-use shared::wire::look::Look;
+use shared::wire::control::Query;
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 /// The length of the idle measurement, and of the warm-up before it.
-const PEACE_US: u64 = 5_000_000;
+const IDLE_US: u64 = 5_000_000;
 
 /// How long to wait for the new version to spread.
-const PATIENCE_US: u64 = 60_000_000;
+const TIMEOUT_US: u64 = 60_000_000;
 
 #[derive(Clone, Copy)]
 struct Size {
@@ -45,14 +48,14 @@ struct Size {
     partitions: u32,
 }
 
-struct Measured {
+struct Measurement {
     spread_us: u64,
     gossip_bytes: u64,
     probe_bytes: u64,
-    in_cores: Duration,
+    core_time: Duration,
 }
 
-struct Town {
+struct Simulation {
     now_us: u64,
     rng: Rng,
     nodes: Vec<Node>,
@@ -60,41 +63,43 @@ struct Town {
     queue: BinaryHeap<Reverse<(u64, u64, usize)>>,
     inputs: BTreeMap<u64, Input>,
     wakes: Vec<u64>,
-    arranged: u64,
+    next_sequence: u64,
     store: MemoryStore,
-    pairs_alone: bool,
+    gossip_only: bool,
     gossip_bytes: u64,
     probe_bytes: u64,
     /// Real time spent in all cores.
-    in_cores: Duration,
+    core_time: Duration,
 }
 
 fn main() -> ExitCode {
     let sizes: Result<Vec<Size>, String> =
         std::env::args().skip(1).map(|size| parse_size(&size).ok_or(size)).collect();
-    let sizes = sizes.inspect_err(|size| say(&format!("error: '{size}' is no size of a cluster")));
+    let sizes = sizes.inspect_err(|size| print_line(&format!("error: '{size}' is no size of a cluster")));
     let Some(sizes) = sizes.ok().filter(|sizes| !sizes.is_empty()) else {
-        say("usage: size NODESxPARTITIONS..., with 3 nodes or more and a power of two, such as 100x4096");
+        print_line(
+            "usage: size NODESxPARTITIONS..., with 3 nodes or more and a power of two, such as 100x4096",
+        );
         return ExitCode::from(2);
     };
-    say(
+    print_line(
         "| nodes | partitions | gossip a second | probes a second | core, a second | a plan | news, by pairs alone | by everything |",
     );
-    say("|---|---|---|---|---|---|---|---|");
+    print_line("|---|---|---|---|---|---|---|---|");
     for size in sizes {
-        let alone = measure(&mut Town::new(size, true));
-        let mut town = Town::new(size, false);
-        let all = measure(&mut town);
-        let each = |all: u64| all / (size.nodes as u64) / (PEACE_US / 1_000_000);
+        let alone = measure(&mut Simulation::new(size, true));
+        let mut simulation = Simulation::new(size, false);
+        let all = measure(&mut simulation);
+        let each = |all: u64| all / (size.nodes as u64) / (IDLE_US / 1_000_000);
         let seconds = |us: u64| format!("{}.{:02} s", us / 1_000_000, us / 10_000 % 100);
-        say(&format!(
+        print_line(&format!(
             "| {} | {} | {} B | {} B | {} us | {} ms | {} | {} |",
             size.nodes,
             size.partitions,
             each(all.gossip_bytes),
             each(all.probe_bytes),
-            each(u64::try_from(all.in_cores.as_micros()).unwrap_or(u64::MAX)),
-            town.plan().as_millis(),
+            each(u64::try_from(all.core_time.as_micros()).unwrap_or(u64::MAX)),
+            simulation.plan().as_millis(),
             seconds(alone.spread_us),
             seconds(all.spread_us),
         ));
@@ -109,27 +114,27 @@ fn parse_size(text: &str) -> Option<Size> {
 }
 
 #[expect(clippy::print_stdout, reason = "it prints what it measures")]
-fn say(line: &str) {
+fn print_line(line: &str) {
     println!("{line}");
 }
 
-fn measure(town: &mut Town) -> Measured {
-    town.pass(PEACE_US);
-    (town.gossip_bytes, town.probe_bytes, town.in_cores) = Default::default();
-    town.pass(PEACE_US);
-    let Town { gossip_bytes, probe_bytes, in_cores, now_us: began_us, .. } = *town;
-    town.tell_news();
-    while !town.is_everywhere() && town.now_us < began_us + PATIENCE_US {
-        town.pass(20_000);
+fn measure(simulation: &mut Simulation) -> Measurement {
+    simulation.advance(IDLE_US);
+    (simulation.gossip_bytes, simulation.probe_bytes, simulation.core_time) = Default::default();
+    simulation.advance(IDLE_US);
+    let Simulation { gossip_bytes, probe_bytes, core_time, now_us: began_us, .. } = *simulation;
+    simulation.publish_version();
+    while !simulation.has_propagated() && simulation.now_us < began_us + TIMEOUT_US {
+        simulation.advance(20_000);
     }
-    Measured { spread_us: town.now_us - began_us, gossip_bytes, probe_bytes, in_cores }
+    Measurement { spread_us: simulation.now_us - began_us, gossip_bytes, probe_bytes, core_time }
 }
 
-impl Town {
-    fn new(Size { nodes: size, partitions }: Size, pairs_alone: bool) -> Self {
+impl Simulation {
+    fn new(Size { nodes: size, partitions }: Size, gossip_only: bool) -> Self {
         let mut rng = Rng::new(size as u64);
         let cluster = ClusterId(1);
-        let me = |position: usize, node: NodeId| Me {
+        let me = |position: usize, node: NodeId| NodeIdentity {
             cluster,
             node,
             name: format!("n{position}").parse().expect("a plain name"),
@@ -137,10 +142,11 @@ impl Town {
             zone: format!("z{}", position % 3).parse().expect("a plain name"),
             program: Program::this(),
         };
-        let all: Vec<Me> = (0..size).map(|position| me(position, NodeId(rng.draw()))).collect();
-        let declared = Arc::new(Setup { partitions, ..Setup::of(size) }.declare(cluster, &all, &mut rng));
+        let all: Vec<NodeIdentity> = (0..size).map(|position| me(position, NodeId(rng.draw()))).collect();
+        let metadata =
+            Arc::new(Setup { partitions, ..Setup::of(size) }.initial_metadata(cluster, &all, &mut rng));
         let positions = all.iter().enumerate().map(|(position, me)| (me.node, position)).collect();
-        let mut town = Self {
+        let mut simulation = Self {
             now_us: 0,
             rng,
             nodes: Vec::new(),
@@ -148,26 +154,28 @@ impl Town {
             queue: BinaryHeap::new(),
             inputs: BTreeMap::new(),
             wakes: vec![u64::MAX; size],
-            arranged: 0,
+            next_sequence: 0,
             store: MemoryStore::default(),
-            pairs_alone,
+            gossip_only,
             gossip_bytes: 0,
             probe_bytes: 0,
-            in_cores: Duration::ZERO,
+            core_time: Duration::ZERO,
         };
         for (position, me) in all.into_iter().enumerate() {
-            let kept = Some(Kept::of(Arc::clone(&declared)));
-            let durable = Durable { boot: Boot(1), recovery: Recovery::Intact, kept, actors: Vec::new() };
+            let persisted = Some(PersistentState::of(Arc::clone(&metadata)));
+            let durable =
+                Durable { boot: Boot(1), recovery: Recovery::Intact, persisted, actors: Vec::new() };
             let mut effects = Effects::default();
-            let seed = town.rng.draw_seed();
-            let node = Node::new(town.now(position), me, Config::default(), durable, seed, &mut effects);
-            town.nodes.push(node);
-            town.perform(position, effects);
+            let seed = simulation.rng.draw_seed();
+            let node =
+                Node::new(simulation.now(position), me, Config::default(), durable, seed, &mut effects);
+            simulation.nodes.push(node);
+            simulation.execute_effects(position, effects);
             // Stagger the starts.
-            let at_us = town.rng.below(1_000_000);
-            town.arrange(at_us, position, Input::Tick);
+            let at_us = simulation.rng.below(1_000_000);
+            simulation.schedule_event(at_us, position, Input::Tick);
         }
-        town
+        simulation
     }
 
     fn now(&self, position: usize) -> Now {
@@ -177,13 +185,13 @@ impl Town {
         }
     }
 
-    fn arrange(&mut self, in_us: u64, position: usize, input: Input) {
-        self.arranged += 1;
-        self.queue.push(Reverse((self.now_us + in_us, self.arranged, position)));
-        self.inputs.insert(self.arranged, input);
+    fn schedule_event(&mut self, in_us: u64, position: usize, input: Input) {
+        self.next_sequence += 1;
+        self.queue.push(Reverse((self.now_us + in_us, self.next_sequence, position)));
+        self.inputs.insert(self.next_sequence, input);
     }
 
-    fn pass(&mut self, for_us: u64) {
+    fn advance(&mut self, for_us: u64) {
         let until_us = self.now_us + for_us;
         while let Some(&Reverse((at_us, number, position))) = self.queue.peek()
             && at_us <= until_us
@@ -198,33 +206,33 @@ impl Town {
             let now = self.now(position);
             let began = std::time::Instant::now();
             self.nodes[position].handle(now, input, &mut effects);
-            self.in_cores += began.elapsed();
-            self.perform(position, effects);
-            self.arm(position);
+            self.core_time += began.elapsed();
+            self.execute_effects(position, effects);
+            self.arm_timer(position);
         }
         self.now_us = until_us;
     }
 
-    fn arm(&mut self, position: usize) {
+    fn arm_timer(&mut self, position: usize) {
         let Some(deadline) = self.nodes[position].deadline() else { return };
         let in_us = deadline.0.saturating_sub(self.now(position).monotonic.0).max(1_000);
         if self.now_us + in_us < self.wakes[position] {
             self.wakes[position] = self.now_us + in_us;
-            self.arrange(in_us, position, Input::Tick);
+            self.schedule_event(in_us, position, Input::Tick);
         }
     }
 
-    fn perform(&mut self, position: usize, mut effects: Effects) {
+    fn execute_effects(&mut self, position: usize, mut effects: Effects) {
         for effect in effects.drain() {
             match effect {
                 Effect::Send(envelope) => self.send(envelope),
                 Effect::Store(ticket, StoreOp::Keep(_)) => {
-                    let kept = Input::Synced(ticket, shared::level::Durability::Synced);
-                    self.arrange(1_000, position, kept);
+                    let persisted = Input::Synced(ticket, shared::level::Durability::Synced);
+                    self.schedule_event(1_000, position, persisted);
                 }
                 Effect::Store(ticket, StoreOp::Query(query)) => {
                     if let Ok(found) = answer(&query, &self.store) {
-                        self.arrange(50, position, Input::Applied(ticket, Outcome::Query(found)));
+                        self.schedule_event(50, position, Input::Applied(ticket, Outcome::Query(found)));
                     }
                 }
                 _ => {}
@@ -240,10 +248,10 @@ impl Town {
         } else {
             self.probe_bytes += bytes;
         }
-        if is_gossip || !self.pairs_alone {
+        if is_gossip || !self.gossip_only {
             let in_us = self.rng.between(100, 900);
             let to = self.positions[&envelope.to];
-            self.arrange(in_us, to, Input::Peer(envelope));
+            self.schedule_event(in_us, to, Input::Peer(envelope));
         }
     }
 
@@ -251,27 +259,31 @@ impl Town {
     fn plan(&mut self) -> Duration {
         let changes = vec![Change::Weight { node: self.nodes[1].me().name.clone(), weight: 2 }];
         let (now, mut effects, began) = (self.now(0), Effects::default(), std::time::Instant::now());
-        self.nodes[0].handle(now, Input::Look(CallId(1), Look::Plan { changes }), &mut effects);
+        self.nodes[0].handle(
+            now,
+            Input::Query(CallId(1), Query::Plan(PlanQuery::new(changes, None))),
+            &mut effects,
+        );
         let took = began.elapsed();
         assert!(
-            effects.drain().any(|effect| matches!(effect, Effect::Reply(_, Reply::Look(Ok(_))))),
+            effects.drain().any(|effect| matches!(effect, Effect::Reply(_, Reply::Query(Ok(_))))),
             "no plan"
         );
         took
     }
 
     /// Delivers the next metadata version to the first node, as if from the second.
-    fn tell_news(&mut self) {
-        let declared = Arc::clone(self.nodes[0].declared().expect("a member"));
-        let state = declared.state.successor(declared.state.hash());
-        let newer = Arc::new(Declared { state, secret: declared.secret.clone() });
+    fn publish_version(&mut self) {
+        let metadata = Arc::clone(self.nodes[0].metadata().expect("a member"));
+        let state = metadata.state.successor(metadata.state.hash());
+        let newer = Arc::new(ClusterMetadata { state, secret: metadata.secret.clone() });
         let (from, to) = (self.nodes[1].me().node, self.nodes[0].me().node);
-        let body = Body::Delta(Delta { declared: Some(newer), actors: Vec::new() });
-        let envelope = Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body };
-        self.arrange(0, 0, Input::Peer(envelope));
+        let body = Body::Delta(Delta { metadata: Some(newer), actors: Vec::new() });
+        let envelope = Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body };
+        self.schedule_event(0, 0, Input::Peer(envelope));
     }
 
-    fn is_everywhere(&self) -> bool {
-        self.nodes.iter().all(|node| node.declared().is_some_and(|declared| declared.state.version > 1))
+    fn has_propagated(&self) -> bool {
+        self.nodes.iter().all(|node| node.metadata().is_some_and(|metadata| metadata.state.version > 1))
     }
 }

@@ -12,12 +12,13 @@ use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, OperationId, PlanId};
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Commit, Done};
-use shared::wire::control::Command;
-use shared::wire::look::{Look, Seen};
+use shared::wire::admin::{BucketExpects, Commit, Done};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::{Author, Change};
 use shared::wire::protocol::Protocol;
 use shared::wire::repair::Scope;
+use shared::wire::replication::PlanQuery;
+use shared::wire::settings::BucketConfigPatch;
 
 use crate::check::Check;
 use crate::event::Alarm;
@@ -27,31 +28,31 @@ use crate::rng::Rng;
 use crate::world::World;
 
 /// Attempts per action before it is abandoned.
-const TRIES_MAX: u32 = 4;
+const ATTEMPTS_MAX: u32 = 4;
 
 impl Chore {
-    fn asked(self, world: &World) -> Admin {
+    fn asked(self, world: &World) -> Command {
         let everything = Scope { bucket: None, partition: None, peer: None };
         let extra = name("extra");
         let bucket =
-            world.in_force().buckets.iter().find(|(_, bucket)| bucket.name == extra).map(|(&id, _)| id);
+            world.current_state().buckets.iter().find(|(_, bucket)| bucket.name == extra).map(|(&id, _)| id);
         match self {
-            Self::Compare => Admin::Repair(everything),
-            Self::ReadBack => Admin::Verify(everything),
-            Self::SendHints => Admin::SendHints { owner: None },
+            Self::Compare => Command::Repair(everything),
+            Self::ReadBack => Command::Verify(everything),
+            Self::SendHints => Command::SendHints { owner: None },
             Self::MakeBucket => {
-                let patch = Box::new(BucketPatch::default());
-                Admin::SetBucket { name: extra, expects: BucketExpects::Either, patch }
+                let patch = Box::new(BucketConfigPatch::default());
+                Command::ConfigureBucket { name: extra, expects: BucketExpects::Either, patch }
             }
-            Self::DropBucket => Admin::DeleteBucket { bucket: bucket.unwrap_or(BucketId(1)) },
-            Self::FinishUpgrade => Admin::FinishUpgrade(Protocol::NEWEST),
+            Self::DropBucket => Command::DeleteBucket { bucket: bucket.unwrap_or(BucketId(1)) },
+            Self::FinishUpgrade => Command::FinishUpgrade(Protocol::NEWEST),
         }
     }
 }
 
 /// The parameters of a run's administrators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Government {
+pub struct AdminWorkload {
     pub administrators: usize,
     /// Whether one member may be lost permanently, which counts as a lost disk.
     pub loses: bool,
@@ -59,7 +60,7 @@ pub struct Government {
     pub think_ms: u64,
 }
 
-impl Government {
+impl AdminWorkload {
     /// Draws parameters that suit these faults, so that no more disks are lost than W tolerates.
     pub fn of(classes: &[Class], rng: &mut Rng) -> Self {
         let losing = [Class::Wipe, Class::Restore, Class::Damage];
@@ -70,7 +71,7 @@ impl Government {
 
 /// An administrator's next step.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Deed {
+enum AdminAction {
     Stage(Vec<Change>),
     StageReplicas(Vec<Change>, u8),
     /// Waits for a point of the running operation, and cancels it there.
@@ -100,18 +101,18 @@ enum Chore {
 
 #[derive(Debug, Default)]
 struct Administrator {
-    todo: VecDeque<Deed>,
-    waits: Option<CallId>,
+    queue: VecDeque<AdminAction>,
+    pending_call: Option<CallId>,
     plan: Option<PlanId>,
     tries: u32,
 }
 
 #[derive(Debug)]
 pub struct Administrators {
-    government: Government,
+    admin_workload: AdminWorkload,
     all: Vec<Administrator>,
     /// Whether the cluster is healed, so that only cleanup remains.
-    is_tidying: bool,
+    is_cleaning_up: bool,
     /// Whether they may still stop machines.
     has_faults: bool,
     /// Whether the final checks run on lists of mixed lengths, if a cancellation has left some.
@@ -119,9 +120,9 @@ pub struct Administrators {
 }
 
 impl Administrators {
-    pub fn new(government: Government) -> Self {
-        let all = (0..government.administrators).map(|_| Administrator::default()).collect();
-        Self { government, all, is_tidying: false, has_faults: true, leaves_mixed: false }
+    pub fn new(admin_workload: AdminWorkload) -> Self {
+        let all = (0..admin_workload.administrators).map(|_| Administrator::default()).collect();
+        Self { admin_workload, all, is_cleaning_up: false, has_faults: true, leaves_mixed: false }
     }
 
     /// Schedules each administrator's first action.
@@ -136,49 +137,49 @@ impl Administrators {
     }
 
     /// Drops the queued actions and switches to cleanup.
-    pub fn tidy(&mut self) {
-        self.is_tidying = true;
-        self.all.iter_mut().for_each(|one| one.todo.clear());
+    pub fn start_cleanup(&mut self) {
+        self.is_cleaning_up = true;
+        self.all.iter_mut().for_each(|administrator| administrator.queue.clear());
     }
 
     /// Runs an administrator's next action.
     pub fn act(&mut self, world: &mut World, number: usize) {
-        let (is_tidying, restores_replicas) = (self.is_tidying, self.restores_replicas(world));
-        let Some(one) = self.all.get_mut(number) else { return };
-        if one.waits.is_some() {
+        let (is_cleaning_up, restores_replicas) = (self.is_cleaning_up, self.restores_replicas(world));
+        let Some(administrator) = self.all.get_mut(number) else { return };
+        if administrator.pending_call.is_some() {
             return;
         }
-        if one.todo.is_empty() {
-            one.tries = 0;
-            one.todo = match is_tidying {
-                true if number == 0 => what_is_left(world, restores_replicas),
+        if administrator.queue.is_empty() {
+            administrator.tries = 0;
+            administrator.queue = match is_cleaning_up {
+                true if number == 0 => cleanup_actions(world, restores_replicas),
                 true => VecDeque::new(),
-                false => think_of(world),
+                false => choose_next(world),
             };
         }
-        let Some(deed) = one.todo.front().cloned() else { return self.think(world, number) };
-        match deed {
-            Deed::Interrupt(point) => self.interrupt(world, number, point),
-            deed => self.ask(world, number, &deed),
+        let Some(action) = administrator.queue.front().cloned() else { return self.think(world, number) };
+        match action {
+            AdminAction::Interrupt(point) => self.interrupt(world, number, point),
+            action => self.ask(world, number, &action),
         }
     }
 
     /// Handles the timeout of an admin request.
-    pub fn no_verdict(&mut self, world: &mut World, number: usize, call: CallId) {
+    pub fn on_timeout(&mut self, world: &mut World, number: usize, call: CallId) {
         if self.is_waiting(number, call) {
-            world.sometimes.count("administrator not answered");
-            self.again(world, number);
+            world.coverage.count("administrator not answered");
+            self.retry(world, number);
         }
     }
 
     /// Handles a reply, if an administrator is waiting for it.
-    pub fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+    pub fn on_reply(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let Some(number) = (0..self.all.len()).find(|&number| self.is_waiting(number, call)) else { return };
         world.trace.line(world.now_us, None, || format!("administrator {number} is told: {reply:?}"));
-        let Some(one) = self.all.get_mut(number) else { return };
+        let Some(administrator) = self.all.get_mut(number) else { return };
         match reply {
-            Reply::Look(Ok(Seen::Plan(plan))) => {
-                one.plan = Some(plan.id);
+            Reply::Query(Ok(Report::Plan(plan))) => {
+                administrator.plan = Some(plan.id);
                 let stays = plan.shares.iter().filter(|share| share.weight_after > 0);
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
@@ -188,98 +189,100 @@ impl Administrators {
                     self.start_over(number);
                 }
             }
-            Reply::Admin(Ok(done)) => {
+            Reply::Command(Ok(done)) => {
                 if let &Done::Committed { version, operation } = done {
                     committed(world, version, operation);
                 }
-                if one.todo.front() == Some(&Deed::Chore(Chore::FinishUpgrade)) {
-                    world.sometimes.count("upgrade finished");
+                if administrator.queue.front() == Some(&AdminAction::Chore(Chore::FinishUpgrade)) {
+                    world.coverage.count("upgrade finished");
                 }
                 self.done(world, number);
             }
-            Reply::Admin(Err(failure)) | Reply::Look(Err(failure)) => match failure {
+            Reply::Command(Err(failure)) | Reply::Query(Err(failure)) => match failure {
                 Failure::Waiting { .. } | Failure::Left { .. } | Failure::Busy { .. } => {
-                    self.again(world, number);
+                    self.retry(world, number);
                 }
                 Failure::NoMajority { .. } => {
-                    world.sometimes.count("no majority for a change");
-                    self.again(world, number);
+                    world.coverage.count("no majority for a change");
+                    self.retry(world, number);
                 }
                 failure => {
-                    world.sometimes.count(match failure {
+                    world.coverage.count(match failure {
                         Failure::Conflict { .. } => "change lost to another",
                         Failure::Blocked { .. } => "plan blocked",
                         _ => "change refused",
                     });
-                    one.todo.clear();
+                    administrator.queue.clear();
                     self.done(world, number);
                 }
             },
-            Reply::Client(_) | Reply::Look(Ok(_)) => {}
+            Reply::Client(_) | Reply::Query(Ok(_)) => {}
         }
     }
 
     fn is_waiting(&self, number: usize, call: CallId) -> bool {
-        self.all.get(number).is_some_and(|one| one.waits == Some(call))
+        self.all.get(number).is_some_and(|administrator| administrator.pending_call == Some(call))
     }
 
-    fn ask(&mut self, world: &mut World, number: usize, deed: &Deed) {
-        let plan = self.all.get(number).and_then(|one| one.plan).unwrap_or(PlanId(0));
+    fn ask(&mut self, world: &mut World, number: usize, action: &AdminAction) {
+        let plan = self.all.get(number).and_then(|administrator| administrator.plan).unwrap_or(PlanId(0));
         let author = Author { name: format!("admin-{number}"), serial: format!("{number:02}") };
-        let admin = match deed.clone() {
-            Deed::Stage(changes) => Some(Admin::Stage { changes }),
-            Deed::Plan | Deed::StageReplicas(..) | Deed::Interrupt(_) => None,
-            Deed::Commit { insist } => Some(Admin::Commit(Commit { plan, insist, without_majority: None })),
-            Deed::Clear => Some(Admin::Clear { numbers: Vec::new() }),
-            Deed::Cancel(operation) => Some(Admin::Cancel { operation }),
-            Deed::Pause(pause) => Some(Admin::Pause { pause }),
-            Deed::Chore(chore) => Some(chore.asked(world)),
-            Deed::Limit(bytes, partitions) => {
-                Some(Admin::Limit { bytes_per_second: Some(bytes), partitions_at_once: Some(partitions) })
+        let command = match action.clone() {
+            AdminAction::Stage(changes) => Some(Command::Stage { changes, replicas: None }),
+            AdminAction::StageReplicas(changes, replicas) => {
+                Some(Command::Stage { changes, replicas: Some(replicas) })
+            }
+            AdminAction::Plan | AdminAction::Interrupt(_) => None,
+            AdminAction::Commit { insist } => {
+                Some(Command::Commit(Commit { plan, insist, without_majority: None }))
+            }
+            AdminAction::Clear => Some(Command::Clear { numbers: Vec::new() }),
+            AdminAction::Cancel(operation) => Some(Command::Cancel { operation }),
+            AdminAction::Pause(pause) => Some(Command::Pause { pause }),
+            AdminAction::Chore(chore) => Some(chore.asked(world)),
+            AdminAction::Limit(bytes, partitions) => {
+                Some(Command::Limit { bytes_per_second: Some(bytes), partitions_at_once: Some(partitions) })
             }
         };
-        let at = whom(world);
-        let call = world.ask(at, |call| match (admin, deed.clone()) {
-            (Some(admin), _) => Input::Admin(call, author, admin),
-            (None, Deed::StageReplicas(changes, replicas)) => {
-                Input::Command(call, author, Command::StageReplicas { changes, replicas })
-            }
-            (None, _) => Input::Look(call, Look::Plan { changes: Vec::new() }),
+        let at = pick_machine(world);
+        let call = world.ask(at, |call| match command {
+            Some(command) => Input::Command(call, author, command),
+            None => Input::Query(call, Query::Plan(PlanQuery::new(Vec::new(), None))),
         });
-        world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {deed:?}"));
-        let patience_us = world.rng.between(500_000, 9_000_000);
-        world.alarm(patience_us, Alarm::NoVerdict(number, call));
-        if let Some(one) = self.all.get_mut(number) {
-            one.waits = Some(call);
+        world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {action:?}"));
+        let timeout_us = world.rng.between(500_000, 9_000_000);
+        world.alarm(timeout_us, Alarm::AdminTimeout(number, call));
+        if let Some(administrator) = self.all.get_mut(number) {
+            administrator.pending_call = Some(call);
         }
     }
 
-    /// Retries through a random member, up to `TRIES_MAX` attempts.
-    fn again(&mut self, world: &mut World, number: usize) {
-        let Some(one) = self.all.get_mut(number) else { return };
-        one.waits = None;
-        one.tries += 1;
-        if one.tries >= TRIES_MAX {
-            one.todo.clear();
+    /// Retries through a random member, up to `ATTEMPTS_MAX` attempts.
+    fn retry(&mut self, world: &mut World, number: usize) {
+        let Some(administrator) = self.all.get_mut(number) else { return };
+        administrator.pending_call = None;
+        administrator.tries += 1;
+        if administrator.tries >= ATTEMPTS_MAX {
+            administrator.queue.clear();
         }
         self.think(world, number);
     }
 
     fn done(&mut self, world: &mut World, number: usize) {
-        let Some(one) = self.all.get_mut(number) else { return };
-        one.waits = None;
-        one.todo.pop_front();
+        let Some(administrator) = self.all.get_mut(number) else { return };
+        administrator.pending_call = None;
+        administrator.queue.pop_front();
         self.think(world, number);
     }
 
     fn start_over(&mut self, number: usize) {
-        if let Some(one) = self.all.get_mut(number) {
-            one.todo = [Deed::Clear].into();
+        if let Some(administrator) = self.all.get_mut(number) {
+            administrator.queue = [AdminAction::Clear].into();
         }
     }
 
     fn think(&mut self, world: &mut World, number: usize) {
-        let most_ms = if self.is_tidying { 300 } else { self.government.think_ms };
+        let most_ms = if self.is_cleaning_up { 300 } else { self.admin_workload.think_ms };
         let think_us = world.rng.between(1_000, most_ms * 1_000);
         world.alarm(think_us, Alarm::Administrator(number));
     }
@@ -287,19 +290,19 @@ impl Administrators {
 
 /// Checks that a committed version runs this operation, and that no other commit claimed the version.
 fn committed(world: &mut World, version: u64, operation: OperationId) {
-    world.sometimes.count("change committed");
-    let in_force = world.register.operation_of(version);
-    let other = world.register.committed.insert(version, operation).filter(|other| *other != operation);
-    if other.is_some() || in_force != Some(operation) {
+    world.coverage.count("change committed");
+    let current_state = world.registry.operation_of(version);
+    let other = world.registry.committed.insert(version, operation).filter(|other| *other != operation);
+    if other.is_some() || current_state != Some(operation) {
         let what = format!(
-            "{operation} was committed as version {version}, which carries out {in_force:?} (and {other:?})"
+            "{operation} was committed as version {version}, which carries out {current_state:?} (and {other:?})"
         );
-        world.broken.push((Check::OneRing, what));
+        world.pending_violations.push((Check::OneRing, what));
     }
 }
 
 /// Picks a machine, usually a running member.
-fn whom(world: &mut World) -> usize {
+fn pick_machine(world: &mut World) -> usize {
     let running = |at: &usize| world.machine(*at).is_running();
     let members: Vec<usize> = world.members().into_iter().filter(running).collect();
     if members.is_empty() || world.rng.chance(50) {
@@ -315,7 +318,7 @@ fn names(world: &World, is: impl Fn(usize) -> bool) -> Vec<Name> {
 }
 
 fn is_member(world: &World, at: usize) -> bool {
-    world.in_force().members.contains_key(&world.machine(at).me.node)
+    world.current_state().members.contains_key(&world.machine(at).me.node)
 }
 
 fn lost(world: &World) -> Vec<Name> {
@@ -327,7 +330,7 @@ fn healthy(world: &World) -> Vec<Name> {
 }
 
 fn waiting(world: &World) -> Vec<Name> {
-    let state = world.in_force();
+    let state = world.current_state();
     names(world, |at| {
         let machine = world.machine(at);
         let is_new = !is_member(world, at) && !state.left.contains_key(&machine.me.node);
@@ -336,64 +339,64 @@ fn waiting(world: &World) -> Vec<Name> {
 }
 
 fn has_staged(world: &World) -> bool {
-    let state = world.in_force();
+    let state = world.current_state();
     !state.staged.is_empty() || state.replication.staged.is_some()
 }
 
-fn think_of(world: &mut World) -> VecDeque<Deed> {
-    if world.in_force().protocol < Protocol::NEWEST
+fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
+    if world.current_state().protocol < Protocol::NEWEST
         && world.rng.chance(800)
         && world.is_ready_to_finish_upgrade()
     {
-        return [Deed::Chore(Chore::FinishUpgrade)].into();
+        return [AdminAction::Chore(Chore::FinishUpgrade)].into();
     }
-    if let Some(deeds) = replication::think_of(world) {
+    if let Some(deeds) = replication::choose_next(world) {
         return deeds;
     }
     if world.rng.chance(200) {
         let chores =
             [Chore::Compare, Chore::ReadBack, Chore::SendHints, Chore::MakeBucket, Chore::DropBucket];
-        return [Deed::Chore(world.rng.pick(&chores))].into();
+        return [AdminAction::Chore(world.rng.pick(&chores))].into();
     }
-    let running = world.in_force().transition.as_ref().map(|transition| transition.operation);
+    let running = world.current_state().transition.as_ref().map(|transition| transition.operation);
     let has_staged = has_staged(world);
-    let is_paused = world.in_force().limits.is_paused;
+    let is_paused = world.current_state().limits.is_paused;
     let insist = world.rng.chance(300);
-    let [plan, commit] = [Deed::Plan, Deed::Commit { insist }];
-    let mut todo = VecDeque::new();
+    let [plan, commit] = [AdminAction::Plan, AdminAction::Commit { insist }];
+    let mut queue = VecDeque::new();
     if is_paused && world.rng.chance(600) {
-        return [Deed::Pause(false)].into();
+        return [AdminAction::Pause(false)].into();
     }
     match (running, world.rng.below(20)) {
         (Some(_), 0..8) => {}
-        (Some(operation), 8..11) => todo.push_back(Deed::Cancel(operation)),
-        (_, 11) => todo.push_back(Deed::Pause(true)),
+        (Some(operation), 8..11) => queue.push_back(AdminAction::Cancel(operation)),
+        (_, 11) => queue.push_back(AdminAction::Pause(true)),
         (_, 12) => {
-            let limit = Deed::Limit(world.rng.pick(&[0, 0, 200, 5_000]), world.rng.pick(&[1, 2, 64]));
-            todo.push_back(limit);
+            let limit = AdminAction::Limit(world.rng.pick(&[0, 0, 200, 5_000]), world.rng.pick(&[1, 2, 64]));
+            queue.push_back(limit);
         }
-        (None, 13) if has_staged => todo.push_back(Deed::Clear),
-        (None, 14..17) if has_staged => todo.extend([plan, commit]),
+        (None, 13) if has_staged => queue.push_back(AdminAction::Clear),
+        (None, 14..17) if has_staged => queue.extend([plan, commit]),
         // Commit without planning again, so the plan is usually stale.
-        (_, 17) => todo.push_back(commit),
+        (_, 17) => queue.push_back(commit),
         _ => {
             let changes = changes(world);
             if !changes.is_empty() {
-                todo.push_back(Deed::Stage(changes));
+                queue.push_back(AdminAction::Stage(changes));
             }
-            todo.extend([plan, commit]);
+            queue.extend([plan, commit]);
         }
     }
-    todo
+    queue
 }
 
 /// Draws one or two changes that leave enough healthy replicas.
 fn changes(world: &mut World) -> Vec<Change> {
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
-    let n = usize::from(world.in_force().quorum.n());
+    let n = usize::from(world.current_state().quorum.n());
     let rng = &mut world.rng;
     if !lost.is_empty() && rng.chance(600) {
-        return give_up(rng, &lost, &healthy, &waiting, n);
+        return remove_or_replace(rng, &lost, &healthy, &waiting, n);
     }
     let join =
         |rng: &mut Rng| Change::Join { node: rng.pick(&waiting), weight: rng.pick(&[1, 2, 3]), zone: None };
@@ -411,7 +414,13 @@ fn changes(world: &mut World) -> Vec<Change> {
     }
 }
 
-fn give_up(rng: &mut Rng, lost: &[Name], healthy: &[Name], waiting: &[Name], n: usize) -> Vec<Change> {
+fn remove_or_replace(
+    rng: &mut Rng,
+    lost: &[Name],
+    healthy: &[Name],
+    waiting: &[Name],
+    n: usize,
+) -> Vec<Change> {
     if lost.len() > 1 {
         // All in one plan, since a transfer would wait for any that stays.
         let needed = n.saturating_sub(healthy.len());
@@ -433,45 +442,47 @@ fn give_up(rng: &mut Rng, lost: &[Name], healthy: &[Name], waiting: &[Name], n: 
 }
 
 /// The admin actions that a healed cluster still needs.
-fn what_is_left(world: &mut World, restores_replicas: bool) -> VecDeque<Deed> {
-    let state = world.in_force();
+fn cleanup_actions(world: &mut World, restores_replicas: bool) -> VecDeque<AdminAction> {
+    let state = world.current_state();
     let (is_paused, limits) = (state.limits.is_paused, state.limits);
     if is_paused {
-        return [Deed::Pause(false)].into();
+        return [AdminAction::Pause(false)].into();
     }
     let takes_too_long = state.partitions.count() / limits.partitions_at_once.max(1) > 16;
     if limits.bytes_per_second != 0 || takes_too_long {
-        return [Deed::Limit(0, 64)].into();
+        return [AdminAction::Limit(0, 64)].into();
     }
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
-    let state = world.in_force();
+    let state = world.current_state();
     if lost.is_empty() && !restores_replicas {
         return VecDeque::new();
     }
     if let Some(transition) = &state.transition {
         // The operation may be waiting for the lost node, in which case an operator would cancel it.
-        let began_us = world.register.begun.get(&transition.operation).copied().unwrap_or(0);
+        let began_us = world.registry.begun.get(&transition.operation).copied().unwrap_or(0);
         let is_late = world.now_us > began_us + 20_000_000;
         let is_given_up = lost.iter().all(|lost| {
             let member = state.members.values().find(|member| member.name == *lost);
             member.is_some_and(|member| member.status == dynamo_core::state::Status::Lost)
         });
         let may_cancel = is_late && !is_given_up && !transition.is_cancelled;
-        return if may_cancel { [Deed::Cancel(transition.operation)].into() } else { VecDeque::new() };
+        return if may_cancel { [AdminAction::Cancel(transition.operation)].into() } else { VecDeque::new() };
     }
-    let mut todo: VecDeque<Deed> = if has_staged(world) { [Deed::Clear].into() } else { VecDeque::new() };
+    let mut queue: VecDeque<AdminAction> =
+        if has_staged(world) { [AdminAction::Clear].into() } else { VecDeque::new() };
     if !lost.is_empty() {
         let n = state.quorum.n();
         let fits = |n: &u8| usize::from(*n) <= healthy.len() + waiting.len();
         // N may have grown after the loss, so that too few machines are left for it.
         let smaller =
             world.setup.replication_factors.iter().copied().filter(fits).max().filter(|_| !fits(&n));
-        let changes = give_up(&mut world.rng, &lost, &healthy, &waiting, usize::from(smaller.unwrap_or(n)));
-        todo.push_back(match smaller {
-            Some(replicas) => Deed::StageReplicas(changes, replicas),
-            None => Deed::Stage(changes),
+        let changes =
+            remove_or_replace(&mut world.rng, &lost, &healthy, &waiting, usize::from(smaller.unwrap_or(n)));
+        queue.push_back(match smaller {
+            Some(replicas) => AdminAction::StageReplicas(changes, replicas),
+            None => AdminAction::Stage(changes),
         });
     }
-    todo.extend([Deed::Plan, Deed::Commit { insist: true }]);
-    todo
+    queue.extend([AdminAction::Plan, AdminAction::Commit { insist: true }]);
+    queue
 }

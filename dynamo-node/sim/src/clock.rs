@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_world_s_time_of_an_instant_is_when_the_clock_first_shows_it() {
+    fn world_us_at_inverts_the_monotonic_clock() {
         let clock = Clock { monotonic_offset_us: 77, drift_ppm: 300, wall_offset_ms: -5 };
         for instant in [0, 77, 78, 1_000, 123_456_789].map(Instant) {
             let at_us = clock.world_us_at(instant);

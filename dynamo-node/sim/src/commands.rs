@@ -127,7 +127,7 @@ impl Commands {
         }
     }
 
-    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+    pub(crate) fn on_reply(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let awaits =
             |client: &Option<Running>| client.as_ref().is_some_and(|running| running.call == Some(call));
         let waiting = self.clients.extract_if(.., |_, client| awaits(client)).next();
@@ -156,9 +156,9 @@ impl Commands {
         self.keys.iter().find_map(|(key, history)| {
             let changes = history.possible_changes();
             history.reads.iter().filter(|read| read.ended_us < data_lost_us).find_map(|read| {
-                world.sometimes.count("command checked against the sequential model");
-                let what = format!("{}: {}", key_of(*key), contradiction(&changes, read)?);
-                Some(Violation { check: Check::Sequential, at_us: read.ended_us, what })
+                world.coverage.count("command checked against the sequential model");
+                let message = format!("{}: {}", key_of(*key), contradiction(&changes, read)?);
+                Some(Violation { check: Check::Sequential, at_us: read.ended_us, message })
             })
         })
     }
@@ -254,7 +254,7 @@ impl Commands {
     fn answered(&mut self, world: &mut World, mut running: Running, result: Result<Answer, Failure>) {
         let Operation { number, key, began_us, .. } = running.operation;
         world.trace.line(world.now_us, None, || format!("command {number}: {result:?}"));
-        world.sometimes.add("write outranked", matches!(result, Ok(Answer::Outranked(_))).into());
+        world.coverage.add("write outranked", matches!(result, Ok(Answer::Outranked(_))).into());
         let history = self.keys.entry(key).or_default();
         let is_update = matches!(running.retries.request(0).verb, Verb::Update(_));
         match running.retries.next(result, running.operation.left_ms(world)) {
@@ -343,8 +343,8 @@ fn as_update(command: &Command) -> Option<update::Operation> {
 }
 
 fn is_ordered(world: &World, position: usize) -> bool {
-    let declared = world.machine(position).node.as_ref().and_then(|node| node.declared());
-    declared.is_some_and(|declared| declared.state.is_ordered(LWW))
+    let metadata = world.machine(position).node.as_ref().and_then(|node| node.metadata());
+    metadata.is_some_and(|metadata| metadata.state.is_ordered(LWW))
 }
 
 fn key_of(number: u64) -> Key {

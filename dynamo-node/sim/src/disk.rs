@@ -7,13 +7,13 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::record::{Motion, Record};
 use dynamo_core::row::Row;
-use dynamo_core::store::op::{Minters, mend_leaf};
+use dynamo_core::store::op::{Minters, repair_leaf};
 use dynamo_core::store::{
-    Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Query, Raise, StoreFailure, StoreView,
-    Sweep, Ticket, answer, quarantine, raise, run, sweep,
+    Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreQuery,
+    StoreView, Sweep, Ticket, answer, quarantine, raise, run, sweep,
 };
 use dynamo_core::time::Timestamp;
 use shared::id::NodeId;
@@ -50,14 +50,14 @@ struct Entry {
 #[derive(Debug)]
 enum Rows {
     Changes(Vec<Change>),
-    Kept(Box<Kept>),
+    PersistentState(Box<PersistentState>),
 }
 
 /// A backup of a disk's synced contents.
 #[derive(Debug, Clone)]
-pub struct Copied {
+pub struct Backup {
     rows: MemoryStore,
-    kept: Option<Kept>,
+    persisted: Option<PersistentState>,
 }
 
 /// One node's disk.
@@ -68,7 +68,7 @@ pub struct Disk {
     /// The synced rows.
     pub durable: MemoryStore,
     /// The node's synced persistent state.
-    pub kept: Option<Kept>,
+    pub persisted: Option<PersistentState>,
     /// Whether the store detects that it was restored. Every start reports data loss until the node persists
     /// its state again.
     pub is_known_copy: bool,
@@ -106,9 +106,9 @@ pub enum Task {
     /// A step of quarantining a partition.
     Quarantine(Quarantine),
     /// Deletes a row's quarantine entry.
-    ForgetQuarantined(PartitionId, Row),
+    DeleteQuarantined(PartitionId, Row),
     /// Recomputes a Merkle leaf.
-    MendLeaf(PartitionId, u32),
+    RepairLeaf(PartitionId, u32),
     /// A no-op that completes after the lane's earlier tasks.
     Barrier(PartitionId),
 }
@@ -120,8 +120,8 @@ impl Task {
             Self::Sweep(step) => step.partition,
             Self::Raise(raise) => raise.partition,
             Self::Quarantine(step) => step.partition,
-            Self::ForgetQuarantined(partition, _)
-            | Self::MendLeaf(partition, _)
+            Self::DeleteQuarantined(partition, _)
+            | Self::RepairLeaf(partition, _)
             | Self::Barrier(partition) => *partition,
         }
     }
@@ -134,9 +134,9 @@ impl Task {
     }
 
     /// Whether it runs on a full disk, because it frees space or needs almost none.
-    fn makes_room(&self) -> bool {
+    fn frees_space(&self) -> bool {
         match self {
-            Self::Run(op) => op.kind.makes_room(),
+            Self::Run(op) => op.kind.frees_space(),
             _ => true,
         }
     }
@@ -149,7 +149,7 @@ pub struct Executed {
     /// `Ok(None)` if there is nothing to report before the sync.
     pub result: Result<Option<Outcome>, StoreFailure>,
     /// The durability that `Mutant::SyncedTooEarly` reports immediately.
-    pub synced_at_once: Option<Durability>,
+    pub synced_early: Option<Durability>,
 }
 
 impl Disk {
@@ -158,7 +158,7 @@ impl Disk {
         Self {
             durable: live.clone(),
             live,
-            kept: None,
+            persisted: None,
             is_known_copy: false,
             minters: Minters::new(),
             slowness: 1,
@@ -197,7 +197,7 @@ impl Disk {
     pub fn commit_us(&self, rng: &mut Rng) -> (u64, u64) {
         let has_record = |entry: &&Entry| match &entry.rows {
             Rows::Changes(changes) => changes.iter().any(|change| matches!(change, Change::Object { .. })),
-            Rows::Kept(_) => false,
+            Rows::PersistentState(_) => false,
         };
         let records = self.journal.iter().skip(self.written).filter(has_record).count() as u64;
         (
@@ -207,14 +207,14 @@ impl Disk {
     }
 
     /// The owner, row and record of the hint that a lane's next operation may delete.
-    pub fn about_to_forget(&self, lane: usize) -> Option<(NodeId, Row, Option<Arc<Record>>)> {
+    pub fn before_hint_deletion(&self, lane: usize) -> Option<(NodeId, Row, Option<Arc<Record>>)> {
         let op = self.next_op(lane)?;
-        let OpKind::ForgetIf { owner, .. } = op.kind else { return None };
+        let OpKind::DeleteHint { owner, .. } = op.kind else { return None };
         Some((owner, op.row.clone(), self.live.hinted(owner, &op.row)))
     }
 
     /// The records of an old copy that a lane's next operation will delete.
-    pub fn about_to_sweep(&self, lane: usize) -> Option<(PartitionId, Objects)> {
+    pub fn before_sweep(&self, lane: usize) -> Option<(PartitionId, Objects)> {
         let (_, Task::Sweep(step)) = self.lanes.get(lane)?.waiting.front()? else { return None };
         let limit = step.rows_max.max(1);
         let gone = self.live.objects(step.arc.first, step.arc.last, step.after.as_ref(), limit);
@@ -241,44 +241,44 @@ impl Disk {
     }
 
     /// The motion that the next operation of a lane votes on.
-    pub(crate) fn about_to_vote(&self, lane: usize) -> Option<Box<Motion>> {
+    pub(crate) fn before_vote(&self, lane: usize) -> Option<Box<Motion>> {
         let op = self.next_op(lane)?;
         if let OpKind::Vote { motion, .. } = &op.kind { Some(motion.clone()) } else { None }
     }
 
     /// The row and record that a lane's next operation may purge.
-    pub fn about_to_reap(&self, lane: usize) -> Option<(Row, Arc<Record>)> {
+    pub fn before_purge(&self, lane: usize) -> Option<(Row, Arc<Record>)> {
         let op = self.next_op(lane)?;
-        let reaps = matches!(op.kind, OpKind::Reap { .. });
-        let record = self.live.objects.get(&op.row).filter(|_| reaps)?;
+        let purges = matches!(op.kind, OpKind::Purge { .. });
+        let record = self.live.objects.get(&op.row).filter(|_| purges)?;
         Some((op.row.clone(), Arc::clone(record)))
     }
 
     /// Runs the next operation of a lane.
     pub fn execute(&mut self, lane: usize) -> Option<Executed> {
         let (ticket, task) = self.lanes.get_mut(lane)?.waiting.pop_front()?;
-        if self.is_full && !task.makes_room() {
+        if self.is_full && !task.frees_space() {
             let result = Err(StoreFailure::Full("the disk is full".to_owned()));
-            return Some(Executed { ticket, result, synced_at_once: None });
+            return Some(Executed { ticket, result, synced_early: None });
         }
         let durability = task.durability();
-        let mut synced_at_once = None;
+        let mut synced_early = None;
         let result = self.run(task).map(|(outcome, changes)| {
             changes.iter().for_each(|change| self.live.apply(change));
-            synced_at_once = (self.mutant == Some(Mutant::SyncedTooEarly)).then_some(durability);
-            let durability = synced_at_once.is_none().then_some(durability);
+            synced_early = (self.mutant == Some(Mutant::SyncedTooEarly)).then_some(durability);
+            let durability = synced_early.is_none().then_some(durability);
             self.journal.push(Entry { lane, ticket, durability, rows: Rows::Changes(changes) });
             outcome
         });
-        Some(Executed { ticket, result, synced_at_once })
+        Some(Executed { ticket, result, synced_early })
     }
 
     fn run(&mut self, task: Task) -> Result<(Option<Outcome>, Vec<Change>), StoreFailure> {
         let Self { live, minters, mutant, .. } = self;
         Ok(match task {
             Task::Run(op) => {
-                let (effected, changes) = mutant::run(*mutant, op, live, minters, run)?;
-                (Some(Outcome::Lane(effected)), changes)
+                let (write_result, changes) = mutant::run(*mutant, op, live, minters, run)?;
+                (Some(Outcome::Lane(write_result)), changes)
             }
             Task::Sweep(step) => {
                 let (swept, changes) = sweep(&step, live, minters)?;
@@ -293,26 +293,26 @@ impl Disk {
                 let (put, changes) = quarantine(&step, live, minters)?;
                 (Some(Outcome::QuarantineProgress(put)), changes)
             }
-            Task::ForgetQuarantined(_, row) => (None, vec![Change::QuarantineEntry { row, entry: None }]),
-            Task::MendLeaf(_, leaf) => {
-                let (was_wrong, changes) = mend_leaf(leaf, live)?;
-                (Some(Outcome::Mended(was_wrong)), changes)
+            Task::DeleteQuarantined(_, row) => (None, vec![Change::QuarantineEntry { row, entry: None }]),
+            Task::RepairLeaf(_, leaf) => {
+                let (was_wrong, changes) = repair_leaf(leaf, live)?;
+                (Some(Outcome::LeafRepaired(was_wrong)), changes)
             }
             Task::Barrier(_) => (None, Vec::new()),
         })
     }
 
     /// Answers a query from what was applied so far.
-    pub fn read(&self, ticket: Ticket, query: &Query) -> Result<Found, StoreFailure> {
+    pub fn read(&self, ticket: Ticket, query: &StoreQuery) -> Result<Found, StoreFailure> {
         let rows = if mutant::lags(self.mutant, query, ticket) { &self.durable } else { &self.live };
         answer(query, rows).map_err(StoreFailure::from)
     }
 
     /// Appends the node's persistent state to the journal.
-    pub fn keep(&mut self, ticket: Ticket, kept: Box<Kept>) {
+    pub fn keep(&mut self, ticket: Ticket, persisted: Box<PersistentState>) {
         let lane = self.lanes.len();
         let durability = Some(Durability::Synced);
-        self.journal.push(Entry { lane, ticket, durability, rows: Rows::Kept(kept) });
+        self.journal.push(Entry { lane, ticket, durability, rows: Rows::PersistentState(persisted) });
     }
 
     /// Starts a group commit. Returns false if one is running or there is nothing to commit.
@@ -368,44 +368,39 @@ impl Disk {
     pub fn stop(&mut self, how: Stop, rng: &mut Rng) -> usize {
         let safe = if how == Stop::Killed { self.written } else { 0 };
         let mut left: Vec<usize> =
-            self.unsafe_entries_by_lane(safe).into_iter().map(|count| pick_prefix(count, rng)).collect();
+            self.unsynced_entries_by_lane(safe).into_iter().map(|count| pick_prefix(count, rng)).collect();
         let mut forgotten = 0;
         for (position, entry) in std::mem::take(&mut self.journal).into_iter().enumerate() {
-            let kept = position < safe || left.get_mut(entry.lane).is_some_and(take_one);
-            if kept {
+            let persisted = position < safe || left.get_mut(entry.lane).is_some_and(take_one);
+            if persisted {
                 self.commit(&entry.rows);
             } else {
                 forgotten += 1;
             }
         }
-        self.forget_memory();
+        self.reset_volatile_state();
         forgotten
     }
 
     pub fn wipe(&mut self) {
         self.durable = mutant::empty_store(self.mutant);
-        (self.kept, self.is_known_copy) = (None, false);
+        (self.persisted, self.is_known_copy) = (None, false);
         self.journal.clear();
-        self.forget_memory();
+        self.reset_volatile_state();
     }
 
     /// Backs up the synced contents.
-    pub fn copy(&self) -> Copied {
-        Copied { rows: self.durable.clone(), kept: self.kept.clone() }
+    pub fn copy(&self) -> Backup {
+        Backup { rows: self.durable.clone(), persisted: self.persisted.clone() }
     }
 
     /// Rolls back to a backup. `is_known` is whether the store detects the rollback.
-    pub fn restore(&mut self, Copied { rows, kept }: Copied, is_known: bool) {
+    pub fn restore(&mut self, Backup { rows, persisted }: Backup, is_known: bool) {
         self.durable = rows;
-        (self.kept, self.is_known_copy) = (kept, is_known);
+        (self.persisted, self.is_known_copy) = (persisted, is_known);
         self.journal.clear();
         self.live.damaged.clear();
-        self.forget_memory();
-    }
-
-    /// Whether no task is queued or unsynced.
-    pub fn is_quiet(&self) -> bool {
-        self.journal.is_empty() && self.lanes.iter().all(|lane| lane.waiting.is_empty())
+        self.reset_volatile_state();
     }
 
     /// The record that the node stores as an owner, ignoring hints.
@@ -416,11 +411,13 @@ impl Disk {
     fn commit(&mut self, rows: &Rows) {
         match rows {
             Rows::Changes(changes) => changes.iter().for_each(|change| self.durable.apply(change)),
-            Rows::Kept(kept) => (self.kept, self.is_known_copy) = (Some((**kept).clone()), false),
+            Rows::PersistentState(persisted) => {
+                (self.persisted, self.is_known_copy) = (Some((**persisted).clone()), false);
+            }
         }
     }
 
-    fn forget_memory(&mut self) {
+    fn reset_volatile_state(&mut self) {
         let damaged = std::mem::take(&mut self.live.damaged);
         self.live = self.durable.clone();
         self.live.damaged = damaged;
@@ -432,7 +429,7 @@ impl Disk {
         }
     }
 
-    fn unsafe_entries_by_lane(&self, safe: usize) -> Vec<u64> {
+    fn unsynced_entries_by_lane(&self, safe: usize) -> Vec<u64> {
         let mut counts = vec![0; self.lanes.len() + 1];
         for entry in self.journal.iter().skip(safe) {
             if let Some(count) = counts.get_mut(entry.lane) {

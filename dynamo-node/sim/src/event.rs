@@ -7,7 +7,7 @@ use bytes::Bytes;
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
-use dynamo_core::store::{Query, Ticket};
+use dynamo_core::store::{StoreQuery, Ticket};
 use shared::token::PartitionId;
 use shared::wire::Protocol;
 
@@ -27,7 +27,7 @@ pub(crate) enum Local {
     /// The next operation of a lane is run.
     Lane(usize),
     /// A read is answered.
-    Read(Ticket, Box<Query>),
+    Read(Ticket, Box<StoreQuery>),
     /// The running commit reaches the OS. A sync, if needed, takes this many more microseconds.
     Written(u64),
     /// The running commit is synced.
@@ -41,11 +41,11 @@ pub(crate) enum Local {
 #[derive(Debug)]
 pub(crate) enum Event {
     /// An event for one incarnation of a machine.
-    Local { machine: usize, life: u64, what: Local },
+    Local { machine: usize, incarnation: u64, what: Local },
     /// A connection attempt completes.
-    Rise(Pair),
+    Connect(Pair),
     /// A broken connection is detected.
-    Fall(Pair),
+    Disconnect(Pair),
     /// A reply reaches its caller.
     Replied(CallId, Box<Reply>),
     /// A timer of the driver fires.
@@ -82,7 +82,7 @@ pub enum Alarm {
     /// An administrator takes its next action.
     Administrator(usize),
     /// An administrator's call times out.
-    NoVerdict(usize, CallId),
+    AdminTimeout(usize, CallId),
     /// A machine is lost permanently.
     Loss,
     /// A zone loses its disks, if the ring tolerates that now.
@@ -129,14 +129,14 @@ impl Ord for Queued {
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     heap: BinaryHeap<Queued>,
-    arranged: u64,
+    next_sequence: u64,
 }
 
 impl Queue {
     /// Schedules an event at a simulated time.
     pub(crate) fn push(&mut self, at_us: u64, event: Event) {
-        self.arranged += 1;
-        self.heap.push(Queued { at_us, sequence: self.arranged, event });
+        self.next_sequence += 1;
+        self.heap.push(Queued { at_us, sequence: self.next_sequence, event });
     }
 
     /// The next event and its time.

@@ -4,11 +4,11 @@
 //! checked.
 
 use dynamo_core::input::Input;
-use shared::wire::admin::Admin;
+use shared::wire::control::Command;
 use shared::wire::plan::Author;
 
 use crate::disk::Stop;
-use crate::network::{Rule, RuleId, Side, What};
+use crate::network::{NetworkFault, Rule, RuleId, Side};
 use crate::rng::Rng;
 use crate::world::World;
 
@@ -112,7 +112,7 @@ impl Class {
 
 /// One injected fault. Machines and zones are given by index.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Misfortune {
+pub enum Fault {
     /// These network rules apply.
     Network(Class, Vec<Rule>),
     /// A node stops and is started again.
@@ -147,12 +147,12 @@ pub enum Misfortune {
 pub struct Scheduled {
     pub at_us: u64,
     pub for_us: u64,
-    pub what: Misfortune,
+    pub what: Fault,
 }
 
 /// The cluster and period for which faults are drawn.
 #[derive(Debug, Clone)]
-pub struct Theatre {
+pub struct FaultScope {
     pub nodes: usize,
     pub zones: usize,
     /// The owners of each key that is used.
@@ -173,22 +173,22 @@ pub struct Schedule {
 
 impl Schedule {
     /// Draws random faults of these classes.
-    pub fn draw(classes: &[Class], theatre: &Theatre, rng: &mut Rng) -> Self {
+    pub fn draw(classes: &[Class], scope: &FaultScope, rng: &mut Rng) -> Self {
         let mut scheduled = Vec::new();
         for &class in classes {
             let is_loss = matches!(class, Class::Wipe | Class::Restore);
-            let times = if is_loss { 1 } else { rng.between(1, theatre.often) };
+            let times = if is_loss { 1 } else { rng.between(1, scope.often) };
             for _ in 0..times {
-                let at_us = rng.between(200_000, theatre.duration_us.max(400_000) * 9 / 10);
-                let for_us = rng.between(class.shortest_us(), class.longest_us(theatre.often));
-                let Some(what) = draw(class, theatre, at_us, rng) else { break };
+                let at_us = rng.between(200_000, scope.duration_us.max(400_000) * 9 / 10);
+                let for_us = rng.between(class.shortest_us(), class.longest_us(scope.often));
+                let Some(what) = draw(class, scope, at_us, rng) else { break };
                 let at_us = match what {
-                    Misfortune::Restore(machine) => {
-                        let copied_us = at_us / 2;
-                        let what = Misfortune::BackUp(machine);
-                        scheduled.push(Scheduled { at_us: copied_us, for_us: 1, what });
+                    Fault::Restore(machine) => {
+                        let backup_us = at_us / 2;
+                        let what = Fault::BackUp(machine);
+                        scheduled.push(Scheduled { at_us: backup_us, for_us: 1, what });
                         // Late enough for tombstones to have been purged since the backup.
-                        copied_us + (theatre.duration_us - copied_us) * rng.between(4, 9) / 10
+                        backup_us + (scope.duration_us - backup_us) * rng.between(4, 9) / 10
                     }
                     _ => at_us,
                 };
@@ -202,48 +202,48 @@ impl Schedule {
     pub fn begin(&mut self, number: usize, world: &mut World) {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
-        world.was_disturbed = true;
+        world.had_faults = true;
         match what {
-            Misfortune::Move(machines) => {
+            Fault::Move(machines) => {
                 for machine in machines {
                     world.stop(machine, Stop::Killed);
                     world.relocate(machine);
                 }
             }
-            Misfortune::Network(_, rules) => {
+            Fault::Network(_, rules) => {
                 for rule in rules {
                     self.rules.push((number, world.network.add(rule)));
                 }
-                world.look_at_links();
+                world.update_links();
             }
-            Misfortune::ZoneCut(zone) => self.rules.extend(world.cut_off(zone).map(|rule| (number, rule))),
-            Misfortune::ZoneCrash(zone) => {
-                world.sometimes.count("zone crashed");
+            Fault::ZoneCut(zone) => self.rules.extend(world.cut_off(zone).map(|rule| (number, rule))),
+            Fault::ZoneCrash(zone) => {
+                world.coverage.count("zone crashed");
                 world.setup.machines_in(zone).into_iter().for_each(|at| world.stop(at, Stop::PowerLost));
             }
-            Misfortune::Stop(machines, how) => machines.iter().for_each(|&machine| world.stop(machine, how)),
-            Misfortune::Wipe(machine) => {
+            Fault::Stop(machines, how) => machines.iter().for_each(|&machine| world.stop(machine, how)),
+            Fault::Wipe(machine) => {
                 world.stop(machine, Stop::PowerLost);
                 world.wipe(machine);
             }
-            Misfortune::BackUp(machine) => world.back_up(machine),
-            Misfortune::Restore(machine) => {
+            Fault::BackUp(machine) => world.back_up(machine),
+            Fault::Restore(machine) => {
                 world.stop(machine, Stop::PowerLost);
                 world.restore(machine);
             }
-            Misfortune::SlowDisk(machine, times) => world.machine_mut(machine).disk.slowness = times,
-            Misfortune::FullDisk(machine) => {
+            Fault::SlowDisk(machine, times) => world.machine_mut(machine).disk.slowness = times,
+            Fault::FullDisk(machine) => {
                 let disk = &mut world.machine_mut(machine).disk;
                 (disk.is_full, disk.was_full) = (true, true);
             }
-            Misfortune::Damage(machine) => damage(world, machine),
-            Misfortune::Freeze(machine) => world.freeze(machine, for_us),
-            Misfortune::ClockJump(machine, by_ms) => {
+            Fault::Damage(machine) => corrupt(world, machine),
+            Fault::Freeze(machine) => world.freeze(machine, for_us),
+            Fault::ClockJump(machine, by_ms) => {
                 world.jump_clock(machine, by_ms);
                 world.exemptions.clock_changes_us.push(world.now_us);
-                world.sometimes.count("clock jumped");
+                world.coverage.count("clock jumped");
             }
-            Misfortune::Drain(machine) => drain(world, machine, true),
+            Fault::Drain(machine) => drain(world, machine, true),
         }
     }
 
@@ -252,27 +252,27 @@ impl Schedule {
         let Some(Scheduled { what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("ends: {what:?}"));
         match what {
-            Misfortune::ZoneCrash(zone) => {
+            Fault::ZoneCrash(zone) => {
                 world.setup.machines_in(zone).into_iter().for_each(|at| world.start(at));
             }
-            Misfortune::Network(..) | Misfortune::ZoneCut(_) => {
+            Fault::Network(..) | Fault::ZoneCut(_) => {
                 self.rules
                     .iter()
                     .filter(|(of, _)| *of == number)
                     .for_each(|(_, id)| world.network.remove(*id));
-                world.look_at_links();
+                world.update_links();
             }
-            Misfortune::Stop(machines, _) | Misfortune::Move(machines) => {
+            Fault::Stop(machines, _) | Fault::Move(machines) => {
                 machines.iter().for_each(|&machine| world.start(machine));
             }
-            Misfortune::Wipe(machine) | Misfortune::Restore(machine) => world.start(machine),
-            Misfortune::SlowDisk(machine, _) => {
+            Fault::Wipe(machine) | Fault::Restore(machine) => world.start(machine),
+            Fault::SlowDisk(machine, _) => {
                 world.machine_mut(machine).disk.slowness = world.setup.disk_slowness;
             }
-            Misfortune::FullDisk(machine) => world.machine_mut(machine).disk.is_full = false,
-            Misfortune::Damage(machine) => world.machine_mut(machine).disk.live.damaged.clear(),
-            Misfortune::Drain(machine) => drain(world, machine, false),
-            Misfortune::BackUp(_) | Misfortune::Freeze(_) | Misfortune::ClockJump(..) => {}
+            Fault::FullDisk(machine) => world.machine_mut(machine).disk.is_full = false,
+            Fault::Damage(machine) => world.machine_mut(machine).disk.live.damaged.clear(),
+            Fault::Drain(machine) => drain(world, machine, false),
+            Fault::BackUp(_) | Fault::Freeze(_) | Fault::ClockJump(..) => {}
         }
     }
 }
@@ -287,18 +287,18 @@ pub fn heal(world: &mut World) {
         machine.disk.live.damaged.clear();
         world.start(position);
     }
-    world.look_at_links();
+    world.update_links();
 }
 
 /// Healing does not undrain a node, since the cluster must also work if an administrator forgets to.
 fn drain(world: &mut World, machine: usize, drain: bool) {
     let author = Author { name: "admin-of-restarts".to_owned(), serial: "99".to_owned() };
-    world.ask(machine, |call| Input::Admin(call, author, Admin::Drain { drain }));
+    world.ask(machine, |call| Input::Command(call, author, Command::Drain { drain }));
 }
 
-fn damage(world: &mut World, machine: usize) {
-    world.was_damaged = true;
-    world.forgets();
+fn corrupt(world: &mut World, machine: usize) {
+    world.was_corrupted = true;
+    world.note_disruption();
     let World { machines, rng, .. } = world;
     let Some(machine) = machines.get_mut(machine) else { return };
     let rows: Vec<_> = machine.disk.live.objects.keys().cloned().collect();
@@ -306,69 +306,76 @@ fn damage(world: &mut World, machine: usize) {
     world.count_losses();
 }
 
-fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Option<Misfortune> {
-    let nodes = theatre.nodes;
+fn draw(class: Class, scope: &FaultScope, at_us: u64, rng: &mut Rng) -> Option<Fault> {
+    let nodes = scope.nodes;
     let machine = rng.index(nodes);
     let one = Side::of([machine]);
     let some = Side::of((0..nodes).filter(|_| rng.chance(500)));
-    let network = |rules| Misfortune::Network(class, rules);
+    let network = |rules| Fault::Network(class, rules);
     let rule = |from, to, what| Rule { from, to, what };
     Some(match class {
         Class::Loss => {
             let per_mille = rng.pick(&[20, 100, 400]);
-            network(vec![rule(some, Side::ALL, What::Lose { per_mille })])
+            network(vec![rule(some, Side::ALL, NetworkFault::Lose { per_mille })])
         }
-        Class::Doubling => {
-            network(vec![rule(Side::ALL, Side::ALL, What::Double { per_mille: rng.pick(&[50, 300]) })])
-        }
+        Class::Doubling => network(vec![rule(
+            Side::ALL,
+            Side::ALL,
+            NetworkFault::Double { per_mille: rng.pick(&[50, 300]) },
+        )]),
         Class::SlowNetwork => {
             let max_us = rng.pick(&[20_000, 150_000, 900_000]);
-            network(vec![rule(Side::ALL, some, What::Delay { min_us: 0, max_us })])
+            network(vec![rule(Side::ALL, some, NetworkFault::Delay { min_us: 0, max_us })])
         }
         Class::Stragglers => {
             let (per_mille, max_us) = (rng.pick(&[5, 30, 100]), rng.pick(&[3_000_000, 6_000_000]));
-            network(vec![rule(Side::ALL, Side::ALL, What::Straggle { per_mille, max_us })])
+            network(vec![rule(Side::ALL, Side::ALL, NetworkFault::Straggle { per_mille, max_us })])
         }
         Class::OneWay => {
             let (from, to) = if rng.chance(500) { (one, one.others()) } else { (one.others(), one) };
-            network(vec![rule(from, to, What::Cut)])
+            network(vec![rule(from, to, NetworkFault::Cut)])
         }
-        Class::Split => {
-            network(vec![rule(some, some.others(), What::Cut), rule(some.others(), some, What::Cut)])
-        }
+        Class::Split => network(vec![
+            rule(some, some.others(), NetworkFault::Cut),
+            rule(some.others(), some, NetworkFault::Cut),
+        ]),
         Class::Rift => {
             let other = Side::of([(machine + 1 + rng.index(nodes - 1)) % nodes]);
-            network(vec![rule(one, other, What::Cut), rule(other, one, What::Cut)])
+            network(vec![rule(one, other, NetworkFault::Cut), rule(other, one, NetworkFault::Cut)])
         }
         Class::OwnersAway => {
-            let owners = rng.pick(&theatre.owners);
-            network(vec![rule(owners, owners.others(), What::Cut), rule(owners.others(), owners, What::Cut)])
+            let owners = rng.pick(&scope.owners);
+            network(vec![
+                rule(owners, owners.others(), NetworkFault::Cut),
+                rule(owners.others(), owners, NetworkFault::Cut),
+            ])
         }
         Class::Clog => {
             let until = |rng: &mut Rng| at_us + rng.between(50_000, 2_000_000);
             let machines = (0..nodes).filter(|&machine| machine == 0 || machine % 2 == 1);
-            let clogs = machines
-                .map(|machine| rule(Side::of([machine]), Side::ALL, What::Clog { until_us: until(rng) }));
+            let clogs = machines.map(|machine| {
+                rule(Side::of([machine]), Side::ALL, NetworkFault::Clog { until_us: until(rng) })
+            });
             network(clogs.collect())
         }
-        Class::Kill => Misfortune::Stop(vec![machine], Stop::Killed),
-        Class::PowerCut => Misfortune::Stop(vec![machine], Stop::PowerLost),
-        Class::Blackout => Misfortune::Stop((0..nodes).collect(), Stop::PowerLost),
-        Class::Wipe => Misfortune::Wipe(machine),
-        Class::Restore => Misfortune::Restore(machine),
-        Class::SlowDisk => Misfortune::SlowDisk(machine, rng.pick(&[5, 50, 300])),
-        Class::FullDisk => Misfortune::FullDisk(machine),
-        Class::Damage => Misfortune::Damage(machine),
-        Class::Freeze => Misfortune::Freeze(machine),
+        Class::Kill => Fault::Stop(vec![machine], Stop::Killed),
+        Class::PowerCut => Fault::Stop(vec![machine], Stop::PowerLost),
+        Class::Blackout => Fault::Stop((0..nodes).collect(), Stop::PowerLost),
+        Class::Wipe => Fault::Wipe(machine),
+        Class::Restore => Fault::Restore(machine),
+        Class::SlowDisk => Fault::SlowDisk(machine, rng.pick(&[5, 50, 300])),
+        Class::FullDisk => Fault::FullDisk(machine),
+        Class::Damage => Fault::Damage(machine),
+        Class::Freeze => Fault::Freeze(machine),
         Class::ClockJump => {
             let day_ms = 24 * 60 * 60 * 1_000;
             let by_ms = rng.pick(&[200, 60_000, 3_600_000, day_ms, 365 * day_ms]);
-            Misfortune::ClockJump(machine, if rng.chance(500) { by_ms } else { -by_ms })
+            Fault::ClockJump(machine, if rng.chance(500) { by_ms } else { -by_ms })
         }
-        Class::Move => Misfortune::Move(if rng.chance(300) { (0..nodes).collect() } else { vec![machine] }),
-        Class::Drain => Misfortune::Drain(machine),
-        Class::ZoneCut => Misfortune::ZoneCut(rng.index(theatre.zones)),
-        Class::ZoneCrash => Misfortune::ZoneCrash(rng.index(theatre.zones)),
+        Class::Move => Fault::Move(if rng.chance(300) { (0..nodes).collect() } else { vec![machine] }),
+        Class::Drain => Fault::Drain(machine),
+        Class::ZoneCut => Fault::ZoneCut(rng.index(scope.zones)),
+        Class::ZoneCrash => Fault::ZoneCrash(rng.index(scope.zones)),
         Class::ZoneLoss => return None,
     })
 }

@@ -20,17 +20,17 @@ pub struct ReadId(pub usize);
 
 /// A key that clients use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct TestKey {
     pub bucket: BucketId,
     pub key: Key,
     /// False for last-writer-wins, where losing concurrent values is not a violation.
     pub keeps_siblings: bool,
     /// Whether its vector clock was truncated, so that a superseded write may reappear as a sibling (rule P6,
     /// which counts this).
-    pub was_cut: bool,
+    pub was_truncated: bool,
     /// Whether its record dropped superseded request ids, so that a late duplicate may reappear (rule P3,
     /// which bounds and counts this).
-    pub forgot_requests: bool,
+    pub dropped_request_ids: bool,
 }
 
 /// The result that a writer received.
@@ -50,22 +50,22 @@ pub enum WriteOutcome {
 }
 
 #[derive(Debug, Clone)]
-pub struct Wrote {
+pub struct WriteEntry {
     pub at_us: u64,
-    /// An index into `History::places`.
-    pub place: usize,
+    /// An index into `History::test_keys`.
+    pub test_key: usize,
     /// The request id of the first attempt.
     pub request: RequestId,
     /// Whether independent coordinators gave it more than one dot.
-    pub has_twins: bool,
+    pub has_duplicates: bool,
     pub deletes: bool,
     /// When its value expires, if clocks are correct.
-    pub hides_us: Option<u64>,
+    pub expires_us: Option<u64>,
     /// When it may have been purged as expired. That is earlier only if the clocks of all owners were ahead.
     pub purged_us: Option<u64>,
     /// The writes that its writer had seen and replaced.
     pub seen: Vec<WriteId>,
-    pub told: WriteOutcome,
+    pub outcome: WriteOutcome,
 }
 
 /// A sibling that a read returned.
@@ -82,16 +82,16 @@ pub struct SeenSibling {
 pub struct Read {
     pub at_us: u64,
     pub client: usize,
-    /// An index into `History::places`.
-    pub place: usize,
+    /// An index into `History::test_keys`.
+    pub test_key: usize,
     /// The normalised R.
     pub r: u8,
     /// Whether no fallback can have counted.
     pub owners_only: bool,
     /// Whether it is a final read, after healing.
-    pub is_last: bool,
+    pub is_final: bool,
     /// The time of the last crash or data loss before the response.
-    pub calm_since_us: u64,
+    pub stable_since_us: u64,
     /// Empty until the read succeeds.
     pub siblings: Vec<SeenSibling>,
 }
@@ -111,7 +111,7 @@ pub struct Listing {
 
 /// An event that a client observed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moment {
+pub enum ClientEvent {
     Acknowledged(WriteId),
     ReadBegan(ReadId),
     ReadEnded(ReadId),
@@ -124,30 +124,30 @@ pub enum Moment {
 /// All client operations, in time order.
 #[derive(Debug, Default)]
 pub struct History {
-    pub places: Vec<Place>,
-    pub writes: Vec<Wrote>,
+    pub test_keys: Vec<TestKey>,
+    pub writes: Vec<WriteEntry>,
     pub reads: Vec<Read>,
     /// Every listing. They do not overlap.
     pub listings: Vec<Listing>,
     /// The events, with their times in microseconds.
-    pub moments: Vec<(u64, Moment)>,
+    pub events: Vec<(u64, ClientEvent)>,
 }
 
 impl History {
-    pub fn begin_write(&mut self, wrote: Wrote) -> WriteId {
-        self.writes.push(wrote);
+    pub fn begin_write(&mut self, write_entry: WriteEntry) -> WriteId {
+        self.writes.push(write_entry);
         WriteId(self.writes.len() - 1)
     }
 
     /// Records a write's outcome. An acknowledgement is final.
-    pub fn end_write(&mut self, at_us: u64, write: WriteId, told: WriteOutcome) {
-        let Some(wrote) = self.writes.get_mut(write.0) else { return };
-        if matches!(wrote.told, WriteOutcome::Done { .. }) {
+    pub fn end_write(&mut self, at_us: u64, write: WriteId, outcome: WriteOutcome) {
+        let Some(write_entry) = self.writes.get_mut(write.0) else { return };
+        if matches!(write_entry.outcome, WriteOutcome::Done { .. }) {
             return;
         }
-        wrote.told = told;
-        if matches!(told, WriteOutcome::Done { .. }) {
-            self.moments.push((at_us, Moment::Acknowledged(write)));
+        write_entry.outcome = outcome;
+        if matches!(outcome, WriteOutcome::Done { .. }) {
+            self.events.push((at_us, ClientEvent::Acknowledged(write)));
         }
     }
 
@@ -155,7 +155,7 @@ impl History {
         let at_us = read.at_us;
         self.reads.push(read);
         let read = ReadId(self.reads.len() - 1);
-        self.moments.push((at_us, Moment::ReadBegan(read)));
+        self.events.push((at_us, ClientEvent::ReadBegan(read)));
         read
     }
 
@@ -163,16 +163,16 @@ impl History {
     pub fn end_read(
         &mut self,
         at_us: u64,
-        calm_since_us: u64,
+        stable_since_us: u64,
         read: ReadId,
         r: u8,
         siblings: Vec<SeenSibling>,
     ) {
         if let Some(begun) = self.reads.get_mut(read.0) {
             begun.r = r;
-            begun.calm_since_us = calm_since_us;
+            begun.stable_since_us = stable_since_us;
             begun.siblings = siblings;
-            self.moments.push((at_us, Moment::ReadEnded(read)));
+            self.events.push((at_us, ClientEvent::ReadEnded(read)));
         }
     }
 }

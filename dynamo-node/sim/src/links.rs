@@ -27,20 +27,20 @@ impl Pair {
 }
 
 /// The incarnations at both ends of a connection, in the order of its pair.
-pub type Lives = (u64, u64);
+pub type Incarnations = (u64, u64);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Link {
-    standing: Option<Lives>,
-    rising: bool,
-    falling: bool,
+    established: Option<Incarnations>,
+    is_connecting: bool,
+    is_disconnecting: bool,
 }
 
 /// A pending change to a connection, with its delay in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Turn {
-    Rise(u64),
-    Fall(u64),
+pub enum LinkChange {
+    Connect(u64),
+    Disconnect(u64),
 }
 
 #[derive(Debug, Default)]
@@ -48,24 +48,29 @@ pub struct Links(BTreeMap<Pair, Link>);
 
 impl Links {
     /// The incarnations that are connected, if any.
-    pub fn standing(&self, pair: Pair) -> Option<Lives> {
-        self.0.get(&pair).and_then(|link| link.standing)
+    pub fn established(&self, pair: Pair) -> Option<Incarnations> {
+        self.0.get(&pair).and_then(|link| link.established)
     }
 
     /// Starts the change that a connection needs, unless it is already pending. `possible` has the
     /// incarnations that could connect now, if any.
-    pub fn turn(&mut self, pair: Pair, possible: Option<Lives>, rng: &mut Rng) -> Option<Turn> {
+    pub fn next_change(
+        &mut self,
+        pair: Pair,
+        possible: Option<Incarnations>,
+        rng: &mut Rng,
+    ) -> Option<LinkChange> {
         let link = self.0.entry(pair).or_default();
         match possible {
-            Some(lives) if link.standing != Some(lives) && !link.rising => {
-                link.rising = true;
-                Some(Turn::Rise(rng.between(5_000, 150_000)))
+            Some(incarnations) if link.established != Some(incarnations) && !link.is_connecting => {
+                link.is_connecting = true;
+                Some(LinkChange::Connect(rng.between(5_000, 150_000)))
             }
-            None if link.standing.is_some() && !link.falling => {
-                link.falling = true;
+            None if link.established.is_some() && !link.is_disconnecting => {
+                link.is_disconnecting = true;
                 // The peer either closed the connection, or the idle timeout has to detect the loss.
                 let soon = rng.chance(500);
-                Some(Turn::Fall(if soon {
+                Some(LinkChange::Disconnect(if soon {
                     rng.between(100, 20_000)
                 } else {
                     rng.between(300_000, 2_000_000)
@@ -76,21 +81,21 @@ impl Links {
     }
 
     /// Completes a dial. Returns `None` if nothing changed, and otherwise the replaced connection, if any.
-    pub fn rise(&mut self, pair: Pair, possible: Option<Lives>) -> Option<Option<Lives>> {
+    pub fn connect(&mut self, pair: Pair, possible: Option<Incarnations>) -> Option<Option<Incarnations>> {
         let link = self.0.entry(pair).or_default();
-        link.rising = false;
-        let replaced = link.standing;
+        link.is_connecting = false;
+        let replaced = link.established;
         if possible.is_none() || replaced == possible {
             return None;
         }
-        link.standing = possible;
+        link.established = possible;
         Some(replaced)
     }
 
     /// Closes a connection that is still broken, and returns its incarnations.
-    pub fn fall(&mut self, pair: Pair, possible: Option<Lives>) -> Option<Lives> {
+    pub fn disconnect(&mut self, pair: Pair, possible: Option<Incarnations>) -> Option<Incarnations> {
         let link = self.0.entry(pair).or_default();
-        link.falling = false;
-        if possible.is_some() { None } else { link.standing.take() }
+        link.is_disconnecting = false;
+        if possible.is_some() { None } else { link.established.take() }
     }
 }

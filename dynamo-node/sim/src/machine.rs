@@ -3,16 +3,16 @@
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use dynamo_core::durable::{Durable, Me, Recovery, next_boot};
+use dynamo_core::durable::{Durable, NodeIdentity, Recovery, next_boot};
 use dynamo_core::node::Node;
 use dynamo_core::ring::Ring;
-use dynamo_core::state::Edition;
+use dynamo_core::state::VersionId;
 use dynamo_core::time::Now;
 use shared::id::{Boot, ClusterId, Name, NodeId};
 use shared::wire::cluster::Program;
 
 use crate::clock::Clock;
-use crate::disk::{Copied, Disk};
+use crate::disk::{Backup, Disk};
 use crate::event::Local;
 use crate::mutant::Mutant;
 use crate::world::{AddressBook, Snapshot};
@@ -24,22 +24,22 @@ use crate::world::{AddressBook, Snapshot};
 )]
 pub struct Machine {
     /// The node's identity.
-    pub me: Me,
+    pub me: NodeIdentity,
     /// The node, while it runs.
     pub node: Option<Box<Node>>,
     /// Incremented on every start and stop. Unlike `boot`, it survives a wipe.
-    pub life: u64,
+    pub incarnation: u64,
     /// The latest boot number, according to the disk.
     pub boot: Boot,
     /// The state in which the next start finds the store.
     pub recovery: Recovery,
     pub disk: Disk,
     /// A backup of the disk, and the boot number at that time.
-    pub copy: Option<(Copied, Boot)>,
+    pub copy: Option<(Backup, Boot)>,
     /// Whether it really lacks writes that it acknowledged on an earlier disk.
     pub lacks_data: bool,
     /// The other machines' synced rows when this node started.
-    pub(crate) held_by_others: Vec<(usize, Snapshot)>,
+    pub(crate) peer_snapshots: Vec<(usize, Snapshot)>,
     /// The ring when this node started.
     pub(crate) ring_at_start: Option<Ring>,
     /// Whether its disk was ever wiped or restored.
@@ -52,9 +52,9 @@ pub struct Machine {
     /// Whether it was ever destroyed, even if it has been revived since.
     pub was_lost: bool,
     /// The newest metadata version that it has adopted.
-    pub edition: Option<Edition>,
+    pub version_id: Option<VersionId>,
     /// Its highest boot number that a peer has reported to this incarnation.
-    pub boot_heard: Boot,
+    pub boot_reported: Boot,
     /// The node's view of its peers' addresses.
     pub(crate) book: AddressBook,
     pub clock: Clock,
@@ -74,24 +74,24 @@ pub struct Machine {
 
 impl Machine {
     /// A machine whose node has not started.
-    pub fn new(me: Me, disk: Disk, clock: Clock) -> Self {
+    pub fn new(me: NodeIdentity, disk: Disk, clock: Clock) -> Self {
         Self {
             me,
             node: None,
-            life: 0,
+            incarnation: 0,
             boot: Boot(0),
             recovery: Recovery::Fresh,
             disk,
             copy: None,
             lacks_data: false,
-            held_by_others: Vec::new(),
+            peer_snapshots: Vec::new(),
             ring_at_start: None,
             was_wiped: false,
             may_lack_data: false,
             is_destroyed: false,
             was_lost: false,
-            edition: None,
-            boot_heard: Boot(0),
+            version_id: None,
+            boot_reported: Boot(0),
             book: AddressBook::default(),
             clock,
             frozen_until_us: 0,
@@ -114,20 +114,20 @@ impl Machine {
 
     /// Advances the boot number, and loads the persistent state for a start.
     pub fn durable(&mut self, mutant: Option<Mutant>) -> Durable {
-        let kept = self.disk.kept.as_ref().filter(|_| mutant != Some(Mutant::StartsUncounted));
-        self.boot = next_boot(self.boot, kept);
+        let persisted = self.disk.persisted.as_ref().filter(|_| mutant != Some(Mutant::StartsUncounted));
+        self.boot = next_boot(self.boot, persisted);
         Durable {
             boot: self.boot,
             recovery: if self.disk.is_known_copy { Recovery::LostData } else { self.recovery },
-            kept: self.disk.kept.clone(),
+            persisted: self.disk.persisted.clone(),
             actors: Vec::new(),
         }
     }
 }
 
 /// The identity of the node at this index.
-pub fn me_at(position: usize, cluster: ClusterId, node: NodeId) -> Me {
-    Me {
+pub fn identity_at(position: usize, cluster: ClusterId, node: NodeId) -> NodeIdentity {
+    NodeIdentity {
         cluster,
         node,
         name: name(&format!("n{}", position + 1)),

@@ -5,10 +5,10 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Parser;
+use dynamo_sim::coverage::{Coverage, REQUIRED_IN_RACES};
 use dynamo_sim::mutant::Mutant;
 use dynamo_sim::options::Options;
 use dynamo_sim::run::{Report, run};
-use dynamo_sim::sometimes::{Sometimes, WANTED_OF_RACES};
 use dynamo_sim::trace::Trace;
 
 /// Runs simulated clusters, each from one seed, and checks what their clients saw.
@@ -88,7 +88,7 @@ fn main() -> ExitCode {
 fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     let seeds = cli.seed.map_or(cli.start..cli.start + cli.seeds, |seed| seed..seed + 1);
     let is_batch = seeds.end - seeds.start > 1;
-    let (mut events, mut violations, mut sometimes) = (0, 0, Sometimes::default());
+    let (mut events, mut violations, mut coverage) = (0, 0, Coverage::default());
     let (mut runs, began) = (0_u64, Instant::now());
     for seed in seeds {
         let report = run_one(cli, seed);
@@ -97,7 +97,7 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
         }
         runs += 1;
         events += report.events;
-        sometimes.merge(&report.sometimes);
+        coverage.merge(&report.coverage);
         violations += u64::from(!report.violations.is_empty());
         if violations > 0 && !cli.keep_going {
             return Ok(ExitCode::FAILURE);
@@ -106,11 +106,11 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     let ms = began.elapsed().as_millis().max(1);
     writeln!(
         out,
-        "{runs} seeds, {events} events, {} events per second\n{sometimes}",
+        "{runs} seeds, {events} events, {} events per second\n{coverage}",
         u128::from(events) * 1_000 / ms
     )?;
-    let mut missing = sometimes.missing();
-    missing.retain(|what| if WANTED_OF_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
+    let mut missing = coverage.missing();
+    missing.retain(|what| if REQUIRED_IN_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
     if is_batch && cli.mutant.is_none() && !missing.is_empty() {
         writeln!(out, "never happened in this batch: {}", missing.join(", "))?;
         return Ok(ExitCode::FAILURE);

@@ -18,7 +18,7 @@ use dynamo_core::record::{Encoded, Record};
 
 use crate::check::Check;
 
-pub(crate) use messages::{hearing, replying, sending};
+pub(crate) use messages::{receiving, replying, sending};
 pub(crate) use store::{empty_store, lags, minters_from_disk, raising, reached, run, storing};
 pub(crate) use typed::tamper;
 

@@ -48,33 +48,21 @@ fn bit(machine: usize) -> u32 {
 
 /// What a rule does to a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum What {
+pub enum NetworkFault {
     /// Adds a random delay in this range.
-    Delay {
-        min_us: u64,
-        max_us: u64,
-    },
+    Delay { min_us: u64, max_us: u64 },
     /// Drops it with this probability.
-    Lose {
-        per_mille: u64,
-    },
+    Lose { per_mille: u64 },
     /// Duplicates it with this probability.
-    Double {
-        per_mille: u64,
-    },
+    Double { per_mille: u64 },
     /// With this probability, delivers it or a duplicate up to `max_us` late.
-    Straggle {
-        per_mille: u64,
-        max_us: u64,
-    },
+    Straggle { per_mille: u64, max_us: u64 },
     /// Drops all messages, and breaks the connection.
     Cut,
     /// Drops client requests. Peer messages are unaffected.
     CutClients,
     /// Holds it until this simulated time.
-    Clog {
-        until_us: u64,
-    },
+    Clog { until_us: u64 },
 }
 
 /// A fault on messages from one set of machines to another.
@@ -82,7 +70,7 @@ pub enum What {
 pub struct Rule {
     pub from: Side,
     pub to: Side,
-    pub what: What,
+    pub what: NetworkFault,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +78,7 @@ pub struct RuleId(u64);
 
 /// Whether and when a message arrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum Delivery {
     Lost,
     /// It arrives at this time.
     Once(u64),
@@ -125,50 +113,52 @@ impl Network {
 
     /// Whether all messages in this direction are dropped.
     pub fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.concerning(from, to).any(|rule| rule.what == What::Cut)
+        self.matching(from, to).any(|rule| rule.what == NetworkFault::Cut)
     }
 
     /// Whether only the clients in a machine's own zone reach it.
     pub(crate) fn is_isolated(&self, machine: usize) -> bool {
-        self.rules.iter().any(|(_, rule)| rule.what == What::CutClients && rule.from.contains(machine))
+        self.rules
+            .iter()
+            .any(|(_, rule)| rule.what == NetworkFault::CutClients && rule.from.contains(machine))
     }
 
     /// Applies the rules to a message that is sent now.
-    pub fn fate(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Fate {
+    pub fn delivery(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Delivery {
         let (mut start_us, mut doubled) = (now_us, false);
         let (mut first_us, mut second_us) = (0, 0);
         let mut straggles_by_us = None;
-        for rule in self.concerning(from, to) {
+        for rule in self.matching(from, to) {
             match rule.what {
-                What::Delay { min_us, max_us } => {
+                NetworkFault::Delay { min_us, max_us } => {
                     first_us += rng.between(min_us, max_us);
                     second_us += rng.between(min_us, 4 * max_us);
                 }
-                What::Lose { per_mille } if rng.chance(per_mille) => return Fate::Lost,
-                What::Double { per_mille } => doubled |= rng.chance(per_mille),
-                What::Straggle { per_mille, max_us } => {
+                NetworkFault::Lose { per_mille } if rng.chance(per_mille) => return Delivery::Lost,
+                NetworkFault::Double { per_mille } => doubled |= rng.chance(per_mille),
+                NetworkFault::Straggle { per_mille, max_us } => {
                     if rng.chance(per_mille) {
                         straggles_by_us = Some(rng.between(0, max_us));
                     }
                 }
-                What::Clog { until_us } => start_us = start_us.max(until_us),
-                What::Cut => return Fate::Lost,
-                What::Lose { .. } | What::CutClients => {}
+                NetworkFault::Clog { until_us } => start_us = start_us.max(until_us),
+                NetworkFault::Cut => return Delivery::Lost,
+                NetworkFault::Lose { .. } | NetworkFault::CutClients => {}
             }
         }
         if let Some(by_us) = straggles_by_us {
             let late_us = start_us + first_us + by_us;
-            let twice = Fate::Twice(start_us + first_us, late_us);
-            return if rng.chance(800) { twice } else { Fate::Once(late_us) };
+            let twice = Delivery::Twice(start_us + first_us, late_us);
+            return if rng.chance(800) { twice } else { Delivery::Once(late_us) };
         }
         if doubled {
-            Fate::Twice(start_us + first_us, start_us + second_us)
+            Delivery::Twice(start_us + first_us, start_us + second_us)
         } else {
-            Fate::Once(start_us + first_us)
+            Delivery::Once(start_us + first_us)
         }
     }
 
-    fn concerning(&self, from: usize, to: usize) -> impl Iterator<Item = &Rule> {
+    fn matching(&self, from: usize, to: usize) -> impl Iterator<Item = &Rule> {
         let concerns = move |rule: &&Rule| rule.from.contains(from) && rule.to.contains(to);
         self.rules.iter().map(|(_, rule)| rule).filter(concerns)
     }
@@ -178,30 +168,38 @@ impl Network {
 mod tests {
     use super::*;
 
-    fn fate(network: &Network, from: usize, to: usize) -> Fate {
-        network.fate(from, to, 1_000, &mut Rng::new(3))
+    fn delivery(network: &Network, from: usize, to: usize) -> Delivery {
+        network.delivery(from, to, 1_000, &mut Rng::new(3))
     }
 
     #[test]
-    fn rules_add_up() {
+    fn rules_compose() {
         let mut network = Network::default();
-        assert_eq!(fate(&network, 0, 1), Fate::Once(1_000));
-        network.add(Rule { from: Side::ALL, to: Side::ALL, what: What::Delay { min_us: 5, max_us: 5 } });
-        let clog = Rule { from: Side::of([0]), to: Side::ALL, what: What::Clog { until_us: 9_000 } };
+        assert_eq!(delivery(&network, 0, 1), Delivery::Once(1_000));
+        network.add(Rule {
+            from: Side::ALL,
+            to: Side::ALL,
+            what: NetworkFault::Delay { min_us: 5, max_us: 5 },
+        });
+        let clog = Rule { from: Side::of([0]), to: Side::ALL, what: NetworkFault::Clog { until_us: 9_000 } };
         let clog = network.add(clog);
-        assert_eq!(fate(&network, 0, 1), Fate::Once(9_005));
-        assert_eq!(fate(&network, 1, 0), Fate::Once(1_005));
+        assert_eq!(delivery(&network, 0, 1), Delivery::Once(9_005));
+        assert_eq!(delivery(&network, 1, 0), Delivery::Once(1_005));
         network.remove(clog);
-        assert_eq!(fate(&network, 0, 1), Fate::Once(1_005));
+        assert_eq!(delivery(&network, 0, 1), Delivery::Once(1_005));
     }
 
     #[test]
     fn a_cut_is_one_way() {
         let mut network = Network::default();
-        network.add(Rule { from: Side::ALL, to: Side::ALL, what: What::Delay { min_us: 1, max_us: 2 } });
-        network.add(Rule { from: Side::of([0]), to: Side::of([0]).others(), what: What::Cut });
+        network.add(Rule {
+            from: Side::ALL,
+            to: Side::ALL,
+            what: NetworkFault::Delay { min_us: 1, max_us: 2 },
+        });
+        network.add(Rule { from: Side::of([0]), to: Side::of([0]).others(), what: NetworkFault::Cut });
         assert!(network.is_cut(0, 2) && !network.is_cut(2, 0) && !network.is_cut(1, 2));
-        assert_eq!(fate(&network, 0, 1), Fate::Lost);
+        assert_eq!(delivery(&network, 0, 1), Delivery::Lost);
         network.heal();
         assert!(!network.is_cut(0, 2));
     }

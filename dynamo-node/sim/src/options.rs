@@ -8,10 +8,10 @@ use dynamo_core::ids::ShardCount;
 use shared::quorum::Quorum;
 use shared::wire::Protocol;
 
-use crate::administrators::Government;
+use crate::administrators::AdminWorkload;
+use crate::client_workload::ClientWorkload;
 use crate::conditional::Profile;
 use crate::fault::Class;
-use crate::manners::Manners;
 use crate::mutant::Mutant;
 use crate::rng::Rng;
 use crate::setup::Setup;
@@ -23,7 +23,7 @@ use crate::typed;
 pub struct Options {
     pub seed: u64,
     pub setup: Setup,
-    pub manners: Manners,
+    pub client_workload: ClientWorkload,
     /// The clients of conditional writes, if there are any.
     pub conditional: Option<Profile>,
     /// The clients of counters, sets and maps, if there are any.
@@ -35,7 +35,7 @@ pub struct Options {
     /// The maximum number of faults per class.
     pub often: u64,
     /// `None` if the ring never changes.
-    pub government: Option<Government>,
+    pub admin_workload: Option<AdminWorkload>,
     /// The length of the fault phase.
     pub duration_us: u64,
     /// Whether to also check listings, availability with a member down, and node status.
@@ -61,7 +61,7 @@ impl Options {
     pub fn with_faults(seed: u64) -> Self {
         let mut options = Self::on_a_lan(seed);
         let mut rng = Rng::new(seed ^ 0x0d15_7a9c);
-        if rng.chance(400) && options.government.is_some() {
+        if rng.chance(400) && options.admin_workload.is_some() {
             options = options.changing_replicas();
         }
         if rng.chance(250) { options.across_zones() } else { options }
@@ -81,14 +81,14 @@ impl Options {
         if rng.chance(300) {
             // These runs trade plain requests for updates.
             (profile.pause_ms, profile.aimed_per_mille) = (700, 500);
-            options.manners.think_ms *= 4;
+            options.client_workload.think_ms *= 4;
         }
         if options.setup.nodes == 5 && options.setup.partitions <= 16 && rng.chance(250) {
             let (n, r, w) = rng.pick(&[(4, 3, 2), (4, 2, 3), (5, 3, 3), (5, 3, 3), (5, 2, 4)]);
             options.setup.quorum = Quorum::new(n, r, w).expect("no more than N");
         }
-        let may_lose_a_disk =
-            options.setup.quorum.w() > 1 && options.government.is_some_and(|government| !government.loses);
+        let may_lose_a_disk = options.setup.quorum.w() > 1
+            && options.admin_workload.is_some_and(|admin_workload| !admin_workload.loses);
         if may_lose_a_disk && !options.classes.contains(&Class::Wipe) {
             profile.wipes_joiner = rng.chance(600);
         }
@@ -99,15 +99,15 @@ impl Options {
     /// Like [`Self::without_types`], without conditional writes and always with N=3.
     fn without_updates(seed: u64) -> Self {
         let (mut options, mut rng) = Self::plain(seed);
-        let is_brought_back = seed % 10 == 5;
-        if rng.chance(700) || is_brought_back {
-            options.reap(&mut rng);
+        let has_restore = seed % 10 == 5;
+        if rng.chance(700) || has_restore {
+            options.enable_purging(&mut rng);
         }
         if seed % 10 == 7 {
             options.classes.push(Class::Drain);
         }
-        if is_brought_back {
-            options.bring_back(&mut rng);
+        if has_restore {
+            options.add_restore(&mut rng);
         }
         options.is_thorough = true;
         // A separate random stream, so that these draws affect no others.
@@ -121,7 +121,7 @@ impl Options {
         }
         if seed % 101 == 13 {
             // More partitions than fit in one anti-entropy message, or move concurrently.
-            options.setup.partitions = if options.government.is_some() { 128 } else { 1_024 };
+            options.setup.partitions = if options.admin_workload.is_some() { 128 } else { 1_024 };
             // A slow node could not finish an anti-entropy round every second with small messages.
             options.setup.config.compare_window = 16;
         }
@@ -136,32 +136,34 @@ impl Options {
             // At W=1, losing a disk loses acknowledged writes.
             options.classes.retain(|class| !matches!(class, Class::Wipe | Class::Restore | Class::Damage));
         }
-        if let Some(government) = options.government.as_mut().filter(|_| quorum.r().min(quorum.w()) == 1) {
+        if let Some(admin_workload) =
+            options.admin_workload.as_mut().filter(|_| quorum.r().min(quorum.w()) == 1)
+        {
             // A ring change then waits for every owner (rule P14), so a lost one would block it forever.
-            government.loses = false;
+            admin_workload.loses = false;
         }
         options
     }
 
     /// Restores a backup after purges, in partitions that also hold other keys. Other faults are rare, since
     /// a node that is down blocks purging.
-    fn bring_back(&mut self, rng: &mut Rng) {
+    fn add_restore(&mut self, rng: &mut Rng) {
         self.setup.partitions = 8;
-        self.manners.keys += 16;
+        self.client_workload.keys += 16;
         // Lose no more disks than W tolerates.
         self.classes.retain(|class| !matches!(class, Class::Wipe | Class::Restore) && rng.chance(300));
         self.classes.push(Class::Restore);
         self.often = 1;
-        if let Some(government) = &mut self.government {
-            government.loses = false;
+        if let Some(admin_workload) = &mut self.admin_workload {
+            admin_workload.loses = false;
         }
     }
 
     /// Removes every fault that loses data.
     fn keep_disks(&mut self) {
         self.classes.retain(|class| !class.loses_data());
-        if let Some(government) = &mut self.government {
-            government.loses = false;
+        if let Some(admin_workload) = &mut self.admin_workload {
+            admin_workload.loses = false;
         }
         if let Some(profile) = &mut self.conditional {
             profile.wipes_joiner = false;
@@ -183,7 +185,7 @@ impl Options {
         setup.lanes = rng.index(4) + 1;
         let density = rng.pick(&[150, 300, 500]);
         let classes: Vec<Class> = Class::ALL.into_iter().filter(|_| rng.chance(density)).collect();
-        let manners = Manners {
+        let client_workload = ClientWorkload {
             clients: rng.index(4) + 2,
             keys: rng.index(3) + 1,
             think_ms: rng.pick(&[60, 120, 250]),
@@ -193,27 +195,27 @@ impl Options {
             clears_per_mille: 0,
             expires_per_mille: 0,
             season_ms: None,
-            patience_max_ms: 3_000,
+            timeout_max_ms: 3_000,
             quorums: None,
             chains: seed % 2 == 1,
             buffers: rng.chance(300),
         };
         let mut duration_us = rng.between(4_000_000, 9_000_000);
-        let government = (seed / 2 % 2 == 1).then(|| {
+        let admin_workload = (seed / 2 % 2 == 1).then(|| {
             setup.spares = rng.index(2) + 2;
             duration_us += 6_000_000;
-            Government::of(&classes, &mut rng)
+            AdminWorkload::of(&classes, &mut rng)
         });
         let options = Self {
             seed,
             setup,
-            manners,
+            client_workload,
             conditional: None,
             typed: None,
             races: None,
             classes,
             often: 4,
-            government,
+            admin_workload,
             duration_us,
             is_thorough: false,
             is_rough: false,
@@ -226,16 +228,16 @@ impl Options {
     }
 
     /// Enables purging. Clients delete many keys, leave them idle and then rewrite them.
-    fn reap(&mut self, rng: &mut Rng) {
-        self.setup = self.setup.clone().reaping();
+    fn enable_purging(&mut self, rng: &mut Rng) {
+        self.setup = self.setup.clone().with_purging();
         self.setup.config.reap_rows = rng.pick(&[1, 1_024]);
-        let manners = &mut self.manners;
-        manners.keys += rng.index(4);
-        manners.deletes_per_mille = rng.pick(&[130, 350, 600]);
-        manners.clears_per_mille = rng.pick(&[0, 300, 600]);
-        manners.expires_per_mille = rng.pick(&[0, 150, 400]);
-        manners.season_ms = rng.pick(&[None, Some(3_000), Some(3_000), Some(5_000)]);
-        manners.patience_max_ms = 1_200;
+        let client_workload = &mut self.client_workload;
+        client_workload.keys += rng.index(4);
+        client_workload.deletes_per_mille = rng.pick(&[130, 350, 600]);
+        client_workload.clears_per_mille = rng.pick(&[0, 300, 600]);
+        client_workload.expires_per_mille = rng.pick(&[0, 150, 400]);
+        client_workload.season_ms = rng.pick(&[None, Some(3_000), Some(3_000), Some(5_000)]);
+        client_workload.timeout_max_ms = 1_200;
         self.duration_us += 5_000_000;
         if rng.chance(120) {
             self.setup.config.clock_entries_max = 3;
@@ -256,9 +258,9 @@ impl Options {
         }
         self.duration_us = rng.between(8_000_000, 40_000_000);
         self.often = rng.pick(&[4, 8, 16]);
-        self.manners.clients = rng.pick(&[2, 5, 9]);
-        self.manners.think_ms = rng.pick(&[30, 200, 800]);
-        self.manners.keys = rng.pick(&[1, 3, 8]);
+        self.client_workload.clients = rng.pick(&[2, 5, 9]);
+        self.client_workload.think_ms = rng.pick(&[30, 200, 800]);
+        self.client_workload.keys = rng.pick(&[1, 3, 8]);
         self.setup.delay_max_us = rng.pick(&[900, 10_000, 80_000]);
         self.setup.disk_slowness = rng.pick(&[1, 1, 20]);
         self
@@ -295,7 +297,7 @@ impl Options {
     fn focus(&mut self, rng: &mut Rng) {
         let more = [Class::Loss, Class::Doubling, Class::Stragglers, Class::Rift, Class::PowerCut];
         self.classes.extend(more.into_iter().filter(|_| rng.chance(300)));
-        (self.manners.clients, self.manners.think_ms) = (2, 1_000);
+        (self.client_workload.clients, self.client_workload.think_ms) = (2, 1_000);
     }
 
     /// A run with only the faults that expose this mutant.

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_a_stream() {
+    fn seed_determines_the_stream() {
         let draw = |seed| {
             let mut rng = Rng::new(seed);
             [rng.draw(), rng.draw(), rng.draw()]

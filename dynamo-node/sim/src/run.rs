@@ -4,9 +4,9 @@
 
 mod absence;
 mod conditional;
+mod idle;
 mod listing;
 mod races;
-mod repose;
 mod typed;
 mod zones;
 
@@ -19,35 +19,35 @@ use shared::token::Token;
 
 use crate::administrators::Administrators;
 use crate::check::linearizable::Action;
-use crate::check::{Check, Circumstances, Left, Violation, check};
+use crate::check::{Check, RunConditions, StoredWrite, Violation, check};
+use crate::client_workload::{ClientAction, Job};
 use crate::commands::Commands;
 use crate::conditional::Clients;
+use crate::coverage::Coverage;
+use crate::disk_checks::{differences, pending_purge, written};
 use crate::event::Alarm;
-use crate::fault::{Class, Misfortune, Schedule, Theatre, heal};
-use crate::history::Place;
-use crate::manners::{Deed, Job};
+use crate::fault::{Class, Fault, FaultScope, Schedule, heal};
+use crate::history::TestKey;
 use crate::network::Side;
 use crate::options::Options;
-use crate::platters::{differences, unreaped, written};
 use crate::scanner::Scanner;
-use crate::sometimes::Sometimes;
 use crate::trace::Trace;
 use crate::typed::Command;
 use crate::workload::Workload;
-use crate::world::{Happening, World};
+use crate::world::{StepResult, World};
 
 /// How many times the disks are polled before convergence fails.
 const ROUNDS_MAX: usize = 60;
 
 /// A run does not wait for purges if its tombstone grace period exceeds this.
-const REAP_AFTER_MAX_MS: u64 = 10_000;
+const PURGE_AFTER_MAX_MS: u64 = 10_000;
 
 /// More than `STORM_EVENTS` events in this window are a message storm, which would keep the run from ending.
 const STORM_US: u64 = 100_000;
 const STORM_EVENTS: u64 = 100_000;
 
 /// How long a ring change may take after healing.
-const REST_MAX_US: u64 = 120_000_000;
+const RING_CHANGE_TIMEOUT_US: u64 = 120_000_000;
 
 /// The result of a run.
 #[derive(Debug)]
@@ -58,7 +58,7 @@ pub struct Report {
     pub events: u64,
     /// The simulated duration.
     pub world_us: u64,
-    pub sometimes: Sometimes,
+    pub coverage: Coverage,
     /// The first violation of each check.
     pub violations: Vec<Violation>,
     /// Empty unless tracing was enabled.
@@ -91,9 +91,9 @@ impl fmt::Display for Report {
 /// Runs one simulation to completion.
 pub fn run(options: Options, trace: Trace) -> Report {
     let world = World::new(options.seed, options.setup.clone(), options.mutant, trace);
-    let workload = Workload::new(options.manners.clone());
+    let workload = Workload::new(options.client_workload.clone());
     let schedule = Schedule::default();
-    let administrators = options.government.map(Administrators::new);
+    let administrators = options.admin_workload.map(Administrators::new);
     let mut run = Run {
         world,
         workload,
@@ -118,7 +118,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         hash: run.world.hash(),
         events: run.world.events,
         world_us: run.world.now_us,
-        sometimes: run.world.sometimes,
+        coverage: run.world.coverage,
         trace: run.world.trace,
         options: run.options,
         violations: run.violations,
@@ -151,7 +151,7 @@ impl Run {
         if let Some(profile) = self.options.races.clone() {
             return self.play_races(&profile);
         }
-        self.misfortunes()?;
+        self.run_fault_phase()?;
         self.is_over = true;
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
         heal(&mut self.world);
@@ -159,15 +159,15 @@ impl Run {
         // A delayed write can still create a short-lived hint, so wait for all messages before checking.
         let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
         self.pause(late_us.max(3_000_000))?;
-        self.rest()?;
-        self.outlast(Check::Addresses, World::member_declared_elsewhere)?;
+        self.await_stable_ring()?;
+        self.await_resolved(Check::Addresses, World::member_with_stale_address)?;
         self.converge()?;
         if self.options.is_thorough {
-            self.outlast(Check::Belief, World::member_that_has_not_met_all)?;
+            self.await_resolved(Check::Belief, World::member_missing_peers)?;
             self.pause(500_000)?;
             // Equal disks are not enough: a node that lost data counts only once it has repaired every
             // partition.
-            self.outlast(Check::Belief, World::member_that_distrusts_itself)?;
+            self.await_resolved(Check::Belief, World::member_flagged_incomplete)?;
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
         }
         self.finish_typed(&Command::Get)?;
@@ -177,31 +177,32 @@ impl Run {
             }
             self.finish_typed(&Command::Put { value: None, ttl_ms: None, read: None })?;
             self.update_all(Some(Action::Delete), &[])?;
-            self.rest()?;
+            self.await_stable_ring()?;
             self.converge()?;
             self.check_purged();
-            self.repose()?;
+            self.idle()?;
             self.wrong_clock()?;
         }
         self.update_all(None, &[])?;
         self.commands.read_all(&mut self.world);
-        self.read_last()?;
+        self.check_final_reads()?;
         self.world.collect_counters();
-        self.judge();
+        self.check_histories();
         Ok(())
     }
 
-    fn misfortunes(&mut self) -> Result<(), Violation> {
-        let owners = self.workload.history.places.iter().map(|place| owners(&self.world, place)).collect();
+    fn run_fault_phase(&mut self) -> Result<(), Violation> {
+        let owners =
+            self.workload.history.test_keys.iter().map(|test_key| owners(&self.world, test_key)).collect();
         let Options { classes, setup, duration_us, often, .. } = &self.options;
-        let theatre = Theatre {
+        let scope = FaultScope {
             nodes: setup.nodes + setup.spares,
             zones: setup.zones,
             owners,
             duration_us: *duration_us,
             often: *often,
         };
-        self.schedule = Schedule::draw(classes, &theatre, &mut self.world.rng);
+        self.schedule = Schedule::draw(classes, &scope, &mut self.world.rng);
         for (number, scheduled) in self.schedule.scheduled.iter().enumerate() {
             self.world.alarm(scheduled.at_us, Alarm::Begin(number));
             self.world.alarm(scheduled.at_us + scheduled.for_us, Alarm::End(number));
@@ -222,7 +223,7 @@ impl Run {
         if let Some(administrators) = &mut self.administrators {
             administrators.wake_all(&mut self.world);
         }
-        if self.options.government.is_some_and(|government| government.loses) {
+        if self.options.admin_workload.is_some_and(|admin_workload| admin_workload.loses) {
             let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
             self.world.alarm(at_us, Alarm::Loss);
         }
@@ -241,34 +242,34 @@ impl Run {
     fn step(&mut self) -> Result<(), Violation> {
         match self.world.step() {
             None => return Err(self.violation(Check::Conduct, "nothing is arranged any more".to_owned())),
-            Some(Happening::Inside) => {}
-            Some(Happening::Replied(call, reply)) if self.awaits(call) => {
+            Some(StepResult::Internal) => {}
+            Some(StepResult::Replied(call, reply)) if self.awaits(call) => {
                 self.awaited = Some((call, Some(*reply)));
             }
-            Some(Happening::Replied(call, reply)) => {
+            Some(StepResult::Replied(call, reply)) => {
                 let world = &mut self.world;
                 if let Some(administrators) = &mut self.administrators {
-                    administrators.replied(world, call, &reply);
+                    administrators.on_reply(world, call, &reply);
                 }
-                self.scanner.replied(world, &mut self.workload.history, call, &reply);
-                self.commands.replied(world, call, &reply);
-                self.conditional.replied(world, call, &reply);
-                self.typed.replied(world, call, &reply);
-                self.races.replied(world, call, &reply);
-                self.workload.replied(world, call, *reply);
+                self.scanner.on_reply(world, &mut self.workload.history, call, &reply);
+                self.commands.on_reply(world, call, &reply);
+                self.conditional.on_reply(world, call, &reply);
+                self.typed.on_reply(world, call, &reply);
+                self.races.on_reply(world, call, &reply);
+                self.workload.on_reply(world, call, *reply);
             }
-            Some(Happening::Alarm(alarm)) => self.alarm(alarm),
+            Some(StepResult::Alarm(alarm)) => self.alarm(alarm),
         }
-        let hint_lost = self.world.hint_lost.take().map(|what| (Check::HintHome, what));
-        let behind = self.world.behind.take().map(|what| (Check::CaughtUp, what));
-        let broken = std::mem::take(&mut self.world.broken);
-        for (check, what) in hint_lost.into_iter().chain(behind).chain(broken) {
+        let hint_lost = self.world.hint_lost.take().map(|message| (Check::HintHome, message));
+        let behind = self.world.behind.take().map(|message| (Check::CaughtUp, message));
+        let pending_violations = std::mem::take(&mut self.world.pending_violations);
+        for (check, message) in hint_lost.into_iter().chain(behind).chain(pending_violations) {
             if self.violations.iter().all(|before| before.check != check) {
-                self.violations.push(self.violation(check, what));
+                self.violations.push(self.violation(check, message));
             }
         }
-        match self.world.misbehaviour.take().or_else(|| self.storm()) {
-            Some(what) => Err(self.violation(Check::Conduct, what)),
+        match self.world.contract_violation.take().or_else(|| self.storm()) {
+            Some(message) => Err(self.violation(Check::Conduct, message)),
             None => Ok(()),
         }
     }
@@ -308,8 +309,8 @@ impl Run {
     fn alarm(&mut self, alarm: Alarm) {
         match (alarm, &mut self.administrators) {
             (Alarm::Administrator(number), Some(all)) => return all.act(&mut self.world, number),
-            (Alarm::NoVerdict(number, call), Some(all)) => {
-                return all.no_verdict(&mut self.world, number, call);
+            (Alarm::AdminTimeout(number, call), Some(all)) => {
+                return all.on_timeout(&mut self.world, number, call);
             }
             _ => {}
         }
@@ -330,7 +331,7 @@ impl Run {
             }
             Alarm::Upgrade if !self.is_over => self.upgrade(),
             Alarm::Attempt(client, call) => self.workload.attempt_timed_out(&mut self.world, client, call),
-            Alarm::Again(client, call) => self.workload.again_now(&mut self.world, client, call),
+            Alarm::Again(client, call) => self.workload.retry_now(&mut self.world, client, call),
             Alarm::Begin(number) if !self.is_over => self.schedule.begin(number, &mut self.world),
             Alarm::End(number) if !self.is_over => self.schedule.end(number, &mut self.world),
             Alarm::Loss if !self.is_over => self.lose_a_member(),
@@ -345,7 +346,7 @@ impl Run {
             | Alarm::Begin(_)
             | Alarm::End(_)
             | Alarm::Administrator(_)
-            | Alarm::NoVerdict(..)
+            | Alarm::AdminTimeout(..)
             | Alarm::Loss
             | Alarm::ZoneLoss
             | Alarm::Pause => {}
@@ -359,11 +360,11 @@ impl Run {
         let lost = world.machines.iter().position(|machine| machine.is_destroyed);
         if let Some(lost) = lost {
             let node = world.machine(lost).me.node;
-            if world.register.former.contains(&node) {
+            if world.registry.former.contains(&node) {
                 if world.rng.chance(300) {
                     world.wipe(lost);
                 }
-                return world.find_again(lost);
+                return world.revive(lost);
             }
         } else if world.machines.iter().any(|machine| machine.was_lost) {
             return;
@@ -378,11 +379,11 @@ impl Run {
     }
 
     /// Waits for ring changes to finish, and revives lost machines that have been removed.
-    fn rest(&mut self) -> Result<(), Violation> {
+    fn await_stable_ring(&mut self) -> Result<(), Violation> {
         let Some(administrators) = &mut self.administrators else { return Ok(()) };
-        administrators.tidy();
-        let until_us = self.world.now_us + REST_MAX_US;
-        while let Some((check, open)) = self.is_at_work() {
+        administrators.start_cleanup();
+        let until_us = self.world.now_us + RING_CHANGE_TIMEOUT_US;
+        while let Some((check, open)) = self.ring_instability() {
             if self.world.now_us > until_us {
                 return Err(self.violation(check, open));
             }
@@ -392,32 +393,32 @@ impl Run {
     }
 
     /// The reason why the ring is not stable yet, if any.
-    fn is_at_work(&mut self) -> Option<(Check, String)> {
+    fn ring_instability(&mut self) -> Option<(Check, String)> {
         let world = &mut self.world;
-        let restless = |what| Some((Check::RingRests, what));
+        let unstable = |message| Some((Check::RingRests, message));
         if let Some(lost) = world.machines.iter().position(|machine| machine.is_destroyed) {
             let node = world.machine(lost).me.node;
-            if world.in_force().members.contains_key(&node) {
+            if world.current_state().members.contains_key(&node) {
                 let name = &world.machine(lost).me.name;
-                return restless(format!("{name} is lost and still a member; {}", standing(world)));
+                return unstable(format!("{name} is lost and still a member; {}", describe_progress(world)));
             }
-            if world.register.former.contains(&node) {
-                world.find_again(lost);
-                return restless("a lost machine came back".to_owned());
+            if world.registry.former.contains(&node) {
+                world.revive(lost);
+                return unstable("a lost machine came back".to_owned());
             }
         }
-        if world.in_force().transition.is_some() {
-            return restless(standing(world));
+        if world.current_state().transition.is_some() {
+            return unstable(describe_progress(world));
         }
-        if let Some(what) = self.administrators.as_ref().and_then(|all| all.unfinished(world)) {
-            return restless(what.to_owned());
+        if let Some(message) = self.administrators.as_ref().and_then(|all| all.unfinished(world)) {
+            return unstable(message.to_owned());
         }
-        let behind = world.member_that_is_behind().map(|what| (Check::OneRing, what));
-        behind.or_else(|| world.former_member_that_serves().map(|what| (Check::StaysOut, what)))
+        let behind = world.member_with_stale_metadata().map(|message| (Check::OneRing, message));
+        behind.or_else(|| world.former_member_that_serves().map(|message| (Check::StaysOut, message)))
     }
 
-    fn violation(&self, check: Check, what: String) -> Violation {
-        Violation { check, at_us: self.world.now_us, what }
+    fn violation(&self, check: Check, message: String) -> Violation {
+        Violation { check, at_us: self.world.now_us, message }
     }
 
     fn pause(&mut self, for_us: u64) -> Result<(), Violation> {
@@ -441,38 +442,38 @@ impl Run {
         Ok(())
     }
 
-    fn read(&mut self, place: usize) -> Result<(), Violation> {
+    fn read(&mut self, test_key: usize) -> Result<(), Violation> {
         let n = self.world.scale().n();
-        let deed = Deed::Read { is_last: true };
-        self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })
+        let action = ClientAction::Read { is_final: true };
+        self.job(Job { test_key, action, strict: Some(true), quorum: Some(n), timeout_ms: 4_000 })
     }
 
-    fn places(&self) -> usize {
-        self.workload.history.places.len()
+    fn test_keys(&self) -> usize {
+        self.workload.history.test_keys.len()
     }
 
     /// Checks that replicas converge in bounded time without read repair (V1).
     fn converge(&mut self) -> Result<(), Violation> {
-        let mut apart = String::new();
+        let mut last_difference = String::new();
         for _ in 0..ROUNDS_MAX {
             self.pause(500_000)?;
             match differences(&self.world) {
-                None => return self.reap(),
-                Some(difference) => apart = difference,
+                None => return self.await_purges(),
+                Some(difference) => last_difference = difference,
             }
         }
-        self.violations.push(self.violation(Check::Convergence, apart));
+        self.violations.push(self.violation(Check::Convergence, last_difference));
         Ok(())
     }
 
     /// Checks that tombstones are purged in bounded time, and that the replicas stay equal.
-    fn reap(&mut self) -> Result<(), Violation> {
-        if self.options.setup.config.reap_after_ms > REAP_AFTER_MAX_MS {
+    fn await_purges(&mut self) -> Result<(), Violation> {
+        if self.options.setup.config.reap_after_ms > PURGE_AFTER_MAX_MS {
             return Ok(());
         }
         let mut left = String::new();
         for _ in 0..ROUNDS_MAX {
-            match unreaped(&self.world).or_else(|| differences(&self.world)) {
+            match pending_purge(&self.world).or_else(|| differences(&self.world)) {
                 None => return Ok(()),
                 Some(waits) => left = waits,
             }
@@ -483,110 +484,113 @@ impl Run {
     }
 
     /// Checks that every key is readable and writable. The survival check uses these final reads.
-    fn read_last(&mut self) -> Result<(), Violation> {
-        for place in 0..self.places() {
+    fn check_final_reads(&mut self) -> Result<(), Violation> {
+        for test_key in 0..self.test_keys() {
             let before = self.answered();
-            self.read(place)?;
+            self.read(test_key)?;
             if self.answered() == before {
-                let violation = self.violation(Check::Availability, format!("place {place} cannot be read"));
+                let violation =
+                    self.violation(Check::Availability, format!("place {test_key} cannot be read"));
                 self.violations.push(violation);
                 continue;
             }
             // These clients predate protocol 3. After the clocks stepped back, only a context makes their write win (rule P5).
-            let is_lww = self.workload.history.places.get(place).is_some_and(|place| !place.keeps_siblings);
-            let deed = Deed::Write {
-                context: self.workload.newest_context(0, place).filter(|_| is_lww),
+            let is_lww = self
+                .workload
+                .history
+                .test_keys
+                .get(test_key)
+                .is_some_and(|test_key| !test_key.keeps_siblings);
+            let action = ClientAction::Write {
+                context: self.workload.newest_context(0, test_key).filter(|_| is_lww),
                 deletes: false,
-                lives_ms: None,
+                ttl_ms: None,
                 durability: None,
                 is_forged: false,
             };
             let n = self.world.scale().n();
-            self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })?;
+            self.job(Job { test_key, action, strict: Some(true), quorum: Some(n), timeout_ms: 4_000 })?;
             if self.answered() == before + 1 {
                 let violation =
-                    self.violation(Check::Availability, format!("place {place} cannot be written"));
+                    self.violation(Check::Availability, format!("place {test_key} cannot be written"));
                 self.violations.push(violation);
-            } else if let Some(what) = self.omits(place)? {
-                self.violations.push(self.violation(Check::Listing, what));
+            } else if let Some(message) = self.omits(test_key)? {
+                self.violations.push(self.violation(Check::Listing, message));
             }
         }
         Ok(())
     }
 
     fn answered(&self) -> usize {
-        use crate::history::Moment::{Acknowledged, ReadEnded};
-        let moments = &self.workload.history.moments;
-        moments.iter().filter(|(_, moment)| matches!(moment, Acknowledged(_) | ReadEnded(_))).count()
+        use crate::history::ClientEvent::{Acknowledged, ReadEnded};
+        let events = &self.workload.history.events;
+        events.iter().filter(|(_, event)| matches!(event, Acknowledged(_) | ReadEnded(_))).count()
     }
 
-    fn judge(&mut self) {
-        if let Some((at_us, what)) = self.workload.forgery.take() {
-            self.violations.push(Violation { check: Check::Forgery, at_us, what });
+    fn check_histories(&mut self) {
+        if let Some((at_us, message)) = self.workload.forgery.take() {
+            self.violations.push(Violation { check: Check::Forgery, at_us, message });
         }
-        let loses_data = |what: &Misfortune| {
-            matches!(what, Misfortune::Wipe(_) | Misfortune::Restore(_) | Misfortune::Damage(_))
-        };
+        let loses_data =
+            |message: &Fault| matches!(message, Fault::Wipe(_) | Fault::Restore(_) | Fault::Damage(_));
         let losses = self.schedule.scheduled.iter().filter(|one| loses_data(&one.what));
         let zone_wiped_us = self.zone_loss.and_then(|loss| loss.wiped_us);
         let data_lost_us = losses.map(|loss| loss.at_us).chain(zone_wiped_us).min().unwrap_or(u64::MAX);
         self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
-        self.judge_conditional(data_lost_us);
-        self.judge_typed(data_lost_us);
+        self.check_conditional(data_lost_us);
+        self.check_typed(data_lost_us);
         self.workload.settle(&self.world);
-        let judgement = check(&self.workload.history, self.circumstances(), &self.left_on_disks());
-        self.world.sometimes.add("read checked against acknowledged writes", judgement.reads_held);
-        self.world.sometimes.add("read held against what its client had seen", judgement.sessions_held);
-        self.world.sometimes.add("listing checked for a live key", judgement.live_keys_checked);
-        self.world.sometimes.add("listing checked for a deleted key", judgement.dead_keys_checked);
-        self.violations.extend(judgement.violations);
+        let report = check(&self.workload.history, self.conditions(), &self.stored_writes());
+        self.world.coverage.add("read checked against acknowledged writes", report.reads_checked);
+        self.world.coverage.add("read held against what its client had seen", report.sessions_checked);
+        self.world.coverage.add("listing checked for a live key", report.live_keys_checked);
+        self.world.coverage.add("listing checked for a deleted key", report.dead_keys_checked);
+        self.violations.extend(report.violations);
     }
 
-    fn circumstances(&self) -> Circumstances {
+    fn conditions(&self) -> RunConditions {
         // Corruption counts as a lost disk: repair from the other replicas drops writes that only this disk
         // acknowledged.
         let happened =
-            |is: fn(&Misfortune) -> bool| self.schedule.scheduled.iter().filter(move |one| is(&one.what));
-        let wipes = happened(|what| matches!(what, Misfortune::Wipe(_))).count();
-        let restored = happened(|what| matches!(what, Misfortune::Restore(_))).count();
-        let copied_us =
-            happened(|what| matches!(what, Misfortune::BackUp(_))).map(|copied| copied.at_us).min();
-        let damages = happened(|what| matches!(what, Misfortune::Damage(_))).count().min(1);
+            |is: fn(&Fault) -> bool| self.schedule.scheduled.iter().filter(move |one| is(&one.what));
+        let wipes = happened(|fault| matches!(fault, Fault::Wipe(_))).count();
+        let restored = happened(|fault| matches!(fault, Fault::Restore(_))).count();
+        let backup_us = happened(|fault| matches!(fault, Fault::BackUp(_))).map(|copied| copied.at_us).min();
+        let corruptions = happened(|fault| matches!(fault, Fault::Damage(_))).count().min(1);
         let losses = usize::from(self.world.machines.iter().any(|machine| machine.was_lost));
         let quorum = self.world.scale();
-        let disks = wipes + restored + damages + losses;
+        let disks = wipes + restored + corruptions + losses;
         let (owners, disks) = self.zone_loss.map_or((disks, disks), |loss| (loss.owners, loss.disks));
-        let has_happened = |what| self.world.sometimes.times(what) > 0;
-        Circumstances {
+        RunConditions {
             n: quorum.n(),
             wiped: u8::try_from(owners).unwrap_or(u8::MAX),
             disks_wiped: u8::try_from(disks).unwrap_or(u8::MAX),
             restored: u8::try_from(restored).unwrap_or(u8::MAX),
-            copied_us: copied_us.unwrap_or(0),
-            quorum_least: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
-            clocks_jumped: has_happened("clock jumped"),
+            backup_us: backup_us.unwrap_or(0),
+            quorum_min: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
+            clocks_jumped: !self.world.exemptions.clock_changes_us.is_empty(),
         }
     }
 
-    fn left_on_disks(&self) -> Vec<Left> {
+    fn stored_writes(&self) -> Vec<StoredWrite> {
         let left = written(&self.world).into_iter().filter_map(|(request, name)| {
             let write = self.workload.write_of(request)?;
-            Some(Left { write, disk: format!("the disk of {name}") })
+            Some(StoredWrite { write, disk: format!("the disk of {name}") })
         });
         left.collect()
     }
 }
 
 /// Describes the progress of the running operation.
-fn standing(world: &World) -> String {
-    let state = world.in_force();
+fn describe_progress(world: &World) -> String {
+    let state = world.current_state();
     let Some(transition) = &state.transition else { return "no operation is under way".to_owned() };
     format!("version {} stands: {:?}", state.version, transition.describe())
 }
 
 /// The machines that own a key.
-fn owners(world: &World, place: &Place) -> Side {
-    let state = world.in_force();
-    let owners = state.ring.owners(state.partitions.of(Token::of(place.bucket, &place.key)));
+fn owners(world: &World, test_key: &TestKey) -> Side {
+    let state = world.current_state();
+    let owners = state.ring.owners(state.partitions.of(Token::of(test_key.bucket, &test_key.key)));
     Side::of(owners.iter().filter_map(|&owner| world.position_of(owner)))
 }

@@ -13,7 +13,7 @@ use shared::wire::scan::{RecordPage, RecordScan, Scan, ScanPage};
 
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
-use crate::history::{History, Listing, Moment};
+use crate::history::{ClientEvent, History, Listing};
 use crate::setup::{LWW, SIBLINGS};
 use crate::world::{Access, World};
 
@@ -54,7 +54,7 @@ impl Scanner {
             progress.failures += u32::from(self.call.is_some());
         }
         if self.current.take_if(|progress| progress.failures >= FAILURES_MAX).is_some() {
-            world.sometimes.count("listing failed");
+            world.coverage.count("listing failed");
         }
         let scan = self.current.get_or_insert_with(|| begin(world, history)).scan.clone();
         let id = RequestId(world.rng.draw_u128());
@@ -68,7 +68,7 @@ impl Scanner {
     }
 
     /// Handles a reply, if it is to this client's call.
-    pub(crate) fn replied(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
+    pub(crate) fn on_reply(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
         let Some(progress) = self.current.as_mut().filter(|_| self.call == Some(call)) else { return };
         let page = match reply {
             Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. }) => page,
@@ -77,7 +77,7 @@ impl Scanner {
         };
         self.call = None;
         if !is_well_formed(&progress.scan, page) {
-            world.misbehaviour.get_or_insert(format!("{:?} was answered with {page:?}", progress.scan));
+            world.contract_violation.get_or_insert(format!("{:?} was answered with {page:?}", progress.scan));
         }
         progress.keys.extend(page.keys.iter().cloned());
         if let Some(next) = progress.scan.following(page) {
@@ -88,9 +88,9 @@ impl Scanner {
         }
         if let Some(listing) = history.listings.get_mut(progress.number) {
             listing.r = world.counted(Access::Read, progress.scan.r, progress.oldest_version, None);
-            world.sometimes.add("keys listed while N changed", world.has_mixed_factors().into());
+            world.coverage.add("keys listed while N changed", world.has_mixed_factors().into());
             listing.keys = std::mem::take(&mut progress.keys);
-            history.moments.push((world.now_us, Moment::ListingEnded(progress.number)));
+            history.events.push((world.now_us, ClientEvent::ListingEnded(progress.number)));
         }
         self.current = None;
         let think_ms = world.rng.between(1, 400);
@@ -105,12 +105,12 @@ impl Scanner {
 }
 
 fn begin(world: &mut World, history: &mut History) -> Progress {
-    let quorum = world.in_force().quorum;
+    let quorum = world.current_state().quorum;
     let mut scan = Scan::new(if world.rng.chance(850) { SIBLINGS } else { LWW });
     scan.limit = world.rng.pick(&[1, 3, 4_096, 4_096]);
     scan.r = world.rng.pick(&[None, None, None, None, Some(1), Some(quorum.n())]);
     let number = history.listings.len();
-    history.moments.push((world.now_us, Moment::ListingBegan(number)));
+    history.events.push((world.now_us, ClientEvent::ListingBegan(number)));
     history.listings.push(Listing {
         at_us: world.now_us,
         bucket: scan.bucket,
@@ -131,7 +131,7 @@ fn with_records(scan: &Scan) -> RecordScan {
 fn keys_of(world: &mut World, page: &RecordPage) -> ScanPage {
     let siblings = page.records.iter().flat_map(|record| &record.got).flat_map(|got| &got.siblings);
     if siblings.flat_map(|sibling| &sibling.value).any(Value::is_empty) {
-        world.misbehaviour.get_or_insert(format!("a value is missing from {page:?}"));
+        world.contract_violation.get_or_insert(format!("a value is missing from {page:?}"));
     }
     ScanPage::new(page.records.iter().map(|record| record.key.clone()).collect(), page.next)
 }

@@ -19,7 +19,7 @@ impl Set {
     }
 
     /// Adds all members of `other`.
-    pub(crate) fn unite(&mut self, other: &Self) {
+    pub(crate) fn union_with(&mut self, other: &Self) {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
         }
@@ -44,14 +44,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_missing_is_found_across_words() {
-        let (mut owed, mut covered) = (Set::default(), Set::default());
-        owed.insert(3);
-        owed.insert(130);
+    fn first_not_in_crosses_word_boundaries() {
+        let (mut required, mut covered) = (Set::default(), Set::default());
+        required.insert(3);
+        required.insert(130);
         covered.insert(3);
-        assert_eq!(owed.first_not_in(&covered), Some(130));
+        assert_eq!(required.first_not_in(&covered), Some(130));
         covered.insert(130);
-        assert_eq!(owed.first_not_in(&covered), None);
+        assert_eq!(required.first_not_in(&covered), None);
         assert!(covered.contains(130) && !covered.contains(131));
     }
 }

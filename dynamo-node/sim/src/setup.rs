@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::config::Config;
-use dynamo_core::durable::Me;
+use dynamo_core::durable::NodeIdentity;
 use dynamo_core::ring::placement::{Candidate, place};
-use dynamo_core::state::{ClusterState, Declared, First, Member, Status};
+use dynamo_core::state::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use dynamo_core::version::context::Secret;
 use shared::id::{BucketId, ClusterId};
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::Quorum;
 use shared::token::Partitions;
+use shared::wire::Feature;
 use shared::wire::Protocol;
 
 use crate::machine::name;
@@ -29,9 +30,6 @@ pub const LINEARIZABLE: BucketId = BucketId(0x11ea);
 
 /// Its name, also where it is created after an upgrade.
 pub(crate) const LINEARIZABLE_NAME: &str = "linearizable";
-
-/// The protocol of release 0.3, which added updates, ordered writes and listings with versions.
-const CONSENSUS_SINCE: u16 = 3;
 
 /// The configuration of a simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,7 +89,7 @@ impl Setup {
             zones: 0,
             wan: None,
             disk_slowness: 1,
-            config: quick(),
+            config: fast_config(),
             founded: true,
             protocol: Protocol::NEWEST,
             learns_addresses: false,
@@ -102,7 +100,7 @@ impl Setup {
     /// Shortens the grace period so that tombstones are purged during the run. It still exceeds the time for
     /// which a request is retried.
     #[must_use]
-    pub fn reaping(mut self) -> Self {
+    pub fn with_purging(mut self) -> Self {
         self.config.reap_interval_ms = 300;
         self.config.reap_after_ms = 1_600;
         self
@@ -135,7 +133,7 @@ impl Setup {
         config.repair_interval_ms = rng.between(400, 1_500);
         self.protocol = match rng.below(10) {
             0..3 => Protocol::FIRST,
-            3..6 => Protocol::numbered(CONSENSUS_SINCE),
+            3..6 => Feature::Consensus.since(),
             _ => Protocol::NEWEST,
         };
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
@@ -150,7 +148,7 @@ impl Setup {
 
     /// Whether that release is older than 0.3.
     pub(crate) fn predates_consensus(&self) -> bool {
-        self.protocol.number() < CONSENSUS_SINCE
+        !self.protocol.supports(Feature::Consensus)
     }
 
     /// Whether administrators change the replication factor.
@@ -179,8 +177,13 @@ impl Setup {
     }
 
     /// Builds the initial cluster metadata.
-    pub fn declare(&self, cluster: ClusterId, members: &[Me], rng: &mut Rng) -> Declared {
-        let candidate = |me: &Me| Candidate { node: me.node, zone: me.zone.clone(), weight: 1 };
+    pub fn initial_metadata(
+        &self,
+        cluster: ClusterId,
+        members: &[NodeIdentity],
+        rng: &mut Rng,
+    ) -> ClusterMetadata {
+        let candidate = |me: &NodeIdentity| Candidate { node: me.node, zone: me.zone.clone(), weight: 1 };
         let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
         let partitions = Partitions::new(self.partitions).expect("a power of two, and enough of them");
         let ring = place(&candidates, partitions, self.quorum.n()).expect("at least N nodes");
@@ -194,14 +197,14 @@ impl Setup {
             buckets
                 .insert(LINEARIZABLE, Bucket { conflict_policy, ..Bucket::plain(name(LINEARIZABLE_NAME)) });
         }
-        let member = |me: &Me| Member {
+        let member = |me: &NodeIdentity| Member {
             name: me.name.clone(),
             address: me.address,
             zone: me.zone.clone(),
             weight: 1,
             status: Status::Active,
         };
-        let state = First {
+        let state = InitialState {
             cluster,
             name: name("sim"),
             lineage: rng.draw(),
@@ -215,15 +218,16 @@ impl Setup {
             buckets: buckets.into_iter().collect(),
         };
         let mut state = ClusterState { protocol: self.protocol, ..state.into() };
-        if has_linearizable {
-            state.bucket_options.entry(LINEARIZABLE).or_default().linearizable = true;
+        if has_linearizable && let Some(mut bucket) = state.bucket_config(LINEARIZABLE) {
+            bucket.linearizable = true;
+            state.set_bucket(LINEARIZABLE, bucket);
         }
-        Declared { state, secret: Secret(rng.draw_seed()) }
+        ClusterMetadata { state, secret: Secret(rng.draw_seed()) }
     }
 }
 
 /// A configuration with short timers.
-fn quick() -> Config {
+fn fast_config() -> Config {
     Config {
         ping_interval_ms: 150,
         suspect_after_ms: 500,

@@ -21,12 +21,12 @@ use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 
+use crate::client_workload::{ClientAction, ClientWorkload, Job, SavedContext, SavedContexts};
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
 use crate::history::{
-    History, Place, Read, ReadId, SeenSibling, WriteId, WriteOutcome, Wrote, value_of, write_of,
+    History, Read, ReadId, SeenSibling, TestKey, WriteEntry, WriteId, WriteOutcome, value_of, write_of,
 };
-use crate::manners::{Deed, Job, Manners, Memory, Remembered};
 use crate::mutant::Mutant;
 use crate::setup::{LWW, SIBLINGS};
 use crate::world::{Access, World};
@@ -37,20 +37,20 @@ const NEWEST_MAX: usize = 4;
 const FIRST_MAX: usize = 2;
 
 #[derive(Debug, Clone, Copy)]
-enum Number {
+enum OperationId {
     Write(WriteId),
     Read(ReadId),
 }
 
 /// The inputs for deriving how many replicas a request waited for.
 #[derive(Debug, Clone, Copy)]
-struct Asked {
+struct QuorumRequest {
     quorum: Option<u8>,
     token: Token,
     oldest_version: u64,
 }
 
-impl Asked {
+impl QuorumRequest {
     fn counted(self, world: &World, access: Access) -> u8 {
         world.counted(access, self.quorum, self.oldest_version, Some(self.token))
     }
@@ -74,9 +74,9 @@ impl Asked {
 #[derive(Debug)]
 struct Operation {
     job: Job,
-    asked: Asked,
+    asked: QuorumRequest,
     request: Request,
-    number: Number,
+    number: OperationId,
     call: CallId,
     at: usize,
     /// Whether an attempt may have taken effect.
@@ -87,7 +87,7 @@ struct Operation {
 
 #[derive(Debug, Default)]
 struct Client {
-    memory: Memory,
+    contexts: SavedContexts,
     current: Option<Operation>,
     /// Puts that were never retried, by the machine that acknowledged them.
     sent_once: BTreeMap<usize, SentOnce>,
@@ -101,32 +101,33 @@ pub struct Workload {
     pub forgery: Option<(u64, String)>,
     /// Machines that retries avoid, as a real client's failure detector would. A first attempt may still go there.
     pub unreachable: Vec<usize>,
-    manners: Manners,
+    profile: ClientWorkload,
     clients: Vec<Client>,
     calls: BTreeMap<CallId, usize>,
     /// Every request id under which a write was sent.
     requests: BTreeMap<RequestId, WriteId>,
-    late: BTreeMap<CallId, (WriteId, Asked)>,
+    late: BTreeMap<CallId, (WriteId, QuorumRequest)>,
 }
 
 impl Workload {
-    pub fn new(manners: Manners) -> Self {
-        let place = |number: usize| Place {
+    pub fn new(profile: ClientWorkload) -> Self {
+        let test_key = |number: usize| TestKey {
             bucket: SIBLINGS,
             key: Key::new(format!("key-{number}")).expect("a short key"),
             keeps_siblings: true,
-            was_cut: false,
-            forgot_requests: false,
+            was_truncated: false,
+            dropped_request_ids: false,
         };
-        let mut history = History { places: (0..manners.keys).map(place).collect(), ..History::default() };
+        let mut history =
+            History { test_keys: (0..profile.keys).map(test_key).collect(), ..History::default() };
         let key = Key::new("last-writer-wins").expect("a short key");
-        history.places.push(Place { bucket: LWW, key, keeps_siblings: false, ..place(0) });
-        let clients = (0..manners.clients).map(|_| Client::default()).collect();
+        history.test_keys.push(TestKey { bucket: LWW, key, keeps_siblings: false, ..test_key(0) });
+        let clients = (0..profile.clients).map(|_| Client::default()).collect();
         Self {
             history,
             forgery: None,
             unreachable: Vec::new(),
-            manners,
+            profile,
             clients,
             calls: BTreeMap::new(),
             requests: BTreeMap::new(),
@@ -149,63 +150,63 @@ impl Workload {
     /// Starts a random request if the client is idle.
     pub fn act(&mut self, world: &mut World, client: usize) {
         if self.is_idle(client) {
-            let memory = self.clients.get(client).map(|client| &client.memory);
-            let job = self.manners.think_of(world, self.history.places.len(), memory);
+            let contexts = self.clients.get(client).map(|client| &client.contexts);
+            let job = self.profile.choose_next(world, self.history.test_keys.len(), contexts);
             self.begin(world, client, job);
         }
     }
 
     /// Starts the given request.
     pub fn begin(&mut self, world: &mut World, client: usize, job: Job) {
-        let Some(place) = self.history.places.get(job.place) else { return };
+        let Some(test_key) = self.history.test_keys.get(job.test_key) else { return };
         let id = RequestId(world.rng.draw_u128());
-        let (bucket, key) = (place.bucket, place.key.clone());
+        let (bucket, key) = (test_key.bucket, test_key.key.clone());
         let token = Token::of(bucket, &key);
         let quorum = job.quorum.map(|count| world.explicit(count));
-        let asked = Asked { quorum, token, oldest_version: world.oldest_version() };
-        let (number, verb) = match &job.deed {
-            Deed::Read { is_last } => {
+        let asked = QuorumRequest { quorum, token, oldest_version: world.oldest_version() };
+        let (number, verb) = match &job.action {
+            ClientAction::Read { is_final } => {
                 let owners_only = job.strict == Some(true) || world.machines.len() == 3;
                 let read = self.history.begin_read(Read {
                     at_us: world.now_us,
                     client,
-                    place: job.place,
+                    test_key: job.test_key,
                     r: 0,
                     owners_only,
-                    is_last: *is_last,
-                    calm_since_us: 0,
+                    is_final: *is_final,
+                    stable_since_us: 0,
                     siblings: Vec::new(),
                 });
-                (Number::Read(read), Verb::Get(Get { bucket, key, r: quorum, strict: job.strict }))
+                (OperationId::Read(read), Verb::Get(Get { bucket, key, r: quorum, strict: job.strict }))
             }
-            Deed::Write { context, deletes, lives_ms, durability, is_forged } => {
+            ClientAction::Write { context, deletes, ttl_ms, durability, is_forged } => {
                 let seen = context.as_ref().map(|context| context.seen.clone()).unwrap_or_default();
                 // Clocks show whole milliseconds.
-                let hides_us = lives_ms.map(|lives_ms| (world.now_us / 1_000 + lives_ms) * 1_000);
-                let write = self.history.begin_write(Wrote {
+                let expires_us = ttl_ms.map(|ttl_ms| (world.now_us / 1_000 + ttl_ms) * 1_000);
+                let write = self.history.begin_write(WriteEntry {
                     at_us: world.now_us,
-                    place: job.place,
+                    test_key: job.test_key,
                     request: id,
-                    has_twins: false,
+                    has_duplicates: false,
                     deletes: *deletes,
-                    hides_us,
+                    expires_us,
                     purged_us: None,
                     seen,
-                    told: WriteOutcome::Unknown,
+                    outcome: WriteOutcome::Unknown,
                 });
                 let context = context.as_ref().map(|context| context.context.clone());
                 let context = context.map(|context| forge_if(world, *is_forged, token, context));
                 let value = (!deletes).then(|| Value::from(value_of(write)));
                 let (w, strict, durability) = (quorum, job.strict, *durability);
                 let put =
-                    Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *lives_ms };
-                (Number::Write(write), Verb::Put(put))
+                    Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *ttl_ms };
+                (OperationId::Write(write), Verb::Put(put))
             }
         };
-        let is_told = world.mutant != Some(Mutant::OwnClockDecides);
-        let sent_ms = if is_told { EPOCH_MS + world.now_us / 1_000 } else { 0 };
+        let sends_time = world.mutant != Some(Mutant::OwnClockDecides);
+        let sent_ms = if sends_time { EPOCH_MS + world.now_us / 1_000 } else { 0 };
         let request = Request::new(id, sent_ms, 0, verb);
-        let deadline_us = world.now_us + job.patience_ms * 1_000;
+        let deadline_us = world.now_us + job.timeout_ms * 1_000;
         let operation = Operation {
             job,
             asked,
@@ -223,13 +224,15 @@ impl Workload {
     pub fn attempt_timed_out(&mut self, world: &mut World, client: usize, call: CallId) {
         let Some(mut operation) = self.take(client, call) else { return };
         operation.maybe_done |= self.calls.remove(&call).is_some();
-        self.again(world, client, operation);
+        self.retry(world, client, operation);
     }
 
-    pub fn replied(&mut self, world: &mut World, call: CallId, reply: Reply) {
+    pub fn on_reply(&mut self, world: &mut World, call: CallId, reply: Reply) {
         let Reply::Client(Response { result, .. }) = reply else { return };
-        let Some(client) = self.calls.remove(&call) else { return self.replied_late(world, call, &result) };
-        let Some(operation) = self.take(client, call) else { return self.replied_late(world, call, &result) };
+        let Some(client) = self.calls.remove(&call) else { return self.on_late_reply(world, call, &result) };
+        let Some(operation) = self.take(client, call) else {
+            return self.on_late_reply(world, call, &result);
+        };
         world.absorb(u64::from(result.is_ok()));
         match result {
             Ok(answer) => self.succeeded(world, client, &operation, answer),
@@ -242,7 +245,7 @@ impl Workload {
     }
 
     /// A late response to an abandoned attempt still acknowledges the write.
-    fn replied_late(&mut self, world: &World, call: CallId, result: &Result<Answer, Failure>) {
+    fn on_late_reply(&mut self, world: &World, call: CallId, result: &Result<Answer, Failure>) {
         if let (Some((write, asked)), Ok(Answer::Written(written))) = (self.late.remove(&call), result) {
             self.history.end_write(world.now_us, write, asked.outcome(world, written));
         }
@@ -254,19 +257,19 @@ impl Workload {
         let zone = world.setup.zone_of(client);
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
         let nearest = if prefers_zone { world.nearest(zone, operation.asked.token) } else { None };
-        operation.at = nearest.unwrap_or_else(|| whom(world, operation.at));
+        operation.at = nearest.unwrap_or_else(|| pick_machine(world, operation.at));
         while operation.call != CallId(0) && self.unreachable.contains(&operation.at) {
-            operation.at = whom(world, operation.at);
+            operation.at = pick_machine(world, operation.at);
         }
         let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
         let mut request = operation.request.clone();
         request.sent_once = sent_once.unwrap_or_default();
         operation.call = world.ask_from(zone, operation.at, |call| Input::Client(call, request));
         let distance_ms = 2 * world.setup.round_trip_max_us() / 1_000;
-        let patience_ms = (world.rng.between(60, 700) + distance_ms).min(left_ms.max(1));
-        world.alarm(patience_ms * 1_000, Alarm::Attempt(client, operation.call));
+        let timeout_ms = (world.rng.between(60, 700) + distance_ms).min(left_ms.max(1));
+        world.alarm(timeout_ms * 1_000, Alarm::Attempt(client, operation.call));
         self.calls.insert(operation.call, client);
-        if let Number::Write(write) = operation.number {
+        if let OperationId::Write(write) = operation.number {
             self.late.insert(operation.call, (write, operation.asked));
             self.requests.insert(operation.request.id, write);
         }
@@ -286,19 +289,19 @@ impl Workload {
     }
 
     /// Retries through another node, or records the outcome if the deadline is near.
-    fn again(&mut self, world: &mut World, client: usize, mut operation: Operation) {
+    fn retry(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         if world.now_us + 5_000 < operation.deadline_us {
-            world.sometimes.count("request retried");
+            world.coverage.count("request retried");
             operation.is_retried = world.mutant != Some(Mutant::RetrySaidToBeSentOnce);
             if world.mutant == Some(Mutant::RetryRenamed) {
                 operation.request.id = RequestId(world.rng.draw_u128());
             }
             return self.attempt(world, client, operation);
         }
-        if let Number::Write(write) = operation.number {
-            let told = if operation.maybe_done { WriteOutcome::Unknown } else { WriteOutcome::Refused };
-            self.history.end_write(world.now_us, write, told);
-            world.sometimes.count(if operation.maybe_done { "outcome unknown" } else { "put refused" });
+        if let OperationId::Write(write) = operation.number {
+            let outcome = if operation.maybe_done { WriteOutcome::Unknown } else { WriteOutcome::Refused };
+            self.history.end_write(world.now_us, write, outcome);
+            world.coverage.count(if operation.maybe_done { "outcome unknown" } else { "put refused" });
         }
         self.think(world, client);
     }
@@ -306,9 +309,9 @@ impl Workload {
     fn failed(&mut self, world: &mut World, client: usize, mut operation: Operation, failure: &Failure) {
         world.trace.line(world.now_us, None, || format!("client {client} is told: {failure}"));
         operation.maybe_done |= failure.outcome() == Outcome::Unknown;
-        let is_forged = matches!(operation.job.deed, Deed::Write { is_forged: true, .. });
+        let is_forged = matches!(operation.job.action, ClientAction::Write { is_forged: true, .. });
         if is_forged && matches!(failure, Failure::ContextForged | Failure::ContextForeign) {
-            world.sometimes.count("forged context refused");
+            world.coverage.count("forged context refused");
         }
         if !failure.is_worth_retrying() {
             operation.deadline_us = 0;
@@ -321,35 +324,35 @@ impl Workload {
     }
 
     /// Retries after the backoff that follows a failed attempt.
-    pub fn again_now(&mut self, world: &mut World, client: usize, call: CallId) {
+    pub fn retry_now(&mut self, world: &mut World, client: usize, call: CallId) {
         if let Some(operation) = self.take(client, call) {
-            self.again(world, client, operation);
+            self.retry(world, client, operation);
         }
     }
 
     fn succeeded(&mut self, world: &mut World, client: usize, operation: &Operation, answer: Answer) {
-        let (place, asked) = (operation.job.place, operation.asked);
+        let (test_key, asked) = (operation.job.test_key, operation.asked);
         let is_resizing = world.is_resizing(asked.token);
         match (operation.number, answer) {
-            (Number::Read(read), Answer::Got(got)) => {
+            (OperationId::Read(read), Answer::Got(got)) => {
                 let siblings = self.siblings(world, &got);
                 world.trace.line(world.now_us, None, || format!("client {client} {read:?} saw {siblings:?}"));
                 if siblings.iter().any(|sibling| sibling.is_tombstone) {
-                    world.sometimes.count("tombstone read");
+                    world.coverage.count("tombstone read");
                 }
                 let seen = siblings.iter().filter_map(|sibling| sibling.write).collect();
-                let remembered = Remembered { context: got.context, seen };
+                let saved = SavedContext { context: got.context, seen };
                 let r = asked.counted(world, Access::Read);
-                world.sometimes.add("quorum read while N changed", (is_resizing && r > 1).into());
-                self.history.end_read(world.now_us, world.calm_since_us, read, r, siblings);
-                let is_last = matches!(operation.job.deed, Deed::Read { is_last: true });
-                let clears = self.manners.clear(world, place, &remembered).filter(|_| !is_last);
-                self.remember(client, place, remembered);
+                world.coverage.add("quorum read while N changed", (is_resizing && r > 1).into());
+                self.history.end_read(world.now_us, world.stable_since_us, read, r, siblings);
+                let is_final = matches!(operation.job.action, ClientAction::Read { is_final: true });
+                let clears = self.profile.clear(world, test_key, &saved).filter(|_| !is_final);
+                self.save_context(client, test_key, saved);
                 if let Some(job) = clears {
                     return self.begin(world, client, job);
                 }
             }
-            (Number::Write(write), Answer::Written(written)) => {
+            (OperationId::Write(write), Answer::Written(written)) => {
                 world
                     .trace
                     .line(world.now_us, None, || format!("client {client} {write:?} done {written:?}"));
@@ -359,29 +362,29 @@ impl Workload {
                     puts.add(token, operation.request.id);
                 }
                 if written.fallbacks > 0 {
-                    world.sometimes.count("put acknowledged with a fallback");
+                    world.coverage.count("put acknowledged with a fallback");
                 }
-                let is_forged = matches!(&operation.job.deed, Deed::Write { is_forged: true, .. });
+                let is_forged = matches!(&operation.job.action, ClientAction::Write { is_forged: true, .. });
                 if is_forged && world.mutant != Some(Mutant::ForgedContextBelieved) {
                     self.forgery = Some((world.now_us, format!("{write:?} was done")));
                 }
                 let owners = asked.owners(world, &written);
-                world.sometimes.add("quorum write while N changed", (is_resizing && owners > 1).into());
-                if let Some(place) =
-                    self.history.places.get(place).filter(|_| written.durability == Durability::Synced)
+                world.coverage.add("quorum write while N changed", (is_resizing && owners > 1).into());
+                if let Some(test_key) =
+                    self.history.test_keys.get(test_key).filter(|_| written.durability == Durability::Synced)
                 {
-                    let row = Row::new(place.bucket, place.key.clone());
-                    let dots = world.witness.dots.get(&operation.request.id).cloned().unwrap_or_default();
+                    let row = Row::new(test_key.bucket, test_key.key.clone());
+                    let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
                     world.acknowledged(row, dots, owners);
                 }
                 self.history.end_write(world.now_us, write, asked.outcome(world, &written));
-                if let Some(context) = written.context.filter(|_| self.manners.chains) {
-                    self.remember(client, place, Remembered { context, seen: vec![write] });
+                if let Some(context) = written.context.filter(|_| self.profile.chains) {
+                    self.save_context(client, test_key, SavedContext { context, seen: vec![write] });
                 }
             }
             (number, answer) => {
                 let what = format!("{number:?} was answered with {answer:?}");
-                world.misbehaviour.get_or_insert(what);
+                world.contract_violation.get_or_insert(what);
             }
         }
         self.think(world, client);
@@ -389,20 +392,23 @@ impl Workload {
 
     /// Adds the facts that clients cannot observe to the history.
     pub fn settle(&mut self, world: &World) {
-        for place in &mut self.history.places {
-            let row = Row::new(place.bucket, place.key.clone());
-            place.was_cut = world.cut_rows.contains(&row);
-            place.forgot_requests = world.forgetful_rows.contains(&row);
+        for test_key in &mut self.history.test_keys {
+            let row = Row::new(test_key.bucket, test_key.key.clone());
+            test_key.was_truncated = world.truncated_rows.contains(&row);
+            test_key.dropped_request_ids = world.overflowed_rows.contains(&row);
         }
-        for wrote in &mut self.history.writes {
-            if let (Some(place), Some(hides_us)) = (self.history.places.get(wrote.place), wrote.hides_us) {
-                let row = Row::new(place.bucket, place.key.clone());
-                wrote.purged_us = world.purged_as_expired_us(&row, wrote.at_us, hides_us);
+        for write_entry in &mut self.history.writes {
+            if let (Some(test_key), Some(expires_us)) =
+                (self.history.test_keys.get(write_entry.test_key), write_entry.expires_us)
+            {
+                let row = Row::new(test_key.bucket, test_key.key.clone());
+                write_entry.purged_us = world.purged_as_expired_us(&row, write_entry.at_us, expires_us);
             }
         }
         for (request, write) in &self.requests {
-            if let Some(wrote) = self.history.writes.get_mut(write.0) {
-                wrote.has_twins |= world.witness.dots.get(request).is_some_and(|dots| dots.len() > 1);
+            if let Some(write_entry) = self.history.writes.get_mut(write.0) {
+                write_entry.has_duplicates |=
+                    world.observer.dots.get(request).is_some_and(|dots| dots.len() > 1);
             }
         }
     }
@@ -417,7 +423,7 @@ impl Workload {
         let seen = |sibling: &shared::wire::client::Sibling| {
             let dot = Dot { actor: Actor(sibling.dot.actor), counter: sibling.dot.counter };
             let by_dot = || {
-                let request = world.witness.minted.get(&dot)?;
+                let request = world.observer.minted.get(&dot)?;
                 self.requests.get(request).copied()
             };
             let write = sibling.value.as_ref().map_or_else(by_dot, |value| write_of(value.as_bytes()));
@@ -427,21 +433,21 @@ impl Workload {
     }
 
     /// A client's newest context for a key.
-    pub(crate) fn newest_context(&self, client: usize, place: usize) -> Option<Remembered> {
-        self.clients.get(client)?.memory.get(&place)?.front().cloned()
+    pub(crate) fn newest_context(&self, client: usize, test_key: usize) -> Option<SavedContext> {
+        self.clients.get(client)?.contexts.get(&test_key)?.front().cloned()
     }
 
-    fn remember(&mut self, client: usize, place: usize, remembered: Remembered) {
+    fn save_context(&mut self, client: usize, test_key: usize, saved: SavedContext) {
         let Some(client) = self.clients.get_mut(client) else { return };
-        let memory = client.memory.entry(place).or_default();
-        memory.push_front(remembered);
-        if memory.len() > NEWEST_MAX + FIRST_MAX {
-            memory.remove(NEWEST_MAX);
+        let contexts = client.contexts.entry(test_key).or_default();
+        contexts.push_front(saved);
+        if contexts.len() > NEWEST_MAX + FIRST_MAX {
+            contexts.remove(NEWEST_MAX);
         }
     }
 
     fn think(&mut self, world: &mut World, client: usize) {
-        let think_us = world.rng.between(500, self.manners.think_ms * 1_000);
+        let think_us = world.rng.between(500, self.profile.think_ms * 1_000);
         world.alarm(think_us, Alarm::Client(client));
     }
 }
@@ -449,7 +455,7 @@ impl Workload {
 /// Picks a machine other than `last` if possible. It may be down.
 ///
 /// In runs with ring changes, it is usually a current member.
-fn whom(world: &mut World, last: usize) -> usize {
+fn pick_machine(world: &mut World, last: usize) -> usize {
     if world.setup.spares > 0 && world.rng.chance(900) {
         let members = world.members();
         let others: Vec<usize> =
@@ -466,9 +472,9 @@ fn forge_if(world: &mut World, is_forged: bool, token: Token, context: Context) 
         return context;
     }
     if world.mutant == Some(Mutant::ForgedContextBelieved) {
-        let secret = &world.declared.secret;
+        let secret = &world.metadata.secret;
         let mut past = context::open(secret, token, &context).unwrap_or_default();
-        world.witness.minted.keys().for_each(|&dot| past.clock.insert(dot, Timestamp(EPOCH_MS)));
+        world.observer.minted.keys().for_each(|&dot| past.clock.insert(dot, Timestamp(EPOCH_MS)));
         return context::seal(secret, token, past).unwrap_or(context);
     }
     let mut bytes = context.as_bytes().to_vec();

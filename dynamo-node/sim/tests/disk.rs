@@ -10,7 +10,7 @@ use dynamo_core::store::{LaneOp, OpKind, Outcome, Sweep, Swept, Ticket};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use dynamo_core::version::context::Past;
+use dynamo_core::version::context::CausalContext;
 use dynamo_sim::disk::{Disk, Stop, Task};
 use dynamo_sim::rng::Rng;
 use shared::id::{BucketId, RequestId};
@@ -20,7 +20,7 @@ use shared::map::ConflictPolicy;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::conflict::Circumstances;
 
-const GIVEN_UP: PartitionId = PartitionId(2);
+const SWEPT: PartitionId = PartitionId(2);
 const ROWS: usize = 12;
 const STEP: usize = 5;
 
@@ -35,8 +35,8 @@ fn arc(partition: PartitionId) -> TokenRange {
 fn record() -> Arc<Record> {
     let write = Write {
         request: RequestId(1),
-        past: Past::default(),
-        twinless: Vec::new(),
+        past: CausalContext::default(),
+        never_retried: Vec::new(),
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
@@ -62,7 +62,7 @@ fn sync(disk: &mut Disk) {
 }
 
 fn step(disk: &mut Disk, rng: &mut Rng, ticket: u64, after: Option<Row>) -> Swept {
-    let sweep = Sweep { partition: GIVEN_UP, arc: arc(GIVEN_UP), after, rows_max: STEP };
+    let sweep = Sweep { partition: SWEPT, arc: arc(SWEPT), after, rows_max: STEP };
     match run(disk, rng, ticket, Task::Sweep(sweep)) {
         Outcome::Swept(swept) => swept,
         other => panic!("{other:?} is no step of a sweep"),
@@ -70,7 +70,7 @@ fn step(disk: &mut Disk, rng: &mut Rng, ticket: u64, after: Option<Row>) -> Swep
 }
 
 #[test]
-fn a_power_cut_keeps_whole_steps_of_a_sweep_and_the_next_one_goes_on() {
+fn sweep_steps_are_atomic_and_resume_after_power_loss() {
     let mut found = BTreeSet::new();
     for seed in 0..64 {
         let (mut disk, mut rng) = (Disk::new(4, None), Rng::new(seed));
@@ -78,8 +78,8 @@ fn a_power_cut_keeps_whole_steps_of_a_sweep_and_the_next_one_goes_on() {
         let (mut given_up, mut kept) = (0, 0);
         for (ticket, row) in (0..).zip(rows) {
             let partition = partitions().of(row.token());
-            *(if partition == GIVEN_UP { &mut given_up } else { &mut kept }) += 1;
-            let kind = OpKind::Merge { record: record(), stamped: 0 };
+            *(if partition == SWEPT { &mut given_up } else { &mut kept }) += 1;
+            let kind = OpKind::Merge { record: record(), purge_epoch: 0 };
             let op = LaneOp { row, partition, arc: arc(partition), durability: Durability::Synced, kind };
             run(&mut disk, &mut rng, ticket, Task::Run(op));
             if given_up == ROWS {

@@ -41,11 +41,11 @@ const THREADS: usize = 2;
 
 /// Returns an error message if the mutant escapes, or if its runs also fail without it.
 #[expect(clippy::print_stderr, reason = "shows how to update `CAUGHT_BY`")]
-fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
+fn test_mutant(mutant: Mutant, expected_checks: &[Check]) -> Option<String> {
     let first = CAUGHT_BY.iter().find(|(caught, _)| *caught == mutant).map_or(0, |&(_, seed)| seed);
     let catches = |seed: &u64| {
         let report = run(Options::for_mutant(*seed, mutant), Trace::default());
-        report.violations.iter().any(|violation| meant.contains(&violation.check))
+        report.violations.iter().any(|violation| expected_checks.contains(&violation.check))
     };
     let Some(seed) = (first..SEEDS_MAX).chain(0..first).find(catches) else {
         return Some("it is not caught".to_owned());
@@ -63,19 +63,40 @@ fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
 }
 
 #[test]
-fn every_mutant_is_caught_by_a_check_that_is_meant_for_it_and_that_passes_without_it() {
+fn every_mutant_is_caught_by_its_intended_check() {
     // Use a shared work queue, since some mutants take a thousand times as long as others.
     let next = AtomicUsize::new(0);
-    let judge_some = || {
-        let mut wrongs = Vec::new();
-        while let Some((mutant, name, meant)) = Mutant::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
-            wrongs.extend(judge(*mutant, meant).map(|wrong| format!("{name}: {wrong}")));
+    let test_mutants = || {
+        let mut errors = Vec::new();
+        while let Some((mutant, name, expected_checks)) =
+            Mutant::ALL.get(next.fetch_add(1, Ordering::Relaxed))
+        {
+            errors.extend(test_mutant(*mutant, expected_checks).map(|wrong| format!("{name}: {wrong}")));
         }
-        wrongs
+        errors
     };
-    let wrongs: Vec<String> = thread::scope(|scope| {
-        let judges: Vec<_> = (0..THREADS).map(|_| scope.spawn(judge_some)).collect();
-        judges.into_iter().flat_map(|judge| judge.join().unwrap()).collect()
+    let errors: Vec<String> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..THREADS).map(|_| scope.spawn(test_mutants)).collect();
+        workers.into_iter().flat_map(|test_mutant| test_mutant.join().unwrap()).collect()
     });
-    assert!(wrongs.is_empty(), "{}", wrongs.join("\n"));
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+/// Whether Cargo enables the core's `flaws` feature when it builds these packages.
+fn is_built_with_flaws(packages: &[&str]) -> bool {
+    let output = std::process::Command::new(env!("CARGO"))
+        .args(["tree", "--frozen", "--edges=no-dev", "--prefix=none", "--format={lib} {f}"])
+        .args(packages.iter().flat_map(|package| ["--package", package]))
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .expect("cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let tree = String::from_utf8_lossy(&output.stdout);
+    tree.lines().any(|line| line.starts_with("dynamo_core ") && line.contains("flaws"))
+}
+
+#[test]
+fn the_programs_are_built_without_flaws() {
+    assert!(is_built_with_flaws(&["dynamo-sim"]));
+    assert!(!is_built_with_flaws(&["dynamo-node", "dynamo-ctl", "dynamo-top"]));
 }

@@ -6,11 +6,11 @@ use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::mutant::Mutant;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use dynamo_sim::story::Wish;
 use dynamo_sim::wan::Wan;
 use shared::quorum::Quorum;
-use shared::wire::admin::Admin;
+use shared::wire::control::Command;
 use shared::wire::plan::Change;
 
 /// A cluster with majority quorums, whose N will take these values.
@@ -27,19 +27,19 @@ fn assert_readable(t: &mut Cluster, number: usize) {
     for key in keys() {
         assert_eq!(t.node(number).get(&key), [key.as_str()]);
     }
-    assert_eq!(t.world.broken, []);
+    assert_eq!(t.world.pending_violations, []);
 }
 
 #[test]
 fn one_node_grows_to_three_replicas_and_then_survives_the_loss_of_its_disk() {
-    let mut t = Cluster::made_of(Setup { spares: 2, ..setup(1, [1, 3]) });
+    let mut t = Cluster::with_setup(Setup { spares: 2, ..setup(1, [1, 3]) });
     assert_eq!(t.puts(1, &keys()), keys().len());
     let joins = ["n2", "n3"].map(|node| Change::Join { node: name(node), weight: 1, zone: None });
     let operation = t.change_replicas(1, 3, joins.to_vec()).unwrap();
-    assert!(t.ends(operation));
-    assert_eq!(t.world.in_force().quorum, Quorum::DEFAULT);
+    assert!(t.await_operation(operation));
+    assert_eq!(t.world.current_state().quorum, Quorum::DEFAULT);
     t.node(1).wipe();
-    t.pass(3_000);
+    t.advance(3_000);
     assert_readable(&mut t, 2);
 }
 
@@ -49,17 +49,17 @@ fn shrink_past_a_write(mutant: Option<Mutant>) -> Vec<String> {
     setup.config.repair_interval_ms = 3_600_000;
     let mut t = Cluster::with_mutant(setup, mutant);
     t.node(1).put("cart", "milk");
-    t.pass(1_000);
-    t.admin(1, Admin::Pause { pause: true }).unwrap();
+    t.advance(1_000);
+    t.admin(1, Command::Pause { pause: true }).unwrap();
     t.change_replicas(1, 3, Vec::new()).unwrap();
-    let state = t.world.in_force();
+    let state = t.world.current_state();
     let partition = state.partitions.of(t.row("cart").token());
     let next = &state.transition.as_ref().unwrap().moves.get(&partition).unwrap().next;
     let stayers: Vec<usize> =
         next.iter().skip(1).map(|&node| t.world.position_of(node).unwrap() + 1).collect();
-    stayers.iter().for_each(|&number| t.node(number).never_had("cart"));
-    t.admin(1, Admin::Pause { pause: false }).unwrap();
-    assert!(t.until(|t| t.world.in_force().placed(partition).readers().len() == 3));
+    stayers.iter().for_each(|&number| t.node(number).erase_record("cart"));
+    t.admin(1, Command::Pause { pause: false }).unwrap();
+    assert!(t.until(|t| t.world.current_state().placed(partition).readers().len() == 3));
     stayers.into_iter().flat_map(|number| t.node(number).holds("cart")).collect()
 }
 
@@ -73,11 +73,11 @@ fn owners_that_stay_catch_up_before_a_shorter_list_serves_reads() {
 fn two_owners_suffice_while_growing(mutant: Option<Mutant>) -> bool {
     let mut t = Cluster::with_mutant(setup(5, [3, 5]), mutant);
     let pair: Vec<usize> = t.owners("cart").into_iter().take(2).collect();
-    t.hold(|_, _, body| matches!(body, Body::Compare(_)));
+    t.hold(|_, _, body| matches!(body, Body::AntiEntropy(_)));
     t.change_replicas(1, 5, Vec::new()).unwrap();
-    t.pass(2_000);
+    t.advance(2_000);
     t.split(&pair);
-    let strict = Wish { strict: Some(true), ..Wish::default() };
+    let strict = RequestOptions { strict: Some(true), ..RequestOptions::default() };
     t.node(*pair.first().unwrap()).write("cart", Some("milk"), strict).is_ok()
 }
 
@@ -89,24 +89,24 @@ fn a_write_needs_the_quorum_of_the_longer_list_too() {
 
 #[test]
 fn a_plan_with_nothing_staged_repairs_the_mixed_lists_of_a_cancellation() {
-    let mut t = Cluster::made_of(setup(5, [5, 3]));
+    let mut t = Cluster::with_setup(setup(5, [5, 3]));
     assert_eq!(t.puts(1, &keys()), keys().len());
     t.limit(1, 1);
     let operation = t.change_replicas(1, 3, Vec::new()).unwrap();
-    assert!(t.until(|t| t.world.in_force().ring.lists().iter().any(|list| list.len() == 3)));
+    assert!(t.until(|t| t.world.current_state().ring.lists().iter().any(|list| list.len() == 3)));
     t.node(5).stop();
-    t.pass(3_000);
-    t.admin(1, Admin::Cancel { operation }).unwrap();
-    assert!(t.ends(operation));
+    t.advance(3_000);
+    t.admin(1, Command::Cancel { operation }).unwrap();
+    assert!(t.await_operation(operation));
     assert!(t.world.has_mixed_factors());
     assert_readable(&mut t, 2);
 
     t.heal();
     t.settle();
     let operation = t.commit_staged(1, false).unwrap();
-    assert!(t.ends(operation));
+    assert!(t.await_operation(operation));
     assert!(!t.world.has_mixed_factors());
-    assert_eq!(t.world.in_force().quorum.n(), 5);
+    assert_eq!(t.world.current_state().quorum.n(), 5);
     assert_readable(&mut t, 5);
     assert_eq!(t.differences(), None);
 }
@@ -114,14 +114,14 @@ fn a_plan_with_nothing_staged_repairs_the_mixed_lists_of_a_cancellation() {
 /// Six nodes in three zones that are 40 ms apart. Nodes 3 and 6 are the last zone.
 fn three_zones() -> Cluster {
     let wan = Some(Wan { latencies_us: [40_000; 3], bytes_per_second: 1_250_000 });
-    Cluster::made_of(Setup { zones: 3, wan, ..Setup::of(6) })
+    Cluster::with_setup(Setup { zones: 3, wan, ..Setup::of(6) })
 }
 
 #[test]
 fn two_zones_serve_without_the_third_and_a_write_takes_one_round_trip() {
     let mut t = three_zones();
     t.world.cut_off(2);
-    t.pass(4_000);
+    t.advance(4_000);
     for key in keys() {
         let began_ms = t.now_ms();
         t.node(1).put(&key, &key);

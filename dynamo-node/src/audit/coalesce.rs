@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_refusals_are_a_line_and_a_number() {
+    fn repeated_refusals_are_coalesced() {
         let (mut coalescer, now) = (Coalescer::default(), Instant::now());
         assert_eq!(coalescer.deadline(), None);
         let first = coalescer.note(refusal(1, "expired"), now).unwrap();
@@ -147,12 +147,12 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_refusals_that_differ_is_bounded_and_none_is_forgotten() {
+    fn distinct_refusals_are_bounded_but_all_counted() {
         let (mut coalescer, now) = (Coalescer::default(), Instant::now());
-        let at_once = (0..10_000).filter_map(|n| coalescer.note(refusal(1, &n.to_string()), now)).count();
+        let immediate = (0..10_000).filter_map(|n| coalescer.note(refusal(1, &n.to_string()), now)).count();
         coalescer.note_others(5, now);
         let lines = coalescer.due(now + WINDOW);
-        assert_eq!((at_once, lines.len()), (KINDS_MAX, 1));
+        assert_eq!((immediate, lines.len()), (KINDS_MAX, 1));
         assert_eq!(lines[0].times, Some(10_005 - KINDS_MAX as u64));
     }
 }

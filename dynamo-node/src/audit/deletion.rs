@@ -3,11 +3,10 @@
 use serde_json::json;
 use shared::id::Name;
 use shared::wire::audit::{AuditKind, MassDeletion};
-use tokio::sync::oneshot;
 
-use super::events::{clipped, of_caller};
+use super::events::{of_caller, truncated};
 use super::writer::{COALESCED, Job};
-use super::{Asked, AuditError, Auditor, Caller, Event};
+use super::{AuditError, Auditor, Caller, Event, PendingEntry};
 
 impl Auditor {
     /// Records a deletion that a tool is about to make.
@@ -17,7 +16,7 @@ impl Auditor {
         deletion: &MassDeletion,
     ) -> Result<(), AuditError> {
         let MassDeletion { bucket, prefix, keys, .. } = deletion;
-        let prefix = prefix.as_ref().map(|prefix| clipped(prefix.to_string()));
+        let prefix = prefix.as_ref().map(|prefix| truncated(prefix.to_string()));
         let selection =
             prefix.as_ref().map_or_else(|| "list".to_owned(), |prefix| format!("prefix `{prefix}`"));
         let what = format!("delete {} from bucket {bucket} by {selection}", count(*keys));
@@ -32,38 +31,32 @@ impl Auditor {
         caller: &Caller,
         command: &str,
         bucket: &Name,
-    ) -> Option<Asked> {
+    ) -> Option<PendingEntry> {
         let what = format!("delete all keys from bucket {bucket} ({command})");
         let request = json!({ "flush": { "bucket": bucket, "command": command } });
         let event = Event { request: Some(request), ..of_caller(AuditKind::Asked, what, caller) };
         let sequence = self.write_deletion(bucket, event.clone()).await.ok()?;
-        (sequence != COALESCED).then(|| Asked { sequence, event: Box::new(event) })
+        (sequence != COALESCED).then(|| PendingEntry { sequence, event: Box::new(event) })
     }
 
-    pub(crate) async fn flush_ended(&self, asked: Asked, deleted: u64, error: Option<&str>) {
+    pub(crate) async fn flush_ended(&self, pending: PendingEntry, deleted: u64, error: Option<&str>) {
         let (outcome, detail) = match error {
             None => ("done", format!("{} deleted", count(deleted))),
             Some(error) => ("incomplete", format!("at least {} deleted: {error}", count(deleted))),
         };
         let event = Event {
             kind: AuditKind::Answered,
-            of: Some(asked.sequence),
+            of: Some(pending.sequence),
             outcome: Some(outcome.to_owned()),
             detail: Some(detail),
-            ..*asked.event
+            ..*pending.event
         };
-        let (written, when_written) = oneshot::channel();
-        self.write(event, move |result| drop(written.send(result)));
         // The writer logs a failure.
-        let _ = when_written.await;
+        _ = self.sync(|done| Job::Write { event: Box::new(event), done }).await;
     }
 
     async fn write_deletion(&self, bucket: &Name, event: Event) -> Result<u64, AuditError> {
-        let (written, when_written) = oneshot::channel();
-        let done = Box::new(move |result| drop(written.send(result)));
-        // A job that cannot be sent closes the channel.
-        drop(self.jobs.send(Job::Deletion { bucket: bucket.clone(), event: Box::new(event), done }));
-        when_written.await.unwrap_or_else(|_| Err(AuditError("the writer thread has exited".into())))
+        self.sync(|done| Job::Deletion { bucket: bucket.clone(), event: Box::new(event), done }).await
     }
 }
 

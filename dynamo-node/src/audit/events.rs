@@ -1,19 +1,18 @@
 //! Builds audit events from admin requests, their results, refusals and notes.
 
 use dynamo_core::state::ClusterState;
-use shared::error::Failure;
-use shared::id::Name;
-use shared::wire::admin::{Admin, AdminResult, Done};
+use shared::id::{Boot, Name};
+use shared::wire::admin::{AdminResult, Done};
 use shared::wire::audit::AuditKind;
-use shared::wire::control::{AdminRequest, Received};
+use shared::wire::control::Command;
 
-use super::{Asked, Caller, Event, Refusal, describe};
+use super::{Caller, Event, PendingEntry, Refusal, describe};
 
 /// A larger request is logged as text only, without JSON. Thousands of staged changes fit.
 const REQUEST_BYTES_MAX: usize = 128 * 1024;
 
 /// Longest description of a request, in characters.
-const WORDS_MAX: usize = 2048;
+const DESCRIPTION_CHARS_MAX: usize = 2048;
 
 fn event(kind: AuditKind, what: String) -> Event {
     Event {
@@ -38,58 +37,53 @@ pub(super) fn of_caller(kind: AuditKind, what: String, caller: &Caller) -> Event
 }
 
 /// An informational event with no caller.
-pub(super) fn note(words: String) -> Event {
-    event(AuditKind::Note, words)
+pub(super) fn note(message: String) -> Event {
+    event(AuditKind::Note, message)
 }
 
-/// An informational event reported by a caller.
-pub(super) fn note_by(caller: &Caller, what: String) -> Event {
-    of_caller(AuditKind::Note, what, caller)
+/// Release 0.3 of dynamo-top reads the boot number from the text.
+pub(super) fn started(boot: Boot) -> Event {
+    let text = format!("node started (boot {boot}, version {})", env!("CARGO_PKG_VERSION"));
+    Event { request: Some(serde_json::json!({ "boot": boot.0 })), ..note(text) }
 }
 
 /// The event logged before an admin request runs.
-pub(super) fn asked(
+pub(super) fn request(
     caller: &Caller,
-    admin: &AdminRequest,
+    command: &Command,
     state_before: u64,
     state: Option<&ClusterState>,
 ) -> Event {
-    let (what, request) = match admin {
-        Received::Base(Admin::DeleteBucket { bucket }) => {
-            describe::delete_bucket(*bucket, state.and_then(|state| Some(&state.buckets.get(bucket)?.name)))
-        }
-        Received::Base(admin) => (describe::text(admin), describe::json(admin)),
-        Received::Extension(command) => describe::command(command),
-    };
+    let (what, request) = describe::command(command, state);
     Event {
         request: Some(request).filter(|request| request.to_string().len() <= REQUEST_BYTES_MAX),
         state_before: Some(state_before),
-        ..of_caller(AuditKind::Asked, clipped(what), caller)
+        ..of_caller(AuditKind::Asked, truncated(what), caller)
     }
 }
 
-pub(super) fn clipped(mut words: String) -> String {
-    if let Some((end, _)) = words.char_indices().nth(WORDS_MAX) {
-        words.truncate(end);
-        words.push_str(" ...");
+pub(super) fn truncated(mut message: String) -> String {
+    if let Some((end, _)) = message.char_indices().nth(DESCRIPTION_CHARS_MAX) {
+        message.truncate(end);
+        message.push_str(" ...");
     }
-    words
+    message
 }
 
 /// The event for the result of an admin request.
-pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> Event {
+pub(super) fn result(pending: PendingEntry, result: &AdminResult, state_after: u64) -> Event {
     let (outcome, detail, version) = match result {
         Ok(done) => ("done", done_text(done), version_of(done)),
-        Err(failure) => (Failure::code(failure), failure.to_string(), 0),
+        Err(failure) => (failure.code(), failure.to_string(), 0),
     };
     Event {
         kind: AuditKind::Answered,
-        of: Some(asked.sequence),
+        of: Some(pending.sequence),
         // If another member made the change, this node may not have the new version yet.
         state_after: Some(state_after.max(version)),
         outcome: Some(outcome.to_owned()),
         detail: Some(detail),
-        ..*asked.event
+        ..*pending.event
     }
 }
 
@@ -107,10 +101,10 @@ pub(super) fn refused(refusal: Refusal, from: String, times: Option<u64>) -> Eve
 
 /// The event for refusals that were only counted.
 pub(super) fn refused_many(times: u64) -> Event {
-    let words = "too many to record individually".to_owned();
+    let message = "too many to record individually".to_owned();
     Event {
         outcome: Some("refused".to_owned()),
-        detail: Some(words),
+        detail: Some(message),
         times: Some(times),
         ..event(AuditKind::Refused, "other connections and requests".to_owned())
     }
@@ -137,11 +131,10 @@ fn version_of(done: &Done) -> u64 {
 }
 
 fn done_text(done: &Done) -> String {
-    let numbers = |numbers: &[u64]| numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     match done {
         Done::Initialised { .. } => "cluster created".to_owned(),
-        Done::Staged { numbers: staged, .. } => format!("staged as {}", numbers(staged)),
-        Done::Cleared { numbers: cleared, .. } => format!("cleared {}", numbers(cleared)),
+        Done::Staged { numbers, .. } => format!("staged as {}", describe::list(numbers)),
+        Done::Cleared { numbers, .. } => format!("cleared {}", describe::list(numbers)),
         Done::Committed { operation, .. } => format!("committed as operation {operation}"),
         Done::Cancelling { .. } => "cancellation started".to_owned(),
         Done::Set { .. } => "applied".to_owned(),

@@ -23,7 +23,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How much of a file's tail is read to find its last line. Lines are far shorter.
-const END_BYTES: u64 = 1024 * 1024;
+const TAIL_BYTES: u64 = 1024 * 1024;
 
 /// The audit log's directory and rotation size.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub(super) struct Files {
 
 /// The active file, locked and recovered.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct ActiveFile {
     pub(super) file: File,
     /// The length in bytes, which covers only complete lines.
     pub(super) length: u64,
@@ -49,18 +49,18 @@ impl Files {
         Self { dir, bytes_max }
     }
 
-    pub(super) fn newest(&self) -> PathBuf {
+    pub(super) fn active(&self) -> PathBuf {
         self.dir.join("audit.jsonl")
     }
 
-    fn numbered(&self, number: u64) -> PathBuf {
+    fn rotated(&self, number: u64) -> PathBuf {
         self.dir.join(format!("audit.{number:06}.jsonl"))
     }
 
     /// The rotated files and the active file, oldest first.
     pub(super) fn in_order(&self) -> io::Result<Vec<PathBuf>> {
         let numbers = self.numbers()?;
-        Ok(numbers.into_iter().map(|number| self.numbered(number)).chain([self.newest()]).collect())
+        Ok(numbers.into_iter().map(|number| self.rotated(number)).chain([self.active()]).collect())
     }
 
     /// The numbers of the rotated files, in ascending order.
@@ -76,8 +76,8 @@ impl Files {
     }
 
     /// Opens the active file, quarantines a torn last line, and verifies the hash chain.
-    pub(super) fn open(&self) -> io::Result<Found> {
-        let mut file = self.open_newest()?;
+    pub(super) fn open(&self) -> io::Result<ActiveFile> {
+        let mut file = self.open_active()?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
         let mut chain = self.chain_before()?;
@@ -86,40 +86,40 @@ impl Files {
         let (lines, torn) = bytes.split_at_checked(whole).unwrap_or((&bytes, &[]));
         let breaks: Vec<_> = lines_of(lines).filter_map(|line| chain.follow(line).err()).collect();
         if !torn.is_empty() {
-            let aside = self.quarantine(torn, chain.sequence() + 1)?;
+            let moved_to = self.quarantine(torn, chain.sequence() + 1)?;
             file.set_len(whole as u64)?;
             file.sync_all()?;
             let bytes = torn.len();
             findings.push(format!(
-                "the last line was truncated, probably by a crash; its {bytes} bytes were moved to {aside}"
+                "the last line was truncated, probably by a crash; its {bytes} bytes were moved to {moved_to}"
             ));
         }
         if let Some(first) = breaks.first() {
-            let aside = self.number_newest()?;
-            file = self.open_newest()?;
+            let moved_to = self.rotate_active()?;
+            file = self.open_active()?;
             let more = match breaks.len() - 1 {
                 0 => String::new(),
                 more => format!(" (and {more} more breaks)"),
             };
             findings
-                .push(format!("the hash chain is broken: {first}{more}; the file was renamed to {aside}"));
+                .push(format!("the hash chain is broken: {first}{more}; the file was renamed to {moved_to}"));
         }
         let length = file.metadata()?.len();
-        Ok(Found { file, length, chain, findings })
+        Ok(ActiveFile { file, length, chain, findings })
     }
 
     /// Renames the active file to the next number, and returns its new name.
-    pub(super) fn number_newest(&self) -> io::Result<String> {
+    pub(super) fn rotate_active(&self) -> io::Result<String> {
         let number = self.numbers()?.last().map_or(1, |last| last + 1);
-        let numbered = self.numbered(number);
-        fs::rename(self.newest(), &numbered)?;
+        let rotated = self.rotated(number);
+        fs::rename(self.active(), &rotated)?;
         self.sync_dir()?;
-        Ok(numbered.display().to_string())
+        Ok(rotated.display().to_string())
     }
 
     /// Opens or creates the active file for appending, with an exclusive lock.
-    pub(super) fn open_newest(&self) -> io::Result<File> {
-        let path = self.newest();
+    pub(super) fn open_active(&self) -> io::Result<File> {
+        let path = self.active();
         let is_new = !path.exists();
         let file = OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(&path)?;
         let deadline = Instant::now() + LOCK_TIMEOUT;
@@ -144,9 +144,9 @@ impl Files {
     fn chain_before(&self) -> io::Result<Chain> {
         let mut chain = Chain::default();
         if let Some(&last) = self.numbers()?.last() {
-            let mut file = File::open(self.numbered(last))?;
+            let mut file = File::open(self.rotated(last))?;
             let length = file.metadata()?.len();
-            file.seek(SeekFrom::Start(length.saturating_sub(END_BYTES)))?;
+            file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
             let mut end = Vec::new();
             file.read_to_end(&mut end)?;
             // Any corruption in this file was reported while it was active.

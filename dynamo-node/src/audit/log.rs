@@ -2,40 +2,42 @@
 
 use std::io::{self, Write};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use shared::wire::audit::{AuditEntry, Chain};
 
-use super::files::{Files, Found};
+use super::files::{ActiveFile, Files};
 use super::{Event, events};
 
 /// Appends to the audit log. After an error, it runs recovery again before the next write.
 #[derive(Debug)]
 pub(super) struct Log {
     files: Arc<Files>,
-    found: Option<Found>,
+    active_file: Option<ActiveFile>,
 }
 
 impl Log {
     /// The files are opened on the first append.
     pub(super) fn new(files: Arc<Files>) -> Self {
-        Self { files, found: None }
+        Self { files, active_file: None }
     }
 
     /// Appends and syncs the events, and returns their sequence numbers. On error, none of them is kept.
     pub(super) fn append(&mut self, events: Vec<Event>) -> io::Result<Vec<u64>> {
-        if self.found.is_none() {
+        if self.active_file.is_none() {
             self.reopen()?;
         }
-        self.rotate()?;
+        if let Some(full) = self.active_file.take_if(|active| active.length >= self.files.bytes_max) {
+            self.files.rotate_active()?;
+            self.active_file = Some(ActiveFile { file: self.files.open_active()?, length: 0, ..full });
+        }
         self.write(events)
     }
 
     /// Runs recovery, and reports corruption in both the node's log and the audit log.
     pub(super) fn reopen(&mut self) -> io::Result<()> {
-        let mut found = self.files.open()?;
-        let findings = std::mem::take(&mut found.findings);
-        self.found = Some(found);
+        let mut active_file = self.files.open()?;
+        let findings = std::mem::take(&mut active_file.findings);
+        self.active_file = Some(active_file);
         for finding in &findings {
             tracing::error!(finding, "audit log corruption detected");
         }
@@ -43,29 +45,19 @@ impl Log {
         if notes.is_empty() { Ok(()) } else { self.write(notes).map(drop) }
     }
 
-    fn rotate(&mut self) -> io::Result<()> {
-        let Some(found) = self.found.take() else { return Ok(()) };
-        if found.length < self.files.bytes_max {
-            self.found = Some(found);
-            return Ok(());
-        }
-        self.files.number_newest()?;
-        let file = self.files.open_newest()?;
-        self.found = Some(Found { file, length: 0, ..found });
-        Ok(())
-    }
-
     fn write(&mut self, events: Vec<Event>) -> io::Result<Vec<u64>> {
-        let Some(mut found) = self.found.take() else { return Err(io::Error::other("the file is not open")) };
-        let (text, numbers) = lines(&mut found.chain, events)?;
-        let written = found.file.write_all(&text).and_then(|()| found.file.sync_data());
+        let Some(mut active_file) = self.active_file.take() else {
+            return Err(io::Error::other("the file is not open"));
+        };
+        let (text, numbers) = lines(&mut active_file.chain, events)?;
+        let written = active_file.file.write_all(&text).and_then(|()| active_file.file.sync_data());
         if let Err(error) = written {
             // Roll back a partial write. If that fails too, the next recovery quarantines the torn line.
-            let _ = found.file.set_len(found.length);
+            let _ = active_file.file.set_len(active_file.length);
             return Err(error);
         }
-        found.length += text.len() as u64;
-        self.found = Some(found);
+        active_file.length += text.len() as u64;
+        self.active_file = Some(active_file);
         Ok(numbers)
     }
 }
@@ -73,8 +65,7 @@ impl Log {
 /// Encodes the events as newline-terminated lines, and returns them with their sequence numbers.
 fn lines(chain: &mut Chain, events: Vec<Event>) -> io::Result<(Vec<u8>, Vec<u64>)> {
     let (mut text, mut numbers) = (Vec::new(), Vec::new());
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let at_ms = u64::try_from(wall.as_millis()).unwrap_or(u64::MAX);
+    let at_ms = crate::clocks::wall().0;
     for event in events {
         let sequence = chain.sequence() + 1;
         let entry =

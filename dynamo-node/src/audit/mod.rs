@@ -32,10 +32,11 @@ use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
 use dynamo_core::state::ClusterState;
-use dynamo_transport::Identity;
+use dynamo_transport::{Connection, Identity};
+use shared::id::Boot;
 use shared::wire::admin::AdminResult;
-use shared::wire::audit::{AuditEvent, AuditLine};
-use shared::wire::control::AdminRequest;
+use shared::wire::audit::{AuditEvent, AuditKind, AuditLine};
+use shared::wire::control::Command;
 use tokio::sync::oneshot;
 
 use files::Files;
@@ -61,6 +62,10 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    pub(crate) fn of(connection: &Connection) -> Self {
+        Self::new(Some(connection.identity()), connection.remote_addr())
+    }
+
     pub(crate) fn new(identity: Option<&Identity>, from: SocketAddr) -> Self {
         Self { known: identity.map(|identity| (identity.to_string(), identity.serial.clone())), from }
     }
@@ -68,7 +73,7 @@ impl Caller {
 
 /// A logged request whose result has not been logged yet.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Asked {
+pub(crate) struct PendingEntry {
     sequence: u64,
     event: Box<Event>,
 }
@@ -109,12 +114,12 @@ struct Backlog {
 }
 
 impl Audit {
-    /// Opens the audit log in `dir`, verifies the active file, and logs the `start` message. Blocks on the
+    /// Opens the audit log in `dir`, verifies the active file, and logs the node's start. Blocks on the
     /// disk.
-    pub(crate) fn open(dir: &Path, start: &str) -> io::Result<Self> {
+    pub(crate) fn open(dir: &Path, boot: Boot) -> io::Result<Self> {
         let files = Arc::new(Files::new(dir.to_owned(), files::FILE_BYTES_MAX));
         let mut log = Log::new(Arc::clone(&files));
-        match log.append(vec![events::note(start.to_owned())]) {
+        match log.append(vec![events::started(boot)]) {
             Err(error) if is_full(&error) => {
                 // Start anyway, so that data can be read and space freed. Admin changes are refused until
                 // then.
@@ -125,7 +130,7 @@ impl Audit {
         let (jobs, inbox) = mpsc::channel();
         let backlog = Arc::<Backlog>::default();
         let writer = AuditWriter::new(log, inbox, Arc::clone(&backlog));
-        let writer = std::thread::Builder::new().name("audit".into()).spawn(move || writer.keep())?;
+        let writer = std::thread::Builder::new().name("audit".into()).spawn(move || writer.run())?;
         Ok(Self { auditor: Auditor { jobs, backlog, files }, writer })
     }
 
@@ -149,31 +154,27 @@ fn is_full(error: &io::Error) -> bool {
 
 impl Auditor {
     /// Logs an admin request, and returns once the entry is synced.
-    pub(crate) async fn asked(
+    pub(crate) async fn log_request(
         &self,
         caller: &Caller,
-        admin: &AdminRequest,
+        command: &Command,
         state_before: u64,
         state: Option<&ClusterState>,
-    ) -> Result<Asked, AuditError> {
-        let event = events::asked(caller, admin, state_before, state);
-        let (written, when_written) = oneshot::channel();
-        // The caller may have been cancelled.
-        self.write(event.clone(), move |sequence| drop(written.send(sequence)));
-        let sequence =
-            when_written.await.unwrap_or_else(|_| Err(AuditError("the writer thread has exited".into())))?;
-        Ok(Asked { sequence, event: Box::new(event) })
+    ) -> Result<PendingEntry, AuditError> {
+        let event = events::request(caller, command, state_before, state);
+        let sequence = self.sync(|done| Job::Write { event: Box::new(event.clone()), done }).await?;
+        Ok(PendingEntry { sequence, event: Box::new(event) })
     }
 
     /// Logs the result of an admin request. Calls `then` once the entry is synced or the write has failed.
-    pub(crate) fn answered(
+    pub(crate) fn log_result(
         &self,
-        asked: Asked,
+        pending: PendingEntry,
         result: &AdminResult,
         state_after: u64,
         then: impl FnOnce() + Send + 'static,
     ) {
-        self.write(events::answered(asked, result, state_after), move |written| {
+        self.write(events::result(pending, result, state_after), move |written| {
             if let Err(error) = written {
                 // The change is already applied, so the administrator still gets the response.
                 tracing::error!(%error, "administrative change applied, but its result is missing from the audit log");
@@ -183,20 +184,20 @@ impl Auditor {
     }
 
     /// Logs an informational event without blocking.
-    pub(crate) fn note(&self, words: String) {
-        self.write(events::note(words), drop);
+    pub(crate) fn note(&self, message: String) {
+        self.write(events::note(message), drop);
     }
 
     /// Logs an event reported by a caller. `then` runs on the writer thread, and may block.
     pub(crate) fn note_by(&self, caller: &Caller, what: String, then: impl FnOnce() + Send + 'static) {
-        self.write(events::note_by(caller, what), move |_| then());
+        self.write(events::of_caller(AuditKind::Note, what, caller), move |_| then());
     }
 
     /// Records a refusal without blocking. Repeats are coalesced.
     pub(crate) fn refused(&self, refusal: Refusal) {
         if self.backlog.waiting.fetch_add(1, Relaxed) >= REFUSALS_WAITING_MAX {
             self.backlog.waiting.fetch_sub(1, Relaxed);
-            self.uncounted(1);
+            self.count_dropped(1);
             return;
         }
         // The writer thread exits only at shutdown.
@@ -204,16 +205,23 @@ impl Auditor {
     }
 
     /// Counts refusals whose details were dropped.
-    pub(crate) fn uncounted(&self, count: u64) {
+    pub(crate) fn count_dropped(&self, count: u64) {
         self.backlog.lost.fetch_add(count, Relaxed);
         let _ = self.jobs.send(Job::Lost);
     }
 
-    /// Reads up to `limit` lines after sequence number `after`, within the size limit of a response.
-    pub(crate) async fn read(&self, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
-        let files = Arc::clone(&self.files);
-        let read = tokio::task::spawn_blocking(move || pages::page(&files, after, limit));
-        read.await.map_err(io::Error::other)?
+    /// Reads up to `limit` lines after sequence number `after`, within the size limit of a response. Blocks on
+    /// the disk.
+    pub(crate) fn read(&self, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
+        pages::page(&self.files, after, limit)
+    }
+
+    /// Submits a job, and returns its entry's sequence number once that is synced.
+    async fn sync(&self, job: impl FnOnce(writer::Done) -> Job) -> Result<u64, AuditError> {
+        let (written, receiver) = oneshot::channel();
+        // A job that cannot be sent closes the channel.
+        drop(self.jobs.send(job(Box::new(move |result| drop(written.send(result))))));
+        receiver.await.unwrap_or_else(|_| Err(AuditError("the writer thread has exited".into())))
     }
 
     fn write(&self, event: Event, done: impl FnOnce(Result<u64, AuditError>) + Send + 'static) {

@@ -31,7 +31,7 @@ fn read(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
     let (mut page, mut bytes) = (Vec::new(), 0);
     let mut sequence = 0;
     for path in relevant(files, after)? {
-        for line in lines_of(&whole_lines(&path)?) {
+        for line in lines_of(&complete_lines(&path)?) {
             sequence = sequence_of(line).unwrap_or(sequence);
             if sequence <= after {
                 continue;
@@ -51,7 +51,7 @@ fn read(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
 fn relevant(files: &Files, after: u64) -> io::Result<Vec<PathBuf>> {
     let mut relevant = Vec::new();
     for path in files.in_order()?.into_iter().rev() {
-        let first = whole_lines(&path)?;
+        let first = complete_lines(&path)?;
         let first = lines_of(&first).find_map(sequence_of);
         relevant.push(path);
         if first.is_some_and(|first| first <= after.saturating_add(1)) {
@@ -63,7 +63,7 @@ fn relevant(files: &Files, after: u64) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Reads a file, omitting a last line that is still being written.
-fn whole_lines(path: &Path) -> io::Result<Vec<u8>> {
+fn complete_lines(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = match fs::read(path) {
         Ok(bytes) => bytes,
         // The file is being rotated.

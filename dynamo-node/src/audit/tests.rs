@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::mpsc::channel;
 
 use shared::error::Failure;
-use shared::wire::admin::{Admin, Done};
+use shared::wire::admin::Done;
 use shared::wire::audit::{AuditEntry, AuditKind, Chain};
 use tempfile::TempDir;
 
@@ -25,8 +25,8 @@ impl Fixture {
         Arc::new(Files::new(self.home.path().to_owned(), bytes_max))
     }
 
-    fn newest(&self) -> PathBuf {
-        self.files(0).newest()
+    fn active(&self) -> PathBuf {
+        self.files(0).active()
     }
 
     /// Opens the log, appends the notes, and closes it.
@@ -47,8 +47,8 @@ impl Fixture {
     fn read(&self) -> (Vec<String>, bool) {
         let mut chain = Chain::default();
         let lines = pages::page(&self.files(0), 0, 1000).unwrap();
-        let holds = lines.iter().all(|line| chain.follow(line.text.as_bytes()).is_ok());
-        (self.entries().into_iter().map(|entry| entry.event.what).collect(), holds)
+        let is_intact = lines.iter().all(|line| chain.follow(line.text.as_bytes()).is_ok());
+        (self.entries().into_iter().map(|entry| entry.event.what).collect(), is_intact)
     }
 }
 
@@ -57,30 +57,30 @@ fn caller() -> Caller {
 }
 
 #[test]
-fn lines_are_numbered_chained_and_their_owners_only() {
+fn log_is_sequenced_chained_and_private() {
     let fixture = Fixture::new();
     fixture.write(&["one", "two"]);
     fixture.write(&["three"]);
-    let (notes, holds) = fixture.read();
+    let (notes, is_intact) = fixture.read();
     assert_eq!(notes, ["one", "two", "three"]);
-    assert!(holds);
+    assert!(is_intact);
     let numbers: Vec<_> = fixture.entries().iter().map(|entry| entry.sequence).collect();
     assert_eq!(numbers, [1, 2, 3]);
-    assert_eq!(fs::metadata(fixture.newest()).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!(fs::metadata(fixture.active()).unwrap().permissions().mode() & 0o777, 0o600);
 }
 
 #[test]
-fn a_changed_byte_is_reported_at_the_next_start_and_appending_goes_on() {
+fn tampering_is_reported_once_on_reopen() {
     let fixture = Fixture::new();
     fixture.write(&["one", "two", "three"]);
-    let text = fs::read_to_string(fixture.newest()).unwrap();
-    fs::write(fixture.newest(), text.replace("two", "TWO")).unwrap();
+    let text = fs::read_to_string(fixture.active()).unwrap();
+    fs::write(fixture.active(), text.replace("two", "TWO")).unwrap();
     assert!(!fixture.read().1);
     fixture.write(&["four"]);
-    let (notes, holds) = fixture.read();
+    let (notes, is_intact) = fixture.read();
     assert_eq!([&notes[..3], &notes[4..]].concat(), ["one", "TWO", "three", "four"]);
     assert!(notes[3].contains("the hash chain is broken: line 2 or the next"), "{}", notes[3]);
-    assert!(!holds, "who reads it finds it too");
+    assert!(!is_intact, "readers also detect the break");
     let numbers: Vec<_> = fixture.entries().iter().map(|entry| entry.sequence).collect();
     assert_eq!(numbers, [1, 2, 3, 4, 5]);
     fixture.write(&["five"]);
@@ -88,37 +88,37 @@ fn a_changed_byte_is_reported_at_the_next_start_and_appending_goes_on() {
 }
 
 #[test]
-fn a_line_that_is_garbage_or_missing_is_reported() {
-    for damage in [|line: &str| line.replace('{', "("), |_: &str| String::new()] {
+fn corrupt_or_missing_line_is_reported() {
+    for corrupt in [|line: &str| line.replace('{', "("), |_: &str| String::new()] {
         let fixture = Fixture::new();
         fixture.write(&["one", "two", "three"]);
-        let text = fs::read_to_string(fixture.newest()).unwrap();
+        let text = fs::read_to_string(fixture.active()).unwrap();
         let second = text.lines().nth(1).unwrap();
-        fs::write(fixture.newest(), text.replace(second, &damage(second))).unwrap();
+        fs::write(fixture.active(), text.replace(second, &corrupt(second))).unwrap();
         fixture.write(&[]);
-        let (notes, holds) = fixture.read();
+        let (notes, is_intact) = fixture.read();
         assert!(notes.last().unwrap().contains("the hash chain is broken"), "{notes:?}");
-        assert!(!holds);
+        assert!(!is_intact);
     }
 }
 
 #[test]
-fn a_torn_end_is_set_aside_and_noted_and_the_chain_holds() {
+fn torn_line_is_quarantined() {
     let fixture = Fixture::new();
     fixture.write(&["one", "two"]);
-    let text = fs::read_to_string(fixture.newest()).unwrap();
-    fs::write(fixture.newest(), &text[..text.len() - 10]).unwrap();
+    let text = fs::read_to_string(fixture.active()).unwrap();
+    fs::write(fixture.active(), &text[..text.len() - 10]).unwrap();
     fixture.write(&["three"]);
-    let (notes, holds) = fixture.read();
+    let (notes, is_intact) = fixture.read();
     assert_eq!((notes[0].as_str(), notes[2].as_str()), ("one", "three"));
     assert!(notes[1].contains("truncated") && notes[1].contains("audit.torn.2"), "{}", notes[1]);
-    assert!(holds);
+    assert!(is_intact);
     let torn = fs::read_to_string(fixture.home.path().join("audit.torn.2")).unwrap();
     assert!(torn.starts_with("{\"sequence\":2,"), "{torn}");
 }
 
 #[test]
-fn full_files_are_numbered_and_the_chain_goes_on_over_them_and_over_starts() {
+fn chain_spans_rotations_and_restarts() {
     let fixture = Fixture::new();
     for start in 0..3 {
         let mut log = Log::new(fixture.files(500));
@@ -128,9 +128,9 @@ fn full_files_are_numbered_and_the_chain_goes_on_over_them_and_over_starts() {
     }
     let files = fixture.files(0).in_order().unwrap();
     assert!(files.len() > 3, "{files:?}");
-    let (notes, holds) = fixture.read();
+    let (notes, is_intact) = fixture.read();
     assert_eq!(notes.len(), 15);
-    assert!(holds);
+    assert!(is_intact);
     for after in 0..15 {
         let page = pages::page(&fixture.files(0), after, 2).unwrap();
         let numbers: Vec<_> = page.iter().map(|line| line.sequence).collect();
@@ -141,24 +141,24 @@ fn full_files_are_numbered_and_the_chain_goes_on_over_them_and_over_starts() {
     assert_eq!(pages::page(&fixture.files(0), u64::MAX, 2).unwrap(), []);
 
     // After a rotation, the first line of the new file must chain to the last line of the previous one.
-    fixture.files(0).number_newest().unwrap();
+    fixture.files(0).rotate_active().unwrap();
     fixture.write(&["after"]);
     assert!(fixture.read().1);
 }
 
 #[tokio::test]
-async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it_is_told() {
+async fn request_and_result_are_logged_before_proceeding() {
     let fixture = Fixture::new();
-    let audit = Audit::open(fixture.home.path(), "a start").unwrap();
+    let audit = Audit::open(fixture.home.path(), Boot(1)).unwrap();
     let auditor = audit.auditor();
-    let asked = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 4, None).await.unwrap();
+    let pending = auditor.log_request(&caller(), &Command::Pause { pause: true }, 4, None).await.unwrap();
     let line = fixture.entries().pop().unwrap();
     assert_eq!((line.event.kind, line.event.state_before), (AuditKind::Asked, Some(4)));
     assert_eq!(line.event.what, "pause transfers");
 
-    let (tell, told) = oneshot::channel();
-    auditor.answered(asked, &Ok(Done::Set { version: 5 }), 4, move || tell.send(()).unwrap());
-    told.await.unwrap();
+    let (sender, receiver) = oneshot::channel();
+    auditor.log_result(pending, &Ok(Done::Set { version: 5 }), 4, move || sender.send(()).unwrap());
+    receiver.await.unwrap();
     let event = fixture.entries().pop().unwrap().event;
     assert_eq!(
         (event.kind, event.of, event.outcome.as_deref()),
@@ -169,8 +169,9 @@ async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it
     assert_eq!(event.from.as_deref(), Some("127.0.0.1:4000"));
     assert_eq!(event.request, Some(serde_json::json!({ "pause": { "pause": true } })));
 
-    let asked = auditor.asked(&caller(), &Admin::Clear { numbers: vec![9] }.into(), 5, None).await.unwrap();
-    auditor.answered(asked, &Err(Failure::Conflict { reason: "there is no 9".into() }), 5, || {});
+    let pending =
+        auditor.log_request(&caller(), &Command::Clear { numbers: vec![9] }, 5, None).await.unwrap();
+    auditor.log_result(pending, &Err(Failure::Conflict { reason: "there is no 9".into() }), 5, || {});
     tokio::task::spawn_blocking(|| audit.close()).await.unwrap();
     let event = fixture.entries().pop().unwrap().event;
     assert_eq!(
@@ -178,14 +179,14 @@ async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it
         (Some("conflict"), Some("there is no 9"))
     );
     assert!(fixture.read().1);
-    let after_the_end = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 5, None).await;
-    assert!(after_the_end.is_err(), "nothing is done that is not written down");
+    let after_close = auditor.log_request(&caller(), &Command::Pause { pause: true }, 5, None).await;
+    assert!(after_close.is_err(), "a request that cannot be logged fails");
 }
 
 #[test]
-fn refusals_are_folded_and_what_is_being_counted_is_written_at_the_end() {
+fn close_flushes_coalesced_refusals() {
     let fixture = Fixture::new();
-    let audit = Audit::open(fixture.home.path(), "a start").unwrap();
+    let audit = Audit::open(fixture.home.path(), Boot(1)).unwrap();
     let refusal = |reason: &str| Refusal {
         caller: caller(),
         what: "connect for admin".into(),
@@ -196,46 +197,46 @@ fn refusals_are_folded_and_what_is_being_counted_is_written_at_the_end() {
         audit.auditor().refused(refusal("expired"));
     }
     audit.auditor().refused(refusal("role"));
-    audit.auditor().uncounted(7);
+    audit.auditor().count_dropped(7);
     audit.close();
     let times: Vec<_> = fixture.entries().iter().skip(1).map(|entry| entry.event.times).collect();
     assert_eq!(times[..2], [None, None]);
-    let folded: u64 = times.iter().flatten().sum();
-    assert_eq!(folded, 999 + 7, "{times:?}");
+    let coalesced: u64 = times.iter().flatten().sum();
+    assert_eq!(coalesced, 999 + 7, "{times:?}");
     assert!(times.len() <= 4, "{times:?}");
 }
 
 #[test]
-fn after_an_error_nothing_is_half_there_and_the_chain_goes_on() {
+fn failed_append_leaves_chain_intact() {
     let fixture = Fixture::new();
     fixture.write(&["one"]);
     let mut log = Log::new(fixture.files(files::FILE_BYTES_MAX));
-    let aside = fixture.home.path().join("aside");
-    fs::rename(fixture.newest(), &aside).unwrap();
-    fs::create_dir(fixture.newest()).unwrap();
+    let moved_to = fixture.home.path().join("aside");
+    fs::rename(fixture.active(), &moved_to).unwrap();
+    fs::create_dir(fixture.active()).unwrap();
     assert!(log.append(vec![events::note("two".to_owned())]).is_err());
-    fs::remove_dir(fixture.newest()).unwrap();
-    fs::rename(&aside, fixture.newest()).unwrap();
+    fs::remove_dir(fixture.active()).unwrap();
+    fs::rename(&moved_to, fixture.active()).unwrap();
     assert_eq!(log.append(vec![events::note("three".to_owned())]).unwrap(), [2]);
-    let (notes, holds) = fixture.read();
+    let (notes, is_intact) = fixture.read();
     assert_eq!(notes, ["one", "three"]);
-    assert!(holds);
+    assert!(is_intact);
 }
 
 #[test]
-fn two_at_once_do_not_write_one_file() {
+fn second_writer_waits_for_the_lock() {
     let fixture = Fixture::new();
-    let audit = Audit::open(fixture.home.path(), "a start").unwrap();
-    let (tell, told) = channel();
+    let audit = Audit::open(fixture.home.path(), Boot(1)).unwrap();
+    let (sender, receiver) = channel();
     let dir = fixture.home.path().to_owned();
     let second = std::thread::spawn(move || {
-        tell.send(()).unwrap();
-        Audit::open(&dir, "another start").unwrap().close();
+        sender.send(()).unwrap();
+        Audit::open(&dir, Boot(2)).unwrap().close();
     });
-    told.recv().unwrap();
+    receiver.recv().unwrap();
     audit.close();
     second.join().unwrap();
-    let (notes, holds) = fixture.read();
-    assert_eq!(notes, ["a start", "another start"]);
-    assert!(holds);
+    let (notes, is_intact) = fixture.read();
+    assert_eq!(notes, [1, 2].map(|boot| events::started(Boot(boot)).what));
+    assert!(is_intact);
 }

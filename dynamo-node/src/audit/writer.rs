@@ -39,7 +39,7 @@ pub(super) struct AuditWriter {
     backlog: Arc<Backlog>,
     coalescer: Coalescer,
     is_closing: bool,
-    complained: String,
+    last_error: String,
 }
 
 impl AuditWriter {
@@ -50,12 +50,12 @@ impl AuditWriter {
             backlog,
             coalescer: Coalescer::default(),
             is_closing: false,
-            complained: String::new(),
+            last_error: String::new(),
         }
     }
 
     /// Runs until `Job::Close` arrives or all senders are dropped.
-    pub(super) fn keep(mut self) {
+    pub(super) fn run(mut self) {
         while !self.is_closing {
             let jobs = self.next();
             self.work(jobs);
@@ -69,11 +69,7 @@ impl AuditWriter {
             Some(deadline) => self.inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())),
         };
         match first {
-            Ok(first) => {
-                let mut jobs = vec![first];
-                jobs.extend(self.inbox.try_iter().take(BATCH_MAX));
-                jobs
-            }
+            Ok(first) => std::iter::once(first).chain(self.inbox.try_iter().take(BATCH_MAX)).collect(),
             Err(RecvTimeoutError::Timeout) => Vec::new(),
             Err(RecvTimeoutError::Disconnected) => vec![Job::Close],
         }
@@ -112,8 +108,8 @@ impl AuditWriter {
         }
         events.extend(if self.is_closing { self.coalescer.flush() } else { self.coalescer.due(now) });
         let written = if events.is_empty() { Ok(Vec::new()) } else { self.append(events) };
-        for (place, done) in waiting {
-            let sequence = |numbers: &Vec<u64>| numbers.get(place).copied().unwrap_or_default();
+        for (index, done) in waiting {
+            let sequence = |numbers: &Vec<u64>| numbers.get(index).copied().unwrap_or_default();
             done(written.as_ref().map(sequence).map_err(Clone::clone));
         }
     }
@@ -121,16 +117,16 @@ impl AuditWriter {
     fn append(&mut self, events: Vec<Event>) -> Result<Vec<u64>, AuditError> {
         match self.log.append(events) {
             Ok(numbers) => {
-                self.complained.clear();
+                self.last_error.clear();
                 Ok(numbers)
             }
             Err(error) => {
-                let words = error.to_string();
-                if words != self.complained {
+                let message = error.to_string();
+                if message != self.last_error {
                     tracing::error!(%error, "cannot write the audit log");
-                    self.complained.clone_from(&words);
+                    self.last_error.clone_from(&message);
                 }
-                Err(AuditError(words))
+                Err(AuditError(message))
             }
         }
     }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use shared::error::ErrorCode;
 use shared::id::Name;
-use shared::wire::clients::{ClientId, Credential, Port, Traffic, code};
+use shared::wire::clients::{ClientId, Credential, Port, Traffic};
 
 use super::counts::Counts;
 use super::top::{Key, Top};
@@ -38,6 +39,7 @@ pub(super) struct PortCounts {
     pub(super) refused: Window<u64>,
     pub(super) accept_errors: Window<u64>,
     pub(super) traffic: Traffic,
+    /// By the name of the code, which is the order of the metrics.
     pub(super) errors: BTreeMap<&'static str, u64>,
 }
 
@@ -57,7 +59,7 @@ impl Key for (ClientId, ErrorKey) {
     }
 
     fn catch_all(&self) -> Self {
-        let command = self.1.command.filter(|_| self.1.code == code::REFUSED_COMMAND);
+        let command = self.1.command.filter(|_| self.1.code == ErrorCode::RefusedCommand);
         (self.0.catch_all(), ErrorKey { bucket: None, command, ..self.1 })
     }
 }
@@ -77,8 +79,8 @@ impl Ledger {
         port.traffic.absorb(&traffic);
         for (error, count) in tally.errors.drain(..) {
             self.errors.add(&(id.clone(), error), &count, count, now);
-            *port.errors.entry(error.code).or_default() += count;
-            if let (code::REFUSED_COMMAND, Some(command)) = (error.code, error.command) {
+            *port.errors.entry(error.code.as_str()).or_default() += count;
+            if let (ErrorCode::RefusedCommand, Some(command)) = (error.code, error.command) {
                 *self.refused_commands.entry(command).or_default() += count;
             }
         }

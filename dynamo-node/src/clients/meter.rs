@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
+use shared::error::ErrorCode;
 use shared::id::{BucketId, Name};
 use shared::wire::clients::{ClientId, Credential, Port};
 
@@ -16,26 +17,26 @@ use crate::clocks::wall;
 const ERRORS_MAX: usize = 8;
 
 /// The errors of operations that ran, which the coordinator's own metrics count too.
-const COORDINATED: [&str; 7] = [
-    "quorum-not-met",
-    "outcome-unknown",
-    "deadline-passed",
-    "store-failed",
-    "full",
-    "too-many-siblings",
-    "siblings-too-large",
+const COORDINATED: [ErrorCode; 7] = [
+    ErrorCode::QuorumNotMet,
+    ErrorCode::OutcomeUnknown,
+    ErrorCode::DeadlinePassed,
+    ErrorCode::StoreFailed,
+    ErrorCode::Full,
+    ErrorCode::TooManySiblings,
+    ErrorCode::SiblingsTooLarge,
 ];
 
-/// The key that errors are grouped by. The strings are static, so they cannot contain client input.
+/// The key that errors are grouped by. The command name is static, so it cannot contain client input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ErrorKey {
-    pub(crate) code: &'static str,
+    pub(crate) code: ErrorCode,
     pub(crate) bucket: Option<BucketId>,
     pub(crate) command: Option<&'static str>,
 }
 
 impl ErrorKey {
-    pub(crate) fn new(code: &'static str, bucket: Option<BucketId>) -> Self {
+    pub(crate) fn new(code: ErrorCode, bucket: Option<BucketId>) -> Self {
         Self { code, bucket, command: None }
     }
 }

@@ -1,24 +1,25 @@
 //! Prometheus metrics of clients and ports. Label values are static strings or names, which need no escaping.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use shared::wire::clients::{Credential, PortStats, Traffic};
 
 use super::{Clients, lock};
-use crate::telemetry::exposition::Page;
+use crate::prometheus::Page;
 
 /// A name, its help text and its value.
 type Metric<T> = (&'static str, &'static str, fn(&T) -> Option<u64>);
 
-const OF_CLIENTS: [Metric<Traffic>; 4] = [
+const CLIENT_METRICS: [Metric<Traffic>; 4] = [
     ("dynamo_client_requests_total", "Requests, by certificate or token.", |of| Some(of.requests)),
     ("dynamo_client_errors_total", "Failed requests, by certificate or token.", |of| Some(of.errors)),
     ("dynamo_client_received_bytes_total", "Bytes received from clients.", |of| Some(of.bytes_in)),
     ("dynamo_client_sent_bytes_total", "Bytes sent to clients.", |of| Some(of.bytes_out)),
 ];
 
-const OF_PORTS: [Metric<PortStats>; 4] = [
+const PORT_METRICS: [Metric<PortStats>; 4] = [
     ("dynamo_port_connections", "Open client connections.", |of| Some(of.open)),
     ("dynamo_port_connections_max", "The connection limit in force.", |of| of.max),
     ("dynamo_port_refused_connections_total", "Connections refused at a limit.", |of| Some(of.refused.total)),
@@ -33,11 +34,13 @@ impl Clients {
         self.expose_clients(&mut page);
         self.expose_errors(&mut page);
         let ports = self.ports();
-        for (name, help, value) in OF_PORTS {
-            page.family(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help);
-            for (port, value) in ports.iter().filter_map(|(stats, _)| Some((stats.port, value(stats)?))) {
-                page.line(name, &[("protocol", &port.as_str())], &value);
-            }
+        for (name, help, value) in PORT_METRICS {
+            page.series(
+                name,
+                help,
+                "protocol",
+                ports.iter().map(|(stats, _)| (stats.port.as_str(), value(stats))),
+            );
         }
         let help = "Reads and writes that reached the slow log's threshold.";
         page.single("dynamo_slow_requests_total", "counter", help, &self.slow_log.total());
@@ -46,7 +49,7 @@ impl Clients {
 
     fn expose_clients(&self, page: &mut Page) {
         let (open, labelled) = (self.open_connections(), lock(&self.ledger).labelled.clone());
-        for (name, help, value) in OF_CLIENTS {
+        for (name, help, value) in CLIENT_METRICS {
             page.family(name, "counter", help);
             for ((port, client), (traffic, _)) in &labelled {
                 page.line(
@@ -79,17 +82,11 @@ impl Clients {
                 page.line(name, &[("protocol", &port.as_str()), ("code", code)], count);
             }
         }
-        let name = "dynamo_redis_refused_commands_total";
-        page.family(name, "counter", "Unsupported Redis commands received.");
-        ledger
-            .refused_commands
-            .iter()
-            .for_each(|(command, count)| page.line(name, &[("command", &command.to_lowercase())], count));
-        let name = "dynamo_http_responses_total";
-        page.family(name, "counter", "Responses of the HTTP gateway, without health checks.");
-        let counts = self.http_responses.iter().map(|count| count.load(Relaxed)).enumerate();
-        for (status, count) in counts.filter(|(_, count)| *count > 0) {
-            page.line(name, &[("status", &status)], &count);
-        }
+        let help = "Unsupported Redis commands received.";
+        let counts = ledger.refused_commands.iter().map(|(name, count)| (name.to_lowercase(), Some(count)));
+        page.series("dynamo_redis_refused_commands_total", help, "command", counts);
+        let help = "Responses of the HTTP gateway, without health checks.";
+        let counts = self.http_responses.iter().map(|count| NonZeroU64::new(count.load(Relaxed)));
+        page.series("dynamo_http_responses_total", help, "status", counts.enumerate());
     }
 }

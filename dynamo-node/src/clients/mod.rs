@@ -32,14 +32,15 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::Declared;
+use dynamo_core::state::ClusterMetadata;
+use shared::error::ErrorCode;
 use shared::id::{BucketId, Name};
-use shared::wire::clients::{Credential, Port, code};
+use shared::wire::clients::{Credential, Port};
 use tokio::sync::watch;
 
 use self::ledger::Ledger;
 pub(crate) use self::meter::{ErrorKey, Meter, RedisSession, Tally};
-pub(crate) use self::operation::{Operation, error_code};
+pub(crate) use self::operation::Operation;
 use self::slow_log::SlowLog;
 use self::tokens::Tokens;
 use self::window::Moment;
@@ -52,7 +53,7 @@ pub(crate) struct Clients {
     pub(crate) slow_log: SlowLog,
     pub(crate) tokens: Tokens,
     node: Name,
-    declared: watch::Receiver<Option<Arc<Declared>>>,
+    metadata: watch::Receiver<Option<Arc<ClusterMetadata>>>,
     started: Instant,
     connections: Mutex<BTreeMap<u64, Arc<Mutex<Tally>>>>,
     next_connection: AtomicU64,
@@ -68,12 +69,12 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Clients {
-    pub(crate) fn new(node: Name, declared: watch::Receiver<Option<Arc<Declared>>>) -> Arc<Self> {
+    pub(crate) fn new(node: Name, metadata: watch::Receiver<Option<Arc<ClusterMetadata>>>) -> Arc<Self> {
         let clients = Self {
             slow_log: SlowLog::new(wall().0),
             tokens: Tokens::default(),
             node,
-            declared,
+            metadata,
             started: Instant::now(),
             connections: Mutex::default(),
             next_connection: AtomicU64::new(0),
@@ -87,20 +88,20 @@ impl Clients {
 
     /// Collects the tallies and follows the cluster metadata, until it is dropped.
     pub(crate) async fn maintain(&self) {
-        let (mut declared, mut seconds) =
-            (self.declared.clone(), tokio::time::interval(Duration::from_secs(1)));
-        declared.mark_changed();
+        let (mut metadata, mut seconds) =
+            (self.metadata.clone(), tokio::time::interval(Duration::from_secs(1)));
+        metadata.mark_changed();
         loop {
             tokio::select! {
                 _ = seconds.tick() => self.collect(|_| {}),
-                Ok(()) = declared.changed() => self.adopt_tokens(),
+                Ok(()) = metadata.changed() => self.adopt_tokens(),
             }
         }
     }
 
     fn adopt_tokens(&self) {
-        let Some(declared) = self.declared.borrow().clone() else { return };
-        for revoked in self.tokens.adopt(&declared.state) {
+        let Some(metadata) = self.metadata.borrow().clone() else { return };
+        for revoked in self.tokens.adopt(&metadata.state) {
             lock(&self.ledger).tokens_used.remove(&revoked);
         }
     }
@@ -129,7 +130,7 @@ impl Clients {
     }
 
     fn bucket_name(&self, bucket: Option<BucketId>) -> Option<Name> {
-        Some(self.declared.borrow().as_ref()?.state.buckets.get(&bucket?)?.name.clone())
+        Some(self.metadata.borrow().as_ref()?.state.buckets.get(&bucket?)?.name.clone())
     }
 
     pub(crate) fn listens_on(&self, port: Port) {
@@ -148,7 +149,7 @@ impl Clients {
 
     pub(crate) fn refused_connection(&self, port: Port, from: SocketAddr) {
         let (mut tally, now) = (Tally::new(Credential::Anonymous, from, port), self.now());
-        tally.count(1, Some(ErrorKey::new(code::CONNECTION_LIMIT, None)));
+        tally.count(1, Some(ErrorKey::new(ErrorCode::ConnectionLimit, None)));
         let mut ledger = lock(&self.ledger);
         ledger.take(&mut tally, now);
         ledger.ports.entry(port).or_default().refused.add(&1, now);

@@ -4,10 +4,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::id::{BucketId, NodeId};
 use shared::key::{Key, Value};
-use shared::wire::clients::code;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::slowlog::{SlowRequest, Timing};
 
@@ -17,12 +16,8 @@ use crate::clocks::wall;
 /// The slow log truncates keys to this length.
 const KEY_BYTES_MAX: usize = 128;
 
-pub(crate) fn error_code(failure: &Failure) -> &'static str {
-    if failure.is_over_quota() { code::OVER_QUOTA } else { failure.code() }
-}
-
 /// The response (`None` for a script), or an error code.
-type Ended<'a> = Result<Option<&'a Answer>, &'static str>;
+type Outcome<'a> = Result<Option<&'a Answer>, ErrorCode>;
 
 #[derive(Debug)]
 pub(crate) struct Operation {
@@ -32,6 +27,8 @@ pub(crate) struct Operation {
     bucket: Option<BucketId>,
     key: Option<Key>,
     value_bytes: usize,
+    /// An update without a value, whose size is that of its members or fields.
+    is_typed: bool,
 }
 
 impl Operation {
@@ -50,21 +47,24 @@ impl Operation {
             Verb::Records(_) | Verb::Digests(_) => ("scan", None, None, 0),
             _ => return None,
         };
-        Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes })
+        let is_typed =
+            matches!(verb, Verb::Update(update) if update.operations.iter().all(|it| it.value().is_none()));
+        Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes, is_typed })
     }
 
     /// Starts timing a script. Its reads and writes are also timed individually.
     pub(crate) fn begin_script(meter: &Arc<Meter>, bucket: Option<BucketId>, key: Option<Key>) -> Self {
-        Self { meter: Arc::clone(meter), began: Instant::now(), name: "script", bucket, key, value_bytes: 0 }
+        let meter = Arc::clone(meter);
+        Self { meter, began: Instant::now(), name: "script", bucket, key, value_bytes: 0, is_typed: false }
     }
 
-    pub(crate) fn end_script(self, error: Option<&'static str>) {
+    pub(crate) fn end_script(self, error: Option<ErrorCode>) {
         self.record(error.map_or(Ok(None), Err), Timing::default(), false, 0);
     }
 
     /// Ends an operation that is part of a gateway request, which is counted separately.
     pub(crate) fn end(self, result: &Result<Answer, Failure>, timing: Timing) {
-        self.record(result.as_ref().map(Some).map_err(error_code), timing, false, 0);
+        self.record(self.outcome(result), timing, false, 0);
     }
 
     /// Ends an operation that is a whole request.
@@ -80,15 +80,17 @@ impl Operation {
             Ok(Answer::Outranked(_))
                 | Err(Failure::Stopping { .. } | Failure::Left { .. } | Failure::Waiting { .. })
         );
-        self.record(
-            result.as_ref().map(Some).map_err(error_code),
-            timing.unwrap_or_default(),
-            !is_redirect,
-            bytes_out,
-        );
+        self.record(self.outcome(result), timing.unwrap_or_default(), !is_redirect, bytes_out);
     }
 
-    fn record(&self, result: Ended<'_>, timing: Timing, is_request: bool, bytes_out: usize) {
+    fn outcome<'a>(&self, result: &'a Result<Answer, Failure>) -> Outcome<'a> {
+        result.as_ref().map(Some).map_err(|failure| match failure.kind() {
+            ErrorCode::ValueTooLong if self.is_typed && self.value_bytes > 0 => ErrorCode::CollectionTooLarge,
+            code => code,
+        })
+    }
+
+    fn record(&self, result: Outcome<'_>, timing: Timing, is_request: bool, bytes_out: usize) {
         let total_us = u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX);
         let mut tally = self.meter.tally();
         tally.counts.traffic.bytes_out += bytes_out as u64;
@@ -107,11 +109,11 @@ impl Operation {
         }
     }
 
-    fn describe(&self, result: Ended<'_>, timing: Timing, total_us: u64) -> SlowRequest {
+    fn describe(&self, result: Outcome<'_>, timing: Timing, total_us: u64) -> SlowRequest {
         let clients = &self.meter.clients;
-        let declared = clients.declared.borrow().clone();
+        let metadata = clients.metadata.borrow().clone();
         let name_of = |node: NodeId| {
-            let member = declared.as_ref().and_then(|declared| declared.state.members.get(&node));
+            let member = metadata.as_ref().and_then(|metadata| metadata.state.members.get(&node));
             member.map_or_else(|| node.to_string(), |member| member.name.to_string())
         };
         let key = self.key.as_ref().map(Key::as_bytes);
@@ -134,7 +136,7 @@ impl Operation {
         entry.queue_us = total_us - entry.disk_us - entry.network_us;
         entry.replica = timing.replica.filter(|_| result.is_ok()).map(name_of);
         entry.forwarded_to = timing.forwarded_to.map(name_of);
-        entry.error = result.err().map(str::to_owned);
+        entry.error = result.err().map(|code| code.to_string());
         entry
     }
 }

@@ -93,7 +93,7 @@ impl Clients {
     ) -> ClientErrors {
         let mut errors = ClientErrors::default();
         errors.client = client.clone();
-        errors.code = key.code.into();
+        errors.code = key.code.to_string();
         errors.bucket = self.bucket_name(key.bucket);
         errors.command = key.command.map(str::to_lowercase);
         (errors.total, errors.recent, errors.last_ms) =
@@ -103,7 +103,7 @@ impl Clients {
 }
 
 fn occurrences(window: &Window<u64>, now: Moment) -> Occurrences {
-    let mut seen = Occurrences::default();
-    (seen.total, seen.recent, seen.last_ms) = (window.total, window.sum(RECENT, now), window.last_ms);
-    seen
+    let mut counts = Occurrences::default();
+    (counts.total, counts.recent, counts.last_ms) = (window.total, window.sum(RECENT, now), window.last_ms);
+    counts
 }

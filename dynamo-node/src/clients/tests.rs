@@ -20,11 +20,11 @@ fn among_10000_clients_the_heavy_ones_are_named_and_the_totals_are_exact() {
     let mut open: Vec<_> = (0..50).map(|_| connect("leak", 0)).collect();
     for number in 0..10_000 {
         let light = format!("light-{number}");
-        connect(&light, number).count(2, Some(ErrorKey::new("malformed", None)));
+        connect(&light, number).count(2, Some(ErrorKey::new(ErrorCode::Malformed, None)));
         open.push(connect(&light, number));
         // The heavy client starts late, and sends fewer requests per connection than the others.
         if number >= 5_000 && number % 5 == 0 {
-            connect("heavy", 0).count(1, Some(ErrorKey::new("busy", None)));
+            connect("heavy", 0).count(1, Some(ErrorKey::new(ErrorCode::Busy, None)));
         }
     }
     let report = clients.report();
@@ -52,7 +52,10 @@ fn an_application_on_10000_addresses_keeps_its_name() {
         |address: u32| clients.connect(shop.clone(), (Ipv4Addr::from(address), 1).into(), Port::Redis);
     let open: Vec<_> = (0..10_000).map(connect).collect();
     for meter in &open {
-        meter.count(1, Some(ErrorKey { code: code::REFUSED_COMMAND, bucket: None, command: Some("hset") }));
+        meter.count(
+            1,
+            Some(ErrorKey { code: ErrorCode::RefusedCommand, bucket: None, command: Some("hset") }),
+        );
     }
     let report = clients.report();
     assert!(report.clients.iter().all(|client| client.id.credential == shop));

@@ -131,7 +131,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn what_parses_survives_a_round_trip(text in r"\[?[a1.:é]{0,6}\]?(:[0-9]{0,5})?") {
+        fn parsed_address_round_trips(text in r"\[?[a1.:é]{0,6}\]?(:[0-9]{0,5})?") {
             if let Ok(advertise) = text.parse::<Advertise>() {
                 prop_assert_eq!(advertise.to_string().parse(), Ok(advertise));
             }

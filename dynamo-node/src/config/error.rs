@@ -1,6 +1,5 @@
 //! Configuration errors, each with its file, line and a suggested fix.
 
-use std::fmt;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -17,12 +16,9 @@ use crate::store::StoreConfig;
 pub enum ConfigError {
     /// The file is missing or cannot be read.
     #[error("cannot read {}: {source}", .path.display())]
-    Unreadable {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Unreadable { path: PathBuf, source: io::Error },
     /// The file's contents are invalid.
-    #[error("{}: {reason}", Place(path, *line))]
+    #[error("{}{}: {reason}", .path.display(), .line.map(|line| format!(":{line}")).unwrap_or_default())]
     Invalid {
         path: PathBuf,
         /// The line, counted from 1, or `None` if the key is absent.
@@ -42,18 +38,6 @@ impl ConfigError {
             }
             Self::Unreadable { .. } => "specify the configuration file with --config FILE".into(),
             Self::Invalid { hint, .. } => hint.clone(),
-        }
-    }
-}
-
-struct Place<'a>(&'a Path, Option<usize>);
-
-impl fmt::Display for Place<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self(path, line) = self;
-        match line {
-            Some(line) => write!(f, "{}:{line}", path.display()),
-            None => write!(f, "{}", path.display()),
         }
     }
 }
@@ -94,11 +78,8 @@ impl<'a> Document<'a> {
 
     /// An error in the value at `span`.
     pub(super) fn invalid_at(&self, span: &Range<usize>, key: &str, reason: &str) -> ConfigError {
-        self.error(
-            Some(self.line_at(span)),
-            format!("{key}: {reason}"),
-            format!("use a value such as {}", example(key)),
-        )
+        let hint = format!("use a value such as {}", example(key));
+        self.error(Some(self.line_at(span)), format!("{key}: {reason}"), hint)
     }
 
     /// A TOML syntax or schema error.
@@ -126,15 +107,11 @@ impl<'a> Document<'a> {
             }
             other => other,
         };
-        let key = error.span().and_then(|span| self.key_at(&span));
-        let (reason, hint) = match key {
-            Some(key) => (format!("{key}: {message}"), format!("use a value such as {}", example(&key))),
-            None => (
-                message.to_owned(),
-                "check the TOML syntax: `key = value` lines under [table] headers".into(),
-            ),
-        };
-        self.error(line, reason, hint)
+        if let Some((span, key)) = error.span().and_then(|span| Some((span.clone(), self.key_at(&span)?))) {
+            return self.invalid_at(&span, &key, message);
+        }
+        let hint = "check the TOML syntax: `key = value` lines under [table] headers";
+        self.error(line, message.to_owned(), hint.to_owned())
     }
 
     fn error(&self, line: Option<usize>, reason: String, hint: String) -> ConfigError {
@@ -166,10 +143,10 @@ impl<'a> Document<'a> {
 
 fn key_in(table: &DeTable<'_>, span: &Range<usize>) -> Option<String> {
     table.iter().find_map(|(key, value)| {
-        let lies_here = value.span().contains(&span.start);
+        let contains_span = value.span().contains(&span.start);
         match value.get_ref() {
             DeValue::Table(table) => key_in(table, span),
-            _ => lies_here.then(|| key.get_ref().to_string()),
+            _ => contains_span.then(|| key.get_ref().to_string()),
         }
     })
 }
@@ -224,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_file_is_enough_and_its_paths_start_at_its_folder() {
+    fn minimal_config_resolves_relative_paths() {
         let config = Config::parse(GOOD, Path::new("/etc/dynamo/node.toml")).unwrap();
         assert_eq!(config.data_dir, Path::new("/etc/dynamo/data"));
         assert_eq!(config.tls.key, Path::new("/etc/dynamo/node.key"));
@@ -232,14 +209,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn config_round_trips() {
         let config = Config::parse(GOOD, Path::new("/etc/dynamo/node.toml")).unwrap();
         let written = toml::to_string(&config).unwrap();
         assert_eq!(Config::parse(&written, Path::new("/elsewhere/node.toml")).unwrap(), config);
     }
 
     #[test]
-    fn a_mistyped_key_is_named_with_its_line_and_with_what_was_meant() {
+    fn misspelled_key_gets_a_suggestion() {
         let (line, reason, hint) = parse_error(&format!("{GOOD}[core]\nping_intervall_ms = 5\n"));
         assert_eq!(line, Some(7));
         assert_eq!(reason, "unknown key `ping_intervall_ms`");
@@ -247,13 +224,13 @@ mod tests {
     }
 
     #[test]
-    fn a_key_like_no_other_is_answered_with_those_that_are_known() {
+    fn unknown_key_lists_valid_keys() {
         let (_, _, hint) = parse_error(&format!("colour = 1\n{GOOD}"));
         assert!(hint.starts_with("valid keys: listen, advertise"), "{hint}");
     }
 
     #[test]
-    fn a_bad_value_is_named_with_its_line_and_a_good_one() {
+    fn invalid_value_reports_line_and_example() {
         let (line, reason, hint) = parse_error(&format!("listen = \"localhost\"\n{GOOD}"));
         assert_eq!(line, Some(1));
         assert!(reason.starts_with("listen: ") && reason.ends_with("not a host name"), "{reason}");
@@ -283,7 +260,7 @@ mod tests {
 
     /// With an older editor, one umlaut in a comment is enough to make the file invalid UTF-8.
     #[test]
-    fn a_file_is_read_as_editors_save_it_or_its_encoding_is_named() {
+    fn accepts_bom_and_utf16_and_reports_other_encodings() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("node.toml");
         let text = format!("# gr\u{fc}n\n{GOOD}");
@@ -300,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quantity_may_have_its_unit() {
+    fn quantities_accept_units() {
         let text = format!(
             "{GOOD}[core]\ngossip_interval_ms = \"1.5s\"\n[store]\ncache_bytes = '64 MiB'\nhint_bytes_max = 5\n"
         );
@@ -315,7 +292,7 @@ mod tests {
     /// Only shells expand `~`. The node would store its data in a directory of that name next to the
     /// configuration.
     #[test]
-    fn a_home_folder_is_to_be_spelled_out() {
+    fn rejects_tilde_in_paths() {
         for key in ["data_dir", "pid_file"] {
             let text = format!("{key} = \"~/x\"\n{}", GOOD.replace(&format!("{key} = \"data\"\n"), ""));
             let (line, reason, hint) = parse_error(&text);
@@ -325,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_that_leads_nowhere_is_named_with_its_line_and_reason() {
+    fn invalid_seed_reports_line_and_reason() {
         let (line, reason, hint) =
             parse_error(&format!("zone = \"a\"\nseeds = [\"10.0.0.2:7000\", \"node-3\"]\n{GOOD}"));
         assert_eq!(line, Some(2));
@@ -338,14 +315,14 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_key_is_named_with_a_line_to_add() {
+    fn missing_key_suggests_a_line() {
         let (_, reason, hint) = parse_error("[tls]\nca = \"a\"\ncert = \"b\"\nkey = \"c\"\n");
         assert_eq!(reason, "missing required key `data_dir`");
         assert_eq!(hint, "add a line such as `data_dir = \"/var/lib/dynamo\"`");
     }
 
     #[test]
-    fn every_address_of_the_machine_is_none_that_others_could_use() {
+    fn wildcard_listen_requires_advertise() {
         let (line, reason, hint) = parse_error(&format!("zone = \"a\"\nlisten = \"0.0.0.0:7001\"\n{GOOD}"));
         assert_eq!(line, Some(2));
         assert!(reason.contains("wildcard address"), "{reason}");
@@ -355,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn times_that_contradict_each_other_are_refused() {
+    fn rejects_inconsistent_timeouts() {
         let (line, reason, _) = parse_error(&format!("{GOOD}[core]\nsuspect_after_ms = 100\n"));
         assert_eq!(line, Some(7));
         assert_eq!(reason, "suspect_after_ms (100) must be greater than ping_interval_ms (250)");
@@ -366,14 +343,14 @@ mod tests {
     }
 
     #[test]
-    fn a_zero_that_would_stop_the_node_is_refused() {
+    fn rejects_zero_unless_allowed() {
         let (line, reason, _) = parse_error(&format!("{GOOD}[core]\noperations_max = 0\n"));
         assert_eq!((line, reason.as_str()), (Some(7), "operations_max is 0"));
         assert!(Config::parse(&format!("{GOOD}[core]\nskew_max_ms = 0\n"), Path::new("node.toml")).is_ok());
     }
 
     #[test]
-    fn a_text_that_is_no_toml_is_named_with_its_line() {
+    fn syntax_error_reports_line() {
         let (line, _, _) = parse_error(&format!("{GOOD}[core\n"));
         assert_eq!(line, Some(6));
     }

@@ -1,32 +1,12 @@
 //! Fits the memory settings to the cgroup limit of a container or a systemd unit.
 
-use std::fs;
-use std::path::Path;
-
 use super::Config;
 use super::error::Document;
 
 const MIB: u64 = 1 << 20;
 
 /// The memory that the defaults are sized for.
-const DEFAULTS_NEED: u64 = 1280 * MIB;
-
-/// The lowest limit of this process's cgroup and its ancestors, under cgroup v2 or v1. `root` is `/` except in tests.
-pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
-    let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
-    let limits = cgroups.lines().filter_map(|line| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
-        let (mount, file) = match controllers {
-            "" => ("sys/fs/cgroup", "memory.max"),
-            "memory" => ("sys/fs/cgroup/memory", "memory.limit_in_bytes"),
-            _ => return None,
-        };
-        let limit =
-            |group| fs::read_to_string(root.join(mount).join(group).join(file)).ok()?.trim().parse().ok();
-        Path::new(group).ancestors().filter_map(limit).min()
-    });
-    limits.min()
-}
+const DEFAULT_MEMORY_BUDGET: u64 = 1280 * MIB;
 
 impl Config {
     /// Scales down the settings that the file leaves at their defaults, to no less than an eighth.
@@ -38,7 +18,8 @@ impl Config {
             (["gateway", "memory_bytes_max"], &mut self.gateway.memory_bytes_max),
         ] {
             if document.line_of(&key).is_none() {
-                *bytes = *bytes * limit.clamp(DEFAULTS_NEED / 8, DEFAULTS_NEED) / DEFAULTS_NEED;
+                *bytes = *bytes * limit.clamp(DEFAULT_MEMORY_BUDGET / 8, DEFAULT_MEMORY_BUDGET)
+                    / DEFAULT_MEMORY_BUDGET;
             }
         }
     }
@@ -50,7 +31,7 @@ impl Config {
         let buffers = self.store.cache_bytes / MIB + 6 * (self.store.memtable_bytes / MIB) + gateway / MIB;
         let advice = if buffers > limit * 3 / 4 {
             "the node may be killed under load: raise the limit, or lower cache_bytes, memtable_bytes or memory_bytes_max"
-        } else if limit < DEFAULTS_NEED / MIB {
+        } else if limit < DEFAULT_MEMORY_BUDGET / MIB {
             "their defaults are reduced to fit"
         } else {
             return None;
@@ -63,30 +44,9 @@ impl Config {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
-
-    fn limit(cgroups: &str, files: &[(&str, &str)]) -> Option<u64> {
-        let root = tempfile::tempdir().unwrap();
-        let files = files.iter().map(|(name, text)| (format!("sys/fs/cgroup/{name}"), *text));
-        for (name, text) in files.chain([("proc/self/cgroup".to_owned(), cgroups)]) {
-            let path = root.path().join(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
-        }
-        cgroup_limit(root.path())
-    }
-
-    #[test]
-    fn the_lowest_limit_above_the_process_counts() {
-        assert_eq!(limit("0::/\n", &[("memory.max", "max\n")]), None);
-        assert_eq!(limit("0::/\n", &[("memory.max", "5\n")]), Some(5));
-        assert_eq!(limit("0::/a/b\n", &[("a/memory.max", "5\n"), ("a/b/memory.max", "9\n")]), Some(5));
-        // Under v1, a container sees the host's path but has its own group mounted.
-        assert_eq!(
-            limit("3:cpu:/x\n2:memory:/docker/x\n", &[("memory/memory.limit_in_bytes", "7\n")]),
-            Some(7)
-        );
-    }
 
     #[test]
     fn defaults_shrink_and_explicit_settings_stay() {

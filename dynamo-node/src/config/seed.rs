@@ -14,14 +14,6 @@ pub struct Seed {
     port: u16,
 }
 
-/// An invalid seed address.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a valid host:port: {reason}")]
-pub struct InvalidSeed {
-    text: String,
-    reason: &'static str,
-}
-
 impl Seed {
     /// The host name or IP address, without IPv6 brackets.
     pub fn host(&self) -> &str {
@@ -35,7 +27,10 @@ impl Seed {
 
     fn parse(text: &str) -> Result<Self, &'static str> {
         if let Ok(address) = text.parse::<SocketAddr>() {
-            return Self::of_address(address);
+            if address.ip().is_unspecified() {
+                return Err("a wildcard address cannot be a seed");
+            }
+            return Self::of(address.ip().to_string(), address.port());
         }
         let (host, port) = text.rsplit_once(':').ok_or("the port is missing")?;
         if host.contains(':') {
@@ -46,13 +41,6 @@ impl Seed {
             return Err("the host is neither an address nor a name");
         }
         Self::of(host.to_owned(), port)
-    }
-
-    fn of_address(address: SocketAddr) -> Result<Self, &'static str> {
-        if address.ip().is_unspecified() {
-            return Err("a wildcard address cannot be a seed");
-        }
-        Self::of(address.ip().to_string(), address.port())
     }
 
     fn of(host: String, port: u16) -> Result<Self, &'static str> {
@@ -72,17 +60,17 @@ pub(super) fn is_host_name(host: &str) -> bool {
 }
 
 impl FromStr for Seed {
-    type Err = InvalidSeed;
+    type Err = String;
 
-    fn from_str(text: &str) -> Result<Self, InvalidSeed> {
-        Self::parse(text).map_err(|reason| InvalidSeed { text: text.to_owned(), reason })
+    fn from_str(text: &str) -> Result<Self, String> {
+        Self::parse(text).map_err(|reason| format!("`{text}` is not a valid host:port: {reason}"))
     }
 }
 
 impl TryFrom<String> for Seed {
-    type Error = InvalidSeed;
+    type Error = String;
 
-    fn try_from(text: String) -> Result<Self, InvalidSeed> {
+    fn try_from(text: String) -> Result<Self, String> {
         text.parse()
     }
 }
@@ -113,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_addresses_with_a_port_are_seeds_and_read_back_as_they_were() {
+    fn valid_seeds_round_trip() {
         for good in ["10.0.0.1:7000", "[::1]:7000", "node-1.example.org:7000", "localhost:1", "a_b:65535"] {
             assert_eq!(good.parse::<Seed>().unwrap().to_string(), good);
         }
@@ -122,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_to_no_node_is_refused_with_the_reason() {
+    fn invalid_seeds_are_rejected_with_a_reason() {
         for (bad, reason) in [
             ("", "port is missing"),
             ("node-1", "port is missing"),
@@ -138,7 +126,7 @@ mod tests {
             ("node/1:7000", "neither an address nor a name"),
             ("no de:7000", "neither an address nor a name"),
         ] {
-            let refused = bad.parse::<Seed>().unwrap_err().to_string();
+            let refused = bad.parse::<Seed>().unwrap_err();
             assert!(refused.contains(reason), "{bad}: {refused}");
         }
     }

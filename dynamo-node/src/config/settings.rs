@@ -62,7 +62,7 @@ const MINIMAL: &str = "data_dir = '-'\ntls = { ca = '-', cert = '-', key = '-' }
 impl Config {
     /// The settings in effect, with the values in `file` that wait for a restart.
     pub(crate) fn settings(&self, file: &Self) -> Vec<Setting> {
-        let defaults = Self::parse(MINIMAL, Path::new("")).expect("it is valid").values();
+        let defaults = Self::parse(MINIMAL, Path::new("")).expect("a valid configuration").values();
         let (running, file) = (self.values(), file.values());
         let names: BTreeSet<&String> = running.keys().chain(file.keys()).collect();
         let setting = |name: &String| {

@@ -9,10 +9,10 @@ use shared::id::Name;
 use shared::token::Partitions;
 
 use super::zones::{ZONES_MAX, parse_latency};
-use crate::cli::TEMPLATE;
+use crate::help::TEMPLATE;
 
 /// Flags that conflict with `--join`, because they configure the whole cluster, which already exists.
-const OF_THE_CLUSTER: [&str; 7] =
+const CLUSTER_FLAGS: [&str; 7] =
     ["nodes", "replicas", "partitions", "zones", "latency_ms", "base_port", "clean"];
 
 /// Arguments of `dynamo-node dev`.
@@ -62,7 +62,7 @@ pub struct DevArgs {
     ///
     /// Plain `dynamo-node dev` starts every node that has a directory, including extra nodes. Delete the
     /// directory of a node that you no longer need.
-    #[arg(long, value_name = "NODE", require_equals = true, conflicts_with_all = OF_THE_CLUSTER)]
+    #[arg(long, value_name = "NODE", require_equals = true, conflicts_with_all = CLUSTER_FLAGS)]
     pub join: Option<Option<Name>>,
 
     /// With --join: create a new node instead of restarting a stopped one
@@ -122,7 +122,7 @@ pub enum ZoneCommand {
 
 fn partitions(text: &str) -> Result<Partitions, String> {
     let count = text.parse().map_err(|_| "expected a number".to_owned())?;
-    Partitions::new(count).map_err(|wrong| wrong.to_string())
+    Partitions::new(count).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -142,12 +142,12 @@ mod tests {
     }
 
     #[test]
-    fn nothing_said_is_nothing_wanted() {
+    fn omitted_flags_stay_unset() {
         assert_eq!(parsed(&[]).unwrap(), DevArgs::default());
     }
 
     #[test]
-    fn a_node_is_added_with_a_name_or_without() {
+    fn join_takes_an_optional_name() {
         assert_eq!(parsed(&["--join"]).unwrap().join, Some(None));
         let named = parsed(&["--join=node-4", "--zone", "b"]).unwrap();
         assert_eq!(named.join, Some(Some("node-4".parse().unwrap())));

@@ -12,13 +12,14 @@ use shared::level::Durability;
 use shared::wire::Plane;
 use shared::wire::admin::{Init, InitMember};
 use shared::wire::cluster::Status;
-use shared::wire::look::{Liveness, NodeStatus, PeerStatus, Whoami};
+use shared::wire::control::Query;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::status::{Liveness, Whoami};
 use tokio::time::{Instant, sleep};
 
 use super::error::DevError;
 use super::layout::NodeDir;
 use super::manifest::Manifest;
-use crate::pid_file;
 
 /// The timeout of each step. It is generous, because a machine may run many clusters.
 const STEP_TIMEOUT: Duration = Duration::from_mins(1);
@@ -34,43 +35,40 @@ pub(super) async fn bootstrap(
     nodes: &[NodeDir],
     profile: &Profile,
 ) -> Result<(), DevError> {
-    all_listen(nodes).await?;
+    wait_until_listening(nodes).await?;
     let addresses = manifest.addresses();
-    let credentials = profile.credentials(Plane::Look)?;
-    let observer = Observer::connect_with(&profile.addresses, &credentials, &fast_retry_settings())
-        .await
-        .map_err(|error| not_initialised(&error))?
-        .with_timeout(REQUEST_TIMEOUT);
-    let members = all_answer(&observer, &addresses).await?;
+    let observer = connect(profile, &profile.addresses).await?;
+    let members = wait_until_responding(&observer, &addresses).await?;
     if members.iter().all(|member| member.state_version.is_none()) {
         initialise(manifest, profile, members).await?;
     }
-    all_serve(&observer, nodes).await
+    wait_until_ready(&observer, nodes).await
 }
 
 /// Waits for the pid files. Connecting before a node listens would cost a handshake timeout.
-pub(super) async fn all_listen(nodes: &[NodeDir]) -> Result<(), DevError> {
-    until(async || {
-        let listens = |node: &&NodeDir| pid_file::holder(&node.pid()).ok().flatten().is_some();
-        match nodes.iter().find(|node| !listens(node)) {
-            Some(node) => Err(format!("{} is not listening yet", node.name())),
-            None => Ok(()),
-        }
+pub(super) async fn wait_until_listening(nodes: &[NodeDir]) -> Result<(), DevError> {
+    poll_until(async || match nodes.iter().find(|node| node.running_pid().is_none()) {
+        Some(node) => Err(format!("{} is not listening yet", node.name())),
+        None => Ok(()),
     })
     .await
 }
 
-/// Client settings with a short backoff, since every node is about to come up.
-fn fast_retry_settings() -> Settings {
+/// Connects with a short backoff, since every node is about to come up.
+async fn connect(profile: &Profile, addresses: &[String]) -> Result<Observer, DevError> {
     let mut settings = Settings::default();
     // Enough for a handshake at the highest latency between zones.
     settings.link.handshake_timeout = Duration::from_secs(2);
     settings.link.back_off_max = Duration::from_millis(200);
-    settings
+    let observer = Observer::connect_with(addresses, &profile.credentials(Plane::Look)?, &settings).await;
+    Ok(observer.map_err(|error| not_initialised(&error))?.with_timeout(REQUEST_TIMEOUT))
 }
 
-async fn all_answer(observer: &Observer, addresses: &[SocketAddr]) -> Result<Vec<Whoami>, DevError> {
-    until(async || {
+async fn wait_until_responding(
+    observer: &Observer,
+    addresses: &[SocketAddr],
+) -> Result<Vec<Whoami>, DevError> {
+    poll_until(async || {
         let answers = observer.whoami_of_all(addresses).await;
         let silent = problems(&answers, |_| None);
         if silent.is_empty() {
@@ -107,16 +105,15 @@ fn member(whoami: Whoami) -> InitMember {
 }
 
 /// Waits until all members are ready. Ignores nodes that are waiting to join or have left.
-async fn all_serve(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevError> {
+async fn wait_until_ready(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevError> {
     let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeDir::address).collect();
-    until(async || {
-        let map =
-            observer.find_map().await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))?;
+    poll_until(async || {
+        let map = observer.find_map().await.map_err(|error| cause(&error))?;
         let members = map.members.values().map(|member| member.address);
         let members: Vec<_> = members.filter(|address| ours.contains(address)).collect();
-        let answers = observer.status_of_all(&members).await;
+        let answers = observer.fetch_all::<NodeReport>(&members, &Query::Status).await;
         let ours = answers.iter().filter_map(|(_, answer)| Some(answer.as_ref().ok()?.whoami.node)).collect();
-        let missing = problems(&answers, |status| does_not_serve(status, &ours));
+        let missing = problems(&answers, |status| not_ready_reason(status, &ours));
         if missing.is_empty() { Ok(()) } else { Err(missing) }
     })
     .await
@@ -124,34 +121,21 @@ async fn all_serve(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevErro
 
 /// Waits for the node at `address` to respond, and returns whether it considers itself a member.
 pub(super) async fn is_member(profile: &Profile, address: SocketAddr) -> Result<bool, DevError> {
-    let credentials = profile.credentials(Plane::Look)?;
-    let observer = Observer::connect_with(&[address.to_string()], &credentials, &fast_retry_settings())
-        .await
-        .map_err(|error| not_initialised(&error))?
-        .with_timeout(REQUEST_TIMEOUT);
-    let whoami = until(async || {
-        observer.whoami(address).await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))
-    });
+    let observer = connect(profile, &[address.to_string()]).await?;
+    let whoami = poll_until(async || observer.whoami(address).await.map_err(|error| cause(&error)));
     Ok(whoami.await?.state_version.is_some())
 }
 
 /// The status of every current and former member. Empty if the cluster is unreachable.
 pub(super) async fn statuses(profile: &Profile, addresses: &[SocketAddr]) -> BTreeMap<Name, Status> {
-    let Ok(credentials) = profile.credentials(Plane::Look) else { return BTreeMap::new() };
-    let Ok(observer) = Observer::connect_with(&profile.addresses, &credentials, &fast_retry_settings()).await
-    else {
-        return BTreeMap::new();
-    };
-    let known = observer.with_timeout(REQUEST_TIMEOUT).newest_cluster(addresses).await;
-    known.map_or_else(
-        |_| BTreeMap::new(),
-        |(cluster, _)| cluster.nodes.into_iter().map(|node| (node.name, node.status)).collect(),
-    )
+    let Ok(observer) = connect(profile, &profile.addresses).await else { return BTreeMap::new() };
+    let Ok((cluster, _)) = observer.newest_cluster(addresses).await else { return BTreeMap::new() };
+    cluster.nodes.into_iter().map(|node| (node.name, node.status)).collect()
 }
 
-fn does_not_serve(status: &NodeStatus, ours: &BTreeSet<NodeId>) -> Option<String> {
+fn not_ready_reason(status: &NodeReport, ours: &BTreeSet<NodeId>) -> Option<String> {
     // Ring changes are refused until the members see each other as up.
-    let is_not_up = |peer: &&PeerStatus| ours.contains(&peer.node) && peer.liveness != Liveness::Up;
+    let is_not_up = |peer: &&PeerLink| ours.contains(&peer.node) && peer.liveness != Liveness::Up;
     let (owned, compared) = (status.partitions_owned, status.partitions_compared);
     match status.whoami.state_version {
         None => Some("has not received the cluster metadata yet".to_owned()),
@@ -164,24 +148,24 @@ fn does_not_serve(status: &NodeStatus, ours: &BTreeSet<NodeId>) -> Option<String
 
 /// Describes what is not ready. Empty if everything is.
 fn problems<T>(answers: &Answers<T>, problem: impl Fn(&T) -> Option<String>) -> String {
-    let told: BTreeSet<String> = answers
+    let descriptions: BTreeSet<String> = answers
         .iter()
         .filter_map(|(address, answer)| {
             let problem = match answer {
                 Ok(answer) => problem(answer)?,
-                Err(error) => error.cause().unwrap_or_else(|| error.to_string()),
+                Err(error) => cause(error),
             };
             Some(format!("{address} {problem}"))
         })
         .collect();
-    told.into_iter().collect::<Vec<_>>().join("; ")
+    descriptions.into_iter().collect::<Vec<_>>().join("; ")
 }
 
 /// Polls until the check succeeds or the step times out.
-async fn until<T>(look: impl AsyncFn() -> Result<T, String>) -> Result<T, DevError> {
+async fn poll_until<T>(check: impl AsyncFn() -> Result<T, String>) -> Result<T, DevError> {
     let end = Instant::now() + STEP_TIMEOUT;
     loop {
-        match look().await {
+        match check().await {
             Ok(found) => return Ok(found),
             Err(waiting_for) if Instant::now() >= end => {
                 return Err(DevError::NotReady { limit_s: STEP_TIMEOUT.as_secs(), waiting_for });
@@ -189,6 +173,10 @@ async fn until<T>(look: impl AsyncFn() -> Result<T, String>) -> Result<T, DevErr
             Err(_) => sleep(POLL_INTERVAL).await,
         }
     }
+}
+
+fn cause(error: &ClientError) -> String {
+    error.cause().unwrap_or_else(|| error.to_string())
 }
 
 fn not_initialised(error: &ClientError) -> DevError {

@@ -6,20 +6,20 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use dynamo_client::Pair;
 use dynamo_transport::authority::{Authority, Subject, Window};
 use dynamo_transport::{AuthorityError, Role};
-use shared::id::{ClusterId, Name, NodeId};
+use shared::id::{ClusterId, NodeId};
 
 use super::error::DevError;
-use super::layout::{Layout, NodeDir};
+use super::layout::{Layout, NodeDir, parse_name};
 
 /// Long enough to outlast the directory, since development certificates are not renewed.
 const VALID_DAYS: u32 = 10 * 365;
 
 /// Creates any missing CA, user and node certificates. Existing ones are kept.
-pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError> {
+pub(super) fn create_missing(layout: &Layout, nodes: usize) -> Result<(), DevError> {
     let authority = authority(&layout.authority())?;
-    for role in [Role::Admin, Role::Operator, Role::Client] {
-        issue(&authority, &layout.person(role), || Ok(person(role, name("dev")?)))?;
-    }
+    issue(&authority, &layout.user(Role::Admin), || parse_name("dev").map(Subject::Admin))?;
+    issue(&authority, &layout.user(Role::Operator), || parse_name("dev").map(Subject::Operator))?;
+    issue(&authority, &layout.user(Role::Client), || parse_name("dev").map(Subject::Client))?;
     for number in 1..=nodes {
         issue_node(&authority, &layout.node(number))?;
     }
@@ -27,20 +27,20 @@ pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError
 }
 
 /// Creates an extra node's certificate if it is missing. The CA must exist.
-pub(super) fn make_missing_of(layout: &Layout, node: &NodeDir) -> Result<(), DevError> {
+pub(super) fn create_missing_for_node(layout: &Layout, node: &NodeDir) -> Result<(), DevError> {
     let Pair { cert, key } = layout.authority();
     issue_node(&Authority::read(&cert, &key)?, node)
 }
 
-fn issue_node(authority: &Authority, folder: &NodeDir) -> Result<(), DevError> {
-    issue(authority, &folder.certificate(), || {
+fn issue_node(authority: &Authority, dir: &NodeDir) -> Result<(), DevError> {
+    issue(authority, &dir.certificate(), || {
         let node = NodeId(getrandom::u64().map_err(no_randomness)?);
-        Ok(Subject::Node { node, name: name(&folder.name())? })
+        Ok(Subject::Node { node, name: parse_name(&dir.name())? })
     })
 }
 
 fn authority(pair: &Pair) -> Result<Authority, DevError> {
-    if is_whole(pair) {
+    if is_complete(pair) {
         return Ok(Authority::read(&pair.cert, &pair.key)?);
     }
     let (high, low) = (getrandom::u64().map_err(no_randomness)?, getrandom::u64().map_err(no_randomness)?);
@@ -55,7 +55,7 @@ fn issue(
     pair: &Pair,
     subject: impl FnOnce() -> Result<Subject, DevError>,
 ) -> Result<(), DevError> {
-    if is_whole(pair) {
+    if is_complete(pair) {
         return Ok(());
     }
     let subject = subject()?;
@@ -69,20 +69,8 @@ fn issue(
 }
 
 /// The certificate is written after its key, so its presence implies both.
-fn is_whole(pair: &Pair) -> bool {
+fn is_complete(pair: &Pair) -> bool {
     Path::exists(&pair.cert)
-}
-
-fn person(role: Role, name: Name) -> Subject {
-    match role {
-        Role::Admin => Subject::Admin(name),
-        Role::Operator => Subject::Operator(name),
-        Role::Client | Role::Node => Subject::Client(name),
-    }
-}
-
-fn name(text: &str) -> Result<Name, DevError> {
-    text.parse().map_err(|wrong: shared::id::NotAName| DevError::Usage(wrong.to_string()))
 }
 
 fn no_randomness(error: getrandom::Error) -> DevError {
@@ -103,14 +91,14 @@ mod tests {
     use std::os::unix::fs::MetadataExt;
 
     #[test]
-    fn certificates_are_made_once_and_their_keys_are_their_owners_only() {
+    fn certificates_are_created_once_with_private_permissions() {
         let home = tempfile::tempdir().unwrap();
         let layout =
             Layout::of(&DevArgs { dir: Some(home.path().join("dev")), ..DevArgs::default() }).unwrap();
-        make_missing(&layout, 2).unwrap();
+        create_missing(&layout, 2).unwrap();
         let ca = layout.authority().cert;
         let mut all: Vec<Pair> =
-            [Role::Admin, Role::Operator, Role::Client].map(|role| layout.person(role)).into();
+            [Role::Admin, Role::Operator, Role::Client].map(|role| layout.user(role)).into();
         all.extend([1, 2].map(|number| layout.node(number).certificate()));
         let read = |pair: &Pair| Credentials::read(&ca, &pair.cert, &pair.key).unwrap().identity().clone();
         let before: Vec<_> = all.iter().map(read).collect();
@@ -123,7 +111,7 @@ mod tests {
             assert_eq!(fs::metadata(&pair.key).unwrap().mode() & 0o777, 0o600);
             assert_eq!(fs::metadata(pair.key.parent().unwrap()).unwrap().mode() & 0o777, 0o700);
         }
-        make_missing(&layout, 2).unwrap();
+        create_missing(&layout, 2).unwrap();
         assert_eq!(all.iter().map(read).collect::<Vec<_>>(), before);
     }
 }

@@ -19,10 +19,10 @@ use tokio::time::{Instant, sleep};
 use super::error::DevError;
 use super::layout::NodeDir;
 use super::manifest::is_free;
-use crate::pid_file::{self, Pid};
+use crate::pid_file::Pid;
 
 /// How long nodes get to shut down gracefully before they are killed.
-const STOP_LIMIT: Duration = Duration::from_secs(15);
+const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How often to check whether a process that is not our child has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -36,20 +36,20 @@ const TAIL_BYTES: u64 = 64 * 1024;
 /// The node processes of one cluster.
 #[derive(Debug)]
 pub(super) struct Children {
-    children: Vec<Started>,
-    ends: UnboundedReceiver<Ended>,
+    children: Vec<NodeProcess>,
+    exits: UnboundedReceiver<NodeExit>,
 }
 
 #[derive(Debug)]
-struct Started {
+struct NodeProcess {
     node: NodeDir,
     pid: Pid,
-    has_ended: bool,
+    has_exited: bool,
 }
 
 /// The exit of a node process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Ended {
+pub(super) struct NodeExit {
     /// The node's number, starting at 1.
     pub(super) number: usize,
     /// A description such as `was killed by signal 9`.
@@ -59,24 +59,24 @@ pub(super) struct Ended {
 impl Children {
     /// Starts every node; must be called within a tokio runtime.
     pub(super) fn start(program: &Path, nodes: Vec<NodeDir>) -> Result<Self, DevError> {
-        let (tell, ends) = mpsc::unbounded_channel();
+        let (sender, exits) = mpsc::unbounded_channel();
         let mut children = Vec::new();
         for node in nodes {
             let child = spawn(program, &node)?;
             // A child has an id until it has been waited for.
             let pid = child.id().and_then(|id| Pid::try_from(id).ok()).unwrap_or_default();
             let number = node.number;
-            children.push(Started { node, pid, has_ended: false });
-            tokio::spawn(watch(number, child, tell.clone()));
+            children.push(NodeProcess { node, pid, has_exited: false });
+            tokio::spawn(watch(number, child, sender.clone()));
         }
-        Ok(Self { children, ends })
+        Ok(Self { children, exits })
     }
 
     /// Waits for the next node to exit, possibly forever. Cancel-safe.
-    pub(super) async fn next_end(&mut self) -> Ended {
-        let Some(ended) = self.ends.recv().await else { std::future::pending().await };
-        self.note(&ended);
-        ended
+    pub(super) async fn next_exit(&mut self) -> NodeExit {
+        let Some(exit) = self.exits.recv().await else { std::future::pending().await };
+        self.mark_exited(&exit);
+        exit
     }
 
     /// The number and current pid of each running node.
@@ -86,14 +86,14 @@ impl Children {
 
     /// Sends SIGTERM to every node, kills those that do not exit in time, and removes their pid files.
     pub(super) async fn stop(mut self) {
-        let end = Instant::now() + STOP_LIMIT;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         self.signal(Signal::TERM);
         // A suspended process does not handle SIGTERM until it is resumed.
         self.signal(Signal::CONT);
-        while self.has_any() && Instant::now() < end {
+        while !self.pids().is_empty() && Instant::now() < deadline {
             self.pause().await;
         }
-        while self.has_any() {
+        while !self.pids().is_empty() {
             self.signal(Signal::KILL);
             self.pause().await;
         }
@@ -109,36 +109,33 @@ impl Children {
         }
     }
 
-    fn has_any(&self) -> bool {
-        self.children.iter().any(|child| child.current().is_some())
-    }
-
     /// Waits for a child to exit, or for one poll interval.
     async fn pause(&mut self) {
         tokio::select! {
-            Some(ended) = self.ends.recv() => self.note(&ended),
+            Some(exit) = self.exits.recv() => self.mark_exited(&exit),
             () = sleep(POLL_INTERVAL) => {}
         }
     }
 
-    fn note(&mut self, ended: &Ended) {
-        for child in self.children.iter_mut().filter(|child| child.node.number == ended.number) {
-            child.has_ended = true;
+    fn mark_exited(&mut self, exit: &NodeExit) {
+        for child in self.children.iter_mut().filter(|child| child.node.number == exit.number) {
+            child.has_exited = true;
         }
     }
 }
 
-impl Started {
+impl NodeProcess {
     /// The pid of the child, or of the process that the user started in its place.
     fn current(&self) -> Option<Pid> {
-        if self.has_ended { pid_file::holder(&self.node.pid()).ok().flatten() } else { Some(self.pid) }
+        if self.has_exited { self.node.running_pid() } else { Some(self.pid) }
     }
 }
 
 /// Starts a node in its own process group, so that Ctrl-C reaches only `dev`, which then stops the nodes.
 fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
     let path = node.log();
-    let log = open_log(&path).map_err(DevError::file("write", &path))?;
+    let log = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
+    let log = log.map_err(DevError::file("write", &path))?;
     let errors = log.try_clone().map_err(DevError::file("write", &path))?;
     Command::new(program)
         .arg("run")
@@ -155,20 +152,16 @@ fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
         .map_err(DevError::file("run", program))
 }
 
-fn open_log(path: &Path) -> io::Result<File> {
-    OpenOptions::new().append(true).create(true).mode(0o600).open(path)
-}
-
-async fn watch(number: usize, mut child: Child, tell: UnboundedSender<Ended>) {
+async fn watch(number: usize, mut child: Child, sender: UnboundedSender<NodeExit>) {
     let how = match child.wait().await {
-        Ok(status) => in_words(status),
+        Ok(status) => describe_exit(status),
         Err(error) => format!("cannot be monitored: {error}"),
     };
     // The receiver is gone if `dev` is exiting.
-    let _ = tell.send(Ended { number, how });
+    let _ = sender.send(NodeExit { number, how });
 }
 
-fn in_words(status: ExitStatus) -> String {
+fn describe_exit(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
         (Some(code), _) => format!("exited with status {code}"),
         (None, Some(signal)) => format!("was killed by signal {signal}"),
@@ -177,22 +170,20 @@ fn in_words(status: ExitStatus) -> String {
 }
 
 /// Stops the nodes orphaned by a `dev` that was killed. Returns whether there were any.
-pub(super) async fn stop_leftovers(nodes: &[NodeDir]) -> bool {
-    let running = || -> Vec<Pid> {
-        nodes.iter().filter_map(|node| pid_file::holder(&node.pid()).ok().flatten()).collect()
-    };
-    let end = Instant::now() + STOP_LIMIT;
-    let leftovers = running();
-    for pid in &leftovers {
+pub(super) async fn stop_orphans(nodes: &[NodeDir]) -> bool {
+    let running = || -> Vec<Pid> { nodes.iter().filter_map(NodeDir::running_pid).collect() };
+    let deadline = Instant::now() + STOP_TIMEOUT;
+    let orphans = running();
+    for pid in &orphans {
         send(*pid, Signal::TERM);
         send(*pid, Signal::CONT);
     }
     loop {
         let left = running();
         if left.is_empty() {
-            return !leftovers.is_empty();
+            return !orphans.is_empty();
         }
-        if Instant::now() >= end {
+        if Instant::now() >= deadline {
             left.iter().for_each(|pid| send(*pid, Signal::KILL));
         }
         sleep(POLL_INTERVAL).await;
@@ -201,10 +192,10 @@ pub(super) async fn stop_leftovers(nodes: &[NodeDir]) -> bool {
 
 /// Waits for exiting processes to release the addresses. On timeout, returns one that is still in use.
 pub(super) async fn await_free(addresses: &[SocketAddr]) -> Option<SocketAddr> {
-    let end = Instant::now() + STOP_LIMIT;
+    let deadline = Instant::now() + STOP_TIMEOUT;
     loop {
         let taken = addresses.iter().copied().find(|address| !is_free(*address));
-        if taken.is_none() || Instant::now() >= end {
+        if taken.is_none() || Instant::now() >= deadline {
             return taken;
         }
         sleep(POLL_INTERVAL).await;
@@ -220,19 +211,19 @@ fn send(pid: Pid, signal: Signal) {
 
 /// The last lines of a node's log.
 pub(super) fn tail(log: &Path) -> String {
-    let text = end_of(log).unwrap_or_default();
+    let text = read_tail(log).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let lines: Vec<&str> = text.lines().collect();
     lines.get(lines.len().saturating_sub(TAIL_LINES)..).unwrap_or_default().join("\n")
 }
 
-fn end_of(log: &Path) -> io::Result<Vec<u8>> {
+fn read_tail(log: &Path) -> io::Result<Vec<u8>> {
     let mut file = File::open(log)?;
     let length = file.metadata()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
-    let mut end = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut end)?;
-    Ok(end)
+    let mut tail = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut tail)?;
+    Ok(tail)
 }
 
 #[cfg(test)]
@@ -244,7 +235,7 @@ mod tests {
     use crate::dev::layout::Layout;
 
     /// Creates a node directory, and a fake node executable that runs `script`.
-    fn stage(script: &str) -> (tempfile::TempDir, PathBuf, NodeDir) {
+    fn fixture(script: &str) -> (tempfile::TempDir, PathBuf, NodeDir) {
         let home = tempfile::tempdir().unwrap();
         let program = home.path().join("program");
         // A subprocess writes the file to avoid ETXTBSY: a fork in another test's thread could inherit our
@@ -262,22 +253,22 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_that_ends_is_reported_with_how_and_what_it_logged() {
-        let (_home, program, node) = stage("echo one; echo two >&2; exit 4");
+    async fn node_exit_reports_status_and_log() {
+        let (_home, program, node) = fixture("echo one; echo two >&2; exit 4");
         let mut children = Children::start(&program, vec![node.clone()]).unwrap();
-        let ended = children.next_end().await;
-        assert_eq!(ended, Ended { number: 1, how: "exited with status 4".into() });
+        let exit = children.next_exit().await;
+        assert_eq!(exit, NodeExit { number: 1, how: "exited with status 4".into() });
         assert_eq!(tail(&node.log()), "one\ntwo");
         assert_eq!(children.pids(), []);
     }
 
     #[tokio::test]
     async fn a_killed_node_is_reported_and_a_running_one_is_stopped() {
-        let (_home, program, node) = stage("exec sleep 600");
+        let (_home, program, node) = fixture("exec sleep 600");
         let mut children = Children::start(&program, vec![node.clone()]).unwrap();
         let pid = children.pids()[0].1;
         send(pid, Signal::KILL);
-        assert_eq!(children.next_end().await.how, "was killed by signal 9");
+        assert_eq!(children.next_exit().await.how, "was killed by signal 9");
 
         let children = Children::start(&program, vec![node]).unwrap();
         let pid = children.pids()[0].1;
@@ -288,8 +279,8 @@ mod tests {
 
     #[test]
     fn only_the_end_of_a_long_log_is_shown() {
-        let folder = tempfile::tempdir().unwrap();
-        let log = folder.path().join("log");
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("log");
         let lines: Vec<String> = (0..100).map(|n| n.to_string()).collect();
         fs::write(&log, lines.join("\n")).unwrap();
         let tail = tail(&log);

@@ -16,36 +16,20 @@ pub(super) enum DevError {
     #[error("{0}")]
     Usage(String),
     /// A flag conflicts with the cluster's saved settings.
-    #[error("{} was created with {flag} {saved}, which conflicts with {flag} {asked}", .directory.display())]
-    Contradiction {
-        directory: PathBuf,
-        flag: &'static str,
-        saved: String,
-        asked: String,
-    },
+    #[error("{} was created with {flag} {saved}, which conflicts with {flag} {requested}", .directory.display())]
+    FlagConflict { directory: PathBuf, flag: &'static str, saved: String, requested: String },
     /// Another `dev` process has locked the directory.
     #[error("the cluster in {} is already running (pid {pid}, profile `{profile}`)", .directory.display())]
-    Running {
-        pid: Pid,
-        directory: PathBuf,
-        profile: String,
-    },
+    Running { pid: Pid, directory: PathBuf, profile: String },
     /// The directory given to `--clean` has no manifest.
     #[error("refusing to delete {}: it was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
-    NotOurs {
-        directory: PathBuf,
-    },
+    NotDevDirectory { directory: PathBuf },
     /// The directory holds unrelated files.
     #[error("{} is not empty and was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
-    Occupied {
-        directory: PathBuf,
-    },
+    Occupied { directory: PathBuf },
     /// The manifest or a node's configuration cannot be parsed.
     #[error("{} is invalid: {reason}", .path.display())]
-    InvalidFile {
-        path: PathBuf,
-        reason: String,
-    },
+    InvalidFile { path: PathBuf, reason: String },
     /// Another existing cluster uses the profile name.
     #[error("the profile `{profile}` belongs to the cluster in {}", .other.display())]
     ProfileTaken {
@@ -54,18 +38,12 @@ pub(super) enum DevError {
         other: PathBuf,
     },
     #[error("{address} is already in use")]
-    PortTaken {
-        address: SocketAddr,
-    },
+    PortTaken { address: SocketAddr },
     #[error("no free ports were found")]
     NoPorts,
     /// A file cannot be read or written.
     #[error("cannot {verb} {}: {source}", .path.display())]
-    File {
-        verb: &'static str,
-        path: PathBuf,
-        source: io::Error,
-    },
+    File { verb: &'static str, path: PathBuf, source: io::Error },
     /// Certificates cannot be created.
     #[error(transparent)]
     Authority(#[from] AuthorityError),
@@ -74,63 +52,38 @@ pub(super) enum DevError {
     Profile(#[from] ProfileError),
     /// A system call unrelated to files failed.
     #[error("cannot {verb}: {source}")]
-    System {
-        verb: &'static str,
-        source: io::Error,
-    },
+    System { verb: &'static str, source: io::Error },
     /// There is no cluster to add a node to.
     #[error("there is no development cluster in {}", .directory.display())]
-    NoCluster {
-        directory: PathBuf,
-    },
+    NoCluster { directory: PathBuf },
     /// The command needs a cluster with zones.
     #[error("the development cluster in {} was created without --zones", .directory.display())]
-    NoZones {
-        directory: PathBuf,
-    },
+    NoZones { directory: PathBuf },
     /// The cluster exists, but is stopped.
     #[error("the development cluster in {} is not running", .directory.display())]
-    NotRunning {
-        directory: PathBuf,
-    },
+    NotRunning { directory: PathBuf },
     /// The node given to `--join` is already running.
-    #[error("{node} is already running{}", as_process(*.pid))]
-    RunsAlready {
+    #[error("{node} is already running{}", pid_suffix(*.pid))]
+    NodeRunning {
         node: String,
         /// `None` if the node's pid file names no process.
         pid: Option<Pid>,
     },
     /// The node given to `--join` is a former member.
     #[error("{node} has left the cluster, and its name cannot be reused")]
-    HasLeft {
-        node: String,
-    },
+    HasLeft { node: String },
     /// The port of an existing extra node is in use.
     #[error("{node} cannot listen on {address}: the address is already in use")]
-    NodePortTaken {
-        address: SocketAddr,
-        node: String,
-    },
+    NodePortTaken { address: SocketAddr, node: String },
     /// An extra node exited unexpectedly.
     #[error("{node} {how}; see {}", .log.display())]
-    AddedEnded {
-        node: String,
-        how: String,
-        log: PathBuf,
-    },
+    ExtraNodeExited { node: String, how: String, log: PathBuf },
     /// A node exited before the cluster was ready.
     #[error("node-{number} {how} before the cluster was ready; see {}", .log.display())]
-    NodeEnded {
-        number: usize,
-        how: String,
-        log: PathBuf,
-    },
+    NodeExited { number: usize, how: String, log: PathBuf },
     /// The nodes did not become ready in time.
     #[error("the cluster was not ready within {limit_s} s: {waiting_for}")]
-    NotReady {
-        limit_s: u64,
-        waiting_for: String,
-    },
+    NotReady { limit_s: u64, waiting_for: String },
     /// The nodes refused to create the cluster.
     #[error("the nodes started, but cluster bootstrap failed: {0}")]
     NotInitialised(String),
@@ -145,11 +98,11 @@ impl DevError {
 
     fn hint(&self) -> &'static str {
         match self {
-            Self::Contradiction { .. } => {
+            Self::FlagConflict { .. } => {
                 "omit the flag to reuse the cluster, or recreate it with --clean (deletes its data)"
             }
             Self::Running { .. } => "use that cluster, stop it first, or start another one with --name",
-            Self::NotOurs { .. } | Self::Occupied { .. } => "choose another directory with --dir",
+            Self::NotDevDirectory { .. } | Self::Occupied { .. } => "choose another directory with --dir",
             Self::ProfileTaken { .. } => "give this cluster another name with --name",
             Self::PortTaken { .. } | Self::NoPorts => {
                 "choose other ports with --base-port; --base-port 0 picks free ones"
@@ -162,14 +115,14 @@ impl DevError {
                  --clean --zones 3 (deletes its data)"
             }
             Self::NotRunning { .. } => "start it first, in another terminal, with `dynamo-node dev`",
-            Self::RunsAlready { .. } => "stop it first, or omit the name to add another node",
+            Self::NodeRunning { .. } => "stop it first, or omit the name to add another node",
             Self::HasLeft { .. } => "add another node with --join --new",
             Self::NodePortTaken { .. } => {
                 "stop the process that uses the port, or change `listen` in the node's node.toml"
             }
-            Self::AddedEnded { .. } => "check the log, then run the same command to restart the node",
+            Self::ExtraNodeExited { .. } => "check the log, then run the same command to restart the node",
             Self::InvalidFile { .. }
-            | Self::NodeEnded { .. }
+            | Self::NodeExited { .. }
             | Self::NotReady { .. }
             | Self::NotInitialised(_) => {
                 "check the node logs, or recreate the cluster with --clean (deletes its data)"
@@ -181,16 +134,16 @@ impl DevError {
     fn exit(&self) -> Exit {
         match self {
             Self::Usage(_)
-            | Self::Contradiction { .. }
+            | Self::FlagConflict { .. }
             | Self::ProfileTaken { .. }
             | Self::HasLeft { .. }
             | Self::NoZones { .. }
             | Self::Profile(_) => Exit::Configuration,
             Self::Running { .. }
-            | Self::NotOurs { .. }
+            | Self::NotDevDirectory { .. }
             | Self::Occupied { .. }
             | Self::NoCluster { .. }
-            | Self::RunsAlready { .. }
+            | Self::NodeRunning { .. }
             | Self::InvalidFile { .. }
             | Self::File { .. } => Exit::DataDirectory,
             Self::PortTaken { .. } | Self::NodePortTaken { .. } | Self::NoPorts => Exit::Address,
@@ -199,19 +152,14 @@ impl DevError {
     }
 }
 
-fn as_process(pid: Option<Pid>) -> String {
+fn pid_suffix(pid: Option<Pid>) -> String {
     pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default()
 }
 
 impl DevError {
     /// Converts the error, with `summary` as its first line.
     pub(super) fn into_fatal(self, summary: &str) -> FatalError {
-        FatalError {
-            exit: self.exit(),
-            error: summary.to_owned(),
-            cause: self.to_string(),
-            hint: self.hint().to_owned(),
-        }
+        FatalError::new(self.exit(), summary, &self, self.hint())
     }
 }
 

@@ -27,6 +27,7 @@ use super::args::DevArgs;
 use super::error::DevError;
 use crate::config::Config;
 use crate::daemon::advertised;
+use crate::pid_file::{self, Pid};
 
 /// The manifest, which marks a directory as created by `dynamo-node dev`.
 pub(super) const MARKER: &str = "dev.toml";
@@ -66,7 +67,7 @@ impl Layout {
             return Ok(());
         }
         if !self.marker().is_file() {
-            return Err(DevError::NotOurs { directory: self.directory.clone() });
+            return Err(DevError::NotDevDirectory { directory: self.directory.clone() });
         }
         // Remove the marker last, so that an interrupted clean can be retried.
         for entry in fs::read_dir(&self.directory).map_err(DevError::file("read", &self.directory))? {
@@ -92,7 +93,7 @@ impl Layout {
     }
 
     /// The paths of the user certificate and key for `role`.
-    pub(super) fn person(&self, role: Role) -> Pair {
+    pub(super) fn user(&self, role: Role) -> Pair {
         self.pair(role.as_str())
     }
 
@@ -110,8 +111,8 @@ impl Layout {
     }
 
     fn pair(&self, stem: &str) -> Pair {
-        let folder = self.directory.join("certificates");
-        Pair { cert: folder.join(format!("{stem}.pem")), key: folder.join(format!("{stem}.key")) }
+        let dir = self.directory.join("certificates");
+        Pair { cert: dir.join(format!("{stem}.pem")), key: dir.join(format!("{stem}.key")) }
     }
 }
 
@@ -136,6 +137,10 @@ impl NodeDir {
         self.path.join("pid")
     }
 
+    pub(super) fn running_pid(&self) -> Option<Pid> {
+        pid_file::holder(&self.pid()).ok().flatten()
+    }
+
     pub(super) fn log(&self) -> PathBuf {
         self.path.join("log")
     }
@@ -145,7 +150,7 @@ impl NodeDir {
     }
 
     /// The pid file of the `dev --join` that runs this node.
-    pub(super) fn keeper(&self) -> PathBuf {
+    pub(super) fn supervisor_lock(&self) -> PathBuf {
         self.path.join("keeper")
     }
 
@@ -170,6 +175,10 @@ impl NodeDir {
     }
 }
 
+pub(super) fn parse_name(text: &str) -> Result<Name, DevError> {
+    text.parse().map_err(|error: shared::id::NotAName| DevError::Usage(error.to_string()))
+}
+
 fn node_name(number: usize) -> String {
     format!("node-{number}")
 }
@@ -178,6 +187,12 @@ fn node_name(number: usize) -> String {
 pub(super) fn node_number(name: &str) -> Option<usize> {
     let number = name.strip_prefix("node-")?.parse().ok()?;
     (number > 0 && node_name(number) == name).then_some(number)
+}
+
+pub(super) fn write_toml(path: &Path, comment: &str, value: &impl serde::Serialize) -> Result<(), DevError> {
+    let text = toml::to_string(value)
+        .map_err(|error| DevError::InvalidFile { path: path.to_owned(), reason: error.to_string() })?;
+    fs::write(path, format!("# {comment}\n{text}")).map_err(DevError::file("write", path))
 }
 
 /// Creates a directory and its parents with mode 0700.
@@ -189,17 +204,17 @@ pub(super) fn create_dir(path: &Path) -> Result<(), DevError> {
 fn profile(args: &DevArgs) -> Result<Name, DevError> {
     let name = match (&args.name, &args.dir) {
         (Some(name), _) => name.to_string(),
-        (None, None) => return called("dev"),
+        (None, None) => return profile_name("dev"),
         (None, Some(directory)) => {
             let absolute = std::path::absolute(directory).map_err(DevError::file("find", directory))?;
             absolute.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default()
         }
     };
-    called(&format!("dev-{name}"))
+    profile_name(&format!("dev-{name}"))
 }
 
-fn called(name: &str) -> Result<Name, DevError> {
-    name.parse().map_err(|wrong| DevError::Usage(format!("{wrong}; choose a cluster name with --name")))
+fn profile_name(name: &str) -> Result<Name, DevError> {
+    name.parse().map_err(|error| DevError::Usage(format!("{error}; choose a cluster name with --name")))
 }
 
 fn state_home() -> Result<PathBuf, DevError> {
@@ -212,11 +227,11 @@ fn state_home() -> Result<PathBuf, DevError> {
 }
 
 /// Whether a directory is empty or missing. Ignores the lock file, which is created first.
-fn is_empty(folder: &Path) -> Result<bool, DevError> {
-    let entries = match fs::read_dir(folder) {
+fn is_empty(dir: &Path) -> Result<bool, DevError> {
+    let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
-        Err(error) => return Err(DevError::file("read", folder)(error)),
+        Err(error) => return Err(DevError::file("read", dir)(error)),
     };
     Ok(entries.flatten().all(|entry| entry.file_name() == "lock"))
 }
@@ -229,32 +244,32 @@ fn remove(path: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    fn in_folder(path: &Path) -> Layout {
+    fn layout_in(path: &Path) -> Layout {
         Layout::of(&DevArgs { dir: Some(path.to_owned()), ..DevArgs::default() }).unwrap()
     }
 
     #[test]
-    fn the_profile_is_called_after_the_name_or_the_folder() {
-        let called = |name: Option<&str>, dir: Option<&str>| {
+    fn profile_name_derives_from_name_or_directory() {
+        let profile_name = |name: Option<&str>, dir: Option<&str>| {
             let name = name.map(|name| name.parse().unwrap());
             profile(&DevArgs { name, dir: dir.map(PathBuf::from), ..DevArgs::default() })
                 .map(|name| name.to_string())
         };
-        assert_eq!(called(None, None).unwrap(), "dev");
-        assert_eq!(called(Some("a"), Some("/tmp/b")).unwrap(), "dev-a");
-        assert_eq!(called(None, Some("/tmp/b/")).unwrap(), "dev-b");
-        assert!(called(None, Some("/tmp/a b")).unwrap_err().to_string().contains("--name"));
+        assert_eq!(profile_name(None, None).unwrap(), "dev");
+        assert_eq!(profile_name(Some("a"), Some("/tmp/b")).unwrap(), "dev-a");
+        assert_eq!(profile_name(None, Some("/tmp/b/")).unwrap(), "dev-b");
+        assert!(profile_name(None, Some("/tmp/a b")).unwrap_err().to_string().contains("--name"));
     }
 
     #[test]
-    fn only_a_marked_folder_is_cleaned() {
+    fn clean_requires_the_marker() {
         let home = tempfile::tempdir().unwrap();
         let directory = home.path().join("x");
-        let layout = in_folder(&directory);
+        let layout = layout_in(&directory);
         layout.clean().unwrap();
         fs::create_dir(&directory).unwrap();
         fs::write(directory.join("thesis.tex"), "").unwrap();
-        assert!(matches!(layout.clean(), Err(DevError::NotOurs { .. })));
+        assert!(matches!(layout.clean(), Err(DevError::NotDevDirectory { .. })));
         assert!(matches!(layout.prepare(), Err(DevError::Occupied { .. })));
         assert!(directory.join("thesis.tex").exists());
 
@@ -266,21 +281,21 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_found_by_their_folders_in_the_order_of_their_numbers() {
+    fn node_directories_are_sorted_numerically() {
         let home = tempfile::tempdir().unwrap();
-        let layout = in_folder(home.path());
-        for folder in ["node-10", "node-2", "node-02", "node-", "node-0", "certificates", "node-x"] {
-            fs::create_dir(home.path().join(folder)).unwrap();
+        let layout = layout_in(home.path());
+        for dir in ["node-10", "node-2", "node-02", "node-", "node-0", "certificates", "node-x"] {
+            fs::create_dir(home.path().join(dir)).unwrap();
         }
         let numbers: Vec<_> = layout.nodes().unwrap().iter().map(|node| node.number).collect();
         assert_eq!(numbers, [2, 10]);
     }
 
     #[test]
-    fn the_folder_is_its_owners_only() {
+    fn directory_has_mode_0700() {
         use std::os::unix::fs::MetadataExt;
         let home = tempfile::tempdir().unwrap();
-        let layout = in_folder(&home.path().join("a/b"));
+        let layout = layout_in(&home.path().join("a/b"));
         layout.prepare().unwrap();
         assert_eq!(fs::metadata(&layout.directory).unwrap().mode() & 0o777, 0o700);
     }

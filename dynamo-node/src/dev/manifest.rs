@@ -1,7 +1,6 @@
 //! `dev.toml`: the settings and ports that a development cluster was created with.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net;
@@ -14,7 +13,7 @@ use shared::token::Partitions;
 
 use super::args::DevArgs;
 use super::error::DevError;
-use super::layout::Layout;
+use super::layout::{Layout, write_toml};
 use super::zones::{self, LATENCY_MS_MAX, ZONES_MAX};
 
 const NODES: u8 = 3;
@@ -49,7 +48,7 @@ impl Manifest {
     /// Loads the manifest and checks the arguments against it, or builds an unsaved one from them.
     pub(super) fn load_or_new(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
         let manifest = match Self::read(layout)? {
-            Some(manifest) => manifest.contradiction(layout, args).map_or(Ok(manifest), Err)?,
+            Some(manifest) => manifest.flag_conflict(layout, args).map_or(Ok(manifest), Err)?,
             None => Self::from_args(layout, args)?,
         };
         if args.latency_ms.is_some() && manifest.zones.is_none() {
@@ -60,12 +59,12 @@ impl Manifest {
 
     /// Loads the manifest, if there is one.
     pub(super) fn read(layout: &Layout) -> Result<Option<Self>, DevError> {
-        let wrong = |reason| DevError::InvalidFile { path: layout.marker(), reason };
+        let invalid = |reason| DevError::InvalidFile { path: layout.marker(), reason };
         match files::read_text(&layout.marker()) {
             Ok(text) => {
                 let manifest: Self =
-                    toml::from_str(&text).map_err(|error| wrong(error.message().to_owned()))?;
-                manifest.check().map_err(wrong)?;
+                    toml::from_str(&text).map_err(|error| invalid(error.message().to_owned()))?;
+                manifest.check().map_err(invalid)?;
                 Ok(Some(manifest))
             }
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
@@ -75,11 +74,8 @@ impl Manifest {
 
     /// Saves the manifest, which marks the directory as a development cluster.
     pub(super) fn write(&self, layout: &Layout) -> Result<(), DevError> {
-        let path = layout.marker();
-        let text = toml::to_string(self)
-            .map_err(|error| DevError::InvalidFile { path: path.clone(), reason: error.to_string() })?;
-        let text = format!("# Created by `dynamo-node dev`. --clean deletes this entire directory.\n{text}");
-        fs::write(&path, text).map_err(DevError::file("write", &path))
+        let comment = "Created by `dynamo-node dev`. --clean deletes this entire directory.";
+        write_toml(&layout.marker(), comment, self)
     }
 
     /// The number of initial nodes.
@@ -94,24 +90,24 @@ impl Manifest {
 
     /// The replication factor, with majority read and write quorums.
     pub(super) fn quorum(&self) -> Result<Quorum, DevError> {
-        Quorum::majority(self.replicas).map_err(|wrong| DevError::Usage(wrong.to_string()))
+        Quorum::majority(self.replicas).map_err(|invalid| DevError::Usage(invalid.to_string()))
     }
 
     pub(super) fn partitions(&self) -> Result<Partitions, DevError> {
-        Partitions::new(self.partitions).map_err(|wrong| DevError::Usage(wrong.to_string()))
+        Partitions::new(self.partitions).map_err(|invalid| DevError::Usage(invalid.to_string()))
     }
 
     /// Picks a free port that is not in `known` for an extra node. Prefers the next one if the cluster's
     /// ports are consecutive.
-    pub(super) fn another_port(&self, known: &BTreeSet<u16>) -> Result<u16, DevError> {
+    pub(super) fn extra_node_port(&self, known: &BTreeSet<u16>) -> Result<u16, DevError> {
         let follows = |pair: &[u16]| matches!(pair, [one, next] if one.checked_add(1) == Some(*next));
-        let is_good = |port: &u16| !known.contains(port) && is_free((Ipv4Addr::LOCALHOST, *port).into());
+        let is_usable = |port: &u16| !known.contains(port) && is_free((Ipv4Addr::LOCALHOST, *port).into());
         let last = self.ports.iter().chain(known).max().copied().unwrap_or(BASE_PORT);
         let next = last.checked_add(1).filter(|_| self.ports.len() > 1 && self.ports.windows(2).all(follows));
-        if let Some(next) = next.filter(is_good) {
+        if let Some(next) = next.filter(is_usable) {
             return Ok(next);
         }
-        free_ports(8)?.into_iter().find(|port| is_good(port)).ok_or(DevError::NoPorts)
+        free_ports(8)?.into_iter().find(|port| is_usable(port)).ok_or(DevError::NoPorts)
     }
 
     /// The zone that a node gets by default, if the cluster has zones.
@@ -122,24 +118,14 @@ impl Manifest {
     /// Builds an unsaved manifest for a new cluster.
     pub(super) fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
         let nodes = args.nodes.unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
-        match args.zones {
-            Some(zones) if zones > nodes => {
-                return Err(DevError::Usage(format!(
-                    "--zones {zones} exceeds the number of nodes ({nodes})"
-                )));
-            }
-            None if args.latency_ms.is_some() => {
-                return Err(DevError::Usage(
-                    "--latency is the delay between zones; add --zones 3".to_owned(),
-                ));
-            }
-            _ => {}
-        }
         let replicas = args.replicas.unwrap_or_else(|| nodes.min(REPLICAS));
-        if replicas > nodes {
-            return Err(DevError::Usage(format!(
-                "--replicas {replicas} exceeds the number of nodes ({nodes})"
-            )));
+        if args.zones.is_none() && args.latency_ms.is_some() {
+            return Err(DevError::Usage("--latency is the delay between zones; add --zones 3".to_owned()));
+        }
+        for (flag, count) in [("--zones", args.zones.unwrap_or_default()), ("--replicas", replicas)] {
+            if count > nodes {
+                return Err(DevError::Usage(format!("{flag} {count} exceeds the number of nodes ({nodes})")));
+            }
         }
         let ports = match args.base_port.unwrap_or(BASE_PORT) {
             0 => free_ports(nodes)?,
@@ -170,34 +156,31 @@ impl Manifest {
         if self.latency_ms.is_some_and(|latency_ms| latency_ms > LATENCY_MS_MAX) {
             return Err(format!("latency_ms must be at most {LATENCY_MS_MAX}"));
         }
-        Quorum::majority(self.replicas).map_err(|wrong| wrong.to_string())?;
-        Partitions::new(self.partitions).map_err(|wrong| wrong.to_string())?;
+        Quorum::majority(self.replicas).map_err(|invalid| invalid.to_string())?;
+        Partitions::new(self.partitions).map_err(|invalid| invalid.to_string())?;
         Ok(())
     }
 
-    fn contradiction(&self, layout: &Layout, args: &DevArgs) -> Option<DevError> {
-        let differs = |flag, saved: String, asked: Option<String>| {
-            let asked = asked.filter(|asked| *asked != saved)?;
-            Some(DevError::Contradiction { directory: layout.directory.clone(), flag, saved, asked })
-        };
+    fn flag_conflict(&self, layout: &Layout, args: &DevArgs) -> Option<DevError> {
         if args.zones.is_some() && self.zones.is_none() {
             return Some(DevError::NoZones { directory: layout.directory.clone() });
         }
         let zones = self.zones.unwrap_or_default().to_string();
         let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
         // `--base-port 0` accepts any ports, including the saved ones.
-        let asked_base_port = args.base_port.filter(|port| *port != 0);
-        differs("--nodes", self.nodes().to_string(), args.nodes.map(|nodes| nodes.to_string()))
-            .or_else(|| {
-                differs("--replicas", self.replicas.to_string(), args.replicas.map(|n| n.to_string()))
-            })
-            .or_else(|| {
-                let asked = args.partitions.map(|q| q.count().to_string());
-                differs("--partitions", self.partitions.to_string(), asked)
-            })
-            .or_else(|| differs("--zones", zones, args.zones.map(|zones| zones.to_string())))
-            .or_else(|| differs("--base-port", base_port, asked_base_port.map(|port| port.to_string())))
-            .or_else(|| differs("--name", self.profile.to_string(), Some(layout.profile.to_string())))
+        let requested_base_port = args.base_port.filter(|port| *port != 0);
+        let flags = [
+            ("--nodes", self.nodes().to_string(), args.nodes.map(|nodes| nodes.to_string())),
+            ("--replicas", self.replicas.to_string(), args.replicas.map(|n| n.to_string())),
+            ("--partitions", self.partitions.to_string(), args.partitions.map(|q| q.count().to_string())),
+            ("--zones", zones, args.zones.map(|zones| zones.to_string())),
+            ("--base-port", base_port, requested_base_port.map(|port| port.to_string())),
+            ("--name", self.profile.to_string(), Some(layout.profile.to_string())),
+        ];
+        flags.into_iter().find_map(|(flag, saved, requested)| {
+            let requested = requested.filter(|requested| *requested != saved)?;
+            Some(DevError::FlagConflict { directory: layout.directory.clone(), flag, saved, requested })
+        })
     }
 }
 
@@ -250,11 +233,13 @@ fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::fatal::{Exit, FatalError};
 
-    fn layout(folder: &std::path::Path) -> Layout {
-        let args = DevArgs { dir: Some(folder.to_owned()), name: Some("t".parse().unwrap()), ..args() };
+    fn layout(dir: &std::path::Path) -> Layout {
+        let args = DevArgs { dir: Some(dir.to_owned()), name: Some("t".parse().unwrap()), ..args() };
         Layout::of(&args).unwrap()
     }
 
@@ -263,23 +248,23 @@ mod tests {
     }
 
     #[test]
-    fn a_port_that_was_handed_out_is_not_free_for_another_cluster_though_no_node_listens() {
+    fn allocated_ports_stay_reserved_while_unbound() {
         assert!(free_ports(3).unwrap().into_iter().all(|port| !claim("udp", port)));
     }
 
     #[test]
-    fn a_fresh_cluster_has_three_of_everything() {
-        let folder = tempfile::tempdir().unwrap();
-        let manifest = Manifest::load_or_new(&layout(folder.path()), &DevArgs::default()).unwrap();
+    fn defaults_to_three_nodes_and_replicas() {
+        let dir = tempfile::tempdir().unwrap();
+        let manifest = Manifest::load_or_new(&layout(dir.path()), &DevArgs::default()).unwrap();
         assert_eq!(manifest.ports, [7700, 7701, 7702]);
         assert_eq!((manifest.replicas, manifest.partitions), (3, 1024));
         assert_eq!(manifest.quorum().unwrap(), Quorum::DEFAULT);
     }
 
     #[test]
-    fn fewer_nodes_mean_fewer_replicas_unless_more_are_asked_for() {
-        let folder = tempfile::tempdir().unwrap();
-        let layout = layout(folder.path());
+    fn replicas_are_limited_by_node_count() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = layout(dir.path());
         let one = DevArgs { nodes: Some(1), ..args() };
         assert_eq!(Manifest::load_or_new(&layout, &one).unwrap().replicas, 1);
         let refused = Manifest::load_or_new(&layout, &DevArgs { replicas: Some(2), ..one }).unwrap_err();
@@ -287,20 +272,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_stands_and_contradictions_are_named() {
-        let folder = tempfile::tempdir().unwrap();
-        let layout = layout(folder.path());
+    fn flags_must_match_saved_settings() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = layout(dir.path());
         let manifest = Manifest::load_or_new(&layout, &args()).unwrap();
         manifest.write(&layout).unwrap();
         assert_eq!(Manifest::load_or_new(&layout, &args()).unwrap(), manifest, "ports are remembered");
         assert_eq!(Manifest::load_or_new(&layout, &DevArgs { nodes: Some(3), ..args() }).unwrap(), manifest);
-        for (asked, flag) in [
+        for (requested, flag) in [
             (DevArgs { nodes: Some(4), ..args() }, "--nodes 4"),
             (DevArgs { replicas: Some(2), ..args() }, "--replicas 2"),
             (DevArgs { partitions: Some(Partitions::new(8).unwrap()), ..args() }, "--partitions 8"),
             (DevArgs { base_port: Some(9), ..args() }, "--base-port 9"),
         ] {
-            let refused = Manifest::load_or_new(&layout, &asked).unwrap_err();
+            let refused = Manifest::load_or_new(&layout, &requested).unwrap_err();
             assert!(refused.to_string().contains(flag), "{refused}");
             let fatal = FatalError::from(refused);
             assert!(fatal.hint.contains("--clean"), "{fatal}");
@@ -310,8 +295,8 @@ mod tests {
 
     #[test]
     fn zones_are_fixed_and_the_latency_is_kept_until_another_is_given() {
-        let folder = tempfile::tempdir().unwrap();
-        let layout = layout(folder.path());
+        let dir = tempfile::tempdir().unwrap();
+        let layout = layout(dir.path());
         let load =
             |zones, latency_ms| Manifest::load_or_new(&layout, &DevArgs { zones, latency_ms, ..args() });
         assert!(load(None, Some(40)).unwrap_err().to_string().contains("add --zones"));
@@ -329,9 +314,9 @@ mod tests {
     }
 
     #[test]
-    fn an_edited_file_is_refused_and_not_believed() {
-        let folder = tempfile::tempdir().unwrap();
-        let layout = layout(folder.path());
+    fn rejects_invalid_manifest() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = layout(dir.path());
         for text in [
             "",
             "profile = \"dev-t\"\nreplicas = 3\npartitions = 64\nports = []\n",
@@ -348,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn another_node_gets_a_port_that_no_node_has() {
+    fn extra_node_gets_an_unused_port() {
         let ports = free_ports(2).unwrap();
         let manifest = Manifest {
             profile: "dev".parse().unwrap(),
@@ -359,12 +344,12 @@ mod tests {
             latency_ms: None,
         };
         let known: BTreeSet<u16> = ports.iter().copied().collect();
-        let another = manifest.another_port(&known).unwrap();
+        let another = manifest.extra_node_port(&known).unwrap();
         assert!(!ports.contains(&another) && another >= 1024, "{another}");
     }
 
     #[test]
-    fn ports_stay_within_what_there_is() {
+    fn ports_stay_in_range() {
         assert!(consecutive_ports(65_534, 3).is_err());
         let free = free_ports(5).unwrap();
         assert!(free.iter().all(|port| FREE_PORTS.contains(port)));

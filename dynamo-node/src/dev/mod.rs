@@ -34,11 +34,11 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use dynamo_client::{Profile, Profiles};
+use dynamo_client::Profiles;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 pub use args::{DevArgs, ZoneCommand};
-use children::{Children, Ended};
+use children::Children;
 use error::DevError;
 use join::Joining;
 use layout::{Layout, NodeDir};
@@ -48,7 +48,7 @@ use report::Ready;
 use zones::Network;
 
 use crate::fatal::FatalError;
-use crate::pid_file::{self, ClaimError, PidFile, Unclaimed};
+use crate::pid_file::{self, ClaimError, ClaimFailure, PidFile};
 
 /// Runs a cluster or an extra node until a stop signal, or runs a subcommand against a running cluster.
 pub fn run(args: &DevArgs) -> Result<(), FatalError> {
@@ -83,10 +83,10 @@ struct Dev {
 impl Dev {
     async fn run(args: &DevArgs) -> Result<(), DevError> {
         // Install the handlers first: the default signal action would orphan the nodes.
-        let mut told = StopSignals::listen()?;
+        let mut signals = StopSignals::listen()?;
         let dev = Self::prepare(args)?;
         let (network, mut children) = dev.start().await?;
-        let served = dev.serve(network.as_deref(), &mut children, &mut told).await;
+        let served = dev.serve(network.as_deref(), &mut children, &mut signals).await;
         report::stopping();
         children.stop().await;
         served
@@ -94,7 +94,7 @@ impl Dev {
 
     /// Validates the arguments and creates the cluster's files, without starting any node.
     fn prepare(args: &DevArgs) -> Result<Self, DevError> {
-        let program = own_program()?;
+        let program = current_executable()?;
         let layout = Layout::of(args)?;
         profile::check(&layout)?;
         let lock = claim(&layout, args.clean)?;
@@ -107,7 +107,7 @@ impl Dev {
             Manifest::load_or_new(&layout, args)?
         };
         manifest.write(&layout)?;
-        certificates::make_missing(&layout, manifest.nodes())?;
+        certificates::create_missing(&layout, manifest.nodes())?;
         for (number, address) in (1..).zip(manifest.addresses()) {
             let (zone, is_relayed) = (manifest.zone_of(number), manifest.zones.is_some());
             let options = NodeOptions { seeds: Vec::new(), zone, is_relayed };
@@ -115,7 +115,7 @@ impl Dev {
         }
         let mut nodes = layout.nodes()?;
         nodes.retain(|node| {
-            node.number <= manifest.nodes() || (node.config().exists() && !join::is_kept(node))
+            node.number <= manifest.nodes() || (node.config().exists() && !join::is_supervised(node))
         });
         let selection = report::selection(args, &layout);
         Ok(Self { layout, manifest, program, selection, nodes, _lock: lock })
@@ -124,7 +124,7 @@ impl Dev {
     async fn start(&self) -> Result<(Option<Arc<Network>>, Children), DevError> {
         let mut addresses = self.addresses();
         addresses.extend(self.nodes.iter().filter_map(NodeDir::listen));
-        let taken = if children::stop_leftovers(&self.nodes).await {
+        let taken = if children::stop_orphans(&self.nodes).await {
             children::await_free(&addresses).await
         } else {
             addresses.into_iter().find(|address| !manifest::is_free(*address))
@@ -142,17 +142,19 @@ impl Dev {
         &self,
         network: Option<&Network>,
         children: &mut Children,
-        told: &mut StopSignals,
+        signals: &mut StopSignals,
     ) -> Result<(), DevError> {
         let addresses = self.addresses();
         let is_current = profile::write(&self.layout, &addresses)?;
         let profile = Profiles::load(None)?.get(&self.layout.profile)?;
-        let is_up = tokio::select! {
-            up = self.up(&profile, children) => up.map(|()| true)?,
-            () = told.stop_wanted() => false,
-        };
-        if !is_up {
-            return Ok(());
+        tokio::select! {
+            ready = bootstrap::bootstrap(&self.manifest, &self.nodes, &profile) => ready?,
+            exit = children.next_exit() => {
+                let log = self.layout.node(exit.number).log();
+                report::tail(&log);
+                return Err(DevError::NodeExited { number: exit.number, how: exit.how, log });
+            }
+            () = signals.recv() => return Ok(()),
         }
         report::ready(&Ready {
             layout: &self.layout,
@@ -165,25 +167,12 @@ impl Dev {
         });
         loop {
             tokio::select! {
-                ended = children.next_end() => {
+                ended = children.next_exit() => {
                     report::ended(&ended, &self.layout.node(ended.number), &self.program);
                 }
-                () = told.stop_wanted() => return Ok(()),
+                () = signals.recv() => return Ok(()),
             }
         }
-    }
-
-    async fn up(&self, profile: &Profile, children: &mut Children) -> Result<(), DevError> {
-        tokio::select! {
-            up = bootstrap::bootstrap(&self.manifest, &self.nodes, profile) => up,
-            ended = children.next_end() => Err(self.ended_too_early(ended)),
-        }
-    }
-
-    fn ended_too_early(&self, ended: Ended) -> DevError {
-        let log = self.layout.node(ended.number).log();
-        report::tail(&log, &children::tail(&log));
-        DevError::NodeEnded { number: ended.number, how: ended.how, log }
     }
 
     /// The advertised addresses of the nodes, initial nodes first.
@@ -193,7 +182,7 @@ impl Dev {
     }
 }
 
-fn own_program() -> Result<PathBuf, DevError> {
+fn current_executable() -> Result<PathBuf, DevError> {
     env::current_exe().map_err(|source| DevError::System { verb: "locate this executable", source })
 }
 
@@ -206,9 +195,9 @@ fn claim(layout: &Layout, is_cleaned_next: bool) -> Result<PidFile, DevError> {
     }
     let path = layout.lock();
     PidFile::claim(&path).map_err(|ClaimError { why, .. }| match why {
-        Unclaimed::Held { pid } => running(layout, Some(pid)),
-        Unclaimed::HeldBySomebody => running(layout, pid_file::holder(&path).ok().flatten()),
-        Unclaimed::File(source) => DevError::file("lock", Path::new(&path))(source),
+        ClaimFailure::Held { pid } => running(layout, Some(pid)),
+        ClaimFailure::HeldByUnknown => running(layout, pid_file::holder(&path).ok().flatten()),
+        ClaimFailure::File(source) => DevError::file("lock", Path::new(&path))(source),
     })
 }
 
@@ -236,7 +225,7 @@ impl StopSignals {
     }
 
     /// Waits for a stop signal. Cancel-safe.
-    async fn stop_wanted(&mut self) {
+    async fn recv(&mut self) {
         let [interrupt, terminate, hangup] = &mut self.signals;
         tokio::select! {
             _ = interrupt.recv() => {}

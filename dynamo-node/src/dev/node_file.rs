@@ -1,6 +1,5 @@
 //! The configuration file of one node of a development cluster.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -8,7 +7,7 @@ use serde::Serialize;
 use shared::id::Name;
 
 use super::error::DevError;
-use super::layout::{Layout, NodeDir};
+use super::layout::{Layout, NodeDir, write_toml};
 use super::manifest;
 use crate::config::Seed;
 
@@ -96,23 +95,21 @@ pub(super) fn write_missing(
         },
         tls: Tls { ca: layout.authority().cert, cert: certificate.cert, key: certificate.key },
     };
-    let text = toml::to_string(&file)
-        .map_err(|error| DevError::InvalidFile { path: path.clone(), reason: error.to_string() })?;
-    let text = format!(
-        "# Configuration of {}, created by `dynamo-node dev`. See dynamo-node.toml(5).\n{text}",
-        node.name()
-    );
-    fs::write(&path, text).map_err(DevError::file("write", &path))
+    let comment =
+        format!("Configuration of {}, created by `dynamo-node dev`. See dynamo-node.toml(5).", node.name());
+    write_toml(&path, &comment, &file)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::config::Config;
     use crate::dev::args::DevArgs;
 
     #[test]
-    fn a_node_can_run_with_its_file() {
+    fn generated_config_is_valid() {
         let home = tempfile::tempdir().unwrap();
         let dir = Some(home.path().join("with \"quotes\""));
         let name = Some("t".parse().unwrap());
@@ -133,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn what_people_changed_stays() {
+    fn user_edits_are_preserved() {
         let home = tempfile::tempdir().unwrap();
         let layout =
             Layout::of(&DevArgs { dir: Some(home.path().join("dev")), ..DevArgs::default() }).unwrap();

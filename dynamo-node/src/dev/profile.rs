@@ -16,16 +16,16 @@ use super::layout::Layout;
 pub(super) fn write(layout: &Layout, addresses: &[SocketAddr]) -> Result<bool, DevError> {
     let mut profiles = Profiles::load(None)?;
     refuse_if_taken(&profiles, layout)?;
-    let may_be_current = profiles.current().is_none_or(is_of_a_development_cluster);
+    let may_be_current = profiles.current().is_none_or(is_dev_profile);
     profiles.set(
         layout.profile.clone(),
         Profile {
             addresses: addresses.iter().map(SocketAddr::to_string).collect(),
             ca: layout.authority().cert,
-            admin: Some(layout.person(Role::Admin)),
+            admin: Some(layout.user(Role::Admin)),
             protected: false,
-            operator: Some(layout.person(Role::Operator)),
-            client: Some(layout.person(Role::Client)),
+            operator: Some(layout.user(Role::Operator)),
+            client: Some(layout.user(Role::Client)),
         },
     );
     if may_be_current {
@@ -46,13 +46,13 @@ pub(super) fn check(layout: &Layout) -> Result<(), DevError> {
 }
 
 fn refuse_if_taken(profiles: &Profiles, layout: &Layout) -> Result<(), DevError> {
-    let Ok(there) = profiles.get(&layout.profile) else { return Ok(()) };
-    if there.ca == layout.authority().cert || !there.ca.exists() {
+    let Ok(existing) = profiles.get(&layout.profile) else { return Ok(()) };
+    if existing.ca == layout.authority().cert || !existing.ca.exists() {
         return Ok(());
     }
-    Err(DevError::ProfileTaken { profile: layout.profile.to_string(), other: there.ca })
+    Err(DevError::ProfileTaken { profile: layout.profile.to_string(), other: existing.ca })
 }
 
-fn is_of_a_development_cluster(profile: &Name) -> bool {
+fn is_dev_profile(profile: &Name) -> bool {
     profile.as_str() == "dev" || profile.as_str().starts_with("dev-")
 }

@@ -9,7 +9,7 @@ use std::thread;
 use dynamo_client::shell::quoted;
 
 use super::args::DevArgs;
-use super::children::Ended;
+use super::children::{self, NodeExit};
 use super::layout::{Layout, NodeDir};
 use super::zones::control::State;
 use crate::pid_file::Pid;
@@ -45,19 +45,13 @@ impl Ready<'_> {
             format!("  {ctl} status"),
             format!("  {}", self.tool("dynamo-top")),
         ];
-        let gateway = crate::Config::read(&self.layout.node(1).config())
-            .map(|config| config.gateway)
-            .unwrap_or_default();
-        lines.extend(
-            gateway
-                .http_listen
-                .map(|address| format!("  curl http://{address}/v1/buckets/default/keys/cart:42")),
-        );
-        lines.extend(
-            gateway
-                .redis_listen
-                .map(|address| format!("  redis-cli -p {} set greeting hello", address.port())),
-        );
+        let gateway = self.layout.node(1).read_config().map(|config| config.gateway).unwrap_or_default();
+        if let Some(address) = gateway.http_listen {
+            lines.push(format!("  curl http://{address}/v1/buckets/default/keys/cart:42"));
+        }
+        if let Some(address) = gateway.redis_listen {
+            lines.push(format!("  redis-cli -p {} set greeting hello", address.port()));
+        }
         if let Some((number, pid)) = self.pids.last() {
             lines.push(format!("  kill -9 {pid}    # crash node-{number}; reads and writes continue"));
         }
@@ -129,16 +123,16 @@ pub(super) fn selection(args: &DevArgs, layout: &Layout) -> String {
 
 /// Prints the ready message of an extra node.
 pub(super) fn added(added: &Added<'_>) {
-    say(added.text());
+    print_in_background(added.text());
 }
 
 /// Prints the ready message of the cluster.
 pub(super) fn ready(ready: &Ready<'_>) {
-    say(ready.text());
+    print_in_background(ready.text());
 }
 
 /// Prints on a separate thread, so that a stalled reader blocks nothing else.
-fn say(text: String) {
+fn print_in_background(text: String) {
     let print = move || {
         let mut stdout = std::io::stdout().lock();
         // A closed pipe must not affect the nodes.
@@ -156,8 +150,8 @@ fn tool(program: &Path, name: &str, layout: &Layout, is_current: bool) -> String
 }
 
 /// Reports that a node exited, and how to restart it.
-pub(super) fn ended(ended: &Ended, node: &NodeDir, program: &Path) {
-    let again = run_again(node, program);
+pub(super) fn ended(ended: &NodeExit, node: &NodeDir, program: &Path) {
+    let again = restart_command(node, program);
     let log = node.log();
     stderr::write(&format!("node-{} {}; see {}\n", ended.number, ended.how, log.display()));
     stderr::write(&format!("  to restart it, run: {again}\n"));
@@ -172,14 +166,14 @@ pub(super) fn stopping_one(node: &NodeDir) {
 }
 
 /// Prints the last log lines of a node that failed to start.
-pub(super) fn tail(log: &Path, tail: &str) {
+pub(super) fn tail(log: &Path) {
     stderr::write(&format!("last lines of {}:\n", log.display()));
-    for line in tail.lines() {
+    for line in children::tail(log).lines() {
         stderr::write(&format!("  {line}\n"));
     }
 }
 
-fn run_again(node: &NodeDir, program: &Path) -> String {
+fn restart_command(node: &NodeDir, program: &Path) -> String {
     format!(
         "{} run --config {}",
         quoted(&program.to_string_lossy()),
@@ -211,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_line_is_for_programs_and_the_rest_can_be_pasted() {
+    fn prints_ready_line_and_example_commands() {
         let text = text("/opt/dynamo/dynamo-node", true);
         assert!(text.starts_with("ready dev-a 127.0.0.1:7700,127.0.0.1:7701\n"), "{text}");
         for line in [
@@ -224,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_that_is_not_current_is_named_and_odd_paths_are_quoted() {
+    fn commands_name_the_profile_and_quote_paths() {
         let text = text("/opt/it's here/dynamo-node", false);
         assert!(text.contains(r"  '/opt/it'\''s here/dynamo-ctl' --profile dev-a get cart:42"), "{text}");
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::state::ClusterState;
 use dynamo_transport::Identity;
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::id::Name;
 use shared::wire::Plane;
 use shared::wire::access::{Grant, SecretHash};
@@ -23,9 +23,9 @@ use crate::clients::Meter;
 #[derive(Debug, Clone)]
 pub(super) struct Caller {
     pub(super) from: SocketAddr,
-    pub(super) proof: Proof,
+    pub(super) auth: Auth,
     /// Set on authentication, which exempts the connection from the limits for unauthenticated ones.
-    pub(super) is_known: Arc<AtomicBool>,
+    pub(super) is_authenticated: Arc<AtomicBool>,
     pub(super) meter: Arc<Meter>,
 }
 
@@ -39,8 +39,8 @@ pub(super) struct RateLimited {
 
 /// The credentials that a client presented.
 #[derive(Debug, Clone)]
-pub(super) enum Proof {
-    Nothing,
+pub(super) enum Auth {
+    Anonymous,
     Token(SecretHash),
     /// Already verified by TLS.
     Certificate(Arc<Identity>),
@@ -56,41 +56,41 @@ pub(super) enum Access {
 impl Caller {
     /// Returns a copy that presents `secret` as its token.
     pub(super) fn with_token(&self, secret: &[u8]) -> Self {
-        Self { proof: Proof::Token(SecretHash::of(secret)), ..self.clone() }
+        Self { auth: Auth::Token(SecretHash::of(secret)), ..self.clone() }
     }
 
     /// Whether the credentials are valid. Also attributes the connection's subsequent requests to them.
     pub(super) fn is_admitted(&self, backend: &Backend) -> bool {
-        let is_admitted = match (&self.proof, backend.declared()) {
-            (Proof::Nothing, _) => {
+        let is_admitted = match (&self.auth, backend.metadata()) {
+            (Auth::Anonymous, _) => {
                 self.meter.identify(Credential::Anonymous);
                 backend.config.anonymous
             }
             (_, Err(_)) => false,
-            (Proof::Token(_), Ok(declared)) => {
-                self.grant(&declared.state).inspect(|grant| self.meter.identify_token(&grant.name)).is_some()
+            (Auth::Token(_), Ok(metadata)) => {
+                self.grant(&metadata.state).inspect(|grant| self.meter.identify_token(&grant.name)).is_some()
             }
-            (Proof::Certificate(identity), Ok(declared)) => {
+            (Auth::Certificate(identity), Ok(metadata)) => {
                 self.meter.identify_certificate(&identity.name);
-                identity.cluster == declared.state.cluster
+                identity.cluster == metadata.state.cluster
                     && identity.role.may_use(Plane::Client)
                     && now_ms() / 1000 <= identity.not_after
-                    && !declared.state.revoked.contains_key(&identity.serial)
+                    && !metadata.state.revoked.contains_key(&identity.serial)
             }
         };
-        self.is_known.fetch_or(is_admitted, Relaxed);
+        self.is_authenticated.fetch_or(is_admitted, Relaxed);
         is_admitted
     }
 
     /// Confirms that the metadata is current if it may be too stale to check the credentials: a token may
     /// have just been issued, or revoked while the node was down.
     pub(super) async fn verify(&self, backend: &Backend) -> Result<(), Failure> {
-        let is_in_doubt = match self.proof {
-            Proof::Nothing => false,
-            Proof::Token(_) => backend.is_starting() || !self.is_admitted(backend),
-            Proof::Certificate(_) => backend.is_starting(),
+        let may_be_stale = match self.auth {
+            Auth::Anonymous => false,
+            Auth::Token(_) => backend.is_starting() || !self.is_admitted(backend),
+            Auth::Certificate(_) => backend.is_starting(),
         };
-        if is_in_doubt { Box::pin(backend.confirm_metadata()).await } else { Ok(()) }
+        if may_be_stale { Box::pin(backend.confirm_metadata()).await } else { Ok(()) }
     }
 
     /// Authenticates the caller, recording a failure in the audit log. A node without metadata returns a
@@ -99,11 +99,11 @@ impl Caller {
         if self.is_admitted(backend) {
             return Ok(());
         }
-        if !matches!(self.proof, Proof::Nothing) {
-            backend.declared()?;
+        if !matches!(self.auth, Auth::Anonymous) {
+            backend.metadata()?;
         }
         let mut reason = "a valid token or client certificate is required".to_owned();
-        if let Proof::Token(hash) = &self.proof {
+        if let Auth::Token(hash) = &self.auth {
             let name = backend.clients().tokens.former_name(hash);
             if let Some(name) = &name {
                 reason = format!("token {name} was revoked; {reason}");
@@ -115,11 +115,11 @@ impl Caller {
 
     /// Charges `requests` against the token's rate limit, if it has one.
     pub(super) fn charge(&self, backend: &Backend, requests: u32) -> Result<(), RateLimited> {
-        if matches!(self.proof, Proof::Token(_))
-            && let Ok(declared) = backend.declared()
-            && let Some(Grant { name, .. }) = self.grant(&declared.state)
+        if matches!(self.auth, Auth::Token(_))
+            && let Ok(metadata) = backend.metadata()
+            && let Some(Grant { name, .. }) = self.grant(&metadata.state)
             && let Some(rate) =
-                declared.state.token_options.get(name).and_then(|options| options.requests_per_second)
+                metadata.state.token_options.get(name).and_then(|options| options.requests_per_second)
             && let Err(wait) = backend.clients().tokens.take(name, rate, requests, Instant::now())
         {
             return Err(RateLimited { token: name.clone(), rate, wait });
@@ -129,9 +129,9 @@ impl Caller {
 
     /// Charges for work that an admitted request turned out to need. Only later requests are refused.
     pub(super) fn add_cost(&self, backend: &Backend, requests: usize) {
-        if matches!(self.proof, Proof::Token(_))
-            && let Ok(declared) = backend.declared()
-            && let Some(Grant { name, .. }) = self.grant(&declared.state)
+        if matches!(self.auth, Auth::Token(_))
+            && let Ok(metadata) = backend.metadata()
+            && let Some(Grant { name, .. }) = self.grant(&metadata.state)
         {
             backend.clients().tokens.add_cost(name, requests.try_into().unwrap_or(u32::MAX), Instant::now());
         }
@@ -146,23 +146,23 @@ impl Caller {
     }
 
     /// Whether the caller has access to every bucket.
-    pub(super) fn sees_all(&self, state: &ClusterState) -> bool {
-        self.grant(state).map_or(!matches!(self.proof, Proof::Token(_)), |grant| grant.buckets.is_empty())
+    pub(super) fn can_access_all(&self, state: &ClusterState) -> bool {
+        self.grant(state).map_or(!matches!(self.auth, Auth::Token(_)), |grant| grant.buckets.is_empty())
     }
 
     /// Checks that the caller is authenticated and has `access` to `bucket`.
-    pub(super) fn may(&self, backend: &Backend, access: Access, bucket: &Name) -> Result<(), Failure> {
-        let declared = backend.declared();
+    pub(super) fn authorise(&self, backend: &Backend, access: Access, bucket: &Name) -> Result<(), Failure> {
+        let metadata = backend.metadata();
         self.admit(backend)?;
-        let state = &declared?.state;
+        let state = &metadata?.state;
         match self.grant(state) {
-            Some(Grant { name, .. }) if !self.sees(state, bucket) => {
+            Some(Grant { name, .. }) if !self.can_access(state, bucket) => {
                 Err(self.refuse(backend, format!("token {name} has no access to bucket {bucket}")))
             }
             Some(Grant { name, is_read_only: true, .. }) if access == Access::Write => {
                 Err(self.refuse(backend, format!("token {name} is read-only")))
             }
-            None if matches!(self.proof, Proof::Token(_)) => {
+            None if matches!(self.auth, Auth::Token(_)) => {
                 Err(self.refuse(backend, "the token has not reached this node yet".to_owned()))
             }
             _ => Ok(()),
@@ -170,8 +170,8 @@ impl Caller {
     }
 
     /// Refuses a token that was issued without FLUSHDB and FLUSHALL.
-    pub(super) fn may_flush(&self, backend: &Backend) -> Result<(), Failure> {
-        let state = &backend.declared()?.state;
+    pub(super) fn authorise_flush(&self, backend: &Backend) -> Result<(), Failure> {
+        let state = &backend.metadata()?.state;
         let is_denied = |name| state.token_options.get(name).is_some_and(|options| options.denies_flush);
         match self.grant(state) {
             Some(Grant { name, .. }) if is_denied(name) => Err(self.refuse(
@@ -186,14 +186,14 @@ impl Caller {
 
     /// The caller's identity for the audit log.
     pub(super) fn for_audit(&self, backend: &Backend) -> audit::Caller {
-        match &self.proof {
-            Proof::Nothing => audit::Caller::new(None, self.from),
-            Proof::Certificate(identity) => audit::Caller::new(Some(identity), self.from),
-            Proof::Token(hash) => {
+        match &self.auth {
+            Auth::Anonymous => audit::Caller::new(None, self.from),
+            Auth::Certificate(identity) => audit::Caller::new(Some(identity), self.from),
+            Auth::Token(hash) => {
                 let name = backend
-                    .declared()
+                    .metadata()
                     .ok()
-                    .and_then(|declared| Some(self.grant(&declared.state)?.name.clone()));
+                    .and_then(|metadata| Some(self.grant(&metadata.state)?.name.clone()));
                 let name = name.or_else(|| backend.clients().tokens.former_name(hash));
                 audit::Caller {
                     known: name.map(|name| (format!("token {name}"), String::new())),
@@ -204,17 +204,17 @@ impl Caller {
     }
 
     /// Whether the caller's token, if any, covers `bucket`.
-    pub(super) fn sees(&self, state: &ClusterState, bucket: &Name) -> bool {
+    pub(super) fn can_access(&self, state: &ClusterState, bucket: &Name) -> bool {
         self.grant(state).is_none_or(|grant| grant.buckets.is_empty() || grant.buckets.contains(bucket))
     }
 
     fn grant<'a>(&self, state: &'a ClusterState) -> Option<&'a Grant> {
-        let Proof::Token(hash) = &self.proof else { return None };
+        let Auth::Token(hash) = &self.auth else { return None };
         state.access_tokens.get(hash).map(|token| &token.grant)
     }
 
     fn refuse(&self, backend: &Backend, reason: String) -> Failure {
-        backend.note_refusal(self.from, "not-authorised", &reason);
+        backend.record_refusal(self.from, ErrorCode::NotAuthorised.as_str(), &reason);
         Failure::NotAuthorised { reason }
     }
 }

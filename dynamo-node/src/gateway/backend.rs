@@ -17,6 +17,7 @@ use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
+use shared::wire::Feature;
 use shared::wire::client::{Get, Got, Put, Sibling, Written};
 use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 use shared::wire::slowlog::Timing;
@@ -24,7 +25,7 @@ use shared::wire::usage::UsageReport;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use self::metadata::Metadata;
+use self::metadata::MetadataSync;
 use super::config::GatewayConfig;
 use super::http::Watches;
 use super::memory::Memory;
@@ -33,9 +34,9 @@ use super::redis::Scripts;
 use super::stats::Stats;
 use crate::audit::{Auditor, Caller, Refusal};
 use crate::clients::{Clients, Meter, Operation};
-use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
+use crate::context::ServerContext;
+use crate::inbox::{ClientCall, Closed, Intake, ReplyTo};
 use crate::lifecycle::Lifecycle;
-use crate::server::ServerContext;
 
 /// How long a request may take, with its retries.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
@@ -62,7 +63,7 @@ pub(super) struct Backend {
     sent_once: Mutex<SentOnce>,
     reads: Queue,
     writes: Queue,
-    metadata: Metadata,
+    metadata: MetadataSync,
 }
 
 /// The bucket settings that requests need.
@@ -142,7 +143,7 @@ impl Backend {
             sent_once: Mutex::default(),
             reads: Queue::new(),
             writes: Queue::new(),
-            metadata: Metadata::new(),
+            metadata: MetadataSync::new(),
         }
     }
 
@@ -172,15 +173,11 @@ impl Backend {
         self.server.usage.latest()
     }
 
-    pub(super) fn note_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
+    pub(super) fn record_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
         self.server.refused_requests.fetch_add(1, Relaxed);
         let (caller, what) = (Caller::new(None, from), "access the gateway".to_owned());
-        self.server.auditor.refused(Refusal {
-            caller,
-            what,
-            code: code.to_owned(),
-            reason: reason.to_owned(),
-        });
+        let refusal = Refusal { caller, what, code: code.to_owned(), reason: reason.to_owned() };
+        self.auditor().refused(refusal);
     }
 
     /// A number that is unique within this process.
@@ -239,7 +236,8 @@ impl Backend {
         let id = request.id;
         let Answer::Written(written) = self.run(request).await? else { return Err(unexpected_response()) };
         // Nodes before protocol 3 order writes by time alone, so the client's next write must not fall into the same millisecond.
-        let is_upgrading = || self.declared().is_ok_and(|declared| declared.state.protocol.number() < 3);
+        let is_upgrading =
+            || self.metadata().is_ok_and(|metadata| !metadata.state.protocol.supports(Feature::Consensus));
         if bucket.policy == ConflictPolicy::Lww && self.now_ms() == sent_ms && is_upgrading() {
             sleep(Duration::from_millis(1)).await;
         }
@@ -275,12 +273,12 @@ impl Backend {
             if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) { &self.writes } else { &self.reads };
         let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
         loop {
-            let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN, self.farthest_rtt_ms()).await else {
+            let Ok(permit) = queue.acquire(deadline - ATTEMPT_MIN, self.farthest_rtt_ms()).await else {
                 return Err(retries.give_up(self.busy()));
             };
             let mut request = retries.request(left_ms());
             request.sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
-            let intake = match turn {
+            let intake = match permit {
                 _ if retries.is_relayed() => Intake::Relayed,
                 Some(_) => Intake::Unlimited,
                 None => Intake::Limited,
@@ -291,9 +289,9 @@ impl Backend {
                 timing.network_us = timing.network_us.saturating_add(earlier.network_us);
                 response.result
             });
-            drop(turn);
+            drop(permit);
             match (&result, token) {
-                (Err(Failure::Busy { .. }), _) => queue.refused(),
+                (Err(Failure::Busy { .. }), _) => queue.record_busy(),
                 (Ok(Answer::Written(_)), Some(token)) if is_first => self.sent_once().add(token, id),
                 _ => {}
             }
@@ -307,7 +305,10 @@ impl Backend {
     }
 
     async fn attempt(&self, request: Request, intake: Intake) -> Result<Response, Failure> {
-        match self.ask(|to| self.server.dispatcher.request(vec![ClientAsk { request, intake, to }])).await? {
+        match self
+            .dispatch(|to| self.server.dispatcher.request(vec![ClientCall { request, intake, to }]))
+            .await?
+        {
             Reply::Client(response) => Ok(response),
             _ => Err(unexpected_response()),
         }
@@ -321,13 +322,13 @@ impl Backend {
         self.sent_once.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn ask<F>(&self, hand_in: impl FnOnce(ReplyTo) -> F) -> Result<Reply, Failure>
+    async fn dispatch<F>(&self, submit: impl FnOnce(ReplyTo) -> F) -> Result<Reply, Failure>
     where
         F: Future<Output = Result<(), Closed>>,
     {
         let (reply, replied) = oneshot::channel();
         let ServerContext { is_stopping, name, .. } = &*self.server;
-        if is_stopping.load(Relaxed) || hand_in(ReplyTo::Gateway(reply)).await.is_err() {
+        if is_stopping.load(Relaxed) || submit(ReplyTo::Gateway(reply)).await.is_err() {
             return Err(Failure::Stopping { node: name.to_string() });
         }
         replied.await.map_err(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 })

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::timeout;
 
 /// A client that is silent for this long has finished sending.
-const SILENCE: Duration = Duration::from_millis(500);
+const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 const LINGER_MAX: Duration = Duration::from_secs(30);
 
@@ -18,7 +18,7 @@ pub(super) async fn close(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) ->
     timeout(LINGER_MAX, async {
         stream.shutdown().await?;
         let mut discarded = vec![0; 16 * 1024];
-        while let Ok(Ok(1..)) = timeout(SILENCE, stream.read(&mut discarded)).await {}
+        while let Ok(Ok(1..)) = timeout(IDLE_TIMEOUT, stream.read(&mut discarded)).await {}
         Ok(())
     })
     .await?

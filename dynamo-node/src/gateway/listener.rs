@@ -14,24 +14,25 @@ use std::time::Duration;
 use dynamo_transport::Identity;
 use futures_util::FutureExt;
 use rustix::io::Errno;
-use shared::wire::clients::{Credential, Port, code};
+use shared::error::ErrorCode;
+use shared::wire::clients::{Credential, Port};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::access::{Caller, Proof};
+use super::access::{Auth, Caller};
 use super::backend::{Backend, METER};
 use super::{GatewayTls, http, linger, redis};
 use crate::clients::ErrorKey;
 use crate::descriptors::Budget;
 
-const STRANGER_MAX: Duration = Duration::from_secs(10);
+const AUTH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The TCP user timeout: the kernel closes a connection whose client accepts no data for this long.
 #[cfg(target_os = "linux")]
-const UNREAD_MAX: Duration = Duration::from_mins(1);
+const TCP_USER_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// How long a connection that is about to close waits for bytes in flight.
 const GRACE: Duration = Duration::from_secs(1);
@@ -40,7 +41,7 @@ const GRACE: Duration = Duration::from_secs(1);
 const REJECTION_WAIT: Duration = Duration::from_millis(100);
 
 /// How long one rejection may hold the spare descriptor.
-const SPARE_MAX: Duration = Duration::from_millis(400);
+const SPARE_TIMEOUT: Duration = Duration::from_millis(400);
 
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -76,22 +77,7 @@ impl Protocol {
 
     fn too_many_connections(self) -> String {
         match self {
-            Self::Http => {
-                let body = serde_json::json!({
-                    "type": "urn:dynamo:problem:busy",
-                    "title": "busy",
-                    "status": 503,
-                    "detail": "too many connections; try another node, or raise gateway.connections_max",
-                    "code": "busy",
-                    "outcome": "unchanged",
-                })
-                .to_string();
-                format!(
-                    "HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\n\
-                     content-type: application/problem+json\r\ncontent-length: {}\r\n\r\n{body}",
-                    body.len()
-                )
-            }
+            Self::Http => http::too_many_connections(),
             // Client libraries recognise this exact text, and retry.
             Self::Redis => "-ERR max number of clients reached\r\n".to_owned(),
         }
@@ -118,7 +104,7 @@ struct Connections {
     spare: Option<File>,
     served: JoinSet<()>,
     /// Served connections that have not authenticated, oldest first.
-    strangers: VecDeque<(Weak<AtomicBool>, AbortHandle)>,
+    unauthenticated: VecDeque<(Weak<AtomicBool>, AbortHandle)>,
     rejected: JoinSet<()>,
     /// The tasks in `rejected`, oldest first.
     rejection_order: VecDeque<AbortHandle>,
@@ -127,12 +113,13 @@ struct Connections {
 
 impl Connections {
     /// Returns whether another connection can be served. At the limit, evicts the oldest unauthenticated one.
-    async fn free_a_slot(&mut self, limit: usize) -> bool {
+    async fn make_room(&mut self, limit: usize) -> bool {
         while self.served.try_join_next().is_some() {}
-        self.strangers
-            .retain(|(is_known, _)| is_known.upgrade().is_some_and(|is_known| !is_known.load(Relaxed)));
+        self.unauthenticated.retain(|(is_authenticated, _)| {
+            is_authenticated.upgrade().is_some_and(|is_authenticated| !is_authenticated.load(Relaxed))
+        });
         if self.served.len() >= limit {
-            let Some((_, oldest)) = self.strangers.pop_front() else { return false };
+            let Some((_, oldest)) = self.unauthenticated.pop_front() else { return false };
             oldest.abort();
             self.served.join_next().await;
         }
@@ -190,7 +177,8 @@ impl Listener {
                         && let Some(Ok((stream, from))) = socket.accept().now_or_never()
                     {
                         self.count_rejection(from);
-                        _ = timeout(SPARE_MAX, self.clone().reject(stream, from, SPARE_MAX / 2)).await;
+                        _ = timeout(SPARE_TIMEOUT, self.clone().reject(stream, from, SPARE_TIMEOUT / 2))
+                            .await;
                     } else {
                         sleep(ACCEPT_BACKOFF).await;
                     }
@@ -210,16 +198,24 @@ impl Listener {
 
     async fn dispatch(&self, connections: &mut Connections, stream: TcpStream, from: SocketAddr) {
         let limit = self.backend.clients().connections_max();
-        if connections.free_a_slot(limit).await {
-            let is_known = Arc::new(AtomicBool::new(false));
-            connections.strangers.push_back((
-                Arc::downgrade(&is_known),
-                connections.served.spawn(self.clone().attend(stream, from, is_known)),
+        if connections.make_room(limit).await {
+            let is_authenticated = Arc::new(AtomicBool::new(false));
+            connections.unauthenticated.push_back((
+                Arc::downgrade(&is_authenticated),
+                connections.served.spawn(self.clone().serve_with_auth_timeout(
+                    stream,
+                    from,
+                    is_authenticated,
+                )),
             ));
             return;
         }
         self.count_rejection(from);
-        self.backend.note_refusal(from, "busy", "the gateway has reached `connections_max`");
+        self.backend.record_refusal(
+            from,
+            ErrorCode::Busy.as_str(),
+            "the gateway has reached `connections_max`",
+        );
         if connections.should_warn() {
             tracing::warn!(
                 protocol = ?self.protocol, limit, %from,
@@ -228,7 +224,7 @@ impl Listener {
             );
         }
         connections
-            .spawn_rejection(timeout(STRANGER_MAX, self.clone().reject(stream, from, GRACE)).map(drop))
+            .spawn_rejection(timeout(AUTH_TIMEOUT, self.clone().reject(stream, from, GRACE)).map(drop))
             .await;
     }
 
@@ -249,48 +245,58 @@ impl Listener {
         reply_and_close(stream, &self.protocol.too_many_connections()).await
     }
 
-    async fn attend(self, stream: TcpStream, from: SocketAddr, is_known: Arc<AtomicBool>) {
-        let mut serving = Box::pin(self.serve(stream, from, Arc::clone(&is_known)));
-        let ended = match timeout(STRANGER_MAX, &mut serving).await {
-            Ok(ended) => ended,
-            Err(_) if is_known.load(Relaxed) => serving.await,
+    async fn serve_with_auth_timeout(
+        self,
+        stream: TcpStream,
+        from: SocketAddr,
+        is_authenticated: Arc<AtomicBool>,
+    ) {
+        let mut serving = Box::pin(self.serve(stream, from, Arc::clone(&is_authenticated)));
+        let result = match timeout(AUTH_TIMEOUT, &mut serving).await {
+            Ok(result) => result,
+            Err(_) if is_authenticated.load(Relaxed) => serving.await,
             Err(_) => Err(io::ErrorKind::TimedOut.into()),
         };
-        if let Err(error) = ended {
+        if let Err(error) = result {
             tracing::debug!(%from, %error, "gateway connection closed");
         }
     }
 
-    async fn serve(&self, stream: TcpStream, from: SocketAddr, is_known: Arc<AtomicBool>) -> io::Result<()> {
+    async fn serve(
+        &self,
+        stream: TcpStream,
+        from: SocketAddr,
+        is_authenticated: Arc<AtomicBool>,
+    ) -> io::Result<()> {
         let meter = self.backend.clients().connect(Credential::Anonymous, from, self.protocol.port());
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
-        socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_MAX))?;
+        socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(TCP_USER_TIMEOUT))?;
         let config = &self.backend.config;
         // Pools open Redis connections long before they use them.
-        is_known.store(config.anonymous && matches!(self.protocol, Protocol::Redis), Relaxed);
+        is_authenticated.store(config.anonymous && matches!(self.protocol, Protocol::Redis), Relaxed);
         let is_tls = tokio::select! {
             biased;
             is_tls = timeout(Duration::from_millis(config.idle_ms), starts_with_tls(&stream)) => is_tls??,
             () = self.backend.lifecycle().closing().then(|()| sleep(GRACE)) => return Ok(()),
         };
-        let (mut stream, proof): (Box<dyn Stream>, _) = if is_tls {
+        let (mut stream, auth): (Box<dyn Stream>, _) = if is_tls {
             self.handshake(stream, from).await.inspect_err(|error| {
                 // A TCP health check that just disconnects is not a failure.
                 if error.kind() == io::ErrorKind::InvalidData {
-                    meter.count(1, Some(ErrorKey::new(code::UNAUTHENTICATED, None)));
+                    meter.count(1, Some(ErrorKey::new(ErrorCode::Unauthenticated, None)));
                 }
             })?
         } else if config.plain_text {
-            (Box::new(stream), Proof::Nothing)
+            (Box::new(stream), Auth::Anonymous)
         } else {
             return reply_and_close(Box::new(stream), self.protocol.tls_required()).await;
         };
-        if let Proof::Certificate(identity) = &proof {
+        if let Auth::Certificate(identity) = &auth {
             meter.identify_certificate(&identity.name);
         }
         let (backend, caller) =
-            (Arc::clone(&self.backend), Caller { from, proof, is_known, meter: Arc::clone(&meter) });
+            (Arc::clone(&self.backend), Caller { from, auth, is_authenticated, meter: Arc::clone(&meter) });
         let served = match self.protocol {
             Protocol::Http => {
                 METER.scope(Arc::clone(&meter), http::serve(&mut stream, backend, caller)).await
@@ -302,16 +308,17 @@ impl Listener {
         served.and(linger::close(&mut stream).await)
     }
 
-    async fn handshake(&self, stream: TcpStream, from: SocketAddr) -> io::Result<(Box<dyn Stream>, Proof)> {
+    async fn handshake(&self, stream: TcpStream, from: SocketAddr) -> io::Result<(Box<dyn Stream>, Auth)> {
         let acceptor = self.tls.borrow().acceptor().map_err(io::Error::other)?;
         let stream = acceptor.accept(stream).await.inspect_err(|error| {
-            self.backend.note_refusal(from, "not-admitted", &error.to_string());
+            self.backend.record_refusal(from, "not-admitted", &error.to_string());
         })?;
-        let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let identity = shown.map(|der| Identity::from_der(der)).transpose().map_err(io::Error::other)?;
+        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let identity =
+            certificate.map(|der| Identity::from_der(der)).transpose().map_err(io::Error::other)?;
         Ok((
             Box::new(stream),
-            identity.map_or(Proof::Nothing, |identity| Proof::Certificate(Arc::new(identity))),
+            identity.map_or(Auth::Anonymous, |identity| Auth::Certificate(Arc::new(identity))),
         ))
     }
 }

@@ -10,12 +10,12 @@ use shared::wire::scan::Scan;
 use super::backend::{Backend, unexpected_response};
 
 /// The request for the next page; `None` at the end.
-pub(super) struct Walk(Option<Scan>);
+pub(super) struct KeyScanner(Option<Scan>);
 
-impl Walk {
+impl KeyScanner {
     /// From the first key, or from the one that follows `after`. Fails on a node without a cluster.
     pub(super) fn new(backend: &Backend, bucket: BucketId, after: Option<Key>) -> Result<Self, Failure> {
-        backend.declared().map(|_| Self(Some(Scan::new(bucket).after(after))))
+        backend.metadata().map(|_| Self(Some(Scan::new(bucket).after(after))))
     }
 
     /// Starts at the token `first`.

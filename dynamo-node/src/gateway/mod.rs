@@ -35,8 +35,8 @@ use self::backend::Backend;
 pub use self::config::GatewayConfig;
 use self::listener::{Listener, Protocol};
 pub(crate) use self::tls::GatewayTls;
+use crate::context::ServerContext;
 use crate::lifecycle::Lifecycle;
-use crate::server::ServerContext;
 
 /// How long connections get to finish when the node stops: a little more than the request timeout.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);

@@ -9,9 +9,9 @@ use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout_at};
 
 /// The concurrency limit on a LAN. These requests bypass the core's load shedding.
-const AT_ONCE: usize = 64;
+const CONCURRENCY_MAX: usize = 64;
 
-/// The limit grows by `AT_ONCE` for each such step of round-trip time, so that latency does not cap
+/// The limit grows by `CONCURRENCY_MAX` for each such step of round-trip time, so that latency does not cap
 /// throughput.
 const ROUND_TRIP_STEP_MS: u64 = 10;
 
@@ -19,26 +19,29 @@ const ROUND_TRIP_STEP_MS: u64 = 10;
 const PERMITS: u32 = 64;
 
 /// How long the concurrency limit applies after the core rejects a request as busy.
-const AFTER_A_REFUSAL: Duration = Duration::from_secs(10);
+const THROTTLE_DURATION: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Queue {
-    turns: Semaphore,
+    permits: Semaphore,
     until: Mutex<Instant>,
 }
 
 impl Queue {
     pub(super) fn new() -> Self {
-        Self { turns: Semaphore::new(AT_ONCE * PERMITS as usize), until: Mutex::new(Instant::now()) }
+        Self {
+            permits: Semaphore::new(CONCURRENCY_MAX * PERMITS as usize),
+            until: Mutex::new(Instant::now()),
+        }
     }
 
     /// Records that the core rejected a request as busy.
-    pub(super) fn refused(&self) {
-        *self.until.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now() + AFTER_A_REFUSAL;
+    pub(super) fn record_busy(&self) {
+        *self.until.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now() + THROTTLE_DURATION;
     }
 
     /// Waits for a permit, which must be held until the response arrives. `None` if no limit applies.
-    pub(super) async fn turn(
+    pub(super) async fn acquire(
         &self,
         deadline: Instant,
         round_trip_ms: u64,
@@ -47,7 +50,7 @@ impl Queue {
             return Ok(None);
         }
         let steps = u32::try_from(1 + round_trip_ms / ROUND_TRIP_STEP_MS).unwrap_or(PERMITS);
-        timeout_at(deadline, self.turns.acquire_many(PERMITS.div_ceil(steps))).await.map(Result::ok)
+        timeout_at(deadline, self.permits.acquire_many(PERMITS.div_ceil(steps))).await.map(Result::ok)
     }
 }
 
@@ -58,15 +61,15 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn requests_take_turns_only_after_a_refusal() {
+    async fn concurrency_is_limited_only_after_busy() {
         let queue = Queue::new();
         let admitted = async |round_trip_ms| {
-            let asking = join_all((0..1000).map(|_| queue.turn(Instant::now(), round_trip_ms)));
-            tokio::task::unconstrained(asking).await.iter().flatten().count()
+            let requests = join_all((0..1000).map(|_| queue.acquire(Instant::now(), round_trip_ms)));
+            tokio::task::unconstrained(requests).await.iter().flatten().count()
         };
         assert_eq!(admitted(0).await, 1000);
-        queue.refused();
-        assert_eq!(admitted(0).await, AT_ONCE);
-        assert_eq!(admitted(80).await, 8 * AT_ONCE);
+        queue.record_busy();
+        assert_eq!(admitted(0).await, CONCURRENCY_MAX);
+        assert_eq!(admitted(80).await, 8 * CONCURRENCY_MAX);
     }
 }

@@ -9,53 +9,55 @@ use shared::id::NodeId;
 use shared::wire::Plane;
 use tokio::sync::{Notify, watch};
 
+use crate::context::ServerContext;
 use crate::inbox::NodeEvent;
-use crate::server::{ServerContext, peer};
+use crate::seeds::backoff;
+use crate::server::peer;
 
 /// The maximum backoff between dials. It is shorter than the transport's, so a returning member reconnects
 /// quickly.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 /// A connection attempt younger than this is not restarted when the peer dials in. The limit doubles with each
 /// restart, or two distant nodes could interrupt each other's handshakes indefinitely.
-const FRESH: Duration = Duration::from_millis(250);
+const RESTART_AFTER: Duration = Duration::from_millis(250);
 
 /// Maintains the outgoing connection to one peer.
 pub(super) struct Dialer {
     pub(super) node: NodeId,
     pub(super) endpoint: Endpoint,
     pub(super) addresses: watch::Receiver<SocketAddr>,
-    pub(super) nudge: Arc<Notify>,
+    pub(super) redial: Arc<Notify>,
     pub(super) server: Arc<ServerContext>,
     // The last error logged, so that repeated failures produce only one line.
-    pub(super) complained: String,
+    pub(super) last_error: String,
 }
 
 impl Dialer {
     /// Runs until the peer is removed or the runtime exits.
-    pub(super) async fn keep(mut self) {
-        let (mut failures, mut fresh) = (0, FRESH);
+    pub(super) async fn run(mut self) {
+        let (mut failures, mut restart_after) = (0, RESTART_AFTER);
         loop {
             let address = *self.addresses.borrow_and_update();
-            let Some(dialled) = self.dial(address, fresh).await else {
-                fresh = fresh.saturating_mul(2);
+            let Some(dialled) = self.dial(address, restart_after).await else {
+                restart_after = restart_after.saturating_mul(2);
                 continue;
             };
-            fresh = FRESH;
+            restart_after = RESTART_AFTER;
             match dialled {
                 Ok(connection) => {
-                    (failures, self.complained) = (0, String::new());
-                    if !self.tend(connection).await {
+                    (failures, self.last_error) = (0, String::new());
+                    if !self.serve(connection).await {
                         return;
                     }
                 }
                 Err(error) => {
-                    self.complain(&error);
-                    let pause = self.pause(failures);
+                    self.log_failure(&error);
+                    let backoff = backoff(&self.endpoint, failures).min(BACKOFF_MAX);
                     failures = failures.saturating_add(1);
                     tokio::select! {
-                        () = tokio::time::sleep(pause) => {}
-                        () = self.nudge.notified() => {}
+                        () = tokio::time::sleep(backoff) => {}
+                        () = self.redial.notified() => {}
                         _ = self.addresses.changed() => {}
                     }
                 }
@@ -65,8 +67,12 @@ impl Dialer {
 
     /// Makes one connection attempt. Returns `None` if it should restart because the peer dialled in or
     /// moved.
-    async fn dial(&mut self, address: SocketAddr, fresh: Duration) -> Option<Result<Connection, LinkError>> {
-        let begun = Instant::now();
+    async fn dial(
+        &mut self,
+        address: SocketAddr,
+        restart_after: Duration,
+    ) -> Option<Result<Connection, LinkError>> {
+        let started = Instant::now();
         let endpoint = self.endpoint.clone();
         let dialled = dial(&endpoint, self.node, address);
         tokio::pin!(dialled);
@@ -74,32 +80,32 @@ impl Dialer {
             tokio::select! {
                 dialled = &mut dialled => return Some(dialled),
                 // A handshake that started while the peer was down has backed off, so a new one is faster.
-                () = self.nudge.notified() => if begun.elapsed() > fresh { return None },
+                () = self.redial.notified() => if started.elapsed() > restart_after { return None },
                 _ = self.addresses.changed() => return None,
             }
         }
     }
 
     /// Reads from the connection until it is lost. Returns `false` if the runtime has exited.
-    async fn tend(&mut self, connection: Connection) -> bool {
-        let linked = NodeEvent::Linked { node: self.node, connection: connection.clone() };
-        if self.server.dispatcher.done.send(linked).is_err() {
+    async fn serve(&mut self, connection: Connection) -> bool {
+        let connected = NodeEvent::Connected { node: self.node, connection: connection.clone() };
+        if self.server.dispatcher.control.send(connected).is_err() {
             return false;
         }
         let end = async {
-            peer::listen(&connection, &self.server, self.node).await;
+            peer::read_messages(&connection, &self.server, self.node, Vec::new()).await;
             connection.closed().await
         };
         tokio::select! {
             end = end => tracing::info!(peer = %self.node, %end, "peer connection lost"),
             _ = self.addresses.changed() => connection.close("peer address changed"),
         }
-        self.server.dispatcher.done.send(NodeEvent::Unlinked(self.node)).is_ok()
+        self.server.dispatcher.control.send(NodeEvent::Disconnected(self.node)).is_ok()
     }
 
-    fn complain(&mut self, error: &LinkError) {
-        let words = error.to_string();
-        if words == self.complained {
+    fn log_failure(&mut self, error: &LinkError) {
+        let message = error.to_string();
+        if message == self.last_error {
             return;
         }
         match error {
@@ -108,12 +114,7 @@ impl Dialer {
             }
             _ => tracing::warn!(peer = %self.node, %error, "cannot connect to peer"),
         }
-        self.complained = words;
-    }
-
-    fn pause(&self, failures: u32) -> Duration {
-        let settings = self.endpoint.settings();
-        settings.back_off_min.saturating_mul(1 << failures.min(16)).min(settings.back_off_max).min(PAUSE_MAX)
+        self.last_error = message;
     }
 }
 

@@ -21,7 +21,7 @@ const SETTLE_SECONDS: usize = 2;
 const SETTLE_SECONDS_IN_ZONE: usize = 30;
 
 /// The route is longer if every sample in the window exceeds the minimum by this much.
-const DETOUR: Duration = Duration::from_millis(25);
+const ROUTE_CHANGE_MIN: Duration = Duration::from_millis(25);
 const WINDOW_SECONDS: usize = 60;
 
 /// Probes per second until the window is full; then one.
@@ -55,7 +55,7 @@ impl Distance {
         self.window.truncate(WINDOW_SECONDS);
         let recent = self.window.iter().copied().min().unwrap_or(sample);
         self.base = match self.window.len() {
-            WINDOW_SECONDS if recent > lowest + DETOUR => Some(recent),
+            WINDOW_SECONDS if recent > lowest + ROUTE_CHANGE_MIN => Some(recent),
             SETTLE_SECONDS.. => Some(lowest),
             _ => self.base.map(|base| base.min(lowest)),
         };
@@ -64,7 +64,7 @@ impl Distance {
     /// Starts probes, unless the link is known to be near.
     pub(super) fn probe(&mut self, endpoint: &Endpoint, address: SocketAddr) {
         let Some((lowest, &latest)) = self.lowest.zip(self.window.front()) else { return };
-        if (lowest >= FAR || latest > lowest + DETOUR) && self.probes.is_empty() {
+        if (lowest >= FAR || latest > lowest + ROUTE_CHANGE_MIN) && self.probes.is_empty() {
             let count = if self.window.len() < WINDOW_SECONDS { FIRST_PROBES } else { 1 };
             self.probes.spawn(fastest_echo(endpoint.clone(), address, count));
         }
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_fast_echo_outweighs_delayed_acknowledgements_for_good() {
+    async fn fast_probe_overrides_delayed_acks() {
         let distance = &mut Distance::default();
         distance.probes.spawn(async { Some(Duration::from_millis(1)) });
         while !distance.probes.is_empty() {

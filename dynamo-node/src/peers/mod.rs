@@ -23,24 +23,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
-use shared::wire::Protocol;
-use shared::wire::look::{Liveness, PeerStatus};
+use shared::wire::Feature;
 use shared::wire::node::PeerLink;
 use shared::wire::protocol::encode_for;
+use shared::wire::status::Liveness;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
 use crate::bundle::Bundles;
 use crate::config::Seed;
-use crate::seeds::{Reached, Seeds};
-use crate::server::ServerContext;
+use crate::context::ServerContext;
+use crate::seeds::{Connectivity, Seeds};
 use dialer::Dialer;
 use distance::Distance;
 use overflow::Overflow;
 use quality::Quality;
 
 /// The number of messages buffered for a peer before its first connection.
-const EARLY_MAX: usize = 64;
+const BUFFERED_MAX: usize = 64;
 
 /// The connection state of every known peer.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ pub(crate) struct Peers {
     server: Arc<ServerContext>,
     table: BTreeMap<NodeId, Peer>,
     /// Active incoming connections from nodes with lower ids. These nodes may not be in `table` yet.
-    theirs: BTreeMap<NodeId, Connection>,
+    incoming: BTreeMap<NodeId, Connection>,
     dropped: AtomicU64,
     overflow: Overflow,
     seeds: Seeds,
@@ -63,7 +63,7 @@ pub(crate) struct Outbox(Vec<(NodeId, Bundles)>);
 #[derive(Debug)]
 struct Peer {
     address: watch::Sender<SocketAddr>,
-    nudge: Arc<Notify>,
+    redial: Arc<Notify>,
     dialer: AbortHandle,
     link: Link,
     is_member: bool,
@@ -89,7 +89,7 @@ enum Staleness {
 #[derive(Debug)]
 enum Link {
     /// Never connected yet. Holds the buffered messages.
-    Early(Mutex<VecDeque<Envelope>>),
+    Connecting(Mutex<VecDeque<Envelope>>),
     Up(Connection),
     Lost,
 }
@@ -124,13 +124,13 @@ impl Peers {
         seeds: &[Seed],
     ) -> Self {
         let me = server.node;
-        let seeds = Seeds::seek(seeds, me, own, &endpoint, &server.dispatcher.done);
+        let seeds = Seeds::start(seeds, me, own, &endpoint, &server.dispatcher.control);
         Self {
             me,
             endpoint,
             server,
             table: BTreeMap::new(),
-            theirs: BTreeMap::new(),
+            incoming: BTreeMap::new(),
             dropped: AtomicU64::new(0),
             overflow: Overflow::new(),
             seeds,
@@ -138,7 +138,7 @@ impl Peers {
     }
 
     /// Adds a peer, or updates its address.
-    pub(crate) fn meet(&mut self, node: NodeId, address: SocketAddr) {
+    pub(crate) fn add_peer(&mut self, node: NodeId, address: SocketAddr) {
         if node == self.me {
             return;
         }
@@ -151,9 +151,9 @@ impl Peers {
     }
 
     /// Handles a node discovered at a seed address. Ignored if the node is already connected.
-    pub(crate) fn found(&mut self, node: NodeId, address: SocketAddr) {
+    pub(crate) fn on_discovered(&mut self, node: NodeId, address: SocketAddr) {
         if !self.table.get(&node).is_some_and(Peer::is_up) {
-            self.meet(node, address);
+            self.add_peer(node, address);
         }
     }
 
@@ -162,95 +162,92 @@ impl Peers {
     pub(crate) fn set_members(&mut self, members: &BTreeMap<NodeId, SocketAddr>) {
         self.table.retain(|node, peer| members.contains_key(node) || (peer.is_up() && !peer.is_member));
         for (&node, &address) in members {
-            self.meet(node, address);
+            self.add_peer(node, address);
         }
         for (node, peer) in &mut self.table {
             peer.is_member = members.contains_key(node);
         }
-        let linked = self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node);
-        self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
+        self.seeds.update(&Connectivity { is_member: true, connected: self.connected_nodes().collect() });
     }
 
     /// Sends a message without blocking, or counts it as dropped.
     pub(crate) fn send(&self, envelope: &Envelope) {
-        let taken = match self.table.get(&envelope.to).map(|peer| &peer.link) {
-            Some(Link::Up(connection)) => tell(&self.overflow, connection, envelope),
-            Some(Link::Early(kept)) => {
-                let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-                (kept.len() < EARLY_MAX).then(|| kept.push_back(envelope.clone())).is_some()
+        let is_queued = match self.table.get(&envelope.to).map(|peer| &peer.link) {
+            Some(Link::Up(connection)) => send_on(&self.overflow, connection, envelope),
+            Some(Link::Connecting(buffered)) => {
+                let mut buffered = buffered.lock().unwrap_or_else(PoisonError::into_inner);
+                (buffered.len() < BUFFERED_MAX).then(|| buffered.push_back(envelope.clone())).is_some()
             }
             Some(Link::Lost) | None => false,
         };
-        if !taken {
+        if !is_queued {
             self.dropped.fetch_add(1, Relaxed);
         }
     }
 
     /// Adds a message to the turn's outbox. It is sent by [`Self::flush`] at the latest.
-    pub(crate) fn gather(&self, envelope: &Envelope, outbox: &mut Outbox) {
+    pub(crate) fn enqueue(&self, envelope: &Envelope, outbox: &mut Outbox) {
         let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
         let bundles = outbox.of(envelope.to);
-        let is_taken = match bundles.add(connection.protocol(), envelope) {
-            Ok(Some(long)) => self.overflow.tell(connection, long),
+        let is_queued = match bundles.add(connection.protocol(), envelope) {
+            Ok(Some(long)) => self.overflow.send(connection, long),
             added => added.is_ok(),
         };
-        if !is_taken {
+        if !is_queued {
             self.dropped.fetch_add(1, Relaxed);
         }
-        if bundles.tells.is_full() {
+        if bundles.messages.is_full() {
             self.flush(outbox);
         }
     }
 
     /// Sends the messages in `outbox`.
     pub(crate) fn flush(&self, outbox: &mut Outbox) {
-        for (node, Bundles { tells, .. }) in
+        for (node, Bundles { messages, .. }) in
             outbox.0.iter_mut().take_while(|(_, bundles)| !bundles.is_empty())
         {
-            if self.shared_connection(*node).is_none_or(|connection| connection.try_tell_all(tells).is_err())
+            if self
+                .shared_connection(*node)
+                .is_none_or(|connection| connection.try_tell_all(messages).is_err())
             {
-                self.dropped.fetch_add(tells.count(), Relaxed);
+                self.dropped.fetch_add(messages.count(), Relaxed);
             }
-            tells.clear();
+            messages.clear();
         }
     }
 
     fn connection(&self, node: NodeId) -> Option<&Connection> {
         match &self.table.get(&node)?.link {
             Link::Up(connection) => Some(connection),
-            Link::Early(_) | Link::Lost => None,
+            Link::Connecting(_) | Link::Lost => None,
         }
     }
 
     /// The connection for gets and puts. An incoming one is used only if its remote end matches the outgoing
     /// one's, since a clone of the peer may also have connected.
     fn shared_connection(&self, node: NodeId) -> Option<&Connection> {
-        let ours = self.connection(node)?;
+        let outgoing = self.connection(node)?;
         let end = |connection: &Connection| (connection.remote_addr(), connection.protocol());
-        Some(
-            self.theirs
-                .get(&node)
-                .filter(|theirs| end(theirs) == end(ours) && theirs.is_open())
-                .unwrap_or(ours),
-        )
+        let is_shared = |incoming: &&Connection| end(incoming) == end(outgoing) && incoming.is_open();
+        Some(self.incoming.get(&node).filter(is_shared).unwrap_or(outgoing))
     }
 
     /// The peers with an established outgoing connection.
-    pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
-        self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node).collect()
+    pub(crate) fn connected_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node)
     }
 
     /// Sends an optional message, which older releases may not support. A failure is not counted as a drop.
-    pub(crate) fn offer(&self, envelope: &Envelope) {
+    pub(crate) fn send_optional(&self, envelope: &Envelope) {
         if let Some(connection) = self.connection(envelope.to) {
-            tell(&self.overflow, connection, envelope);
+            send_on(&self.overflow, connection, envelope);
         }
     }
 
     /// Measures the path to each member. Called once a second.
-    pub(crate) fn measure(&mut self, members: &[PeerStatus]) {
-        for &PeerStatus { node, liveness, .. } in members {
-            let connections = self.connection(node).into_iter().chain(self.theirs.get(&node));
+    pub(crate) fn measure(&mut self, members: &[PeerLink]) {
+        for &PeerLink { node, liveness, .. } in members {
+            let connections = self.connection(node).into_iter().chain(self.incoming.get(&node));
             let paths: Vec<_> = connections.map(Connection::path).collect();
             let Some(peer) = self.table.get_mut(&node) else { continue };
             let (minimum, smoothed) =
@@ -291,56 +288,56 @@ impl Peers {
 
     /// Installs an outgoing connection, and sends the buffered messages. Returns `false` if the peer has been
     /// removed.
-    pub(crate) fn linked(&mut self, node: NodeId, connection: Connection) -> bool {
+    pub(crate) fn on_connected(&mut self, node: NodeId, connection: Connection) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
-        if let Link::Early(kept) = &mut peer.link {
-            for envelope in kept.get_mut().unwrap_or_else(PoisonError::into_inner).drain(..) {
-                *self.dropped.get_mut() += u64::from(!tell(&self.overflow, &connection, &envelope));
+        if let Link::Connecting(buffered) = &mut peer.link {
+            for envelope in buffered.get_mut().unwrap_or_else(PoisonError::into_inner).drain(..) {
+                *self.dropped.get_mut() += u64::from(!send_on(&self.overflow, &connection, &envelope));
             }
         }
         (peer.link, peer.staleness) = (Link::Up(connection), Staleness::Fresh);
-        self.seeds.linked(node);
+        self.seeds.on_connected(node);
         true
     }
 
     /// Marks the outgoing connection as lost. Returns `false` if there was none.
-    pub(crate) fn unlinked(&mut self, node: NodeId) -> bool {
+    pub(crate) fn on_disconnected(&mut self, node: NodeId) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
         let was_up = matches!(std::mem::replace(&mut peer.link, Link::Lost), Link::Up(_));
-        self.seeds.unlinked(node);
+        self.seeds.on_disconnected(node);
         was_up
     }
 
     /// Handles an incoming connection. The peer is evidently reachable, so its dial backoff is cut short.
-    pub(crate) fn called(&self, node: NodeId) {
+    pub(crate) fn on_incoming_opened(&self, node: NodeId) {
         if let Some(peer) = self.table.get(&node)
             && !peer.is_up()
         {
-            peer.nudge.notify_one();
+            peer.redial.notify_one();
         }
     }
 
     /// Handles the first message on an incoming connection. Release 0.1 does not read from connections that
     /// it dialled, so those are not shared.
-    pub(crate) fn speaks(&mut self, node: NodeId, connection: Connection) {
+    pub(crate) fn on_incoming_active(&mut self, node: NodeId, connection: Connection) {
         if let Some(peer) = self.table.get_mut(&node) {
             peer.suspect_link(Staleness::NewConnection);
         }
-        self.theirs.retain(|_, theirs| theirs.is_open());
-        if node < self.me && connection.protocol() > Protocol::FIRST {
-            self.theirs.insert(node, connection);
+        self.incoming.retain(|_, incoming| incoming.is_open());
+        if node < self.me && connection.protocol().supports(Feature::SharedConnections) {
+            self.incoming.insert(node, connection);
         }
     }
 
     /// Checks a message's boot number for a restart, which leaves a dead connection that the transport would
     /// take seconds to notice. A fresh connection is kept: it was made during the peer's startup, and carries
     /// the responses to its first requests.
-    pub(crate) fn heard(&mut self, node: NodeId, boot: Boot) {
+    pub(crate) fn on_message(&mut self, node: NodeId, boot: Boot) {
         let Some(peer) = self.table.get_mut(&node) else { return };
         if boot > peer.boot {
             let is_restart = std::mem::replace(&mut peer.boot, boot) != Boot::default();
             if !peer.is_up() {
-                peer.nudge.notify_one();
+                peer.redial.notify_one();
             } else if is_restart {
                 peer.suspect_link(Staleness::NewBoot);
             }
@@ -352,20 +349,20 @@ impl Peers {
 
     fn start(&self, node: NodeId, address: SocketAddr) -> Peer {
         let (address, addresses) = watch::channel(address);
-        let nudge = Arc::new(Notify::new());
+        let redial = Arc::new(Notify::new());
         let dialer = Dialer {
             node,
             endpoint: self.endpoint.clone(),
             addresses,
-            nudge: Arc::clone(&nudge),
+            redial: Arc::clone(&redial),
             server: Arc::clone(&self.server),
-            complained: String::new(),
+            last_error: String::new(),
         };
-        let dialer = tokio::spawn(dialer.keep()).abort_handle();
-        let link = Link::Early(Mutex::default());
+        let dialer = tokio::spawn(dialer.run()).abort_handle();
+        let link = Link::Connecting(Mutex::default());
         Peer {
             address,
-            nudge,
+            redial,
             dialer,
             link,
             is_member: false,
@@ -381,21 +378,21 @@ impl Outbox {
     /// The bundles for `to`. Entries in use come first, and empty ones are reused for any peer, so there are
     /// never more than one turn needs.
     fn of(&mut self, to: NodeId) -> &mut Bundles {
-        let place = self.0.iter().position(|(node, bundles)| *node == to || bundles.is_empty());
-        let place = place.unwrap_or_else(|| {
+        let index = self.0.iter().position(|(node, bundles)| *node == to || bundles.is_empty());
+        let index = index.unwrap_or_else(|| {
             self.0.push((to, Bundles::default()));
             self.0.len() - 1
         });
-        let (node, bundles) = self.0.get_mut(place).expect("it was found or put there");
+        let (node, bundles) = self.0.get_mut(index).expect("the entry exists");
         *node = to;
         bundles
     }
 }
 
 /// Sends a message in the peer's protocol version. Returns `false` if it was dropped.
-fn tell(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bool {
+fn send_on(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bool {
     match encode_for(connection.protocol(), envelope) {
-        Ok(payload) => overflow.tell(connection, payload),
+        Ok(payload) => overflow.send(connection, payload),
         Err(too_old) => {
             tracing::debug!(peer = %envelope.to, %too_old, "message not sent: the peer's protocol is too old");
             false

@@ -30,13 +30,13 @@ impl Overflow {
     }
 
     /// Queues a message without blocking. Returns `false` if it was dropped immediately.
-    pub(super) fn tell(&self, connection: &Connection, payload: Bytes) -> bool {
+    pub(super) fn send(&self, connection: &Connection, payload: Bytes) -> bool {
         if payload.len() <= QUICK_PAYLOAD_BYTES_MAX {
             return connection.try_tell(payload).is_ok();
         }
         match connection.try_tell(payload.clone()) {
             Err(LinkError::Full { .. }) => self.wait(connection.clone(), payload),
-            told => told.is_ok(),
+            result => result.is_ok(),
         }
     }
 

@@ -21,9 +21,9 @@ struct Pair {
     peers: Peers,
     inbox: Inbox,
     server: Arc<ServerContext>,
-    there: Endpoint,
+    remote: Endpoint,
     /// The local and remote ends of the outgoing connection.
-    ours: (Connection, Connection),
+    outgoing: (Connection, Connection),
     _dir: TempDir,
 }
 
@@ -42,38 +42,41 @@ fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
 }
 
 fn ping(from: NodeId, to: NodeId) -> Envelope {
-    Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body: Body::Ping }
+    Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body: Body::Ping }
 }
 
 impl Pair {
     async fn new(me: NodeId, other: NodeId) -> Self {
         let authority = Authority::create(ClusterId(1), window()).unwrap();
-        let (here, there) = (endpoint(&authority, me), endpoint(&authority, other));
+        let (local, remote) = (endpoint(&authority, me), endpoint(&authority, other));
         let dir = tempfile::tempdir().unwrap();
-        let auditor = Audit::open(dir.path(), "start").unwrap().auditor();
+        let auditor = Audit::open(dir.path(), Boot(1)).unwrap().auditor();
         let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::ONE);
         let server = Arc::new(ServerContext::new(me, "here".parse().unwrap(), dispatcher, auditor));
         let (mut peers, mut inbox) =
-            (Peers::new([here.local_addr(); 2], here, Arc::clone(&server), &[]), inboxes.node);
-        peers.meet(other, there.local_addr());
-        peers.heard(other, Boot(1));
-        let accepted = there.accept().await.unwrap().connection;
-        let Some(NodeEvent::Linked { connection, .. }) = inbox.first().await else { panic!("no link") };
-        peers.linked(other, connection.clone());
-        Self { authority, peers, inbox, server, there, ours: (connection, accepted), _dir: dir }
+            (Peers::new([local.local_addr(); 2], local, Arc::clone(&server), &[]), inboxes.node);
+        peers.add_peer(other, remote.local_addr());
+        peers.on_message(other, Boot(1));
+        let accepted = remote.accept().await.unwrap().connection;
+        let Some(NodeEvent::Connected { connection, .. }) = inbox.recv().await else { panic!("no link") };
+        peers.on_connected(other, connection.clone());
+        Self { authority, peers, inbox, server, remote, outgoing: (connection, accepted), _dir: dir }
     }
 
     /// Connects from `endpoint` and sends a ping. Returns the dialling end.
-    async fn is_called_from(&mut self, endpoint: &Endpoint) -> Connection {
-        let here = &self.peers.endpoint;
-        let (dialled, accepted) = tokio::join!(endpoint.dial(here.local_addr(), Plane::Peer), here.accept());
+    async fn accept_from(&mut self, endpoint: &Endpoint) -> Connection {
+        let local = &self.peers.endpoint;
+        let (dialled, accepted) =
+            tokio::join!(endpoint.dial(local.local_addr(), Plane::Peer), local.accept());
         let (dialled, accepted, server) = (dialled.unwrap(), accepted.unwrap(), Arc::clone(&self.server));
         dialled.try_tell(wire::encode(&ping(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
         tokio::spawn(async move { peer::serve(&accepted.connection, &server).await });
         loop {
-            match self.inbox.first().await.unwrap() {
-                NodeEvent::Speaks { node, connection } => self.peers.speaks(node, connection),
-                NodeEvent::Said(_) => return dialled,
+            match self.inbox.recv().await.unwrap() {
+                NodeEvent::IncomingActive { node, connection } => {
+                    self.peers.on_incoming_active(node, connection);
+                }
+                NodeEvent::Messages(_) => return dialled,
                 _ => {}
             }
         }
@@ -81,68 +84,68 @@ impl Pair {
 
     /// Sends a message as a shard would, and returns whether it arrives on the connection that the peer
     /// dialled.
-    async fn sends_on(&self, theirs: &Connection) -> bool {
+    async fn sends_on(&self, incoming: &Connection) -> bool {
         let (envelope, mut outbox) =
-            (ping(self.peers.me, self.there.identity().node.unwrap()), Outbox::default());
-        self.peers.gather(&envelope, &mut outbox);
+            (ping(self.peers.me, self.remote.identity().node.unwrap()), Outbox::default());
+        self.peers.enqueue(&envelope, &mut outbox);
         self.peers.flush(&mut outbox);
         tokio::select! {
-            Some(Incoming::Tell(_)) = theirs.next_incoming() => true,
-            Some(Incoming::Tell(_)) = self.ours.1.next_incoming() => false,
+            Some(Incoming::Tell(_)) = incoming.next_incoming() => true,
+            Some(Incoming::Tell(_)) = self.outgoing.1.next_incoming() => false,
         }
     }
 }
 
 #[tokio::test]
-async fn a_restart_ends_a_link_unless_it_was_made_since_the_node_was_last_heard() {
+async fn peer_restart_closes_only_stale_connections() {
     let mut pair = Pair::new(LOWER, HIGHER).await;
-    let _first = pair.is_called_from(&pair.there.clone()).await;
-    pair.peers.heard(HIGHER, Boot(2));
-    assert!(pair.ours.0.is_open());
-    pair.peers.heard(HIGHER, Boot(3));
-    assert!(pair.ours.0.is_open(), "the same process has raised its start number");
-    let _second = pair.is_called_from(&pair.there.clone()).await;
-    pair.peers.heard(HIGHER, Boot(4));
-    assert!(!pair.ours.0.is_open());
+    let _first = pair.accept_from(&pair.remote.clone()).await;
+    pair.peers.on_message(HIGHER, Boot(2));
+    assert!(pair.outgoing.0.is_open());
+    pair.peers.on_message(HIGHER, Boot(3));
+    assert!(pair.outgoing.0.is_open(), "the same process has raised its start number");
+    let _second = pair.accept_from(&pair.remote.clone()).await;
+    pair.peers.on_message(HIGHER, Boot(4));
+    assert!(!pair.outgoing.0.is_open());
 }
 
 #[tokio::test]
-async fn both_send_on_what_the_lower_node_has_dialled_for_as_long_as_that_lasts() {
+async fn peers_share_the_lower_ids_connection_while_open() {
     let mut lower = Pair::new(LOWER, HIGHER).await;
-    let theirs = lower.is_called_from(&lower.there.clone()).await;
-    assert!(!lower.sends_on(&theirs).await);
-    lower.ours.1.try_tell(wire::encode(&ping(HIGHER, LOWER))).unwrap();
+    let incoming = lower.accept_from(&lower.remote.clone()).await;
+    assert!(!lower.sends_on(&incoming).await);
+    lower.outgoing.1.try_tell(wire::encode(&ping(HIGHER, LOWER))).unwrap();
     assert!(
-        matches!(lower.inbox.first().await, Some(NodeEvent::Said(said)) if said == [ping(HIGHER, LOWER)])
+        matches!(lower.inbox.recv().await, Some(NodeEvent::Messages(messages)) if messages == [ping(HIGHER, LOWER)])
     );
 
     let mut higher = Pair::new(HIGHER, LOWER).await;
-    let theirs = higher.is_called_from(&higher.there.clone()).await;
-    assert!(higher.sends_on(&theirs).await);
-    theirs.close("it is done");
-    higher.peers.theirs[&LOWER].closed().await;
-    assert!(!higher.sends_on(&theirs).await);
+    let incoming = higher.accept_from(&higher.remote.clone()).await;
+    assert!(higher.sends_on(&incoming).await);
+    incoming.close("it is done");
+    higher.peers.incoming[&LOWER].closed().await;
+    assert!(!higher.sends_on(&incoming).await);
 }
 
 #[tokio::test]
-async fn a_clone_that_calls_from_elsewhere_is_sent_nothing() {
+async fn connection_from_a_clone_is_not_shared() {
     let mut higher = Pair::new(HIGHER, LOWER).await;
     let clone = endpoint(&higher.authority, LOWER);
-    let theirs = higher.is_called_from(&clone).await;
-    assert!(!higher.sends_on(&theirs).await);
+    let incoming = higher.accept_from(&clone).await;
+    assert!(!higher.sends_on(&incoming).await);
 }
 
 #[tokio::test]
 async fn a_burst_of_long_messages_waits_for_the_queue() {
     let pair = Pair::new(LOWER, HIGHER).await;
-    let body = Body::NotStored { op: OpId { life: 1, sequence: 1 }, reason: "x".repeat(100_000) };
+    let body = Body::NotStored { op: OpId { incarnation: 1, sequence: 1 }, reason: "x".repeat(100_000) };
     let envelope = Envelope { body, ..ping(LOWER, HIGHER) };
     for _ in 0..3 {
         pair.peers.send(&envelope);
-        pair.peers.gather(&envelope, &mut Outbox::default());
+        pair.peers.enqueue(&envelope, &mut Outbox::default());
     }
     assert_eq!(pair.peers.dropped(), 0);
     for _ in 0..6 {
-        assert!(matches!(pair.ours.1.next_incoming().await, Some(Incoming::Tell(_))));
+        assert!(matches!(pair.outgoing.1.next_incoming().await, Some(Incoming::Tell(_))));
     }
 }

@@ -5,7 +5,7 @@
 //! executes any effect, so that effects are batched too.
 
 mod estimate;
-mod info;
+mod notices;
 mod reporting;
 mod worker;
 
@@ -24,45 +24,42 @@ use dynamo_core::node::Node;
 use dynamo_core::time;
 use dynamo_transport::Endpoint;
 use shared::id::NodeId;
-use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::background::BackgroundStatus;
-use shared::wire::control::Received;
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Command, FromReport, Query};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::Author;
 use shared::wire::vitals::{LastWords, Machine};
-use tokio::sync::RwLock;
+use tokio::sync::{RwLock, mpsc};
 use tokio::task::JoinSet;
 
-use crate::audit::{Asked, Auditor};
 use crate::clocks::{Alarm, Clocks};
-use crate::inbox::{Ask, BATCH_MAX, Inbox, Inboxes, NodeEvent, ReplyTo, answer};
+use crate::context::ServerContext;
+use crate::control::{PendingCommand, Turn, send_report};
+use crate::inbox::{BATCH_MAX, Inbox, Inboxes, NodeEvent, NodeRequest, ReportTo};
+use crate::observe::archiver::Archiver;
+use crate::observe::telemetry::Recorder;
+use crate::observe::vitals::Monitor;
 use crate::peers::Peers;
-use crate::server::ServerContext;
 use crate::store::Store;
-use crate::telemetry::conditional::Conditional;
-use crate::telemetry::{Archiver, Recorder};
-use crate::vitals::Monitor;
 
 use worker::StoreWork;
 pub(crate) use worker::Worker;
 
 /// How long requests in flight may continue after a stop.
-const FINISH_WITHIN: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often the core gets the store's size and free space. These feed ring plans, which operators review for
 /// minutes, and the disk figures are a second old anyway.
-const LOAD_EVERY_MS: u64 = 5_000;
+const LOAD_INTERVAL_MS: u64 = 5_000;
 
 /// Call ids reserved for the runtime's telemetry queries, made once a second. External calls use the ids in
 /// between.
-const OWN_STATUS: CallId = CallId(0);
-const OWN_TRANSFERS: CallId = CallId(u64::MAX);
-const OWN_CONFLICTS: CallId = CallId(u64::MAX - 1);
+const TELEMETRY_STATUS_CALL: CallId = CallId(0);
+const TELEMETRY_TRANSFERS_CALL: CallId = CallId(u64::MAX);
+const TELEMETRY_CONFLICTS_CALL: CallId = CallId(u64::MAX - 1);
 
 /// Why the runtime exited.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Ended {
+pub(crate) enum StopReason {
     /// It was asked to stop, and the requests in flight have finished or timed out.
     Stopped,
     /// The store failed with this error.
@@ -81,33 +78,30 @@ pub(crate) struct Runtime {
     pub(crate) workers: Vec<Mutex<Worker>>,
     /// Effects awaiting execution, initially those from constructing the core.
     pub(crate) effects: Effects,
-    /// Status and admin calls in flight.
-    pub(crate) waiting: HashMap<CallId, ReplyTo>,
+    /// The requests that await the core's reply.
+    pub(crate) queries: HashMap<CallId, ReportTo>,
+    pub(crate) commands: HashMap<CallId, PendingCommand>,
+    pub(crate) reloads: mpsc::UnboundedSender<PendingCommand>,
     pub(crate) calls: u64,
     /// Marks the end of each second. The workers' recorders hold the measurements.
     pub(crate) recorder: Recorder,
     pub(crate) archiver: Archiver,
     /// The transfers as of the end of the last second.
     pub(crate) transfers: Vec<Transfer>,
-    pub(crate) background: Option<BackgroundStatus>,
-    pub(crate) conditional: Conditional,
-    pub(crate) auditor: Auditor,
-    /// The audit entries of the admin calls in flight.
-    pub(crate) audited: HashMap<CallId, Asked>,
     pub(crate) monitor: Box<Monitor>,
     /// The machine description last sent to peers.
-    pub(crate) described: Machine,
+    pub(crate) sent_machine: Machine,
     /// When the next load report is due.
-    pub(crate) load_at: time::Instant,
+    pub(crate) next_load_report: time::Instant,
     /// The deadline for finishing requests in flight, or `None` if no stop was requested.
-    pub(crate) stop_by: Option<tokio::time::Instant>,
+    pub(crate) stop_deadline: Option<tokio::time::Instant>,
 }
 
 impl Runtime {
     /// Runs until it is stopped or the store fails. Returns the store for the caller to close.
-    pub(crate) async fn run(mut self, inboxes: Inboxes) -> (Ended, Store) {
-        self.adopt();
-        self.perform();
+    pub(crate) async fn run(mut self, inboxes: Inboxes) -> (StopReason, Store) {
+        self.apply_metadata();
+        self.execute_effects();
         self.lend_shards();
         let (runtime, mut workers) = (Arc::new(RwLock::new(self)), JoinSet::new());
         for (shard, inbox) in inboxes.shards {
@@ -120,9 +114,9 @@ impl Runtime {
         };
         workers.shutdown().await;
         let mut runtime = Arc::into_inner(runtime).expect("the workers have ended").into_inner();
-        if let Ended::Poisoned(reason) = &ended {
+        if let StopReason::Poisoned(reason) = &ended {
             runtime.monitor.machine.last_words = Some(LastWords::Failed(reason.clone()));
-            runtime.describe();
+            runtime.broadcast_machine();
         }
         // Let the final machine description reach the peers before the runtime drops its connections.
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -130,21 +124,22 @@ impl Runtime {
     }
 
     /// Runs one turn of the node, with exclusive access to its shards.
-    fn take_turn(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
+    fn take_turn(&mut self, batch: &mut Vec<NodeEvent>) -> Option<StopReason> {
         let mut shards = Vec::with_capacity(self.workers.len());
         for worker in self.workers.iter_mut().map(worker_of) {
             shards.extend(worker.shard.take());
-            worker.heard.drain(..).for_each(|(node, boot, at)| self.monitor.heard(at, node, boot));
+            worker.heard.drain(..).for_each(|(node, boot, at)| self.monitor.on_message(at, node, boot));
         }
         self.node.return_shards(shards);
-        if let Some(ended) = self.take(batch) {
+        if let Some(ended) = self.handle_events(batch) {
             return Some(ended);
         }
-        self.perform();
+        self.execute_effects();
         let has_turns = self.node.has_turns();
         self.lend_shards();
-        let is_idle = || !has_turns && self.calls_under_way() == 0 && self.server.dispatcher.has_no_calls();
-        (self.stop_by.is_some() && is_idle()).then_some(Ended::Stopped)
+        let is_idle =
+            || !has_turns && self.calls_under_way() == 0 && self.server.dispatcher.has_no_queued_requests();
+        (self.stop_deadline.is_some() && is_idle()).then_some(StopReason::Stopped)
     }
 
     fn lend_shards(&mut self) {
@@ -158,23 +153,24 @@ impl Runtime {
     }
 
     fn calls_under_way(&self) -> usize {
-        self.waiting.len() + self.workers.iter().map(|worker| worker::lock(worker).calls.len()).sum::<usize>()
+        let in_shards: usize = self.workers.iter().map(|worker| worker::lock(worker).calls.len()).sum();
+        self.queries.len() + self.commands.len() + in_shards
     }
 
     /// Reports the store's size and free space to the core, if a report is due.
-    fn tell_load(&mut self, now: time::Now) {
-        if now.monotonic < self.load_at {
+    fn report_load(&mut self, now: time::Now) {
+        if now.monotonic < self.next_load_report {
             return;
         }
         let store = self.store.status();
         let load = Load { stored_bytes: store.stored_bytes, free_bytes: store.disk_free_bytes };
         self.node.handle(now, Input::Load(load), &mut self.effects);
-        self.load_at = now.monotonic.plus_ms(LOAD_EVERY_MS);
+        self.next_load_report = now.monotonic.plus_ms(LOAD_INTERVAL_MS);
     }
 
     /// Tells the core and the gateway about changed round-trip times.
-    fn tell_round_trips(&mut self, now: time::Now) {
-        let zone_of = |node| Some(&self.node.declared()?.state.members.get(&node)?.zone);
+    fn report_round_trips(&mut self, now: time::Now) {
+        let zone_of = |node| Some(&self.node.metadata()?.state.members.get(&node)?.zone);
         let changed = self.peers.take_round_trips(|node| zone_of(node) == zone_of(self.server.node));
         for (node, round_trip_us) in changed {
             self.node.handle(now, Input::RoundTrip(node, round_trip_us), &mut self.effects);
@@ -183,26 +179,30 @@ impl Runtime {
     }
 
     /// Feeds timers, store completions and a batch of events to the core.
-    fn take(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
+    fn handle_events(&mut self, batch: &mut Vec<NodeEvent>) -> Option<StopReason> {
         let now = self.clocks.now();
-        self.tell_load(now);
-        self.tell_round_trips(now);
-        self.monitor.awake(now);
-        self.note_loss(now);
-        self.store.pace_merges(self.node.background_percent());
+        self.report_load(now);
+        self.report_round_trips(now);
+        self.monitor.on_turn(now);
+        self.check_data_loss(now);
+        self.store.throttle_compaction(self.node.background_percent());
         if let Some(mut second) = self.recorder.roll(now) {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
-            if let Some(asked) = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic) {
-                self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
-            }
-            self.conditional.add(&second.conditional);
-            self.archiver.add(second);
+            let scan = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic);
+            self.archiver.run(|state| {
+                state.conditional.add(&second.conditional);
+                state.archive.add(second);
+            });
             self.server.lifecycle.heartbeat();
+            let mut query = |call, query| self.node.handle(now, Input::Query(call, query), &mut self.effects);
+            if let Some(page) = scan {
+                query(TELEMETRY_CONFLICTS_CALL, Query::Conflicts(page));
+            }
+            query(TELEMETRY_TRANSFERS_CALL, Query::Transfers);
             // The status comes last: it completes the second's sample.
-            self.node.handle(now, Input::Look(OWN_TRANSFERS, Look::Transfers), &mut self.effects);
-            self.node.handle(now, Input::Look(OWN_STATUS, Look::Status), &mut self.effects);
+            query(TELEMETRY_STATUS_CALL, Query::Status);
         }
         if self.node.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.node.handle(now, Input::Tick, &mut self.effects);
@@ -210,156 +210,118 @@ impl Runtime {
         for completion in self.server.dispatcher.completions.take_all().into_iter().flatten() {
             match completion.into_input() {
                 Ok(input) => self.node.handle(now, input, &mut self.effects),
-                Err(reason) => return Some(Ended::Poisoned(reason)),
+                Err(reason) => return Some(StopReason::Poisoned(reason)),
             }
         }
-        for happened in batch.drain(..) {
-            let input = match happened {
-                NodeEvent::Woken => continue,
-                NodeEvent::Said(envelopes) => {
-                    envelopes.into_iter().for_each(|envelope| self.hear(now, envelope));
-                    continue;
-                }
-                NodeEvent::Asked(asked) => {
-                    self.ask(now, asked.0, asked.1);
-                    continue;
-                }
-                NodeEvent::Linked { node, connection } => {
-                    if !self.peers.linked(node, connection) {
-                        continue;
-                    }
-                    tracing::info!(peer = %self.name_of(node), "peer connected");
-                    self.describe_to(node);
-                    Input::Linked(node)
-                }
-                NodeEvent::Unlinked(node) => {
-                    if !self.peers.unlinked(node) {
-                        continue;
-                    }
-                    Input::Unlinked(node)
-                }
-                NodeEvent::Called(node) => {
-                    self.peers.called(node);
-                    continue;
-                }
-                NodeEvent::Speaks { node, connection } => {
-                    self.peers.speaks(node, connection);
-                    continue;
-                }
-                NodeEvent::Found { node, address } => {
-                    self.peers.found(node, address);
-                    continue;
-                }
-                NodeEvent::Renewed(certificate) => {
-                    self.monitor.machine.certificate = certificate;
-                    self.describe();
-                    continue;
-                }
-                NodeEvent::Reconfigured(config) => {
-                    self.node.reconfigure(*config);
-                    continue;
-                }
-                NodeEvent::Drain => {
-                    self.calls += 1;
-                    let author =
-                        Author { name: self.server.name.to_string(), serial: self.endpoint.serial() };
-                    Input::Admin(CallId(self.calls), author, Admin::Drain { drain: true })
-                }
-                NodeEvent::Stop => {
-                    self.monitor.machine.last_words = Some(LastWords::Stopped);
-                    self.describe();
-                    self.stop_by = Some(tokio::time::Instant::now() + FINISH_WITHIN);
-                    continue;
-                }
-            };
-            self.node.handle(now, input, &mut self.effects);
+        for event in batch.drain(..) {
+            if let Some(input) = self.handle_event(now, event) {
+                self.node.handle(now, input, &mut self.effects);
+            }
         }
         let correction_ms = self.node.cluster_time(now).0.checked_signed_diff(now.wall.0);
         self.server.clock_correction_ms.store(correction_ms.unwrap_or(0), Relaxed);
         None
     }
 
-    fn hear(&mut self, now: time::Now, envelope: Envelope) {
-        self.peers.heard(envelope.from, envelope.boot);
-        self.monitor.heard(now, envelope.from, envelope.boot);
+    /// Returns the resulting input for the core, if there is one.
+    fn handle_event(&mut self, now: time::Now, event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Woken => {}
+            NodeEvent::Messages(all) => all.into_iter().for_each(|one| self.handle_message(now, one)),
+            NodeEvent::Request(request) => return self.handle_request(*request),
+            NodeEvent::Connected { node, connection } => {
+                if self.peers.on_connected(node, connection) {
+                    tracing::info!(peer = %self.name_of(node), "peer connected");
+                    self.send_machine_to(node);
+                    return Some(Input::Connected(node));
+                }
+            }
+            NodeEvent::Disconnected(node) => {
+                return self.peers.on_disconnected(node).then_some(Input::Disconnected(node));
+            }
+            NodeEvent::IncomingOpened(node) => self.peers.on_incoming_opened(node),
+            NodeEvent::IncomingActive { node, connection } => self.peers.on_incoming_active(node, connection),
+            NodeEvent::SeedDiscovered { node, address } => self.peers.on_discovered(node, address),
+            NodeEvent::CertificateRenewed(certificate) => {
+                self.monitor.machine.certificate = certificate;
+                self.broadcast_machine();
+            }
+            NodeEvent::Reconfigured(config) => self.node.reconfigure(*config),
+            NodeEvent::Drain => {
+                let author = Author { name: self.server.name.to_string(), serial: self.endpoint.serial() };
+                return Some(Input::Command(self.next_call(), author, Command::Drain { drain: true }));
+            }
+            NodeEvent::Stop => {
+                self.monitor.machine.last_words = Some(LastWords::Stopped);
+                self.broadcast_machine();
+                self.stop_deadline = Some(tokio::time::Instant::now() + STOP_TIMEOUT);
+            }
+        }
+        None
+    }
+
+    fn handle_message(&mut self, now: time::Now, envelope: Envelope) {
+        self.peers.on_message(envelope.from, envelope.boot);
+        self.monitor.on_message(now, envelope.from, envelope.boot);
         let Body::Machine(machine) = envelope.body else {
             return self.node.handle(now, Input::Peer(envelope), &mut self.effects);
         };
-        if let Some(news) = self.monitor.described(envelope.from, *machine) {
-            self.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
+        if let Some(news) = self.monitor.on_machine(envelope.from, *machine) {
+            self.server.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
         }
     }
 
-    fn ask(&mut self, now: time::Now, ask: Ask, responder: ReplyTo) {
-        let Some((ask, responder)) = self.serve_info(ask, responder) else { return };
-        let input = match (ask, responder) {
-            (Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
-                return self.archiver.answer(since, responder);
+    fn handle_request(&mut self, request: NodeRequest) -> Option<Input> {
+        let Self { server, store, archiver, reloads, node, .. } = &*self;
+        let measure = &|| self.measurements();
+        let turn = Turn { server, store, archiver, reloads, measure, has_left: node.has_left() };
+        let (request, call) = (turn.dispatch(request)?, self.next_call());
+        Some(match request {
+            NodeRequest::Query(query, to) => {
+                self.queries.insert(call, to);
+                Input::Query(call, query)
             }
-            (Ask::Query(query), ReplyTo::Link(responder))
-                if crate::usage::local::handles(&query) && !self.node.has_left() =>
-            {
-                let server = Arc::clone(&self.server);
-                tokio::spawn(async move {
-                    answer(responder, &server.usage.answer(server.name.to_string(), query).await);
-                });
-                return;
+            NodeRequest::Command(audited, to) => {
+                self.commands.insert(call, PendingCommand(audited.entry, to));
+                Input::Command(call, audited.author, audited.command)
             }
-            (Ask::Query(query), ReplyTo::Link(responder)) => {
-                let report = self.report(now, &query, responder.protocol());
-                return answer(responder, &report);
-            }
-            // The gateway sends no queries.
-            (Ask::Query(_), _) => return,
-            (Ask::Look(look), to) => Input::Look(self.call(to), look),
-            (Ask::Admin(change), to) => {
-                let (call, (author, request, asked)) = (self.call(to), *change);
-                self.audited.insert(call, asked);
-                match request {
-                    Received::Base(admin) => Input::Admin(call, author, admin),
-                    Received::Extension(command) => Input::Command(call, author, command),
-                }
-            }
-        };
-        self.node.handle(now, input, &mut self.effects);
+        })
     }
 
     /// Checks for missing data on every turn, because a rebuild can finish within a second.
-    fn note_loss(&mut self, now: time::Now) {
-        self.monitor.lacks_data(now, self.node.lacks_data(), self.node.boot());
-        if self.monitor.machine.loss != self.described.loss {
-            self.describe();
+    fn check_data_loss(&mut self, now: time::Now) {
+        self.monitor.set_missing_data(now, self.node.lacks_data(), self.node.boot());
+        if self.monitor.machine.loss != self.sent_machine.loss {
+            self.broadcast_machine();
         }
     }
 
     /// Sends the machine description to connected peers if it has changed.
-    fn describe(&mut self) {
-        if self.described != self.monitor.machine {
-            self.described = self.monitor.machine.clone();
-            self.peers.linked_nodes().into_iter().for_each(|node| self.describe_to(node));
+    fn broadcast_machine(&mut self) {
+        if self.sent_machine != self.monitor.machine {
+            self.sent_machine = self.monitor.machine.clone();
+            self.peers.connected_nodes().for_each(|node| self.send_machine_to(node));
         }
     }
 
-    fn describe_to(&self, to: NodeId) {
+    fn send_machine_to(&self, to: NodeId) {
         let (from, boot) = (self.node.me().node, self.node.boot());
-        let body = Body::Machine(Box::new(self.described.clone()));
-        self.peers.offer(&Envelope { from, boot, to, edition: None, is_draining: false, body });
+        let body = Body::Machine(Box::new(self.sent_machine.clone()));
+        self.peers.send_optional(&Envelope { from, boot, to, version_id: None, is_draining: false, body });
     }
 
-    fn call(&mut self, responder: ReplyTo) -> CallId {
+    fn next_call(&mut self) -> CallId {
         self.calls += 1;
-        let call = CallId(self.calls);
-        self.waiting.insert(call, responder);
-        call
+        CallId(self.calls)
     }
 
     /// Executes the core's effects. Store cache hits are fed straight back, until no effects remain.
-    fn perform(&mut self) {
+    fn execute_effects(&mut self) {
         let (mut effects, mut work) = (std::mem::take(&mut self.effects), StoreWork::default());
         while !effects.is_empty() {
             for effect in effects.drain() {
                 match effect {
-                    Effect::Introduce(node, address) => self.peers.meet(node, address),
+                    Effect::SetAddress(node, address) => self.peers.add_peer(node, address),
                     Effect::Send(envelope) => self.peers.send(&envelope),
                     Effect::Store(ticket, op) => work.add(&self.store, ticket, op),
                     Effect::Reply(call, reply) => self.reply(call, reply),
@@ -387,56 +349,44 @@ impl Runtime {
 
     fn reply(&mut self, call: CallId, reply: Reply) {
         match (call, reply) {
-            (OWN_STATUS, Reply::Look(Ok(Seen::Status(status)))) => self.observe(Some(*status)),
-            (OWN_STATUS, _) => self.observe(None),
-            (OWN_TRANSFERS, Reply::Look(Ok(Seen::Transfers(transfers)))) => self.transfers = transfers,
-            (OWN_TRANSFERS, _) => self.transfers.clear(),
-            (OWN_CONFLICTS, Reply::Look(Ok(Seen::Conflicts(page)))) => {
-                let page = self.node.declared().map(|declared| (*page, &declared.state));
+            (TELEMETRY_STATUS_CALL, reply) => self.observe(contents(reply)),
+            (TELEMETRY_TRANSFERS_CALL, reply) => self.transfers = contents(reply).unwrap_or_default(),
+            (TELEMETRY_CONFLICTS_CALL, reply) => {
+                let page = contents(reply).zip(self.node.metadata().map(|metadata| &metadata.state));
                 self.monitor.sibling_scan.read(page, self.clocks.now().monotonic);
             }
-            (OWN_CONFLICTS, _) => self.monitor.sibling_scan.read(None, self.clocks.now().monotonic),
             (call, Reply::Client(response)) => {
                 if let Some(worker) = self.workers.get_mut(Worker::index_of(call)) {
                     worker_of(worker).reply(call, response);
                 }
             }
-            (call, reply) => self.reply_to_caller(call, reply),
+            (call, Reply::Query(result)) => {
+                let Some(to) = self.queries.remove(&call) else { return };
+                send_report(to, result.map(|report| self.complete(report)));
+            }
+            (call, Reply::Command(result)) => {
+                let Some(pending) = self.commands.remove(&call) else { return };
+                tracing::info!(?result, "admin request completed");
+                pending.finish(&self.server, &result);
+            }
         }
-    }
-
-    fn reply_to_caller(&mut self, call: CallId, reply: Reply) {
-        let Some(to) = self.waiting.remove(&call) else { return };
-        match (reply, to) {
-            (Reply::Admin(result), to) => self.tell_administrator(call, &result, to),
-            (Reply::Look(result), ReplyTo::Link(responder)) => self.show(result, responder),
-            (reply, to) => to.send(reply),
-        }
-    }
-
-    /// Sends an admin response once its result is in the audit log.
-    fn tell_administrator(&mut self, call: CallId, result: &AdminResult, to: ReplyTo) {
-        tracing::info!(?result, "admin request completed");
-        let Some(asked) = self.audited.remove(&call) else { return };
-        let (told, version) = (result.clone(), self.server.state_version.load(Relaxed));
-        self.auditor.answered(asked, result, version, move || to.send(Reply::Admin(told)));
     }
 
     /// Propagates the current cluster metadata, if any, to the server, the endpoint and the peer table.
-    fn adopt(&mut self) {
-        let Some(declared) = self.node.declared() else { return };
-        self.server.state_version.store(declared.state.version, Relaxed);
-        self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
-        self.server.declared.send_replace(Some(Arc::clone(declared)));
-        self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
-        if declared.state.revoked.contains_key(&self.endpoint.serial()) {
+    fn apply_metadata(&mut self) {
+        let Some(metadata) = self.node.metadata() else { return };
+        self.server.state_version.store(metadata.state.version, Relaxed);
+        self.monitor.on_metadata(self.clocks.now(), |node| metadata.state.members.contains_key(&node));
+        self.server.metadata.send_replace(Some(Arc::clone(metadata)));
+        self.endpoint.revoke(metadata.state.revoked.keys().cloned().collect());
+        if metadata.state.revoked.contains_key(&self.endpoint.serial()) {
             tracing::error!("the node certificate was revoked, so peers reject this node; issue a new one");
         }
         self.peers.set_members(&self.node.addresses());
     }
 
     fn name_of(&self, node: NodeId) -> String {
-        let members = self.node.declared().map(|declared| &declared.state.members);
+        let members = self.node.metadata().map(|metadata| &metadata.state.members);
         members
             .and_then(|members| members.get(&node))
             .map_or_else(|| node.to_string(), |member| member.name.to_string())
@@ -444,33 +394,38 @@ impl Runtime {
 }
 
 /// The event loop of the node's task.
-async fn serve(runtime: &RwLock<Runtime>, mut inbox: Inbox) -> Ended {
+async fn serve(runtime: &RwLock<Runtime>, mut inbox: Inbox) -> StopReason {
     let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
     loop {
         let is_full = batch.len() >= BATCH_MAX;
-        let stop_by = {
+        let stop_deadline = {
             let mut runtime = runtime.write().await;
             if let Some(ended) = runtime.take_turn(&mut batch) {
                 return ended;
             }
-            let own = runtime.load_at.min(runtime.recorder.rolls_at());
+            let own = runtime.next_load_report.min(runtime.recorder.rolls_at());
             alarm.set(runtime.clocks.at(runtime.node.deadline().map_or(own, |deadline| deadline.min(own))));
-            runtime.stop_by
+            runtime.stop_deadline
         };
         if is_full {
             tokio::task::yield_now().await;
         }
         tokio::select! {
             biased;
-            () = patience(stop_by) => return Ended::Stopped,
-            happened = inbox.first() => match happened {
-                Some(happened) => batch.push(happened),
-                None => return Ended::Stopped,
+            () = sleep_until_deadline(stop_deadline) => return StopReason::Stopped,
+            event = inbox.recv() => match event {
+                Some(event) => batch.push(event),
+                None => return StopReason::Stopped,
             },
-            () = alarm.rings() => {}
+            () = alarm.wait() => {}
         }
-        inbox.rest(&mut batch);
+        inbox.drain_ready(&mut batch);
     }
+}
+
+/// The contents of a successful query's report.
+fn contents<T: FromReport>(reply: Reply) -> Option<T> {
+    if let Reply::Query(Ok(report)) = reply { T::from_report(report) } else { None }
 }
 
 fn worker_of(worker: &mut Mutex<Worker>) -> &mut Worker {
@@ -478,7 +433,7 @@ fn worker_of(worker: &mut Mutex<Worker>) -> &mut Worker {
 }
 
 /// Sleeps until the deadline, or forever if there is none.
-async fn patience(until: Option<tokio::time::Instant>) {
+async fn sleep_until_deadline(until: Option<tokio::time::Instant>) {
     match until {
         Some(until) => tokio::time::sleep_until(until).await,
         None => std::future::pending().await,

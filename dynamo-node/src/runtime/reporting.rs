@@ -1,98 +1,87 @@
-//! Reports the node's state: status responses, telemetry samples, readiness and log lines.
+//! Adds what only the daemon knows to the core's reports, and feeds telemetry.
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::effect::Notice;
-use dynamo_core::time::Now;
-use dynamo_transport::Responder;
-use shared::error::Failure;
-use shared::wire::Protocol;
-use shared::wire::control::{Query, QueryResult, Report};
-use shared::wire::look::{Liveness, LookResult, NodeStatus, Seen};
+use shared::wire::control::Report;
+use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::plan::Plan;
 use shared::wire::telemetry::StoredRange;
 
 use super::Runtime;
 use super::estimate::receive_ms;
-use crate::inbox::answer;
+use crate::observe::process::resident_bytes;
+use crate::observe::telemetry::Observed;
 use crate::server;
 use crate::store::RangeSize;
-use crate::telemetry::Observed;
 
 impl Runtime {
-    /// Adds the fields that only the daemon knows to a status response, and sends it.
-    pub(super) fn show(&self, mut result: LookResult, responder: Responder) {
-        match &mut result {
-            Ok(Seen::Whoami(whoami)) => {
-                whoami.serial = Some(self.endpoint.serial());
-            }
-            Ok(Seen::Status(status)) => {
-                self.fill_in(status);
+    pub(super) fn complete(&self, mut report: Report) -> Report {
+        match &mut report {
+            Report::Whoami(whoami) => whoami.serial = Some(self.endpoint.serial()),
+            Report::Status(status) => {
+                self.add_counters(status);
+                self.add_measurements(status);
                 status.vitals = Some(Box::new(self.monitor.vitals(self.clocks.now(), status)));
             }
-            Ok(Seen::Hints(view)) => {
+            Report::Hints(view) => {
                 let bytes = self.store.hint_bytes_by_owner();
                 for kept in &mut view.kept {
                     kept.bytes = bytes.get(&kept.owner).copied();
                 }
             }
-            Ok(Seen::Repair(status)) => status.quarantined = self.store.status().quarantined,
-            Ok(Seen::Plan(plan)) => self.estimate(plan),
-            Ok(Seen::Proposals(proposals)) => {
-                proposals.iter_mut().for_each(|one| self.estimate(&mut one.plan));
-            }
-            Ok(_) | Err(_) => {}
+            Report::Repair(status) => status.quarantined = self.store.status().quarantined,
+            Report::Plan(plan) => self.estimate(plan),
+            Report::Proposals(proposals) => proposals.iter_mut().for_each(|one| self.estimate(&mut one.plan)),
+            _ => {}
         }
-        answer(responder, &result);
-    }
-
-    pub(super) fn report(&self, now: Now, query: &Query, reader: Protocol) -> QueryResult {
-        let report = match query {
-            Query::Tuning => self.node.declared().map(|declared| Report::Tuning(declared.state.tuning)),
-            Query::TokenOptions => self.node.declared().map(|declared| {
-                let mut all = declared.state.token_options.clone();
-                // Otherwise `token list` of release 0.3 would fail.
-                for options in all.values_mut() {
-                    options.denies_flush &= reader.number() >= 4;
-                }
-                Report::TokenOptions(all)
-            }),
-            Query::Conditional => Some(Report::Conditional(self.conditional.report.clone())),
-            Query::Background => self.background.clone().map(Report::Background),
-            Query::Replication => {
-                self.node.declared().map(|declared| Report::Replication(declared.state.replication_report()))
-            }
-            Query::Plan(query) => self.node.plan(now, query).transpose()?.map(|mut plan| {
-                self.estimate(&mut plan);
-                Report::Plan(Box::new(plan))
-            }),
-            _ if self.node.has_left() => None,
-            _ => return Err(Failure::Malformed { reason: "unsupported query".to_owned() }),
-        };
-        let node = self.server.name.to_string();
-        if self.node.has_left() {
-            Err(Failure::Left { node })
-        } else {
-            report.ok_or(Failure::Waiting { node })
-        }
+        report
     }
 
     fn estimate(&self, plan: &mut Plan) {
         let max_percent =
-            self.node.declared().map_or(100, |declared| declared.state.tuning.background.max_percent);
+            self.node.metadata().map_or(100, |metadata| metadata.state.background().max_percent);
         let bytes = plan.shares.iter().map(|share| share.bytes_in).max().unwrap_or(0);
         plan.time_ms = plan.time_ms.max(Some(receive_ms(bytes, &self.store.status(), max_percent)));
     }
 
-    fn fill_in(&self, status: &mut NodeStatus) {
+    fn add_counters(&self, status: &mut NodeReport) {
         status.whoami.serial = Some(self.endpoint.serial());
-        let seen = self.endpoint.counters();
-        status.counters.refused_connections = server::refused_connections(&seen);
-        status.counters.malformed_frames = seen.malformed_frames;
+        let counters = self.endpoint.counters();
+        status.counters.refused_connections = server::refused_connections(&counters);
+        status.counters.malformed_frames = counters.malformed_frames;
         status.counters.refused_requests += self.server.refused_requests.load(Relaxed);
         let damaged = &mut status.counters.damaged_records;
         *damaged = self.store.damaged_records().max(*damaged);
         status.store = self.store.status();
+    }
+
+    /// Adds all measurements but those of `process::measure`, which can block.
+    fn add_measurements(&self, report: &mut NodeReport) {
+        let (now, store) = (self.clocks.now(), self.store.status());
+        (report.wall_ms, report.uptime_ms) = (now.wall.0, now.monotonic.0 / 1000);
+        (report.disk_used_bytes, report.disk_free_bytes) = (store.disk_used_bytes, store.disk_free_bytes);
+        (report.compaction, report.compaction_backlog) = (store.compaction, self.store.compaction_backlog());
+        for link in &mut report.peers {
+            self.peers.describe(link);
+            self.monitor.describe_outages(now, link);
+        }
+        report.integrity = self.store.integrity();
+        report.backups = self.server.backups.records();
+        let configuration = self.server.configuration.borrow();
+        let pending = configuration.settings.iter().filter(|setting| setting.pending.is_some());
+        report.pending_restart = pending.map(|setting| setting.name.clone()).collect();
+        report.reload_error = configuration.reload.as_ref().and_then(|reload| reload.error.clone());
+    }
+
+    /// A report without the core's status, which only members have.
+    pub(super) fn measurements(&self) -> NodeReport {
+        let mut report = NodeReport::default();
+        let members = self.node.metadata().into_iter().flat_map(|metadata| &metadata.state.members);
+        let peers = members.filter(|(node, _)| **node != self.server.node);
+        report.peers = peers.map(|(&node, member)| PeerLink::new(node, member.name.to_string())).collect();
+        report.peers.sort_by(|one, other| one.name.cmp(&other.name));
+        self.add_measurements(&mut report);
+        report
     }
 
     /// The record count and size of each non-empty token range.
@@ -102,97 +91,36 @@ impl Runtime {
         held.map(|(range, RangeSize { records, bytes })| StoredRange { range, records, bytes }).collect()
     }
 
-    /// Adds the current state to the last second's sample. `status` is `None` before the node has a cluster.
-    pub(super) fn observe(&mut self, status: Option<NodeStatus>) {
-        self.background =
-            status.as_ref().and_then(|status| self.node.sample_background(self.clocks.now(), status));
-        self.archiver.set_background(self.background.clone());
-        let observed = status.map(|mut status| {
-            self.fill_in(&mut status);
-            self.server.lifecycle.set_replica(&status);
-            self.server.usage.observe(&status);
-            self.archiver.set_usage(self.server.usage.latest());
-            self.peers.measure(&status.peers);
-            self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
-            self.describe();
-            Observed {
-                ring_version: self.node.declared().map_or(0, |declared| declared.state.ring_version),
-                status,
-                transfers: std::mem::take(&mut self.transfers),
-                calls_under_way: self.calls_under_way(),
-                envelopes_dropped: self.peers.dropped(),
-                resident_bytes: None,
-                stored: self.stored(),
-            }
+    /// Adds the current state to the last second's sample. `status` is `None` unless the node is a member.
+    pub(super) fn observe(&mut self, status: Option<NodeReport>) {
+        let now = self.clocks.now();
+        let Some(mut status) = status else {
+            let report = self.measurements();
+            return self.archiver.run(move |state| {
+                (state.report, state.background) = (report, None);
+                state.archive.complete(now.monotonic, None);
+            });
+        };
+        let (background, usage) = (self.node.sample_background(now, &status), self.server.usage.latest());
+        self.add_counters(&mut status);
+        self.server.lifecycle.set_replica(&status);
+        self.server.usage.observe(&status);
+        self.peers.measure(&status.peers);
+        self.monitor.observe(now, &status, self.store.syncs());
+        self.broadcast_machine();
+        self.add_measurements(&mut status);
+        let mut observed = Observed {
+            ring_version: self.node.metadata().map_or(0, |metadata| metadata.state.ring_version),
+            status,
+            transfers: std::mem::take(&mut self.transfers),
+            calls_under_way: self.calls_under_way(),
+            envelopes_dropped: self.peers.dropped(),
+            stored: self.stored(),
+        };
+        self.archiver.run(move |state| {
+            observed.status.memory_bytes = resident_bytes();
+            (state.report, state.background, state.usage) = (observed.status.clone(), background, usage);
+            state.archive.complete(now.monotonic, Some(observed));
         });
-        self.archiver.set_node(self.node_report());
-        self.archiver.complete(self.clocks.now().monotonic, observed);
-    }
-
-    pub(super) fn publish(&mut self, notice: &Notice) {
-        if matches!(notice, Notice::Adopted { .. }) {
-            self.adopt();
-        }
-        match *notice {
-            Notice::Unrecovered(ref partitions) => {
-                self.store.record_loss(partitions, self.clocks.now().wall.0);
-            }
-            Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
-            Notice::Liveness { node, liveness } => {
-                let has_changed = self.server.lifecycle.set_peer_down(node, liveness == Liveness::Down);
-                if has_changed {
-                    self.update_readiness();
-                }
-            }
-            Notice::Draining { is_draining } => self.server.lifecycle.set_draining(is_draining),
-            _ => {}
-        }
-        self.log(notice);
-    }
-
-    pub(crate) fn update_readiness(&self) {
-        let cluster = self.node.declared().map(|declared| &declared.state);
-        self.server.lifecycle.set_cluster(cluster, self.node.has_left());
-    }
-
-    pub(super) fn log(&self, notice: &Notice) {
-        match notice {
-            Notice::Adopted { version } => {
-                let transition = self.node.declared().and_then(|declared| declared.state.transition.as_ref());
-                let operation = transition.map(|transition| tracing::field::display(transition.operation));
-                tracing::info!(version, operation, "cluster metadata applied");
-            }
-            Notice::Forked { node } => {
-                tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's");
-            }
-            Notice::Liveness { node, liveness } => {
-                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
-            }
-            Notice::Compared => tracing::info!("all local partitions have caught up"),
-            Notice::Unrecovered(partitions) => tracing::error!(
-                partitions = partitions.len(),
-                "data may be permanently lost: no intact replica was left to rebuild from; run `dynamo-ctl doctor`"
-            ),
-            Notice::HandoffDone { node } => {
-                tracing::info!(peer = %self.name_of(*node), "hinted handoff complete");
-            }
-            Notice::Left => {
-                tracing::warn!("this node is no longer a cluster member and serves no requests; stop it");
-            }
-            Notice::Dismissed => {
-                tracing::info!("join cancelled; this node is waiting to join again");
-            }
-            Notice::Draining { is_draining: true } => {
-                tracing::info!(
-                    "draining: other nodes take over requests until the drain is cancelled or this node \
-                     restarts"
-                );
-            }
-            Notice::Draining { is_draining: false } => {
-                tracing::info!("drain cancelled; serving requests again");
-            }
-            Notice::Warning(words) => tracing::warn!("{words}"),
-            Notice::Defect(words) => tracing::error!("internal error, please report this bug: {words}"),
-        }
     }
 }

@@ -17,14 +17,14 @@ use tokio::sync::RwLock;
 
 use super::Runtime;
 use crate::clocks::Alarm;
-use crate::inbox::{BATCH_MAX, ClientAsk, Inbox, Intake, NodeEvent, ReplyTo, ShardEvent};
+use crate::inbox::{BATCH_MAX, ClientCall, Inbox, Intake, NodeEvent, ReplyTo, ShardEvent};
+use crate::observe::telemetry::Recorder;
+use crate::observe::telemetry::recorder::Second;
 use crate::peers::Outbox;
 use crate::store::Store;
-use crate::telemetry::Recorder;
-use crate::telemetry::recorder::Second;
 
 /// A call id is a sequence number times this, plus the worker's index.
-const CALLS_APART: usize = 8;
+const CALL_ID_STRIDE: usize = 8;
 
 /// The runtime state of one shard.
 pub(crate) struct Worker {
@@ -53,14 +53,14 @@ pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: 
     loop {
         tokio::select! {
             biased;
-            happened = inbox.first() => match happened {
-                Some(happened) => batch.push(happened),
+            event = inbox.recv() => match event {
+                Some(event) => batch.push(event),
                 None => return,
             },
-            () = alarm.rings() => {}
+            () = alarm.wait() => {}
         }
         let runtime = runtime.read().await;
-        inbox.rest(&mut batch);
+        inbox.drain_ready(&mut batch);
         let is_full = batch.len() >= BATCH_MAX;
         let wakes_at =
             runtime.workers.get(id.index()).and_then(|worker| lock(worker).take_turn(&runtime, &mut batch));
@@ -100,7 +100,7 @@ impl Worker {
 
     /// The index of the worker that accepted a request.
     pub(super) fn index_of(call: CallId) -> usize {
-        usize::try_from(call.0 % CALLS_APART as u64).unwrap_or_default()
+        usize::try_from(call.0 % CALL_ID_STRIDE as u64).unwrap_or_default()
     }
 
     /// Takes the measurements made before the current second.
@@ -120,56 +120,56 @@ impl Worker {
         let (now, dispatcher) = (runtime.clocks.now(), &runtime.server.dispatcher);
         self.roll(now);
         if self.shard.as_ref()?.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
-            self.tell(runtime, now, Input::Tick);
+            self.handle(runtime, now, Input::Tick);
         }
         for completion in dispatcher.completions.take(self.id).into_iter().flatten() {
             if let Ok(input) = completion.into_input() {
-                self.tell(runtime, now, input);
+                self.handle(runtime, now, input);
             }
         }
-        let mut with_news = Vec::new();
-        for happened in batch.drain(..) {
-            match happened {
+        let mut for_node = Vec::new();
+        for event in batch.drain(..) {
+            match event {
                 ShardEvent::Woken => {}
-                ShardEvent::Said(envelopes) => {
-                    with_news.extend(
-                        envelopes.into_iter().filter_map(|envelope| self.hear(runtime, now, envelope)),
-                    );
+                ShardEvent::Messages(envelopes) => {
+                    for envelope in envelopes {
+                        for_node.extend(self.handle_message(runtime, now, envelope));
+                    }
                 }
-                ShardEvent::Asked(asks) => {
-                    for ask in asks {
-                        let refusal = runtime.node.declared().and_then(|declared| {
-                            let failure = runtime.server.usage.refusal(&declared.state, &ask.request)?;
-                            Some(Response::new(declared.state.version, Err(failure)))
+                ShardEvent::Request(requests) => {
+                    for call in requests {
+                        let refusal = runtime.node.metadata().and_then(|metadata| {
+                            let failure = runtime.server.usage.refusal(&metadata.state, &call.request)?;
+                            Some(Response::new(metadata.state.version, Err(failure)))
                         });
-                        let input = self.call(ask);
+                        let input = self.call(call);
                         match refusal {
                             Some(response) => self.reply(self.last_call, response),
-                            None => drop(self.tell(runtime, now, input)),
+                            None => drop(self.handle(runtime, now, input)),
                         }
                     }
                 }
             }
         }
-        self.perform(runtime, now);
+        self.execute_effects(runtime, now);
         let shard = self.shard.as_ref()?;
-        if !with_news.is_empty() || shard.has_news() || runtime.stop_by.is_some() {
+        if !for_node.is_empty() || shard.needs_attention() || runtime.stop_deadline.is_some() {
             // Fails only if the node's task has exited.
-            _ = dispatcher.done.send(NodeEvent::Said(with_news));
+            _ = dispatcher.control.send(NodeEvent::Messages(for_node));
         }
         self.wakes_at = shard.deadline();
         self.wakes_at
     }
 
-    fn tell(&mut self, runtime: &Runtime, now: Now, input: Input) -> Option<Input> {
+    fn handle(&mut self, runtime: &Runtime, now: Now, input: Input) -> Option<Input> {
         self.shard.as_mut()?.handle(&runtime.node, &mut self.entropy, now, input, &mut self.effects)
     }
 
     /// Feeds a peer message to the shard. Returns it if it changes the sender's state, which only the node
     /// can handle.
-    fn hear(&mut self, runtime: &Runtime, now: Now, envelope: Envelope) -> Option<Envelope> {
+    fn handle_message(&mut self, runtime: &Runtime, now: Now, envelope: Envelope) -> Option<Envelope> {
         let heard = (envelope.from, envelope.boot, now);
-        if let Some(Input::Peer(envelope)) = self.tell(runtime, now, Input::Peer(envelope)) {
+        if let Some(Input::Peer(envelope)) = self.handle(runtime, now, Input::Peer(envelope)) {
             return Some(envelope);
         }
         match self.heard.iter_mut().find(|(node, ..)| *node == heard.0) {
@@ -179,8 +179,8 @@ impl Worker {
         None
     }
 
-    fn call(&mut self, ClientAsk { request, intake, to }: ClientAsk) -> Input {
-        self.last_call.0 += CALLS_APART as u64;
+    fn call(&mut self, ClientCall { request, intake, to }: ClientCall) -> Input {
+        self.last_call.0 += CALL_ID_STRIDE as u64;
         let call = self.last_call;
         tracing::trace!(call = call.0, request = %request.id, "request accepted");
         let input = match intake {
@@ -192,18 +192,18 @@ impl Worker {
         input(call, request)
     }
 
-    fn perform(&mut self, runtime: &Runtime, now: Now) {
+    fn execute_effects(&mut self, runtime: &Runtime, now: Now) {
         let mut work = std::mem::take(&mut self.store_work);
         while !self.effects.is_empty() {
             let mut effects = std::mem::take(&mut self.effects);
             for effect in effects.drain() {
                 match effect {
-                    Effect::Send(envelope) => runtime.peers.gather(&envelope, &mut self.outbox),
+                    Effect::Send(envelope) => runtime.peers.enqueue(&envelope, &mut self.outbox),
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
                     Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
-                    Effect::Reply(..) | Effect::Introduce(..) => {
+                    Effect::Reply(..) | Effect::SetAddress(..) => {
                         tracing::error!(?effect, "unexpected effect from a shard");
                     }
                 }
@@ -211,7 +211,7 @@ impl Worker {
             // Reuse the allocation.
             self.effects = effects;
             for input in work.submit(&runtime.store) {
-                self.tell(runtime, now, input);
+                self.handle(runtime, now, input);
             }
         }
         self.store_work = work;
@@ -238,7 +238,7 @@ pub(super) struct StoreWork {
 
 impl StoreWork {
     pub(super) fn add(&mut self, store: &Store, ticket: Ticket, op: StoreOp) {
-        let found = if let StoreOp::Query(query) = &op { store.glance(query) } else { None };
+        let found = if let StoreOp::Query(query) = &op { store.query_cached(query) } else { None };
         match found {
             Some(found) => self.found.push((ticket, found)),
             None => self.ops.push((ticket, op)),

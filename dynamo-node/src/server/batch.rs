@@ -10,9 +10,9 @@ use shared::key::Value;
 use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
 use tokio::sync::oneshot;
 
-use super::ServerContext;
 use crate::clients::{Meter, Operation};
-use crate::inbox::{ClientAsk, Intake, ReplyTo, answer_counted};
+use crate::context::ServerContext;
+use crate::inbox::{ClientCall, Intake, ReplyTo, send_response_counted};
 
 /// The limit on value bytes in a response. The client retries the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;
@@ -23,7 +23,7 @@ pub(super) fn split(
     meter: &Arc<Meter>,
     batch: Request,
     responder: Responder,
-    asks: &mut Vec<ClientAsk>,
+    requests: &mut Vec<ClientCall>,
 ) {
     let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), options, .. } = batch else { return };
     let mut read_options = Options::default();
@@ -41,12 +41,16 @@ pub(super) fn split(
         let mut request = Request::new(id, sent_ms, timeout_ms, verb);
         request.options = options;
         // A batch is a queue by design. The overload limit would refuse most of it, and other clients along with it.
-        asks.push(ClientAsk { request, intake: Intake::Unlimited, to: ReplyTo::Batch(sender, operation) });
+        requests.push(ClientCall {
+            request,
+            intake: Intake::Unlimited,
+            to: ReplyTo::Batch(sender, operation),
+        });
     }
     let state_version = server.state_version.load(Relaxed);
     let meter = Arc::clone(meter);
     tokio::spawn(async move {
-        answer_counted(responder, &join(state_version, replies).await, |bytes| meter.sent(bytes));
+        send_response_counted(responder, &join(state_version, replies).await, |bytes| meter.sent(bytes));
     });
 }
 

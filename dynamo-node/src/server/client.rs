@@ -3,31 +3,71 @@
 //! Only the size of a batch is checked here: other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::clients::{Credential, Port};
+use shared::wire::protocol::decode_from;
 use shared::wire::rpc::{BATCH_ITEMS_MAX, Request, Response, Verb};
+use shared::wire::{Feature, Protocol};
 
-use super::{ServerContext, Wanted, converse};
+use super::batch;
+use crate::clients::{ErrorKey, Operation};
+use crate::context::ServerContext;
+use crate::inbox::{ClientCall, Intake, ReplyTo, send_response};
 
+/// Passes requests to the shards until the connection closes.
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
-    let refusal = |failure: Failure| {
-        let state_version = server.state_version.load(Relaxed);
-        Response::new(state_version, Err(failure))
-    };
-    let into_wanted = |request: Request| match &request.verb {
-        // Clients move on to another node. With this one's metadata, a backup would omit newer buckets.
-        _ if let Some(why) = server.lifecycle.outdated() => {
-            Err(Failure::StoreFailed { node: server.name.to_string(), reason: why.to_string() })
+    let credential = Credential::Certificate(connection.identity().name.clone());
+    let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
+    let protocol = connection.protocol();
+    let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Unlimited };
+    let (mut received, mut is_open) = (Vec::new(), true);
+    while is_open && connection.take_incoming(&mut received).await {
+        let (mut requests, arrived, mut bytes) = (Vec::with_capacity(received.len()), Instant::now(), 0);
+        for incoming in received.drain(..) {
+            let Some((payload, responder)) = server.expect_request(connection, incoming) else {
+                is_open = false;
+                break;
+            };
+            bytes += payload.len();
+            match decode(server, protocol, &payload) {
+                Ok(request) if matches!(request.verb, Verb::Batch(_)) => {
+                    batch::split(server, &meter, request, responder, &mut requests);
+                }
+                Ok(request) => {
+                    let to = match Operation::begin(&meter, &request.verb, arrived) {
+                        Some(operation) => ReplyTo::Client(responder, operation),
+                        None => ReplyTo::Link(responder),
+                    };
+                    requests.push(ClientCall { request, intake, to });
+                }
+                Err(failure) => {
+                    if server.rejected(connection, "request", &failure) {
+                        meter.count(1, Some(ErrorKey::new(failure.kind(), None)));
+                    }
+                    send_response(
+                        responder,
+                        &Response::new(server.state_version.load(Relaxed), Err(failure)),
+                    );
+                }
+            }
         }
+        meter.received(bytes);
+        // A stopping node has no runtime, but still needs the connection to send refusals.
+        is_open &= server.dispatcher.request(requests).await.is_ok();
+    }
+}
+
+fn decode(server: &ServerContext, protocol: Protocol, payload: &[u8]) -> Result<Request, Failure> {
+    let request: Request = server.admit(decode_from(protocol, "request", payload))?;
+    match &request.verb {
+        // Clients move on to another node. With this one's metadata, a backup would omit newer buckets.
+        _ if let Some(why) = server.lifecycle.outdated() => Err(server.store_failed(&why)),
         Verb::Batch(items) if items.len() > BATCH_ITEMS_MAX => {
             Err(Failure::Malformed { reason: format!("a batch is limited to {BATCH_ITEMS_MAX} items") })
         }
-        Verb::Batch(_) => Ok(Wanted::Batch(request)),
-        _ => Ok(Wanted::Request(request)),
-    };
-    let credential = Credential::Certificate(connection.identity().name.clone());
-    let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
-    converse(connection, server, Some(&meter), "request", into_wanted, refusal).await;
+        _ => Ok(request),
+    }
 }

@@ -7,43 +7,45 @@ use dynamo_core::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
 use shared::id::{Name, NodeId};
 
-use super::ServerContext;
 use crate::bundle;
+use crate::context::ServerContext;
 use crate::inbox::NodeEvent;
 
 /// The initial capacity of a batch, about what one read yields under load.
-const ENVELOPES_USUAL: usize = 16;
+const BATCH_CAPACITY: usize = 16;
 
 pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
     // The transport admits only node certificates to this plane, and each contains a node id.
     let Some(caller) = connection.identity().node else { return };
     if caller == server.node {
-        return cut_off(connection, server, "duplicate node id: two processes use the same certificate");
+        return disconnect(connection, server, "duplicate node id: two processes use the same certificate");
     }
-    if server.dispatcher.done.send(NodeEvent::Called(caller)).is_err() {
+    if server.dispatcher.control.send(NodeEvent::IncomingOpened(caller)).is_err() {
         return;
     }
     let mut batch = Vec::new();
     if connection.take_incoming(&mut batch).await {
-        _ = server.dispatcher.done.send(NodeEvent::Speaks { node: caller, connection: connection.clone() });
-        hear(connection, server, caller, batch).await;
+        let active = NodeEvent::IncomingActive { node: caller, connection: connection.clone() };
+        _ = server.dispatcher.control.send(active);
+        read_messages(connection, server, caller, batch).await;
     }
 }
 
-/// Forwards the messages that arrive on an outgoing connection to the runtime, until it closes.
-pub(crate) async fn listen(connection: &Connection, server: &ServerContext, node: NodeId) {
-    hear(connection, server, node, Vec::new()).await;
-}
-
-async fn hear(connection: &Connection, server: &ServerContext, caller: NodeId, mut batch: Vec<Incoming>) {
+/// Forwards `batch` and all later messages to the runtime, until the connection closes.
+pub(crate) async fn read_messages(
+    connection: &Connection,
+    server: &ServerContext,
+    caller: NodeId,
+    mut batch: Vec<Incoming>,
+) {
     while !batch.is_empty() || connection.take_incoming(&mut batch).await {
-        let mut envelopes = Vec::with_capacity(ENVELOPES_USUAL);
+        let mut envelopes = Vec::with_capacity(BATCH_CAPACITY);
         let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
             match incoming {
                 Incoming::Tell(payload) => {
                     for envelope in bundle::read(connection.protocol(), &payload) {
                         let envelope = envelope.map_err(|error| error.to_string())?;
-                        check_ends(&envelope, caller, server.node)?;
+                        check_addressing(&envelope, caller, server.node)?;
                         check_name(&envelope, &connection.identity().name)?;
                         envelopes.push(envelope);
                     }
@@ -56,17 +58,17 @@ async fn hear(connection: &Connection, server: &ServerContext, caller: NodeId, m
             }
             Ok(())
         });
-        if server.dispatcher.say(envelopes).await.is_err() {
+        if server.dispatcher.deliver(envelopes).await.is_err() {
             return;
         }
         if let Err(reason) = checked {
-            return cut_off(connection, server, &reason);
+            return disconnect(connection, server, &reason);
         }
     }
 }
 
 /// Checks that the envelope is from `caller` and addressed to this node.
-fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), String> {
+fn check_addressing(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), String> {
     if envelope.from != caller {
         return Err(format!(
             "the message claims to be from node {}, but the certificate belongs to node {caller}",
@@ -89,7 +91,7 @@ fn check_name(envelope: &Envelope, name: &Name) -> Result<(), String> {
     }
 }
 
-fn cut_off(connection: &Connection, server: &ServerContext, reason: &str) {
+fn disconnect(connection: &Connection, server: &ServerContext, reason: &str) {
     server.refused(connection, "send a peer message", "cut-off", reason);
     tracing::warn!(caller = %connection.identity(), remote = %connection.remote_addr(), reason, "peer disconnected for a protocol violation");
     connection.close(reason);
@@ -97,32 +99,36 @@ fn cut_off(connection: &Connection, server: &ServerContext, reason: &str) {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_core::message::{ActorsKnown, Digest, Newcomer};
+    use dynamo_core::message::{ActorSummary, Digest, NodeInfo};
     use shared::id::Boot;
 
     use super::*;
 
     #[test]
-    fn a_node_speaks_in_its_own_name_and_to_this_node() {
+    fn rejects_wrong_sender_or_recipient() {
         let (caller, me) = (NodeId(1), NodeId(2));
-        let said = |from, to| {
+        let check = |from, to| {
             let (boot, body) = (Boot(1), Body::Ping);
-            check_ends(&Envelope { from, boot, to, edition: None, is_draining: false, body }, caller, me)
+            check_addressing(
+                &Envelope { from, boot, to, version_id: None, is_draining: false, body },
+                caller,
+                me,
+            )
         };
-        assert!(said(caller, me).is_ok());
-        assert!(said(NodeId(3), me).unwrap_err().contains("from node 0000000000000003"));
-        assert!(said(caller, NodeId(3)).unwrap_err().contains("for node 0000000000000003"));
+        assert!(check(caller, me).is_ok());
+        assert!(check(NodeId(3), me).unwrap_err().contains("from node 0000000000000003"));
+        assert!(check(caller, NodeId(3)).unwrap_err().contains("for node 0000000000000003"));
     }
 
     #[test]
-    fn a_node_waits_under_the_name_of_its_certificate() {
+    fn gossiped_name_must_match_certificate() {
         let name = |text: &str| text.parse::<Name>().unwrap();
         let address = ([127, 0, 0, 1], 7000).into();
         let digest = Digest {
             state: None,
             ancestors: Vec::new(),
-            actors: ActorsKnown::Tag(0),
-            sender: Newcomer { name: name("node-4"), address, zone: name("zone"), load: None, program: None },
+            actors: ActorSummary::Tag(0),
+            sender: NodeInfo { name: name("node-4"), address, zone: name("zone"), load: None, program: None },
             your_boot: Boot(0),
             waiting: Vec::new(),
             moved: Vec::new(),
@@ -132,7 +138,7 @@ mod tests {
             from: NodeId(4),
             boot: Boot(1),
             to: NodeId(1),
-            edition: None,
+            version_id: None,
             is_draining: false,
             body,
         };

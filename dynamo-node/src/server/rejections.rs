@@ -29,9 +29,9 @@ impl LogLimiter {
 
     /// Returns whether a line may be logged and, when a window starts, how many the last one suppressed.
     fn may_write(&mut self, now: Instant) -> (bool, u64) {
-        let mut left_out_before = 0;
+        let mut suppressed = 0;
         if now.duration_since(self.since) >= WINDOW {
-            left_out_before = self.left_out;
+            suppressed = self.left_out;
             *self = Self::new(now);
         }
         let may = self.written < LINES_MAX;
@@ -40,7 +40,7 @@ impl LogLimiter {
         } else {
             self.left_out += 1;
         }
-        (may, left_out_before)
+        (may, suppressed)
     }
 }
 
@@ -70,32 +70,32 @@ pub(crate) async fn record(endpoint: Endpoint, auditor: Auditor) {
         // Drain the reports first, so that no rejection is counted twice.
         tokio::select! {
             biased;
-            turned = endpoint.next_turned_away() => {
-                let Some(turned) = turned else { return };
+            rejection = endpoint.next_turned_away() => {
+                let Some(rejection) = rejection else { return };
                 unreported.reported += 1;
-                auditor.refused(refusal(&turned));
-                log(&mut limiter, turned);
+                auditor.refused(refusal(&rejection));
+                log(&mut limiter, rejection);
             }
             _ = poll.tick() => {
                 let more = unreported.poll(super::refused_connections(&endpoint.counters()));
                 if more > 0 {
-                    auditor.uncounted(more);
+                    auditor.count_dropped(more);
                 }
             }
         }
     }
 }
 
-fn refusal(turned: &TurnedAway) -> Refusal {
+fn refusal(rejection: &TurnedAway) -> Refusal {
     Refusal {
-        caller: Caller::new(turned.identity.as_ref(), turned.remote_addr),
-        what: match turned.plane {
+        caller: Caller::new(rejection.identity.as_ref(), rejection.remote_addr),
+        what: match rejection.plane {
             Some(plane) => format!("connect to the {} plane", format!("{plane:?}").to_lowercase()),
             None => "connect".to_owned(),
         },
         // A broken link leaves an incomplete handshake, which must not be reported as a certificate problem.
-        code: if turned.is_timeout() { "handshake-timeout" } else { "not-admitted" }.to_owned(),
-        reason: turned.reason.clone(),
+        code: if rejection.is_timeout() { "handshake-timeout" } else { "not-admitted" }.to_owned(),
+        reason: rejection.reason.clone(),
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_was_not_reported_is_known_by_number_later_and_once() {
+    fn unreported_rejections_are_counted_once() {
         let mut unreported = Unreported { reported: 3, counted: 0 };
         assert_eq!(unreported.poll(5), 0, "two may be on their way");
         unreported.reported += 1;
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_strangers_makes_so_many_lines_and_a_number() {
+    fn rejection_logging_is_rate_limited() {
         let start = Instant::now();
         let mut limiter = LogLimiter::new(start);
         let written = (0..1000).filter(|_| limiter.may_write(start).0).count();

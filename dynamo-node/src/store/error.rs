@@ -20,9 +20,7 @@ pub enum OpenError {
         "{} is not empty and holds no store (no FORMAT file): use an empty data directory",
         dir.display()
     )]
-    NotAStore {
-        dir: PathBuf,
-    },
+    NotAStore { dir: PathBuf },
     /// The directory holds a database but no `FORMAT` file.
     #[error(
         "{} holds a database but no FORMAT file: if the data is this node's, write the lines {lines} to \
@@ -90,7 +88,7 @@ pub enum OpenError {
 /// The suggested fix for an I/O error.
 fn advice(error: &io::Error) -> &'static str {
     match error.kind() {
-        _ if files::are_used_up(&error.to_string()) => files::USED_UP,
+        _ if files::are_exhausted(error) => files::EXHAUSTED_ADVICE,
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
             "free up space on that disk, outside the data directory, and restart the node"
         }
@@ -104,6 +102,14 @@ fn advice(error: &io::Error) -> &'static str {
 }
 
 impl OpenError {
+    pub(crate) fn is_out_of_files(&self) -> bool {
+        match self {
+            Self::Io { source, .. } => files::are_exhausted(source),
+            Self::Unreadable { reason, .. } => files::mentions_exhaustion(reason),
+            _ => false,
+        }
+    }
+
     /// Attaches a path to an I/O error.
     pub(super) fn at(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
         move |source| Self::Io { path: path.to_owned(), source }

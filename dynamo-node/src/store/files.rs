@@ -1,5 +1,6 @@
 //! The open file limit, and the engine's share of it.
 
+use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The engine's default number of cached descriptors.
@@ -9,11 +10,19 @@ const CACHED_MAX: u64 = 900;
 const CACHED_MIN: u64 = 10;
 
 /// The suggested fix when file descriptors run out.
-pub(crate) const USED_UP: &str =
+pub(crate) const EXHAUSTED_ADVICE: &str =
     "raise the open file limit (systemd's `LimitNOFILE`, or `ulimit -n`) and restart the node";
 
-/// Whether an error message reports that file descriptors ran out.
-pub(crate) fn are_used_up(reason: &str) -> bool {
+/// Whether a call failed because file descriptors ran out.
+pub(crate) fn are_exhausted(error: &std::io::Error) -> bool {
+    match Errno::from_io_error(error) {
+        Some(errno) => matches!(errno, Errno::MFILE | Errno::NFILE),
+        None => mentions_exhaustion(&error.to_string()),
+    }
+}
+
+/// Looks for the operating system's message in an error that has lost its errno, such as one from the engine's log.
+pub(super) fn mentions_exhaustion(reason: &str) -> bool {
     // EMFILE and ENFILE.
     ["Too many open files", "os error 23"].iter().any(|words| reason.contains(words))
 }
@@ -30,7 +39,7 @@ pub(super) fn cached_max() -> usize {
 }
 
 /// How many table descriptors are cached under this limit.
-pub(crate) fn cached_within(most: u64) -> usize {
+pub(crate) fn cached_within(max: u64) -> usize {
     // The rest is for connections, journals and compactions.
-    usize::try_from((most / 2).clamp(CACHED_MIN, CACHED_MAX)).unwrap_or(usize::MAX)
+    usize::try_from((max / 2).clamp(CACHED_MIN, CACHED_MAX)).unwrap_or(usize::MAX)
 }

@@ -13,6 +13,7 @@
 //! `write`, `usage`. The upper five share `StoreState`. See `shared/docs/storage.md`.
 
 mod compaction;
+mod compat;
 mod completion;
 mod config;
 mod datadir;
@@ -41,11 +42,11 @@ use std::thread::JoinHandle;
 use dynamo_core::durable::Durable;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
-use dynamo_core::store::{Found, Query, StoreOp, Ticket};
+use dynamo_core::store::{Found, StoreOp, StoreQuery, Ticket};
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
-use shared::wire::look::StoreStatus;
 use shared::wire::node::StoreIntegrity;
+use shared::wire::status::StoreStatus;
 
 pub use completion::{Complete, Completion};
 pub use config::StoreConfig;
@@ -113,8 +114,8 @@ impl Store {
     }
 
     /// Answers a query from memory. On `None`, submit it instead.
-    pub fn glance(&self, query: &Query) -> Option<Found> {
-        self.state.glance(query)
+    pub fn query_cached(&self, query: &StoreQuery) -> Option<Found> {
+        self.state.query_cached(query)
     }
 
     /// A cheap summary from counters. Disk figures are up to a second old.
@@ -165,7 +166,7 @@ impl Store {
 
     /// Sets the share of time for flushes and compactions. 100 means that the latency objective is met. They
     /// take more when they fall behind.
-    pub fn pace_merges(&self, percent: u8) {
+    pub fn throttle_compaction(&self, percent: u8) {
         self.state.engine.throttle.grant(percent);
     }
 
@@ -203,7 +204,8 @@ impl Store {
     }
 
     /// How many marks were dropped at the hint limit since the start.
-    pub fn marks_skipped(&self) -> u64 {
+    #[cfg(test)]
+    fn marks_skipped(&self) -> u64 {
         self.state.counters.marks_skipped.load(Relaxed)
     }
 
@@ -215,7 +217,7 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
-        self.pace_merges(100);
+        self.throttle_compaction(100);
         self.usage.stop();
         self.writer = None;
         self.queues.iter().for_each(|queue| queue.close());
@@ -241,32 +243,32 @@ fn task_of(ticket: Ticket, op: StoreOp) -> (Token, Task) {
         StoreOp::Sweep(step) => (step.arc.first, Task::Sweep(ticket, step)),
         StoreOp::Raise(step) => (step.arc.first, Task::Raise(ticket, step)),
         StoreOp::Quarantine(step) => (step.arc.first, Task::Quarantine(ticket, step)),
-        StoreOp::ForgetQuarantined { row } => (row.token(), Task::ForgetQuarantined(ticket, row)),
-        StoreOp::MendLeaf { leaf, .. } => (leaf_ends(leaf).0, Task::MendLeaf(ticket, leaf)),
+        StoreOp::DeleteQuarantined { row } => (row.token(), Task::DeleteQuarantined(ticket, row)),
+        StoreOp::RepairLeaf { leaf, .. } => (leaf_ends(leaf).0, Task::RepairLeaf(ticket, leaf)),
         StoreOp::Barrier { first, .. } => (first, Task::Barrier(ticket)),
         StoreOp::Query(query) => (first_token(&query), Task::Answer(ticket, query)),
-        StoreOp::Keep(kept) => (Token(0), Task::Keep(ticket, kept)),
+        StoreOp::Keep(persisted) => (Token(0), Task::Keep(ticket, persisted)),
     }
 }
 
 /// Routes a query to the shard of its rows, so that it sees the operations submitted before it.
-fn first_token(query: &Query) -> Token {
+fn first_token(query: &StoreQuery) -> Token {
     let start = Token(0);
     match query {
-        Query::Held { row, .. } | Query::HeldUnless { row, .. } => row.token(),
-        Query::HeldMany { rows, .. } => rows.first().map_or(start, Row::token),
-        Query::Lacking { rows } | Query::Agreed { rows, .. } => {
+        StoreQuery::Held { row, .. } | StoreQuery::HeldUnless { row, .. } => row.token(),
+        StoreQuery::HeldMany { rows, .. } => rows.first().map_or(start, Row::token),
+        StoreQuery::Lacking { rows } | StoreQuery::Agreed { rows, .. } => {
             rows.first().map_or(start, |(row, _)| row.token())
         }
 
-        Query::Scan { ranges, .. } => ranges.first().map_or(start, |range| range.first),
-        Query::ScanHints { range: arc, .. }
-        | Query::Hashes { arc, .. }
-        | Query::Verify { arc, .. }
-        | Query::KnownQuarantined { arc, .. }
-        | Query::Garbage { arc, .. } => arc.first,
-        Query::Roots { partitions } => partitions.first().map_or(start, |(_, arc)| arc.first),
-        Query::Conflicts { after, .. } | Query::Quarantined { after, .. } => {
+        StoreQuery::Scan { ranges, .. } => ranges.first().map_or(start, |range| range.first),
+        StoreQuery::ScanHints { range: arc, .. }
+        | StoreQuery::Hashes { arc, .. }
+        | StoreQuery::Verify { arc, .. }
+        | StoreQuery::KnownQuarantined { arc, .. }
+        | StoreQuery::Garbage { arc, .. } => arc.first,
+        StoreQuery::Roots { partitions } => partitions.first().map_or(start, |(_, arc)| arc.first),
+        StoreQuery::Conflicts { after, .. } | StoreQuery::Quarantined { after, .. } => {
             after.as_ref().map_or(start, Row::token)
         }
         other => other.first_token().unwrap_or(start),

@@ -61,13 +61,13 @@ impl Store {
             corruptions,
         } = Recovered::from(&directory, &config)?;
 
-        let on_disk = index.kept.clone();
+        let on_disk = index.persisted.clone();
         if let Some(lost) = &pre_open_loss {
             // The core is told the lost ranges, so it need not rebuild everything.
-            index.kept.clone_from(&lost.kept);
+            index.persisted.clone_from(&lost.persisted);
         }
         let has_lost = pre_open_loss.is_some();
-        let durable = Durable { boot, recovery, kept: index.kept, actors: index.actors };
+        let durable = Durable { boot, recovery, persisted: index.persisted, actors: index.actors };
         (*counters.conflicts.get_mut(), *counters.quarantined.get_mut()) =
             (index.conflicts, index.quarantined);
         let lanes = config.lanes.clamp(1, STRIPES);
@@ -109,7 +109,7 @@ impl Opened {
     /// The result of recovery, for the log. [`Durable::recovery`] omits single blocks, which need no full rebuild.
     pub(crate) fn outcome(&self) -> &'static str {
         let state = &self.store.state;
-        let lacks_data = state.repair.kept().0.is_some_and(|kept| kept.lacks_data);
+        let lacks_data = state.repair.persisted().0.is_some_and(|persisted| persisted.lacks_data);
         match self.durable.recovery {
             Recovery::Fresh => "Fresh",
             Recovery::Intact if !lacks_data && state.unrecovered.get().is_none() => {

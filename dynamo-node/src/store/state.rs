@@ -155,22 +155,21 @@ impl StoreState {
             return;
         }
         self.check_disk();
-        let reason = error.to_string();
         let is_full = self.counters.disk_free_bytes.load(Relaxed) < reserve::FREE_BYTES_MIN;
         let what = if is_full {
             "the disk is full; free up space and restart the node"
-        } else if files::are_used_up(&reason) {
-            files::USED_UP
+        } else if error.is_out_of_files() {
+            files::EXHAUSTED_ADVICE
         } else {
             "restart the node, which repairs any corrupt tables"
         };
-        self.poison(format!("{how} ({reason}): {what}; acknowledged writes are preserved"));
+        self.poison(format!("{how} ({error}): {what}; acknowledged writes are preserved"));
     }
 
     /// Why hints are refused, if they are at their limit.
     pub(super) fn hint_refusal(&self) -> Option<String> {
-        let (kept, most) = (self.counters.hint_bytes(), self.config.hint_bytes_max);
-        (kept >= most).then(|| format!("hint storage is full ({kept} bytes of hints, limit {most})"))
+        let (kept, max) = (self.counters.hint_bytes(), self.config.hint_bytes_max);
+        (kept >= max).then(|| format!("hint storage is full ({kept} bytes of hints, limit {max})"))
     }
 
     /// Marks the store as failed, and reports the first reason.

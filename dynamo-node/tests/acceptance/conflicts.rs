@@ -9,15 +9,15 @@ use shared::key::{Key, Value};
 use shared::map::SIBLINGS_MAX;
 use shared::wire::client::Written;
 use shared::wire::conflict::Cause;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
-use crate::door::values;
 use crate::fixture::{Fixture, NODES};
+use crate::node_client::values;
 
 /// Blind puts report a growing sibling count until they are rejected at the limit. Every owner lists the
 /// conflict, and a put with a context resolves it.
 #[test]
-fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_right() {
+fn blind_writes_hit_the_sibling_limit_until_resolved() {
     let fixture = Fixture::new();
     for n in 1..=SIBLINGS_MAX {
         let written = fixture.put("hot", &format!("blind {n}"), &PutOptions::default()).unwrap();
@@ -40,8 +40,8 @@ fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_rig
         // On a busy machine an owner may be suspected briefly, which counts as a split.
         assert!(matches!(note.cause, Cause::NoContext | Cause::Split), "{note:?}");
     }
-    let told = fixture.do_with_ctl(&["conflict", "list", "-o", "name"]);
-    assert_eq!(told.trim(), "hot");
+    let reported = fixture.ctl_ok(&["conflict", "list", "-o", "name"]);
+    assert_eq!(reported.trim(), "hot");
     let refusals: u64 = NODES.map(|n| fixture.status(n).unwrap().counters.sibling_refusals).iter().sum();
     assert_eq!(refusals, 3);
 
@@ -58,7 +58,7 @@ fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_rig
 /// One node and then the other two overwrite the same versions, without ever being up together. Both values
 /// survive, and the reported cause is a split.
 #[test]
-fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() {
+fn partitioned_writes_become_siblings_with_cause_split() {
     let mut fixture = Fixture::new();
     let keys = ["cart", "list", "basket"];
     let contexts: Vec<Context> = keys
@@ -90,7 +90,7 @@ fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() 
     }
     write(&fixture, "milk, eggs", 2);
     fixture.cluster.restart(1);
-    fixture.await_calm();
+    fixture.await_healthy();
 
     let both = BTreeSet::from(["milk, bread".to_owned(), "milk, eggs".to_owned()]);
     for n in NODES {
@@ -100,17 +100,17 @@ fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() 
         for (key, note) in listed {
             assert_eq!((note.siblings, note.cause), (2, Cause::Split), "{key}: {note:?}");
         }
-        let door = fixture.door(n);
+        let node_client = fixture.node_client(n);
         for key in keys {
             let found: BTreeSet<String> =
-                fixture.runtime.block_on(door.get(key, 1, true)).unwrap().into_iter().collect();
+                fixture.runtime.block_on(node_client.get(key, 1, true)).unwrap().into_iter().collect();
             assert_eq!(found, both, "node-{n}, {key}");
         }
     }
-    let told: serde_json::Value =
-        serde_json::from_str(&fixture.do_with_ctl(&["conflict", "list", "-o", "json"])).unwrap();
-    for item in told["items"].as_array().unwrap() {
-        assert_eq!((&item["siblings"], &item["cause"]), (&2.into(), &"split".into()), "{told:#}");
+    let reported: serde_json::Value =
+        serde_json::from_str(&fixture.ctl_ok(&["conflict", "list", "-o", "json"])).unwrap();
+    for item in reported["items"].as_array().unwrap() {
+        assert_eq!((&item["siblings"], &item["cause"]), (&2.into(), &"split".into()), "{reported:#}");
     }
     let (_, context) = fixture.read("cart");
     let seen = PutOptions { context: Some(context), ..PutOptions::default() };

@@ -3,29 +3,29 @@
 use dynamo_testkit::await_until;
 use shared::error::Failure;
 use shared::wire::cluster::Status;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
+use crate::admin::LONG_TIMEOUT;
 use crate::fixture::Fixture;
-use crate::steward::LONG;
 
 const KEYS: usize = 60;
 
 /// One node leaves and another is removed, and then keys are deleted. After a restart, both reject requests,
 /// resurrect nothing and cannot rejoin.
 #[test]
-fn who_left_or_was_removed_stays_out_with_its_old_data_and_says_so() {
+fn former_members_cannot_serve_or_rejoin() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
     let (kept, deleted) = (fixture.write("kept", KEYS), fixture.write("deleted", KEYS));
     let (leaver, lost) = (4, 5);
 
-    fixture.carry_out(&["leave", &Fixture::name(leaver)]);
+    fixture.apply_change(&["leave", &Fixture::name(leaver)]);
     fixture.await_departed(leaver);
     fixture.cluster.kill9(leaver);
 
     fixture.cluster.kill9(lost);
     fixture.await_node(lost, "it is down", |node| node.liveness == Some(Liveness::Down));
     let consent = format!("--confirm={}", Fixture::name(lost));
-    fixture.carry_out(&["remove", &Fixture::name(lost), &consent]);
+    fixture.apply_change(&["remove", &Fixture::name(lost), &consent]);
 
     fixture.runtime.block_on(deleted.delete(&fixture.client, &fixture.bucket));
     for n in [leaver, lost] {
@@ -37,11 +37,11 @@ fn who_left_or_was_removed_stays_out_with_its_old_data_and_says_so() {
         assert!(again.code == 5 && again.stderr.contains("has left"), "{again:?}");
     }
     assert_eq!(fixture.members(), [1, 2, 3]);
-    fixture.await_calm();
+    fixture.await_healthy();
     fixture.await_copies(kept.len() + deleted.len());
     for n in fixture.members() {
         fixture.read_back_at(n, &kept, 3, true);
-        fixture.runtime.block_on(deleted.miss_at(&fixture.door(n), 3));
+        fixture.runtime.block_on(deleted.assert_absent_at(&fixture.node_client(n), 3));
     }
 }
 
@@ -50,15 +50,16 @@ impl Fixture {
     pub(crate) fn await_departed(&self, n: usize) {
         self.await_node(n, "it has left", |node| node.status == Status::Left);
         let mut last = None;
-        let says_so = await_until(LONG, || {
-            let said = self.runtime.block_on(self.door(n).get("kept-1", 1, false));
-            let is_so = matches!(&said, Err(Failure::Left { node }) if *node == Self::name(n));
-            last = Some(said);
-            is_so
+        let reports_left = await_until(LONG_TIMEOUT, || {
+            let response = self.runtime.block_on(self.node_client(n).get("kept-1", 1, false));
+            let has_left = matches!(&response, Err(Failure::Left { node }) if *node == Self::name(n));
+            last = Some(response);
+            has_left
         });
-        assert!(says_so, "{} still answers {last:?}", Self::name(n));
+        assert!(reports_left, "{} still answers {last:?}", Self::name(n));
         // The log is written asynchronously.
-        let is_logged = await_until(LONG, || self.cluster.log(n).contains("no longer a cluster member"));
+        let is_logged =
+            await_until(LONG_TIMEOUT, || self.cluster.log(n).contains("no longer a cluster member"));
         assert!(is_logged, "{}", self.cluster.log(n));
     }
 }

@@ -5,19 +5,21 @@ use std::path::Path;
 use std::thread;
 
 use dynamo_client::{Administrator, Client, Observer, Profile, Profiles};
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, is_alive};
 use dynamo_transport::{Credentials, Endpoint, Settings};
 use rustix::process::{Pid, Signal, kill_process};
 use shared::id::{Name, NodeId};
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::look::{Liveness, NodeStatus};
+use shared::wire::control::Query;
+use shared::wire::node::NodeReport;
 use shared::wire::operation::Transfer;
+use shared::wire::status::Liveness;
 use tokio::runtime::Runtime;
 
-use crate::door::Door;
-use crate::ledger::Ledger;
+use crate::dataset::Dataset;
+use crate::node_client::NodeClient;
 
 /// The nodes, as the testkit numbers them.
 pub(crate) const NODES: [usize; 3] = [1, 2, 3];
@@ -78,7 +80,7 @@ impl Fixture {
 
     /// Starts a cluster with `lines` appended to each node's configuration. The nodes cycle through one, two
     /// and three threads and shards.
-    pub(crate) fn tuned(arguments: &[&str], lines: &str) -> Self {
+    pub(crate) fn with_config(arguments: &[&str], lines: &str) -> Self {
         let mut fixture = Self::of(arguments);
         let nodes = 1..=fixture.cluster.addresses().len();
         for n in nodes.clone() {
@@ -90,17 +92,17 @@ impl Fixture {
         for n in nodes {
             fixture.cluster.restart(n);
         }
-        fixture.await_calm();
+        fixture.await_healthy();
         fixture
     }
 
     /// A new client that knows only the profile's addresses.
-    pub(crate) fn newcomer(&self) -> Client {
+    pub(crate) fn new_client(&self) -> Client {
         self.runtime.block_on(Client::connect(&self.profile)).unwrap()
     }
 
-    pub(crate) fn newcomers(&self, count: usize) -> Vec<Client> {
-        (0..count).map(|_| self.newcomer()).collect()
+    pub(crate) fn new_clients(&self, count: usize) -> Vec<Client> {
+        (0..count).map(|_| self.new_client()).collect()
     }
 
     /// The working directory of `dynamo-ctl`.
@@ -141,38 +143,40 @@ impl Fixture {
     pub(crate) fn stop(&self, n: usize) {
         let pid = self.cluster.pid(n);
         kill_process(Pid::from_raw(pid).unwrap(), Signal::TERM).unwrap();
-        assert!(await_until(PATIENCE, || !is_alive(pid)), "node-{n} does not stop");
+        assert!(await_until(TIMEOUT, || !is_alive(pid)), "node-{n} does not stop");
     }
 
     /// Connects to this node only.
-    pub(crate) fn door(&self, n: usize) -> Door {
+    pub(crate) fn node_client(&self, n: usize) -> NodeClient {
         let address = self.cluster.addresses()[n - 1];
         let bucket = self.client.map().bucket_named(&self.bucket).unwrap().0;
         self.runtime.block_on(async {
             let endpoint = Endpoint::dialer(&self.credentials, Settings::default()).unwrap();
             let connection = endpoint.dial(address, Plane::Client).await.unwrap();
-            Door::new(endpoint, connection, bucket)
+            NodeClient::new(endpoint, connection, bucket)
         })
     }
 
     /// A node's status, or `None` if it does not respond.
-    pub(crate) fn status(&self, n: usize) -> Option<NodeStatus> {
-        self.runtime.block_on(self.observer.status(self.cluster.addresses()[n - 1])).ok()
+    pub(crate) fn status(&self, n: usize) -> Option<NodeReport> {
+        self.runtime
+            .block_on(self.observer.fetch::<NodeReport>(self.cluster.addresses()[n - 1], &Query::Status))
+            .ok()
     }
 
     /// Polls a node's status until it matches.
-    pub(crate) fn await_status(&self, n: usize, what: &str, wanted: impl Fn(&NodeStatus) -> bool) {
+    pub(crate) fn await_status(&self, n: usize, what: &str, wanted: impl Fn(&NodeReport) -> bool) {
         let mut last = None;
-        let come_true = await_until(PATIENCE, || {
+        let succeeded = await_until(TIMEOUT, || {
             last = self.status(n);
             last.as_ref().is_some_and(&wanted)
         });
-        assert!(come_true, "not in time: {what}; node-{n} is {last:#?}");
+        assert!(succeeded, "not in time: {what}; node-{n} is {last:#?}");
     }
 
     /// Waits until a node has caught up in all its partitions.
-    pub(crate) fn await_compared(&self, n: usize) {
-        self.await_status(n, "every partition is compared", is_compared);
+    pub(crate) fn await_caught_up(&self, n: usize) {
+        self.await_status(n, "every partition is compared", is_caught_up);
     }
 
     /// Waits until the other nodes see this one as up.
@@ -181,7 +185,7 @@ impl Fixture {
     }
 
     /// Waits until the other nodes see this one as `at_least` or worse.
-    pub(crate) fn await_missed(&self, n: usize, at_least: Liveness) {
+    pub(crate) fn await_unreachable(&self, n: usize, at_least: Liveness) {
         self.await_seen(n, |seen| seen >= at_least);
     }
 
@@ -212,34 +216,34 @@ impl Fixture {
         for &n in nodes {
             self.await_status(n, &format!("{records} records, all compared, no hints"), |status| {
                 let store = &status.store;
-                is_compared(status) && store.hints == 0 && store.records == records as u64
+                is_caught_up(status) && store.hints == 0 && store.records == records as u64
             });
         }
     }
 
     /// Writes `count` keys through the client. Panics on any failure.
-    pub(crate) fn write(&self, prefix: &str, count: usize) -> Ledger {
-        let ledger = Ledger::of(prefix, count);
-        self.runtime.block_on(ledger.write(&self.client, &self.bucket));
-        ledger
+    pub(crate) fn write(&self, prefix: &str, count: usize) -> Dataset {
+        let dataset = Dataset::of(prefix, count);
+        self.runtime.block_on(dataset.write(&self.client, &self.bucket));
+        dataset
     }
 
     /// Like [`Self::write`], with values of a few kilobytes.
-    pub(crate) fn write_long(&self, prefix: &str, count: usize) -> Ledger {
-        let ledger = Ledger::of_long(prefix, count);
-        self.runtime.block_on(ledger.write(&self.client, &self.bucket));
-        ledger
+    pub(crate) fn write_long(&self, prefix: &str, count: usize) -> Dataset {
+        let dataset = Dataset::of_long(prefix, count);
+        self.runtime.block_on(dataset.write(&self.client, &self.bucket));
+        dataset
     }
 
     /// Asserts that the client reads every expected value within its default timeout.
-    pub(crate) fn read_back(&self, ledger: &Ledger) {
-        self.runtime.block_on(ledger.read_back(&self.client, &self.bucket));
+    pub(crate) fn read_back(&self, dataset: &Dataset) {
+        self.runtime.block_on(dataset.read_back(&self.client, &self.bucket));
     }
 
     /// Asserts that one node returns every expected value.
-    pub(crate) fn read_back_at(&self, n: usize, ledger: &Ledger, r: u8, strict: bool) {
-        let door = self.door(n);
-        self.runtime.block_on(ledger.read_back_at(&door, r, strict));
+    pub(crate) fn read_back_at(&self, n: usize, dataset: &Dataset, r: u8, strict: bool) {
+        let node_client = self.node_client(n);
+        self.runtime.block_on(dataset.read_back_at(&node_client, r, strict));
     }
 }
 
@@ -251,11 +255,11 @@ impl Drop for Fixture {
             for n in 1..=self.cluster.addresses().len() {
                 eprintln!("node-{n} has logged:\n{}", self.cluster.log(n));
             }
-            eprintln!("dev has said:\n{}", self.cluster.complaints());
+            eprintln!("dev has said:\n{}", self.cluster.stderr_text());
         }
     }
 }
 
-pub(crate) fn is_compared(status: &NodeStatus) -> bool {
+pub(crate) fn is_caught_up(status: &NodeReport) -> bool {
     status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
 }

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use dynamo_node::Config;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 
 use crate::fixture::Fixture;
 
@@ -55,7 +55,7 @@ impl Gateway {
 
 fn send(address: SocketAddr, request: &str) -> Outcome<BufReader<TcpStream>> {
     let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(request.as_bytes())?;
     Ok(BufReader::new(stream))
 }

@@ -11,101 +11,102 @@ pub(crate) type Word = String;
 
 /// A write or a deletion.
 #[derive(Debug, Clone)]
-pub(crate) struct Act {
+pub(crate) struct WriteOp {
     pub(crate) key: String,
     /// `None` for a deletion.
     pub(crate) word: Option<Word>,
     /// The values that it supersedes.
-    pub(crate) saw: BTreeSet<Word>,
+    pub(crate) supersedes: BTreeSet<Word>,
     /// If false, the outcome is unknown.
     pub(crate) is_acknowledged: bool,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Sight {
+pub(crate) struct ReadOp {
     pub(crate) client: usize,
     pub(crate) key: String,
     pub(crate) words: BTreeSet<Word>,
     /// This client's last acknowledged write to the key.
-    pub(crate) own: Option<Act>,
+    pub(crate) own: Option<WriteOp>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct History {
-    acts: Vec<Act>,
-    sights: Vec<Sight>,
+    writes: Vec<WriteOp>,
+    reads: Vec<ReadOp>,
 }
 
 impl History {
     /// Records a write or deletion, whatever its outcome.
-    pub(crate) fn act(&mut self, act: Act) {
-        self.acts.push(act);
+    pub(crate) fn record_write(&mut self, write_op: WriteOp) {
+        self.writes.push(write_op);
     }
 
     /// Records a successful read.
-    pub(crate) fn sight(&mut self, sight: Sight) {
-        self.sights.push(sight);
+    pub(crate) fn record_read(&mut self, read_op: ReadOp) {
+        self.reads.push(read_op);
     }
 
     /// Every key that was written.
     pub(crate) fn keys(&self) -> BTreeSet<String> {
-        self.acts.iter().map(|act| act.key.clone()).collect()
+        self.writes.iter().map(|write_op| write_op.key.clone()).collect()
     }
 
     /// The numbers of writes, deletions and reads.
     pub(crate) fn count(&self) -> (usize, usize, usize) {
-        let written = self.acts.iter().filter(|act| act.word.is_some()).count();
-        (written, self.acts.len() - written, self.sights.len())
+        let written = self.writes.iter().filter(|write_op| write_op.word.is_some()).count();
+        (written, self.writes.len() - written, self.reads.len())
     }
 
     /// Checks a key's final values, and returns the violations.
-    pub(crate) fn wrongs_of(&self, key: &str, last: &BTreeSet<Word>) -> Vec<String> {
+    pub(crate) fn violations_of(&self, key: &str, last: &BTreeSet<Word>) -> Vec<String> {
         let graph = self.graph(key);
-        let mut wrongs = Vec::new();
-        for act in self.acts.iter().filter(|act| act.key == key && act.is_acknowledged) {
-            if let Some(word) = act.word.as_ref().filter(|word| !graph.covers(last, word)) {
-                wrongs.push(format!("{key}: {word} was acknowledged and is lost; there is {last:?}"));
+        let mut violations = Vec::new();
+        for write_op in self.writes.iter().filter(|write_op| write_op.key == key && write_op.is_acknowledged)
+        {
+            if let Some(word) = write_op.word.as_ref().filter(|word| !graph.covers(last, word)) {
+                violations.push(format!("{key}: {word} was acknowledged and is lost; there is {last:?}"));
             }
-            for back in act.saw.intersection(last) {
-                let by = act.word.as_deref().unwrap_or("a deletion");
-                wrongs.push(format!("{key}: {back} is back, which {by} had replaced; there is {last:?}"));
+            for back in write_op.supersedes.intersection(last) {
+                let by = write_op.word.as_deref().unwrap_or("a deletion");
+                violations.push(format!("{key}: {back} is back, which {by} had replaced; there is {last:?}"));
             }
         }
-        let strange = last.iter().filter(|word| !graph.words.contains(*word));
-        wrongs.extend(strange.map(|word| format!("{key}: nobody wrote {word}")));
-        wrongs
+        let unknown = last.iter().filter(|word| !graph.words.contains(*word));
+        violations.extend(unknown.map(|word| format!("{key}: nobody wrote {word}")));
+        violations
     }
 
     /// Returns the violations of read-your-writes.
-    pub(crate) fn wrong_sights(&self) -> Vec<String> {
-        self.keys().iter().flat_map(|key| self.wrong_sights_of(key)).collect()
+    pub(crate) fn stale_reads(&self) -> Vec<String> {
+        self.keys().iter().flat_map(|key| self.stale_reads_of(key)).collect()
     }
 
-    fn wrong_sights_of(&self, key: &str) -> Vec<String> {
+    fn stale_reads_of(&self, key: &str) -> Vec<String> {
         let graph = self.graph(key);
-        let mut wrongs = Vec::new();
-        for Sight { client, words, own, .. } in self.sights.iter().filter(|sight| sight.key == key) {
+        let mut violations = Vec::new();
+        for ReadOp { client, words, own, .. } in self.reads.iter().filter(|read_op| read_op.key == key) {
             let Some(own) = own else { continue };
             if let Some(word) = own.word.as_ref().filter(|word| !graph.covers(words, word)) {
-                wrongs.push(format!("client {client} had written {word} to {key} and read {words:?}"));
+                violations.push(format!("client {client} had written {word} to {key} and read {words:?}"));
             }
-            let behind = graph.past(&own.saw);
+            let behind = graph.past(&own.supersedes);
             for word in words.intersection(&behind) {
-                wrongs.push(format!("client {client} had replaced {word} in {key} and read it again"));
+                violations.push(format!("client {client} had replaced {word} in {key} and read it again"));
             }
         }
-        wrongs
+        violations
     }
 
     fn graph(&self, key: &str) -> Graph {
         let mut graph = Graph::default();
-        for act in self.acts.iter().filter(|act| act.key == key) {
-            for seen in &act.saw {
-                graph.replaced_by.entry(seen.clone()).or_default().push(act.word.clone());
+        for write_op in self.writes.iter().filter(|write_op| write_op.key == key) {
+            for seen in &write_op.supersedes {
+                graph.replaced_by.entry(seen.clone()).or_default().push(write_op.word.clone());
             }
-            if let Some(word) = &act.word {
+            if let Some(word) = &write_op.word {
                 graph.words.insert(word.clone());
-                graph.saw.insert(word.clone(), act.saw.clone());
+                graph.supersedes.insert(word.clone(), write_op.supersedes.clone());
             }
         }
         graph
@@ -116,7 +117,7 @@ impl History {
 #[derive(Debug, Default)]
 struct Graph {
     words: BTreeSet<Word>,
-    saw: BTreeMap<Word, BTreeSet<Word>>,
+    supersedes: BTreeMap<Word, BTreeSet<Word>>,
     replaced_by: BTreeMap<Word, Vec<Option<Word>>>,
 }
 
@@ -128,10 +129,10 @@ impl Graph {
             if words.contains(word) {
                 return true;
             }
-            for heir in self.replaced_by.get(word).into_iter().flatten() {
-                match heir {
+            for successor in self.replaced_by.get(word).into_iter().flatten() {
+                match successor {
                     None => return true,
-                    Some(heir) if seen.insert(heir) => left.push(heir),
+                    Some(successor) if seen.insert(successor) => left.push(successor),
                     Some(_) => {}
                 }
             }
@@ -144,7 +145,7 @@ impl Graph {
         let (mut past, mut left) = (BTreeSet::new(), words.iter().collect::<Vec<_>>());
         while let Some(word) = left.pop() {
             if past.insert(word.clone()) {
-                left.extend(self.saw.get(word).into_iter().flatten());
+                left.extend(self.supersedes.get(word).into_iter().flatten());
             }
         }
         past
@@ -153,47 +154,47 @@ impl Graph {
 
 /// Tests the checker on a fixed history.
 #[test]
-fn what_is_lost_or_back_is_found() {
+fn checker_detects_lost_and_resurrected_values() {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<BTreeSet<_>>();
-    let act = |word: Option<&str>, saw: &[&str], is_acknowledged| Act {
+    let write_op = |word: Option<&str>, supersedes: &[&str], is_acknowledged| WriteOp {
         key: "k".to_owned(),
         word: word.map(str::to_owned),
-        saw: words(saw),
+        supersedes: words(supersedes),
         is_acknowledged,
     };
     let mut history = History::default();
-    for act in [
-        act(Some("a"), &[], true),
-        act(Some("b"), &["a"], true),
-        act(Some("c"), &["b"], false),
-        act(Some("d"), &["b", "c"], true),
+    for write_op in [
+        write_op(Some("a"), &[], true),
+        write_op(Some("b"), &["a"], true),
+        write_op(Some("c"), &["b"], false),
+        write_op(Some("d"), &["b", "c"], true),
     ] {
-        history.act(act);
+        history.record_write(write_op);
     }
-    assert_eq!(history.wrongs_of("k", &words(&["d"])), Vec::<String>::new());
-    let wrongs = |last: &[&str]| history.wrongs_of("k", &words(last)).len();
-    assert_eq!(wrongs(&["d", "x"]), 1, "nobody wrote x");
-    assert_eq!(wrongs(&["c"]), 2, "d is lost, c is back");
-    assert_eq!(wrongs(&[]), 3, "all are lost");
-    assert_eq!(wrongs(&["d", "a"]), 1, "a is back");
+    assert_eq!(history.violations_of("k", &words(&["d"])), Vec::<String>::new());
+    let violations = |last: &[&str]| history.violations_of("k", &words(last)).len();
+    assert_eq!(violations(&["d", "x"]), 1, "nobody wrote x");
+    assert_eq!(violations(&["c"]), 2, "d is lost, c is back");
+    assert_eq!(violations(&[]), 3, "all are lost");
+    assert_eq!(violations(&["d", "a"]), 1, "a is back");
 
-    let sight = |own: usize, seen: &[&str]| Sight {
+    let read_op = |own: usize, seen: &[&str]| ReadOp {
         client: 0,
         key: "k".to_owned(),
         words: words(seen),
-        own: Some(history.acts[own].clone()),
+        own: Some(history.writes[own].clone()),
     };
-    let (good, behind) = ([sight(1, &["c"]), sight(1, &["d"])], [sight(1, &["a"]), sight(3, &["b"])]);
-    let with = |sights: &[Sight]| {
+    let (good, behind) = ([read_op(1, &["c"]), read_op(1, &["d"])], [read_op(1, &["a"]), read_op(3, &["b"])]);
+    let with = |reads: &[ReadOp]| {
         let mut history = history.clone();
-        history.sights = sights.to_vec();
-        history.wrong_sights().len()
+        history.reads = reads.to_vec();
+        history.stale_reads().len()
     };
     assert_eq!(with(&good), 0);
     assert_eq!(with(&behind), 4, "what was written is not there, what was replaced is");
 
     let mut history = history.clone();
-    history.act(act(None, &["d"], true));
-    assert_eq!(history.wrongs_of("k", &words(&[])), Vec::<String>::new(), "all was deleted");
-    assert_eq!(history.wrongs_of("k", &words(&["d"])).len(), 1, "and is back");
+    history.record_write(write_op(None, &["d"], true));
+    assert_eq!(history.violations_of("k", &words(&[])), Vec::<String>::new(), "all was deleted");
+    assert_eq!(history.violations_of("k", &words(&["d"])).len(), 1, "and is back");
 }

@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 
 use dynamo_client::{Client, ClientError, UpdateOptions};
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::wire::client::Sibling;
 use tokio::task::JoinSet;
 
-use crate::door::text;
+use crate::dataset::{Dataset, describe_error, get, put};
 use crate::fixture::Fixture;
-use crate::ledger::{Ledger, get, put, told};
+use crate::node_client::text;
 use crate::timeline::Timeline;
 
 const CLIENTS: usize = 16;
@@ -26,7 +26,7 @@ const CLIENTS: usize = 16;
 const HOT_KEYS: usize = 3;
 
 /// The pause between a client's requests, which bounds the amount of data to verify.
-const REST: Duration = Duration::from_millis(25);
+const THINK_TIME: Duration = Duration::from_millis(25);
 
 /// A handle to the running clients.
 pub(crate) struct Load {
@@ -46,13 +46,13 @@ struct Work {
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     /// The acknowledged writes to the clients' own keys.
-    pub(crate) ledger: Ledger,
+    pub(crate) dataset: Dataset,
     /// The acknowledged words of each hot key.
     pub(crate) words: BTreeMap<String, BTreeSet<String>>,
     /// Requests that failed or had an unknown outcome.
     pub(crate) errors: Vec<String>,
     /// Reads that contradict an acknowledged write.
-    pub(crate) lies: Vec<String>,
+    pub(crate) wrong_reads: Vec<String>,
 }
 
 impl Load {
@@ -81,15 +81,15 @@ impl Load {
     }
 
     /// Adds an event to the timeline.
-    pub(crate) fn happens(&self, what: String) {
-        self.work.timeline.happens(what);
+    pub(crate) fn log_event(&self, what: String) {
+        self.work.timeline.log_event(what);
     }
 
     /// Waits for this many more requests to end, successfully or not.
     pub(crate) fn await_more(&self, requests: usize) {
         let wanted = self.work.done.load(Relaxed) + requests;
-        let come = await_until(PATIENCE, || self.work.done.load(Relaxed) >= wanted);
-        assert!(come, "the clients do not get on: {:#?}", self.work.report());
+        let succeeded = await_until(TIMEOUT, || self.work.done.load(Relaxed) >= wanted);
+        assert!(succeeded, "the clients do not get on: {:#?}", self.work.report());
     }
 
     /// Stops the clients after their current requests.
@@ -120,34 +120,34 @@ impl Work {
             let began = Instant::now();
             match n % 4 {
                 2 => self.read_own(client, n / 2).await,
-                3 => self.say_a_word(&format!("hot-{}", (client + n / 4) % HOT_KEYS), client, n).await,
+                3 => self.add_word(&format!("hot-{}", (client + n / 4) % HOT_KEYS), client, n).await,
                 _ => self.put_own(client, n).await,
             }
             self.timeline.took(began);
             self.done.fetch_add(1, Relaxed);
-            tokio::time::sleep(REST).await;
+            tokio::time::sleep(THINK_TIME).await;
         }
     }
 
     async fn put_own(&self, client: usize, n: usize) {
         let (key, value) = (format!("client-{client}-{n}"), format!("what client {client} put under {n}"));
         match put(&self.client, &self.bucket, &key, &value).await {
-            Ok(()) => self.report().ledger.enter(key, value),
+            Ok(()) => self.report().dataset.insert(key, value),
             Err(error) => self.failed("put", &key, &error),
         }
     }
 
     async fn read_own(&self, client: usize, n: usize) {
         let key = format!("client-{client}-{n}");
-        let Some(acknowledged) = self.report().ledger.value(&key) else { return };
+        let Some(acknowledged) = self.report().dataset.value(&key) else { return };
         match get(&self.client, &self.bucket, &key).await {
             Ok(got) if got == [acknowledged.clone()] => {}
-            Ok(got) => self.report().lies.push(format!("{key} is {got:?}, not {acknowledged}")),
+            Ok(got) => self.report().wrong_reads.push(format!("{key} is {got:?}, not {acknowledged}")),
             Err(error) => self.failed("get", &key, &error),
         }
     }
 
-    async fn say_a_word(&self, hot: &str, client: usize, n: usize) {
+    async fn add_word(&self, hot: &str, client: usize, n: usize) {
         let word = format!("{client}:{n}");
         let key = Key::new(hot.to_owned()).unwrap();
         let merge = |siblings: Vec<Sibling>| {
@@ -165,7 +165,7 @@ impl Work {
     }
 
     fn failed(&self, what: &str, key: &str, error: &ClientError) {
-        self.report().errors.push(format!("{what} {key}: {}", told(error)));
+        self.report().errors.push(format!("{what} {key}: {}", describe_error(error)));
     }
 }
 
@@ -177,15 +177,15 @@ pub(crate) fn words(values: impl IntoIterator<Item = String>) -> BTreeSet<String
 impl Report {
     /// How many keys were written.
     pub(crate) fn keys(&self) -> usize {
-        self.ledger.len() + self.words.len()
+        self.dataset.len() + self.words.len()
     }
 
     /// Asserts that one node returns all acknowledged writes at R=2.
     pub(crate) fn read_back_at(&self, fixture: &Fixture, n: usize) {
-        fixture.read_back_at(n, &self.ledger, 2, false);
-        let door = fixture.door(n);
+        fixture.read_back_at(n, &self.dataset, 2, false);
+        let node_client = fixture.node_client(n);
         for (key, acknowledged) in &self.words {
-            let values = fixture.runtime.block_on(door.get(key, 2, false)).unwrap();
+            let values = fixture.runtime.block_on(node_client.get(key, 2, false)).unwrap();
             let found = words(values);
             let lost: Vec<&String> = acknowledged.difference(&found).collect();
             assert!(lost.is_empty(), "of {} words of {key}, node-{n} lost {lost:?}", acknowledged.len());

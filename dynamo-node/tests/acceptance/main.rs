@@ -14,7 +14,7 @@
 //! | [`agreement`] | ring changes race, or lack a majority |
 //! | [`departed`] | former members restart with their old data |
 //! | [`deletes`] | keys are deleted while nodes crash, pause, stay down or are restored |
-//! | [`levelling`] | an owner misses writes, and their hints are lost |
+//! | [`anti_entropy`] | an owner misses writes, and their hints are lost |
 //! | [`corruption`] | records and tables are corrupted on disk |
 //! | [`opening`] | store files are missing or corrupt at startup |
 //! | [`conditional`] | conditional writes race while nodes are killed, paused and added |
@@ -25,12 +25,12 @@
 //! | support module | purpose |
 //! |---|---|
 //! | `fixture` | the cluster and its connections |
-//! | `steward` | admin commands, and waiting for their effects |
-//! | `onlooker` | queries about purges, conflicts and quarantine |
+//! | `admin` | admin commands, and waiting for their effects |
+//! | `inspection` | queries about purges, conflicts and quarantine |
 //! | `disks` | disk loss |
-//! | `door` | requests to a single node |
+//! | `node_client` | requests to a single node |
 //! | `gateways` | HTTP and Redis clients |
-//! | `ledger` | expected values |
+//! | `dataset` | expected values |
 //! | `load` | background clients |
 //! | `shoppers`, `history` | clients of a few contended keys, and their checker |
 //! | `timeline` | request latencies |
@@ -40,30 +40,30 @@
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
+mod admin;
 mod agreement;
+mod anti_entropy;
 mod conditional;
 mod conflicts;
-mod damage;
+mod corruption;
+mod dataset;
 mod deletes;
 mod departed;
 mod disks;
-mod door;
 mod fixture;
 mod full_disk;
 mod gateways;
 mod history;
-mod ledger;
-mod levelling;
+mod inspection;
 mod load;
 mod lost_disk;
-mod onlooker;
+mod node_client;
 mod opening;
 mod refusals;
 mod replicas;
 mod restart;
 mod ring;
 mod shoppers;
-mod steward;
 mod timeline;
 mod types;
 mod under_load;

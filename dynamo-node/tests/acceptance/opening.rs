@@ -2,55 +2,55 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_testkit::damage::{Damage, files};
-use dynamo_testkit::disk::copy_folder;
+use dynamo_testkit::corruption::{Corruption, files};
+use dynamo_testkit::disk::copy_dir;
 
+use crate::dataset::Dataset;
 use crate::fixture::{Fixture, NODES};
-use crate::ledger::Ledger;
 
 const KEYS: usize = 100;
 
 /// A small memtable, so that some rows are flushed to tables.
-const TABLES_SOON: &str = "[store]\nmemtable_bytes = 100000\n";
+const SMALL_MEMTABLE: &str = "[store]\nmemtable_bytes = 100000\n";
 
 /// The environment variable with the long run's first seed and seed count.
 const SEEDS: &str = "DYNAMO_DAMAGE_SEEDS";
 
 /// Each file, its corruption and the expected log message. After the last case, only peers could reveal that
 /// data is missing.
-const DAMAGES: [(&str, Damage, &str); 7] = [
-    ("db/0.jnl", Damage::Cut, "the store has lost data"),
-    ("FORMAT", Damage::Empty, "FORMAT is corrupt"),
-    ("db/0.jnl", Damage::Missing, "the journal is missing"),
-    ("db/keyspaces/1/current", Damage::Missing, "the objects manifest may be stale"),
-    ("db/keyspaces/0", Damage::Missing, "the keyspace metadata is unreadable"),
-    ("db/keyspaces/3", Damage::Missing, "the index directory is missing"),
-    ("db/keyspaces/1", Damage::Missing, "the objects directory is missing"),
+const CORRUPTIONS: [(&str, Corruption, &str); 7] = [
+    ("db/0.jnl", Corruption::Truncated, "the store has lost data"),
+    ("FORMAT", Corruption::Empty, "FORMAT is corrupt"),
+    ("db/0.jnl", Corruption::Missing, "the journal is missing"),
+    ("db/keyspaces/1/current", Corruption::Missing, "the objects manifest may be stale"),
+    ("db/keyspaces/0", Corruption::Missing, "the keyspace metadata is unreadable"),
+    ("db/keyspaces/3", Corruption::Missing, "the index directory is missing"),
+    ("db/keyspaces/1", Corruption::Missing, "the objects directory is missing"),
 ];
 
 /// Three converged nodes, of which the third will be corrupted.
-struct Scene {
+struct Scenario {
     fixture: Fixture,
-    ledger: Ledger,
+    dataset: Dataset,
     /// Holds substitute files: an older copy of the third node's data, and another node's data.
-    instead: PathBuf,
+    substitutes: PathBuf,
 }
 
-impl Scene {
+impl Scenario {
     fn set() -> Self {
-        let mut fixture = Fixture::tuned(&["--partitions", "64"], TABLES_SOON);
-        let instead = fixture.home().join("instead");
+        let mut fixture = Fixture::with_config(&["--partitions", "64"], SMALL_MEMTABLE);
+        let substitutes = fixture.home().join("instead");
         let before = fixture.write_long("before", KEYS);
         fixture.await_settled(&NODES, before.len());
         for (n, name) in [(3, "older"), (1, "anothers")] {
             fixture.cluster.kill9(n);
-            copy_folder(&fixture.cluster.node(n).join("data"), &instead.join(name));
+            copy_dir(&fixture.cluster.node(n).join("data"), &substitutes.join(name));
             fixture.cluster.restart(n);
         }
         fixture.await_settled(&NODES, before.len());
-        let ledger = before.and(fixture.write_long("after", KEYS));
-        fixture.await_settled(&NODES, ledger.len());
-        Self { fixture, ledger, instead }
+        let dataset = before.and(fixture.write_long("after", KEYS));
+        fixture.await_settled(&NODES, dataset.len());
+        Self { fixture, dataset, substitutes }
     }
 
     fn data(&self) -> PathBuf {
@@ -58,17 +58,18 @@ impl Scene {
     }
 
     /// Kills the node, corrupts a file and restarts it. It must recover all data without intervention.
-    fn befall(&mut self, file: &Path, damage: Damage, at: u64) {
+    fn inject(&mut self, file: &Path, corruption: Corruption, at: u64) {
         self.fixture.cluster.kill9(3);
-        let instead = self.instead.join(if damage == Damage::Older { "older" } else { "anothers" });
+        let substitutes =
+            self.substitutes.join(if corruption == Corruption::Older { "older" } else { "anothers" });
         let path = self.data().join(file);
         // A table may have been compacted away since it was listed.
         if path.exists() {
-            _ = damage.befall(&path, at, &instead.join(file));
+            _ = corruption.inject(&path, at, &substitutes.join(file));
         }
         self.fixture.cluster.restart(3);
-        self.fixture.await_settled(&NODES, self.ledger.len());
-        self.fixture.read_back_at(3, &self.ledger, 2, false);
+        self.fixture.await_settled(&NODES, self.dataset.len());
+        self.fixture.read_back_at(3, &self.dataset, 2, false);
     }
 
     /// Asserts that the node serves all data with its peers down.
@@ -76,38 +77,40 @@ impl Scene {
         for n in [1, 2] {
             self.fixture.cluster.kill9(n);
         }
-        self.fixture.read_back_at(3, &self.ledger, 1, true);
+        self.fixture.read_back_at(3, &self.dataset, 1, true);
         for n in [1, 2] {
             self.fixture.cluster.restart(n);
         }
-        self.fixture.await_settled(&NODES, self.ledger.len());
+        self.fixture.await_settled(&NODES, self.dataset.len());
     }
 }
 
 #[test]
-fn whatever_part_of_a_store_is_damaged_its_node_comes_back_with_everything() {
-    let mut scene = Scene::set();
-    for (file, damage, words) in DAMAGES {
-        scene.befall(Path::new(file), damage, 1_000);
-        let log = scene.fixture.cluster.log(3);
-        assert!(log.contains(words), "{damage:?} {file}: {log}");
+fn node_recovers_from_corrupt_store_files() {
+    let mut scenario = Scenario::set();
+    for (file, corruption, words) in CORRUPTIONS {
+        scenario.inject(Path::new(file), corruption, 1_000);
+        let log = scenario.fixture.cluster.log(3);
+        assert!(log.contains(words), "{corruption:?} {file}: {log}");
     }
-    scene.check_alone();
+    scenario.check_alone();
 }
 
 #[test]
 #[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
-fn every_file_of_a_node_damaged_for_many_seeds() {
+fn every_file_is_corrupted_for_many_seeds() {
     let seeds = std::env::var(SEEDS).unwrap_or_else(|_| "1 1".to_owned());
     let (first, count) = seeds.split_once(' ').expect("two numbers");
     let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());
     for seed in first..first + count {
-        let mut scene = Scene::set();
-        for (number, file) in (1..).zip(files(&scene.data())) {
-            for damage in Damage::ALL.into_iter().filter(|damage| is_found_at_a_start(&file, *damage)) {
+        let mut scenario = Scenario::set();
+        for (number, file) in (1..).zip(files(&scenario.data())) {
+            for corruption in
+                Corruption::ALL.into_iter().filter(|corruption| is_detected_at_startup(&file, *corruption))
+            {
                 // Vary the offset by file and seed.
-                scene.befall(&file, damage, (seed * number).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 8);
-                scene.check_alone();
+                scenario.inject(&file, corruption, (seed * number).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 8);
+                scenario.check_alone();
             }
         }
     }
@@ -115,9 +118,9 @@ fn every_file_of_a_node_damaged_for_many_seeds() {
 
 /// Corruption inside a table is found only when its rows are read. A flipped bit in `FORMAT` may name another
 /// format, which needs an operator.
-fn is_found_at_a_start(file: &Path, damage: Damage) -> bool {
+fn is_detected_at_startup(file: &Path, corruption: Corruption) -> bool {
     let is_table = file.parent().is_some_and(|folder| folder.ends_with("tables"));
-    let is_within = matches!(damage, Damage::FlippedBit | Damage::Older | Damage::Anothers);
-    let is_format = file == Path::new("FORMAT") && damage == Damage::FlippedBit;
+    let is_within = matches!(corruption, Corruption::FlippedBit | Corruption::Older | Corruption::Foreign);
+    let is_format = file == Path::new("FORMAT") && corruption == Corruption::FlippedBit;
     !(is_table && is_within || is_format)
 }

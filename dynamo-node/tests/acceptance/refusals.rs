@@ -3,8 +3,8 @@
 use std::fs;
 
 use shared::error::Failure;
-use shared::wire::admin::Admin;
 use shared::wire::cluster::Status;
+use shared::wire::control::Command;
 use shared::wire::plan::Change;
 
 use crate::fixture::Fixture;
@@ -20,10 +20,10 @@ type Refusal<'a> = (&'a [&'a str], i32, &'a str);
 
 /// Covers invalid node commands with one waiting node, and with another that has a member's name.
 #[test]
-fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_staged() {
+fn invalid_node_changes_are_rejected_and_not_staged() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
     let four = fixture.add(None);
-    fixture.refuse(&[
+    fixture.assert_rejected(&[
         (&["join", "node-1"], CONFLICT, "node-1 is already a member"),
         (&["join", "node-4", "node-1"], CONFLICT, "node-1 is already a member"),
         (&["join", "node-9"], NOT_FOUND, "node `node-9` not found"),
@@ -40,11 +40,12 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
         (&["replace", "node-1", "--by", "node-4", "--confirm=node-1"], REFUSED, "node-1 is up"),
         (&["remove", "node-1", "--confirm=node-1"], REFUSED, "node-1 is up"),
     ]);
-    let told = |change| fixture.ask(&Admin::Stage { changes: vec![change] }).unwrap_err();
+    let reported =
+        |change| fixture.ask(&Command::Stage { changes: vec![change], replicas: None }).unwrap_err();
     let name = || Fixture::name(1).parse().unwrap();
     for failure in [
-        told(Change::Weight { node: name(), weight: 0 }),
-        told(Change::Zone { node: name(), zone: "nowhere".parse().unwrap(), is_new: false }),
+        reported(Change::Weight { node: name(), weight: 0 }),
+        reported(Change::Zone { node: name(), zone: "nowhere".parse().unwrap(), is_new: false }),
     ] {
         assert!(matches!(failure, Failure::Refused { .. }), "{failure:?}");
     }
@@ -54,21 +55,25 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
     fixture.await_view("node-4 is forgotten", |view| {
         view.nodes.iter().all(|node| node.name.as_str() != "node-4")
     });
-    fixture.refuse(&[(&["join", "node-4"], NOT_FOUND, "node `node-4` not found")]);
+    fixture.assert_rejected(&[(&["join", "node-4"], NOT_FOUND, "node `node-4` not found")]);
 
     fixture.cluster.add_as("node-1", None);
     fixture.await_view("another node-1 waits", |view| {
         view.nodes.iter().any(|node| node.name.as_str() == "node-1" && node.status == Status::Waiting)
     });
-    fixture.refuse(&[(&["join", "node-1"], CONFLICT, "the name node-1 is already used by a member")]);
+    fixture.assert_rejected(&[(
+        &["join", "node-1"],
+        CONFLICT,
+        "the name node-1 is already used by a member",
+    )]);
 }
 
 /// Staging may leave fewer than N members, since joins can follow. Only the commit is rejected.
 #[test]
-fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
+fn commit_that_leaves_fewer_than_n_members_is_rejected() {
     let fixture = Fixture::of(&["--partitions", "64"]);
-    let ledger = fixture.write("before", 60);
-    fixture.do_with_ctl(&["node", "leave", "node-3"]);
+    let dataset = fixture.write("before", 60);
+    fixture.ctl_ok(&["node", "leave", "node-3"]);
     let refused = fixture.ctl(&["plan", "commit", "--yes"]);
     assert!(
         refused.code == REFUSED && refused.stderr.contains("would remain for replication factor 3"),
@@ -76,18 +81,18 @@ fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
     );
     let view = fixture.view().unwrap();
     assert!(view.staged.len() == 1 && view.operations.is_empty(), "{view:#?}");
-    fixture.do_with_ctl(&["plan", "clear"]);
+    fixture.ctl_ok(&["plan", "clear"]);
     assert!(fixture.view().unwrap().staged.is_empty());
-    fixture.read_back(&ledger);
+    fixture.read_back(&dataset);
 }
 
 /// A plan is valid for one state of one cluster, whether it is committed by id or applied from a file.
 #[test]
-fn a_plan_that_is_stale_or_of_another_cluster_is_refused() {
+fn stale_or_foreign_plan_is_rejected() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
     fixture.add(None);
-    fixture.do_with_ctl(&["node", "weight", "node-1", "2"]);
-    fixture.do_with_ctl(&["plan", "export", "plan.json"]);
+    fixture.ctl_ok(&["node", "weight", "node-1", "2"]);
+    fixture.ctl_ok(&["plan", "export", "plan.json"]);
     let [file, foreign] = ["plan.json", "foreign.json"].map(|name| fixture.home().join(name));
     let text = fs::read_to_string(&file).unwrap();
     let read: serde_json::Value = serde_json::from_str(&text).unwrap();
@@ -95,23 +100,23 @@ fn a_plan_that_is_stale_or_of_another_cluster_is_refused() {
     assert!(text.contains(&cluster), "{text}");
     fs::write(&foreign, text.replace(&cluster, &"0".repeat(cluster.len()))).unwrap();
 
-    fixture.do_with_ctl(&["node", "weight", "node-2", "3"]);
+    fixture.ctl_ok(&["node", "weight", "node-2", "3"]);
     let stale = fixture.ctl(&["plan", "commit", read["plan"].as_str().unwrap(), "--yes"]);
     assert!(stale.code == CONFLICT && stale.stderr.contains("another plan"), "{stale:?}");
-    fixture.do_with_ctl(&["plan", "clear"]);
+    fixture.ctl_ok(&["plan", "clear"]);
     let other = fixture.ctl(&["plan", "apply", "foreign.json"]);
     assert!(other.code == REFUSED && other.stderr.contains("another cluster"), "{other:?}");
-    fixture.carry_out(&["join", "node-4"]);
+    fixture.apply_change(&["join", "node-4"]);
     let stale = fixture.ctl(&["plan", "apply", "plan.json"]);
     assert!(stale.code == CONFLICT && stale.stderr.contains("stale"), "the ring is another: {stale:?}");
     assert!(fixture.view().unwrap().staged.is_empty());
 }
 
 impl Fixture {
-    fn refuse(&self, refusals: &[Refusal<'_>]) {
+    fn assert_rejected(&self, refusals: &[Refusal<'_>]) {
         for (words, code, part) in refusals {
-            let said = self.ctl(&[&["node"], *words].concat());
-            assert!(said.code == *code && said.stderr.contains(part), "{words:?}: {said:?}");
+            let response = self.ctl(&[&["node"], *words].concat());
+            assert!(response.code == *code && response.stderr.contains(part), "{words:?}: {response:?}");
             let staged = self.view().unwrap().staged;
             assert!(staged.is_empty(), "{words:?} has staged {staged:?}");
         }

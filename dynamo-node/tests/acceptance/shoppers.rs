@@ -13,21 +13,21 @@ use shared::id::Name;
 use shared::key::{Key, Value};
 use tokio::task::JoinSet;
 
-use crate::door::values;
+use crate::admin::LONG_TIMEOUT;
+use crate::dataset::describe_error;
 use crate::fixture::Fixture;
-use crate::history::{Act, History, Sight, Word};
-use crate::ledger::told;
-use crate::steward::LONG;
+use crate::history::{History, ReadOp, Word, WriteOp};
+use crate::node_client::values;
 use crate::timeline::Timeline;
 
 /// One in this many turns is a deletion.
-const TURNS_A_DELETION: usize = 8;
+const TURNS_PER_DELETION: usize = 8;
 
 /// A client stays on a key for this many turns, so that it reads its own writes.
-const TURNS_A_KEY: usize = 4;
+const TURNS_PER_KEY: usize = 4;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Crowd {
+pub(crate) struct ShopperConfig {
     pub(crate) clients: usize,
     pub(crate) keys: usize,
     /// The interval between the starts of a client's turns.
@@ -41,7 +41,7 @@ pub(crate) struct Shoppers {
 }
 
 struct Work {
-    crowd: Crowd,
+    config: ShopperConfig,
     bucket: Name,
     is_over: AtomicBool,
     turns: AtomicUsize,
@@ -52,9 +52,9 @@ struct Work {
 
 impl Shoppers {
     /// Starts the clients, and waits for one turn per client.
-    pub(crate) fn start(fixture: &Fixture, crowd: Crowd) -> Self {
+    pub(crate) fn start(fixture: &Fixture, config: ShopperConfig) -> Self {
         let work = Arc::new(Work {
-            crowd,
+            config,
             bucket: fixture.bucket.clone(),
             is_over: AtomicBool::new(false),
             turns: AtomicUsize::new(0),
@@ -63,25 +63,25 @@ impl Shoppers {
             timeline: Timeline::default(),
         });
         let mut clients = JoinSet::new();
-        for (number, client) in fixture.newcomers(crowd.clients).into_iter().enumerate() {
+        for (number, client) in fixture.new_clients(config.clients).into_iter().enumerate() {
             let shopper = Shopper { number, client, work: Arc::clone(&work), own: BTreeMap::new() };
             clients.spawn_on(shopper.shop(), fixture.runtime.handle());
         }
         let shoppers = Self { work, clients };
-        shoppers.await_more(crowd.clients);
+        shoppers.await_more(config.clients);
         shoppers
     }
 
     /// Adds an event to the timeline.
-    pub(crate) fn happens(&self, what: impl Into<String>) {
-        self.work.timeline.happens(what.into());
+    pub(crate) fn log_event(&self, what: impl Into<String>) {
+        self.work.timeline.log_event(what.into());
     }
 
     /// Waits for this many more turns to end, successfully or not.
     pub(crate) fn await_more(&self, turns: usize) {
         let wanted = self.work.turns.load(Relaxed) + turns;
-        let come = await_until(LONG, || self.work.turns.load(Relaxed) >= wanted);
-        assert!(come, "the shoppers do not get on: {:#?}", lock(&self.work.errors));
+        let succeeded = await_until(LONG_TIMEOUT, || self.work.turns.load(Relaxed) >= wanted);
+        assert!(succeeded, "the shoppers do not get on: {:#?}", lock(&self.work.errors));
     }
 
     /// Stops the clients after their current turns. Asserts that no request failed, and that they read their
@@ -91,8 +91,8 @@ impl Shoppers {
         fixture.runtime.block_on(self.clients.join_all());
         self.work.timeline.print();
         let (history, errors) = (lock(&self.work.history).clone(), lock(&self.work.errors).clone());
-        let wrongs = history.wrong_sights();
-        assert!(errors.is_empty() && wrongs.is_empty(), "{:#?}", (&errors, &wrongs));
+        let violations = history.stale_reads();
+        assert!(errors.is_empty() && violations.is_empty(), "{:#?}", (&errors, &violations));
         let (written, deleted, read) = history.count();
         assert!(written > 0 && deleted > 0 && read > 0, "{:?}", (written, deleted, read));
         history
@@ -108,26 +108,26 @@ struct Shopper {
     client: Client,
     work: Arc<Work>,
     /// Its last acknowledged write to each key.
-    own: BTreeMap<String, Act>,
+    own: BTreeMap<String, WriteOp>,
 }
 
 impl Shopper {
     async fn shop(mut self) {
-        let crowd = self.work.crowd;
+        let config = self.work.config;
         // Stagger the clients across the interval.
-        let share = u32::try_from(self.number).unwrap() * 1000 / u32::try_from(crowd.clients).unwrap();
-        let begin = tokio::time::Instant::now() + crowd.every * share / 1000;
-        let mut turns = tokio::time::interval_at(begin, crowd.every);
+        let share = u32::try_from(self.number).unwrap() * 1000 / u32::try_from(config.clients).unwrap();
+        let begin = tokio::time::Instant::now() + config.every * share / 1000;
+        let mut turns = tokio::time::interval_at(begin, config.every);
         turns.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         for turn in 0.. {
             turns.tick().await;
             if self.work.is_over.load(Relaxed) {
                 return;
             }
-            let key = format!("cart-{}", (self.number + turn / TURNS_A_KEY) % crowd.keys);
+            let key = format!("cart-{}", (self.number + turn / TURNS_PER_KEY) % config.keys);
             let began = Instant::now();
             if let Err(error) = self.take_turn(turn, &key).await {
-                let failed = format!("{key}, by client {}: {}", self.number, told(&error));
+                let failed = format!("{key}, by client {}: {}", self.number, describe_error(&error));
                 lock(&self.work.errors).push(failed);
             }
             self.work.timeline.took(began);
@@ -137,13 +137,13 @@ impl Shopper {
 
     /// Reads the key, and on every other turn overwrites or deletes it.
     async fn take_turn(&mut self, turn: usize, key: &str) -> Result<(), ClientError> {
-        let (saw, context) = self.look(key).await?;
-        match (turn + self.number) % TURNS_A_DELETION {
+        let (supersedes, context) = self.look(key).await?;
+        match (turn + self.number) % TURNS_PER_DELETION {
             turn if turn % 2 == 1 => Ok(()),
-            0 => self.replace(key, None, saw, context).await,
+            0 => self.replace(key, None, supersedes, context).await,
             _ => {
                 let word = format!("{}:{turn}", self.number);
-                self.replace(key, Some(word), saw, context).await
+                self.replace(key, Some(word), supersedes, context).await
             }
         }
     }
@@ -153,8 +153,8 @@ impl Shopper {
         let got = self.client.get(&self.work.bucket, &name(key), &GetOptions::default()).await?;
         let context = got.context.clone();
         let words: BTreeSet<Word> = values(got).into_iter().collect();
-        let sight = Sight { client: self.number, key: key.to_owned(), words: words.clone(), own };
-        lock(&self.work.history).sight(sight);
+        let read_op = ReadOp { client: self.number, key: key.to_owned(), words: words.clone(), own };
+        lock(&self.work.history).record_read(read_op);
         Ok((words, context))
     }
 
@@ -162,7 +162,7 @@ impl Shopper {
         &mut self,
         key: &str,
         word: Option<Word>,
-        saw: BTreeSet<Word>,
+        supersedes: BTreeSet<Word>,
         context: Context,
     ) -> Result<(), ClientError> {
         let (bucket, name, context) = (&self.work.bucket, name(key), Some(context));
@@ -173,11 +173,11 @@ impl Shopper {
             let options = DeleteOptions { context, ..DeleteOptions::default() };
             self.client.delete(bucket, &name, &options).await
         };
-        let act = Act { key: key.to_owned(), word, saw, is_acknowledged: done.is_ok() };
+        let write_op = WriteOp { key: key.to_owned(), word, supersedes, is_acknowledged: done.is_ok() };
         if done.is_ok() {
-            self.own.insert(key.to_owned(), act.clone());
+            self.own.insert(key.to_owned(), write_op.clone());
         }
-        lock(&self.work.history).act(act);
+        lock(&self.work.history).record_write(write_op);
         done.map(|_| ())
     }
 }

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Requests that start this soon after an event are attributed to it.
-const AFTERMATH: Duration = Duration::from_secs(1);
+const EVENT_WINDOW: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(crate) struct Timeline(Mutex<Entries>);
@@ -23,7 +23,7 @@ impl Timeline {
     }
 
     /// Records an event that is about to happen.
-    pub(crate) fn happens(&self, what: String) {
+    pub(crate) fn log_event(&self, what: String) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).events.push((Instant::now(), what));
     }
 
@@ -37,7 +37,7 @@ impl Timeline {
             let near = entries
                 .requests
                 .iter()
-                .filter(|(began, took)| *began < *at + AFTERMATH && *began + *took >= *at);
+                .filter(|(began, took)| *began < *at + EVENT_WINDOW && *began + *took >= *at);
             let since = start.map_or(0.0, |start| (*at - start).as_secs_f64());
             eprintln!("{since:>8.1}  {what:<20} {}", summary(near.map(|request| request.1)));
         }

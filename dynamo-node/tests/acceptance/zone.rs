@@ -4,55 +4,55 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use shared::id::{Name, NodeId};
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use crate::fixture::Fixture;
-use crate::ring::judge;
-use crate::shoppers::{Crowd, Shoppers};
+use crate::ring::check_history;
+use crate::shoppers::{ShopperConfig, Shoppers};
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// Both nodes of a zone are killed under load, and no request fails. After they catch up, a second zone is
 /// killed, and two owners still serve every key.
 #[test]
-fn one_of_three_zones_is_killed_as_a_whole_and_reads_and_writes_go_on() {
+fn cluster_serves_through_a_zone_outage() {
     let mut fixture = Fixture::of(&["--nodes", "6", "--partitions", "64"]);
     fixture.spread_over_zones();
     let before = fixture.write("before", 60);
-    let crowd = Crowd { clients: 16, keys: 30, every: Duration::from_millis(100) };
-    let shoppers = Shoppers::start(&fixture, crowd);
+    let config = ShopperConfig { clients: 16, keys: 30, every: Duration::from_millis(100) };
+    let shoppers = Shoppers::start(&fixture, config);
 
-    let dark = nodes_of(1);
-    shoppers.happens("zone b is killed");
-    for n in dark {
+    let failed_zone = nodes_of(1);
+    shoppers.log_event("zone b is killed");
+    for n in failed_zone {
         fixture.cluster.kill9(n);
     }
-    shoppers.await_more(crowd.clients * 10);
-    for n in dark {
+    shoppers.await_more(config.clients * 10);
+    for n in failed_zone {
         fixture.await_node(n, "it is down", |node| node.liveness == Some(Liveness::Down));
     }
-    shoppers.happens("zone b is known to be down");
+    shoppers.log_event("zone b is known to be down");
     let missed = fixture.write("missed", 60);
-    shoppers.await_more(crowd.clients * 10);
-    shoppers.happens("zone b is started");
-    for n in dark {
+    shoppers.await_more(config.clients * 10);
+    shoppers.log_event("zone b is started");
+    for n in failed_zone {
         fixture.cluster.restart(n);
     }
-    fixture.await_calm();
-    shoppers.happens("the end");
+    fixture.await_healthy();
+    shoppers.log_event("the end");
     let history = shoppers.finish(&fixture);
-    fixture.await_calm();
-    let ledger = before.and(missed);
-    fixture.await_copies(history.keys().len() + ledger.len());
+    fixture.await_healthy();
+    let dataset = before.and(missed);
+    fixture.await_copies(history.keys().len() + dataset.len());
 
     for n in nodes_of(2) {
         fixture.cluster.kill9(n);
     }
-    let left = [nodes_of(0), dark].concat();
+    let left = [nodes_of(0), failed_zone].concat();
     for n in &left {
-        fixture.read_back_at(*n, &ledger, 2, true);
+        fixture.read_back_at(*n, &dataset, 2, true);
     }
-    judge(&fixture, &left, &history, &ledger);
+    check_history(&fixture, &left, &history, &dataset);
 }
 
 /// The two nodes of a zone, counted from 0.
@@ -65,12 +65,12 @@ impl Fixture {
     fn spread_over_zones(&self) {
         for (number, zone) in ZONES.iter().enumerate() {
             let [one, other] = nodes_of(number).map(Self::name);
-            self.do_with_ctl(&["node", "zone", &one, zone, "--new"]);
-            self.do_with_ctl(&["node", "zone", &other, zone]);
+            self.ctl_ok(&["node", "zone", &one, zone, "--new"]);
+            self.ctl_ok(&["node", "zone", &other, zone]);
         }
         let operation = self.commit_staged();
         self.await_operation(&operation);
-        self.await_calm();
+        self.await_healthy();
         let zones: BTreeMap<NodeId, Name> =
             self.view().unwrap().nodes.into_iter().map(|node| (node.node, node.zone)).collect();
         for partition in self.ring().partitions {

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use dynamo_client::Client;
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use shared::id::Name;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 use tokio::runtime::Handle;
 
+use crate::dataset::{self, Dataset, describe_error};
 use crate::fixture::Fixture;
 use crate::gateways::{Gateway, Outcome, REDIS_BUCKET};
-use crate::ledger::{self, Ledger, told};
 
 /// Each zone with its nodes.
 const ZONES: [(&str, [usize; 2]); 3] = [("a", [1, 4]), ("b", [2, 5]), ("c", [3, 6])];
@@ -23,16 +23,16 @@ const CUT: &str = "c";
 const PAUSE: Duration = Duration::from_millis(20);
 
 #[test]
-fn a_zone_is_cut_off_and_the_others_serve_every_request_and_no_write_is_lost() {
+fn zone_partition_loses_no_writes_and_other_zones_serve() {
     let fixture = Fixture::of(&["--nodes", "6", "--zones", "3", "--latency", "20ms", "--partitions", "16"]);
     // Creating the bucket needs a majority, so it happens before the cut.
     Gateway::of(&fixture, 1).redis("SET first write").unwrap();
-    fixture.await_calm();
+    fixture.await_healthy();
     let mut users = Vec::new();
     // Zone a comes last, so that the fixture's later clients are outside the cut.
     for (zone, [one, other]) in ZONES.into_iter().rev() {
         fixture.cluster.place_clients(zone);
-        let quic = Interface::Quic(fixture.newcomer(), fixture.runtime.handle().clone());
+        let quic = Interface::Quic(fixture.new_client(), fixture.runtime.handle().clone());
         let (http, redis) = (Gateway::of(&fixture, one), Gateway::of(&fixture, other));
         users
             .extend([quic, Interface::Http(http), Interface::Redis(redis)].map(|way| User::start(zone, way)));
@@ -50,7 +50,7 @@ fn a_zone_is_cut_off_and_the_others_serve_every_request_and_no_write_is_lost() {
 
     users.iter().for_each(|user| user.shared.is_over.store(true, Relaxed));
     let results: Vec<_> = users.into_iter().map(User::finish).collect();
-    fixture.await_calm();
+    fixture.await_healthy();
     for (bucket, acknowledged) in results {
         fixture.runtime.block_on(acknowledged.read_back(&fixture.client, &bucket));
     }
@@ -61,7 +61,7 @@ fn await_writes(users: &[User], more: usize) {
     let count = |user: &User| user.shared.acknowledged.lock().unwrap().len();
     let wanted: Vec<usize> = users.iter().map(|user| count(user) + more).collect();
     for (user, wanted) in users.iter().zip(wanted) {
-        let is_done = await_until(PATIENCE, || count(user) >= wanted);
+        let is_done = await_until(TIMEOUT, || count(user) >= wanted);
         assert!(is_done, "{} cannot write: {:#?}", user.name, user.shared.failures.lock().unwrap());
     }
 }
@@ -88,8 +88,8 @@ impl Interface {
     fn put(&self, key: &str, value: &str) -> Outcome<()> {
         match self {
             Self::Quic(client, runtime) => {
-                let put = runtime.block_on(ledger::put(client, &self.bucket(), key, value));
-                put.map_err(|error| told(&error).into())
+                let put = runtime.block_on(dataset::put(client, &self.bucket(), key, value));
+                put.map_err(|error| describe_error(&error).into())
             }
             Self::Http(gateway) => gateway.http("PUT", key, value).map(drop),
             Self::Redis(gateway) => gateway.redis(&format!("SET {key} {value}")).map(drop),
@@ -99,8 +99,8 @@ impl Interface {
     fn get(&self, key: &str) -> Outcome<String> {
         match self {
             Self::Quic(client, runtime) => {
-                let got = runtime.block_on(ledger::get(client, &self.bucket(), key));
-                got.map(|values| values.concat()).map_err(|error| told(&error).into())
+                let got = runtime.block_on(dataset::get(client, &self.bucket(), key));
+                got.map(|values| values.concat()).map_err(|error| describe_error(&error).into())
             }
             Self::Http(gateway) => gateway.http("GET", key, ""),
             Self::Redis(gateway) => gateway.redis(&format!("GET {key}")),
@@ -120,7 +120,7 @@ struct User {
 #[derive(Default)]
 struct Shared {
     is_over: AtomicBool,
-    acknowledged: Mutex<Ledger>,
+    acknowledged: Mutex<Dataset>,
     failures: Mutex<Vec<String>>,
 }
 
@@ -142,7 +142,7 @@ impl User {
     }
 
     /// Returns the bucket and its acknowledged writes. Only requests in the isolated zone may have failed.
-    fn finish(mut self) -> (Name, Ledger) {
+    fn finish(mut self) -> (Name, Dataset) {
         self.thread.take().unwrap().join().unwrap();
         let failures = self.shared.failures.lock().unwrap();
         assert!(self.zone == CUT || failures.is_empty(), "{failures:#?}");
@@ -160,7 +160,7 @@ impl Drop for User {
 impl Shared {
     fn write_and_read(&self, interface: &Interface, key: &str, value: &str) -> Outcome<()> {
         interface.put(key, value).map_err(|error| format!("put: {error}"))?;
-        self.acknowledged.lock().unwrap().enter(key.to_owned(), value.to_owned());
+        self.acknowledged.lock().unwrap().insert(key.to_owned(), value.to_owned());
         let found = interface.get(key).map_err(|error| format!("get: {error}"))?;
         if found == value { Ok(()) } else { Err(format!("get returned `{found}`").into()) }
     }

@@ -18,7 +18,7 @@ const TABLES: [(&str, &str, &str); 7] = [
 ];
 
 /// A minimal valid configuration.
-const LEAST: &str =
+const MINIMAL: &str =
     "data_dir = \"/var/lib/dynamo\"\n\n[tls]\nca = \"ca.pem\"\ncert = \"node-a.pem\"\nkey = \"node-a.key\"\n";
 
 const BEGIN: &str = "\
@@ -44,7 +44,7 @@ const END: &str = "\
 ";
 
 /// A configuration key.
-struct Knob {
+struct Setting {
     name: String,
     kind: String,
     /// The paragraphs of its doc comment.
@@ -56,45 +56,48 @@ pub(crate) fn page() -> Page {
     let defaults = defaults();
     let mut text = BEGIN.to_owned();
     for (table, name, source) in TABLES {
-        let (about, knobs) = knobs(source, name);
+        let (about, settings) = settings(source, name);
         let title = if table.is_empty() { "Keys".to_owned() } else { format!("The [{table}] table") };
         text += &["\n## ", &title, "\n\n"].concat();
         if !table.is_empty() {
             text += about.first().map(String::as_str).unwrap_or_default();
             text += "\n\n";
         }
-        for knob in knobs.iter().filter(|knob| !TABLES.iter().any(|(table, ..)| *table == knob.name)) {
-            text.push_str(&entry(table, knob, &defaults));
+        for setting in
+            settings.iter().filter(|setting| !TABLES.iter().any(|(table, ..)| *table == setting.name))
+        {
+            text.push_str(&entry(table, setting, &defaults));
         }
     }
     text += "\n## Reload\n\nSIGHUP or `dynamo-ctl node reload` rereads the CA, certificates and keys, and applies these settings: `";
     text += &dynamo_node::config::RELOADABLE.join("`, `");
     text += "`.\n\nOther changes need a restart; the log, the audit log and `dynamo-ctl node config` name them. An invalid file changes no setting.\n";
-    let least = format!("A minimal configuration:\n\n```toml\n{LEAST}```\n");
+    let minimal = format!("A minimal configuration:\n\n```toml\n{MINIMAL}```\n");
     text += "\n## Examples\n\n";
-    text +=
-        &[&least, "\nA node in a three-host cluster:\n\n```toml\n", OF_A_CLUSTER, "```\n\n", END].concat();
+    text += &[&minimal, "\nA node in a three-host cluster:\n\n```toml\n", CLUSTER_EXAMPLE, "```\n\n", END]
+        .concat();
     prose::page("dynamo-node.toml", "5", &text)
 }
 
 /// An example for one node of a three-host cluster.
-pub(crate) const OF_A_CLUSTER: &str = "listen = \"0.0.0.0:7400\"\nadvertise = \"192.0.2.1:7400\"\nseeds = [\"192.0.2.2:7400\", \"192.0.2.3:7400\"]\nzone = \"rack-1\"\ndata_dir = \"/var/lib/dynamo\"\n\n[tls]\nca = \"ca.pem\"\ncert = \"node-a.pem\"\nkey = \"node-a.key\"\n";
+pub(crate) const CLUSTER_EXAMPLE: &str = "listen = \"0.0.0.0:7400\"\nadvertise = \"192.0.2.1:7400\"\nseeds = [\"192.0.2.2:7400\", \"192.0.2.3:7400\"]\nzone = \"rack-1\"\ndata_dir = \"/var/lib/dynamo\"\n\n[tls]\nca = \"ca.pem\"\ncert = \"node-a.pem\"\nkey = \"node-a.key\"\n";
 
 /// The effective settings of the minimal configuration.
 fn defaults() -> toml::Table {
-    let config = Config::parse(LEAST, Path::new("node.toml")).expect("it is the least");
+    let config = Config::parse(MINIMAL, Path::new("node.toml")).expect("it is the least");
     toml::Table::try_from(&config).expect("what is read can be written")
 }
 
-fn entry(table: &str, knob: &Knob, defaults: &toml::Table) -> String {
+fn entry(table: &str, setting: &Setting, defaults: &toml::Table) -> String {
     let within =
         if table.is_empty() { Some(defaults) } else { defaults.get(table).and_then(toml::Value::as_table) };
-    let value = within.and_then(|within| within.get(&knob.name));
-    let (first, why) = knob.about.split_first().unwrap_or_else(|| panic!("{} has no docstring", knob.name));
+    let value = within.and_then(|within| within.get(&setting.name));
+    let (first, why) =
+        setting.about.split_first().unwrap_or_else(|| panic!("{} has no docstring", setting.name));
     let why = match value {
         Some(toml::Value::Integer(number)) => {
-            let spelled = why.iter().any(|paragraph| says_default(paragraph, *number));
-            assert!(spelled, "the docstring of {} does not say that its default is {number}", knob.name);
+            let spelled = why.iter().any(|paragraph| states_default(paragraph, *number));
+            assert!(spelled, "the docstring of {} does not say that its default is {number}", setting.name);
             let why: Vec<String> = why.iter().map(|paragraph| without_number(paragraph)).collect();
             [format!("The default is `{number}`.")].into_iter().chain(why).collect::<Vec<_>>().join(" ")
         }
@@ -103,31 +106,31 @@ fn entry(table: &str, knob: &Knob, defaults: &toml::Table) -> String {
             let says =
                 why.iter().any(|paragraph| paragraph.contains("Default") || paragraph.contains("No default"))
                     || first.contains("No default");
-            assert!(says, "the docstring of {} does not say what its default is", knob.name);
+            assert!(says, "the docstring of {} does not say what its default is", setting.name);
             why.join(" ")
         }
     };
-    format!("`{}` ({})\n: {first} {why}\n\n", knob.name, knob.kind)
+    format!("`{}` ({})\n: {first} {why}\n\n", setting.name, setting.kind)
 }
 
 /// Whether a paragraph such as `Default 1,000: why` states this number, in digits, MiB or GiB.
-fn says_default(paragraph: &str, number: i64) -> bool {
-    let Some(said) = paragraph.strip_prefix("Default ") else { return false };
+fn states_default(paragraph: &str, number: i64) -> bool {
+    let Some(stated) = paragraph.strip_prefix("Default ") else { return false };
     let digits: String =
-        said.chars().take_while(|c| c.is_ascii_digit() || *c == ',').filter(|c| *c != ',').collect();
-    let behind = said.trim_start_matches(|c: char| c.is_ascii_digit() || c == ',');
-    let unit = match behind {
-        _ if behind.starts_with(" MiB") => 1 << 20,
-        _ if behind.starts_with(" GiB") => 1 << 30,
+        stated.chars().take_while(|c| c.is_ascii_digit() || *c == ',').filter(|c| *c != ',').collect();
+    let suffix = stated.trim_start_matches(|c: char| c.is_ascii_digit() || c == ',');
+    let unit = match suffix {
+        _ if suffix.starts_with(" MiB") => 1 << 20,
+        _ if suffix.starts_with(" GiB") => 1 << 30,
         _ => 1,
     };
-    digits.parse::<i64>().is_ok_and(|said| said * unit == number)
+    digits.parse::<i64>().is_ok_and(|stated| stated * unit == number)
 }
 
 /// Reduces `Default 250: four times a second` to its reason, since the page prints the default itself.
 fn without_number(paragraph: &str) -> String {
-    let Some(said) = paragraph.strip_prefix("Default") else { return paragraph.to_owned() };
-    match said.split_once(": ") {
+    let Some(stated) = paragraph.strip_prefix("Default") else { return paragraph.to_owned() };
+    match stated.split_once(": ") {
         Some((_, why)) => {
             let mut letters = why.chars();
             letters
@@ -140,7 +143,7 @@ fn without_number(paragraph: &str) -> String {
 }
 
 /// Parses a struct's doc comment and fields from its source.
-fn knobs(source: &str, name: &str) -> (Vec<String>, Vec<Knob>) {
+fn settings(source: &str, name: &str) -> (Vec<String>, Vec<Setting>) {
     let opening = format!("pub struct {name} {{");
     let lines: Vec<&str> = source.lines().map(str::trim).collect();
     let at = lines.iter().position(|line| *line == opening).unwrap_or_else(|| panic!("no {opening}"));
@@ -158,9 +161,9 @@ fn knobs(source: &str, name: &str) -> (Vec<String>, Vec<Knob>) {
         {
             let about = paragraphs(&std::mem::take(&mut docs));
             if !std::mem::take(&mut is_skipped) {
-                fields.push(Knob {
+                fields.push(Setting {
                     name: field.to_owned(),
-                    kind: in_words(field, kind.trim_end_matches(',')),
+                    kind: toml_type(field, kind.trim_end_matches(',')),
                     about,
                 });
             }
@@ -180,7 +183,7 @@ fn paragraphs(docs: &[&str]) -> Vec<String> {
 }
 
 /// The TOML type of a field, with its unit.
-fn in_words(field: &str, kind: &str) -> String {
+fn toml_type(field: &str, kind: &str) -> String {
     let kind = kind.trim_start_matches("Option<").trim_end_matches('>');
     let unit = match field {
         _ if field.contains("_ms") => ", milliseconds",
@@ -201,14 +204,14 @@ fn in_words(field: &str, kind: &str) -> String {
 
 #[test]
 fn a_default_is_recognised_in_any_spelling() {
-    assert!(says_default("Default 1,000: a round a second.", 1000));
-    assert!(says_default("Default 8 GiB: hours.", 8 << 30));
-    assert!(!says_default("Default 8 GiB: hours.", 8));
-    assert!(!says_default("A thousand.", 1000));
+    assert!(states_default("Default 1,000: a round a second.", 1000));
+    assert!(states_default("Default 8 GiB: hours.", 8 << 30));
+    assert!(!states_default("Default 8 GiB: hours.", 8));
+    assert!(!states_default("A thousand.", 1000));
     assert_eq!(without_number("Default 250: four times a second."), "Four times a second.");
 }
 
 #[test]
-fn the_example_of_a_cluster_can_be_read() {
-    Config::parse(OF_A_CLUSTER, Path::new("/etc/dynamo/node.toml")).unwrap();
+fn cluster_example_parses() {
+    Config::parse(CLUSTER_EXAMPLE, Path::new("/etc/dynamo/node.toml")).unwrap();
 }

@@ -5,17 +5,17 @@ use serde_json::Value;
 use shared::error::Failure;
 use shared::quorum::Quorum;
 use shared::wire::Plane;
-use shared::wire::admin::{Admin, AdminResult};
+use shared::wire::admin::AdminResult;
 use shared::wire::audit::{AuditEntry, AuditKind, Chain};
-use shared::wire::look::{Look, LookResult, Seen};
+use shared::wire::control::{Command, Query, QueryResult, Report};
 
-use crate::fixture::{Caller, Fixture, credentials, long, name, over};
+use crate::fixture::{Caller, Fixture, credentials, expired_window, name, valid_window};
 
 type Entry = AuditEntry<Value>;
 
 /// Reads a node's audit log from disk, and verifies its hash chain.
 fn on_disk(fixture: &Fixture, n: u8) -> Vec<Entry> {
-    let text = std::fs::read_to_string(fixture.folder(n).join("data/audit.jsonl")).unwrap();
+    let text = std::fs::read_to_string(fixture.node_dir(n).join("data/audit.jsonl")).unwrap();
     let mut chain = Chain::default();
     let entry = |line: &str| {
         chain.follow(line.as_bytes()).unwrap();
@@ -33,25 +33,26 @@ async fn admin(fixture: &Fixture) -> Caller {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_kill_9() {
+async fn admin_change_is_logged_before_the_response_and_survives_kill_9() {
     let fixture = Fixture::new();
     let mut one = fixture.spawn(1);
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     one.kill_9();
     let entries = on_disk(&fixture, 1);
     let kinds: Vec<_> = entries.iter().map(|entry| entry.event.kind).collect();
     assert_eq!(kinds, [AuditKind::Note, AuditKind::Asked, AuditKind::Answered]);
-    let made = &entries[2].event;
-    assert_eq!(made.who.as_deref(), Some("admin alice"));
-    assert!(made.serial.as_ref().is_some_and(|serial| !serial.is_empty()));
-    assert!(made.from.as_deref().is_some_and(|from| from.starts_with("127.")), "{made:?}");
-    assert_eq!((made.of, made.state_before, made.state_after), (Some(2), Some(0), Some(1)));
-    assert_eq!(made.outcome.as_deref(), Some("done"));
-    assert_eq!(made.what, "create cluster test with node-1: N=1 R=1 W=1, 16 partitions");
-    assert_eq!(made.request.as_ref().unwrap()["init"]["members"][0]["node"], "0000000000000001");
+    assert_eq!(entries[0].event.request.as_ref().unwrap()["boot"], 1);
+    let event = &entries[2].event;
+    assert_eq!(event.who.as_deref(), Some("admin alice"));
+    assert!(event.serial.as_ref().is_some_and(|serial| !serial.is_empty()));
+    assert!(event.from.as_deref().is_some_and(|from| from.starts_with("127.")), "{event:?}");
+    assert_eq!((event.of, event.state_before, event.state_after), (Some(2), Some(0), Some(1)));
+    assert_eq!(event.outcome.as_deref(), Some("done"));
+    assert_eq!(event.what, "create cluster test with node-1: N=1 R=1 W=1, 16 partitions");
+    assert_eq!(event.request.as_ref().unwrap()["init"]["members"][0]["node"], "0000000000000001");
 
     let _one = fixture.spawn(1);
-    let refused: AdminResult = admin(&fixture).await.ask(&Admin::Clear { numbers: vec![9] }).await;
+    let refused: AdminResult = admin(&fixture).await.command(&Command::Clear { numbers: vec![9] }).await;
     let failure = refused.unwrap_err();
     let entries = on_disk(&fixture, 1);
     assert_eq!(of_kind(&entries, AuditKind::Note).len(), 2, "each start is noted");
@@ -62,22 +63,22 @@ async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_is_refused_is_noted_once_and_counted() {
+async fn repeated_rejections_are_coalesced_and_counted() {
     let fixture = Fixture::new();
-    let one = fixture.alone().await;
+    let one = fixture.start_single_node().await;
     let operator = fixture.dialler(&Subject::Operator(name("olga")));
     for _ in 0..5 {
         let refused = operator.dial(fixture.address(1), Plane::Admin).await.unwrap_err();
         assert!(matches!(refused, LinkError::Refused { .. }), "{refused}");
     }
     let mallory = Subject::Admin(name("mallory"));
-    let elsewhere = credentials(&crate::fixture::authority(), &fixture.authority, &mallory, long());
-    let expired = credentials(&fixture.authority, &fixture.authority, &mallory, over());
+    let elsewhere = credentials(&crate::fixture::authority(), &fixture.authority, &mallory, valid_window());
+    let expired = credentials(&fixture.authority, &fixture.authority, &mallory, expired_window());
     for who in [&elsewhere, &expired] {
         let endpoint = Endpoint::dialer(who, Settings::default()).unwrap();
         endpoint.dial(fixture.address(1), Plane::Admin).await.unwrap_err();
     }
-    let garbage: LookResult = admin(&fixture).await.ask(&"no request of an administrator").await;
+    let garbage: QueryResult = admin(&fixture).await.ask(&"no request of an administrator").await;
     assert!(matches!(garbage, Err(Failure::Malformed { .. })), "{garbage:?}");
     let observer = fixture.observer(1).await;
     observer.await_status("all are counted", |status| status.counters.refused_connections == 7).await;
@@ -103,16 +104,16 @@ async fn who_is_refused_is_noted_once_and_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn operators_read_it_page_by_page_and_clients_do_not() {
+async fn operators_can_page_through_the_log_but_clients_cannot() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
     let operator = fixture.observer(1).await;
-    let page = async |after| match operator.ask::<_, LookResult>(&Look::Audit { after, limit: 2 }).await {
-        Ok(Seen::Audit(lines)) => lines,
+    let page = async |after| match operator.query(&Query::Audit { after, limit: 2 }).await {
+        Ok(Report::Audit(lines)) => lines,
         other => panic!("{other:?}"),
     };
     assert_eq!(page(0).await.len(), 1, "also of a node that waits");
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let (first, second) = (page(0).await, page(2).await);
     let numbers: Vec<_> = first.iter().chain(&second).map(|line| line.sequence).collect();
     assert_eq!(numbers, [1, 2, 3]);
@@ -121,7 +122,7 @@ async fn operators_read_it_page_by_page_and_clients_do_not() {
     assert_eq!(page(3).await, []);
 
     let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
-    let refused: LookResult = client.ask(&Look::Audit { after: 0, limit: 2 }).await;
+    let refused: QueryResult = client.query(&Query::Audit { after: 0, limit: 2 }).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("client")),
         "{refused:?}"

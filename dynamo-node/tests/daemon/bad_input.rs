@@ -10,7 +10,7 @@ use shared::context::Context;
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Value;
-use shared::wire::look::LookResult;
+use shared::wire::control::QueryResult;
 use shared::wire::rpc::{Answer, Response, Verb};
 use shared::wire::{self, Plane};
 
@@ -18,26 +18,26 @@ use crate::fixture::{Fixture, get, key, node_subject, put};
 use tokio::time::Instant;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn garbage_is_answered_in_words_and_counted_and_the_node_lives_on() {
+async fn malformed_requests_are_rejected_and_counted() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let (client, observer) = (fixture.client(1).await, fixture.observer(1).await);
     for garbage in [&b""[..], b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", &[0x7f; 4096]] {
-        let deadline = Instant::now() + crate::fixture::PATIENCE;
+        let deadline = Instant::now() + crate::fixture::TIMEOUT;
         let answer = client.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
         let response: Response = wire::decode("response", &answer).unwrap();
         assert!(matches!(response.result, Err(Failure::Malformed { .. })), "{response:?}");
         let answer = observer.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
-        let seen: LookResult = wire::decode("seen", &answer).unwrap();
+        let seen: QueryResult = wire::decode("seen", &answer).unwrap();
         assert!(matches!(seen, Err(Failure::Malformed { .. })), "{seen:?}");
     }
     assert_eq!(observer.status().await.counters.refused_requests, 6);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
+async fn protocol_violations_close_the_connection() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let two = fixture.caller(1, &node_subject(2), Plane::Peer).await;
     let refused = two.try_ask::<_, ()>(&"ask").await.unwrap_err();
     assert!(
@@ -55,7 +55,7 @@ async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_waits_for_a_cluster_says_so() {
+async fn node_rejects_requests_before_bootstrap() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
     let failure = fixture.client(1).await.get(BucketId(1), "key").await.unwrap_err();
@@ -64,9 +64,9 @@ async fn a_node_that_waits_for_a_cluster_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_out_of_range_and_contexts_of_others_are_refused() {
+async fn out_of_range_requests_and_invalid_contexts_are_rejected() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
 
@@ -90,9 +90,9 @@ async fn requests_out_of_range_and_contexts_of_others_are_refused() {
         );
     }
 
-    let mut long = put(bucket, "key", None, None);
-    long.value = Some(Value::from(vec![b'x'; 64 * 1024 + 1]));
-    let failure = client.request(Verb::Put(long)).await.unwrap_err();
+    let mut oversized = put(bucket, "key", None, None);
+    oversized.value = Some(Value::from(vec![b'x'; 64 * 1024 + 1]));
+    let failure = client.request(Verb::Put(oversized)).await.unwrap_err();
     assert_eq!(failure, Failure::ValueTooLong { bytes: 64 * 1024 + 1, max: 64 * 1024 });
 
     let written = client.put(bucket, "key", Some("value"), None).await.unwrap();
@@ -124,7 +124,7 @@ fn refused(output: &Output) -> (i32, [String; 3]) {
 }
 
 #[test]
-fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
+fn invalid_config_exits_2_and_names_the_line() {
     let fixture = Fixture::new();
     let file = fixture.config_file(1);
     let path = file.to_str().unwrap();
@@ -143,9 +143,9 @@ fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
     ] {
         std::fs::write(&file, text).unwrap();
         for verb in ["run", "check"] {
-            let (code, [_, said, hinted]) = refused(&fixture.run(&[verb, "--config", path]));
+            let (code, [_, message, hinted]) = refused(&fixture.run(&[verb, "--config", path]));
             assert_eq!(code, 2);
-            assert!(said.contains(cause), "{said}");
+            assert!(message.contains(cause), "{message}");
             assert!(hinted.contains(hint), "{hinted}");
         }
     }
@@ -159,10 +159,10 @@ fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
 }
 
 #[test]
-fn a_key_that_others_can_read_exits_2_and_says_what_to_do() {
+fn world_readable_key_exits_2_with_advice() {
     let fixture = Fixture::new();
     let file = fixture.config_file(1);
-    let key = fixture.folder(1).join("node.key");
+    let key = fixture.node_dir(1).join("node.key");
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
     let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
@@ -170,15 +170,18 @@ fn a_key_that_others_can_read_exits_2_and_says_what_to_do() {
 }
 
 #[test]
-fn a_certificate_that_is_no_nodes_exits_2() {
+fn non_node_certificate_exits_2() {
     let fixture = Fixture::new();
     let file = fixture.config_file(1);
-    let folder = fixture.folder(1);
+    let node_dir = fixture.node_dir(1);
     let issued = fixture
         .authority
-        .issue(&dynamo_transport::Subject::Admin(crate::fixture::name("alice")), crate::fixture::long())
+        .issue(
+            &dynamo_transport::Subject::Admin(crate::fixture::name("alice")),
+            crate::fixture::valid_window(),
+        )
         .unwrap();
-    issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
+    issued.write(&node_dir.join("node.crt"), &node_dir.join("node.key")).unwrap();
     let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
     assert!(cause.contains("admin alice") && cause.contains("not a node certificate"), "{cause}");
@@ -212,13 +215,13 @@ async fn a_directory_in_use_or_of_another_cluster_exits_3() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_would_keep_a_node_from_starting_is_told_by_check_and_a_running_node_is_not_in_the_way() {
+async fn check_reports_startup_errors_and_accepts_a_running_node() {
     let fixture = Fixture::new();
     let file = fixture.config_file(1);
     let path = file.to_str().unwrap();
     let good = std::fs::read_to_string(&file).unwrap();
     let listen = fixture.address(1).to_string();
-    std::fs::write(fixture.folder(1).join("letter"), "precious").unwrap();
+    std::fs::write(fixture.node_dir(1).join("letter"), "precious").unwrap();
     for (text, code, cause) in [
         (good.replace("\"data\"", "\"letter\""), 3, "letter"),
         (good.replace("\"data\"", "\"letter/data\""), 3, "letter"),
@@ -228,15 +231,15 @@ async fn what_would_keep_a_node_from_starting_is_told_by_check_and_a_running_nod
     ] {
         std::fs::write(&file, text).unwrap();
         for verb in ["check", "run"] {
-            let (exit, [_, said, _]) = refused(&fixture.run(&[verb, "--config", path]));
-            assert_eq!(exit, code, "{verb}: {said}");
-            assert!(said.contains(cause), "{verb}: {said}");
+            let (exit, [_, message, _]) = refused(&fixture.run(&[verb, "--config", path]));
+            assert_eq!(exit, code, "{verb}: {message}");
+            assert!(message.contains(cause), "{verb}: {message}");
         }
     }
     std::fs::write(&file, &good).unwrap();
     let taken = std::net::UdpSocket::bind(fixture.address(1)).unwrap();
-    let (exit, [_, said, _]) = refused(&fixture.run(&["check", "--config", path]));
-    assert!(exit == 4 && said.contains("already in use"), "{said}");
+    let (exit, [_, message, _]) = refused(&fixture.run(&["check", "--config", path]));
+    assert!(exit == 4 && message.contains("already in use"), "{message}");
     drop(taken);
     let _one = fixture.start(1).await;
     assert_eq!(fixture.run(&["check", "--config", path]).status.code(), Some(0));

@@ -6,10 +6,12 @@ use shared::id::BucketId;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::Plane;
-use shared::wire::admin::{Admin, AdminResult, BucketExpects, BucketPatch, Done};
+use shared::wire::admin::{BucketExpects, Done};
 use shared::wire::client::{Keys, Put};
-use shared::wire::look::NodeStatus;
+use shared::wire::control::Command;
+use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Verb};
+use shared::wire::settings::BucketConfigPatch;
 
 use crate::fixture::{Caller, Fixture, name};
 
@@ -20,20 +22,20 @@ async fn admin(fixture: &Fixture, n: u8) -> Caller {
     fixture.caller(n, &Subject::Admin(name("alice")), Plane::Admin).await
 }
 
-async fn make(fixture: &Fixture, bucket: &str, patch: BucketPatch) -> BucketId {
+async fn create_bucket(fixture: &Fixture, bucket: &str, patch: BucketConfigPatch) -> BucketId {
     let (name, expects) = (name(bucket), BucketExpects::Absent);
-    let wish = Admin::SetBucket { name, expects, patch: Box::new(patch) };
-    match admin(fixture, 1).await.ask::<_, AdminResult>(&wish).await {
+    let request = Command::ConfigureBucket { name, expects, patch: Box::new(patch) };
+    match admin(fixture, 1).await.command(&request).await {
         Ok(Done::BucketSet { id, is_new: true, .. }) => id,
         other => panic!("{other:?}"),
     }
 }
 
 /// Waits until all these nodes have the first one's metadata version.
-async fn until_all_know(fixture: &Fixture, nodes: &[u8]) {
+async fn await_metadata(fixture: &Fixture, nodes: &[u8]) {
     let version = fixture.observer(nodes[0]).await.whoami().await.state_version;
     for &n in nodes {
-        let knows = |status: &NodeStatus| status.whoami.state_version >= version;
+        let knows = |status: &NodeReport| status.whoami.state_version >= version;
         fixture.observer(n).await.await_status("it knows of the change", knows).await;
     }
 }
@@ -45,17 +47,18 @@ async fn fill(client: &Caller, bucket: BucketId) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_brings_it_back() {
+async fn deleted_bucket_is_dropped_even_by_a_member_that_was_down() {
     let fixture = Fixture::new();
     let mut processes: Vec<_> = (1..=3).map(|n| fixture.spawn(n)).collect();
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let default = client.bucket().await;
     fill(&client, default).await;
 
-    let an_hour = BucketPatch { time_to_live_ms: Some(Some(3_600_000)), ..BucketPatch::default() };
-    let sessions = make(&fixture, "sessions", an_hour).await;
-    until_all_know(&fixture, &[1, 2, 3]).await;
+    let mut an_hour = BucketConfigPatch::default();
+    an_hour.time_to_live_ms = Some(Some(3_600_000));
+    let sessions = create_bucket(&fixture, "sessions", an_hour).await;
+    await_metadata(&fixture, &[1, 2, 3]).await;
     fill(&client, sessions).await;
     let got = client.get(sessions, "key-0").await.unwrap();
     let session = &got.siblings[0];
@@ -71,28 +74,27 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
         crate::fixture::pause().await;
     }
     for n in 1..=3 {
-        let all = |status: &NodeStatus| status.store.records == 2 * KEYS;
+        let all = |status: &NodeReport| status.store.records == 2 * KEYS;
         fixture.observer(n).await.await_status("it has every record", all).await;
     }
 
     processes[2].kill_9();
     let context = Some(client.get(sessions, "key-2").await.unwrap().context);
     client.put(sessions, "key-2", Some("for who is away"), context).await.unwrap();
-    let deleted =
-        admin(&fixture, 2).await.ask::<_, AdminResult>(&Admin::DeleteBucket { bucket: sessions }).await;
+    let deleted = admin(&fixture, 2).await.command(&Command::DeleteBucket { bucket: sessions }).await;
     assert!(matches!(deleted, Ok(Done::BucketDeleted { .. })), "{deleted:?}");
-    until_all_know(&fixture, &[2, 1]).await;
+    await_metadata(&fixture, &[2, 1]).await;
     assert_eq!(client.get(sessions, "key-3").await, Err(Failure::UnknownBucket));
-    let left = |status: &NodeStatus| status.store.records == KEYS && status.store.hints == 0;
+    let left = |status: &NodeReport| status.store.records == KEYS && status.store.hints == 0;
     // The store drops a record shortly before the node counts it.
-    let gone = |status: &NodeStatus| left(status) && status.counters.dropped_records >= KEYS;
+    let gone = |status: &NodeReport| left(status) && status.counters.dropped_records >= KEYS;
     for n in 1..=2 {
         fixture.observer(n).await.await_status("what was in it is gone, and counted", gone).await;
     }
 
     processes[2] = fixture.spawn(3);
     let observer = fixture.observer(3).await;
-    let dropped = |status: &NodeStatus| left(status) && status.counters.dropped_records == KEYS;
+    let dropped = |status: &NodeReport| left(status) && status.counters.dropped_records == KEYS;
     observer.await_status("it drops what it had of it", dropped).await;
     observer.await_status("it is compared", |s| s.partitions_compared == s.partitions_owned).await;
     for n in 1..=3 {
@@ -100,9 +102,9 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
         assert!(left(&status), "node {n}: {:?}", status.store);
     }
     // Reusing the name does not bring the data back either.
-    let again = make(&fixture, "sessions", BucketPatch::default()).await;
+    let again = create_bucket(&fixture, "sessions", BucketConfigPatch::default()).await;
     assert_ne!(again, sessions);
-    until_all_know(&fixture, &[1, 2, 3]).await;
+    await_metadata(&fixture, &[1, 2, 3]).await;
     let through = fixture.client(3).await;
     for n in 0..KEYS {
         let key = format!("key-{n}");
@@ -132,13 +134,13 @@ async fn listed(client: &Caller, bucket: BucketId, limit: u32) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_are_listed_to_the_last_whatever_lies_between_them_in_other_buckets() {
+async fn listing_is_complete_with_interleaved_buckets() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let client = fixture.client(1).await;
     let default = client.bucket().await;
-    let carts = make(&fixture, "carts", BucketPatch::default()).await;
-    let empty = make(&fixture, "empty", BucketPatch::default()).await;
+    let carts = create_bucket(&fixture, "carts", BucketConfigPatch::default()).await;
+    let empty = create_bucket(&fixture, "empty", BucketConfigPatch::default()).await;
     fill(&client, default).await;
     fill(&client, carts).await;
     let mut wanted: Vec<String> = (0..KEYS).map(|n| format!("key-{n}")).collect();

@@ -3,19 +3,19 @@
 use shared::error::Failure;
 use shared::quorum::Quorum;
 use shared::wire::admin::Done;
-use shared::wire::look::Liveness;
 use shared::wire::rpc::{Response, Verb};
+use shared::wire::status::Liveness;
 
 use crate::fixture::{Fixture, put, request};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
+async fn three_nodes_bootstrap_and_replicate() {
     let fixture = Fixture::new();
     let (one, two, three) = (fixture.start(1).await, fixture.start(2).await, fixture.start(3).await);
     let waiting = fixture.observer(2).await.whoami().await;
     assert_eq!((waiting.name.as_str(), waiting.state_version), ("node-2", None));
     assert_eq!(waiting.program, env!("CARGO_PKG_VERSION"));
-    assert_eq!(fixture.found(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
+    assert_eq!(fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
 
     let (first, second) = (fixture.client(1).await, fixture.client(2).await);
     let bucket = first.bucket().await;
@@ -37,10 +37,10 @@ async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writes_that_saw_nothing_of_each_other_are_both_kept() {
+async fn concurrent_writes_become_siblings() {
     let fixture = Fixture::new();
     let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let (first, second) = (fixture.client(1).await, fixture.client(2).await);
     let bucket = first.bucket().await;
     first.put(bucket, "cart", Some("apples"), None).await.unwrap();
@@ -54,12 +54,12 @@ async fn writes_that_saw_nothing_of_each_other_are_both_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_back() {
+async fn returning_node_receives_its_hints() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
     let _two = fixture.start(2).await;
     let three = fixture.start(3).await;
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     let (first, second) = (fixture.observer(1).await, fixture.observer(2).await);
@@ -95,20 +95,20 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
+async fn stopping_node_finishes_requests_and_rejects_new_ones() {
     let fixture = Fixture::new();
     let one = fixture.start(1).await;
     let others = [fixture.start(2).await, fixture.start(3).await];
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     drop(others);
 
     // No second replica can acknowledge the put, so it stays in flight until it times out.
-    let mut lonely = request(Verb::Put(put(bucket, "key", Some("value"), None)));
-    lonely.timeout_ms = 2_000;
-    let (under_way, stopped, late) = tokio::join!(
-        client.ask::<_, Response>(&lonely),
+    let mut pending_put = request(Verb::Put(put(bucket, "key", Some("value"), None)));
+    pending_put.timeout_ms = 2_000;
+    let (in_flight, stopped, late) = tokio::join!(
+        client.ask::<_, Response>(&pending_put),
         async {
             while client.connection.asks_under_way() == 0 {
                 crate::fixture::pause().await;
@@ -127,16 +127,16 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
             }
         },
     );
-    assert!(under_way.result.is_err(), "{under_way:?}");
+    assert!(in_flight.result.is_err(), "{in_flight:?}");
     assert_eq!(stopped, Ok(()));
     assert_eq!(late, Failure::Stopping { node: "node-1".into() });
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
+async fn cluster_recovers_from_a_full_shutdown() {
     let fixture = Fixture::new();
     let nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "kept", Some("over the night"), None).await.unwrap();
@@ -168,13 +168,13 @@ async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_belongs_to_a_cluster_is_not_founded_into_another() {
+async fn member_cannot_be_bootstrapped_into_another_cluster() {
     let fixture = Fixture::new();
     let _nodes = [fixture.start(1).await, fixture.start(2).await];
-    fixture.found(&[2], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[2], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let members = [fixture.observer(1).await.whoami().await, fixture.observer(2).await.whoami().await];
     assert_eq!(members[1].address, fixture.address(2));
-    let failure = fixture.found_with(1, &members, Quorum::new(2, 1, 2).unwrap()).await.unwrap_err();
+    let failure = fixture.bootstrap_with(1, &members, Quorum::new(2, 1, 2).unwrap()).await.unwrap_err();
     assert!(failure.to_string().contains("node-2"), "{failure}");
     assert_eq!(fixture.observer(1).await.whoami().await.state_version, None);
 }

@@ -8,11 +8,13 @@ use std::path::Path;
 use std::process::{Child, ChildStdout, Stdio};
 
 use dynamo_client::{Client, GetOptions, Observer, Profile, Profiles, PutOptions};
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, await_until, is_alive};
 use rustix::process::{Pid, Signal, kill_process};
 use shared::id::{Name, NodeId};
 use shared::key::{Key, Value};
+use shared::wire::control::Query;
+use shared::wire::node::NodeReport;
 
 /// A blocking client and observer.
 struct User {
@@ -52,8 +54,10 @@ impl User {
     }
 
     /// Whether a node, counted from 1, responds and has caught up.
-    fn is_compared(&self, cluster: &Cluster, n: usize) -> bool {
-        let status = self.runtime.block_on(self.observer.status(cluster.addresses()[n - 1]));
+    fn is_caught_up(&self, cluster: &Cluster, n: usize) -> bool {
+        let status = self
+            .runtime
+            .block_on(self.observer.fetch::<NodeReport>(cluster.addresses()[n - 1], &Query::Status));
         status.is_ok_and(|status| {
             status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
         })
@@ -61,37 +65,37 @@ impl User {
 }
 
 /// A running `dynamo-node dev --join`.
-struct Added {
+struct ExtraNode {
     dev: Child,
     /// Its standard output after the `ready` line.
-    said: BufReader<ChildStdout>,
+    stdout_lines: BufReader<ChildStdout>,
     profile: String,
     node: String,
     address: SocketAddr,
 }
 
-impl Added {
+impl ExtraNode {
     fn start(lab: &Lab, arguments: &[&str]) -> Self {
         let mut dev = lab.command("dynamo-node");
         dev.args(["dev", "--join"]).args(arguments).stdin(Stdio::null()).stdout(Stdio::piped());
         let mut dev = dev.spawn().unwrap();
-        let mut said = BufReader::new(dev.stdout.take().unwrap());
+        let mut stdout_lines = BufReader::new(dev.stdout.take().unwrap());
         let mut line = String::new();
-        said.read_line(&mut line).unwrap();
+        stdout_lines.read_line(&mut line).unwrap();
         let words: Vec<_> = line.split_whitespace().map(str::to_owned).collect();
         let ["ready", profile, node, address] = words.iter().map(String::as_str).collect::<Vec<_>>()[..]
         else {
             panic!("{line}");
         };
         let (profile, node, address) = (profile.to_owned(), node.to_owned(), address.parse().unwrap());
-        Self { dev, said, profile, node, address }
+        Self { dev, stdout_lines, profile, node, address }
     }
 
     /// Sends SIGINT, and returns the output after the `ready` line.
     fn stop(mut self) -> String {
         send(i32::try_from(self.dev.id()).unwrap(), Signal::INT);
         let mut rest = String::new();
-        self.said.read_to_string(&mut rest).unwrap();
+        self.stdout_lines.read_to_string(&mut rest).unwrap();
         assert_eq!(self.dev.wait().unwrap().code(), Some(0));
         rest
     }
@@ -139,19 +143,19 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
 
     cluster.kill9(3);
     assert!(
-        await_until(PATIENCE, || cluster.complaints().contains("node-3 was killed by signal 9")),
+        await_until(TIMEOUT, || cluster.stderr_text().contains("node-3 was killed by signal 9")),
         "{}",
-        cluster.complaints()
+        cluster.stderr_text()
     );
     let again = format!("run --config {}", cluster.node(3).join("node.toml").display());
-    assert!(cluster.complaints().contains(&again), "{}", cluster.complaints());
+    assert!(cluster.stderr_text().contains(&again), "{}", cluster.stderr_text());
     for n in 0..20 {
         user.put(&format!("while-down:{n}"), "bread");
         assert_eq!(user.get(&format!("while-down:{n}")), ["bread"]);
     }
 
     cluster.restart(3);
-    assert!(await_until(PATIENCE, || user.is_compared(&cluster, 3)), "{}", cluster.log(3));
+    assert!(await_until(TIMEOUT, || user.is_caught_up(&cluster, 3)), "{}", cluster.log(3));
 
     let pids = [1, 2, 3].map(|n| cluster.pid(n));
     let (addresses, nodes) = (cluster.addresses().to_vec(), [1, 2, 3].map(|n| cluster.node(n)));
@@ -182,15 +186,16 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
 }
 
 #[test]
-fn what_it_says_to_try_can_be_pasted_and_works() {
+fn suggested_commands_work() {
     let lab = Lab::on_disk();
     for program in ["dynamo-ctl", "dynamo-top"] {
         assert!(lab.bin(program).is_file());
     }
     let cluster = lab.dev(&[]);
     let proposed = |words: &str| -> String {
-        let find = || cluster.said().into_iter().find(|line| line.starts_with("  ") && line.contains(words));
-        assert!(await_until(PATIENCE, || find().is_some()), "{words} in {:?}", cluster.said());
+        let find =
+            || cluster.stdout_lines().into_iter().find(|line| line.starts_with("  ") && line.contains(words));
+        assert!(await_until(TIMEOUT, || find().is_some()), "{words} in {:?}", cluster.stdout_lines());
         find().unwrap()
     };
     lab.shell(&proposed("dynamo-ctl put")).expect_code(0);
@@ -201,7 +206,7 @@ fn what_it_says_to_try_can_be_pasted_and_works() {
 
     let victim = cluster.pid(3);
     lab.shell(&proposed("kill -9")).expect_code(0);
-    assert!(await_until(PATIENCE, || !is_alive(victim)));
+    assert!(await_until(TIMEOUT, || !is_alive(victim)));
     assert_eq!(lab.ctl(&["get", "cart:42"]).expect_code(0).stdout, b"milk");
     lab.ctl_with_stdin(&["put", "cart:43", "-"], b"bread").expect_code(0);
     assert_eq!(lab.ctl(&["get", "cart:43"]).expect_code(0).stdout, b"bread");
@@ -209,7 +214,7 @@ fn what_it_says_to_try_can_be_pasted_and_works() {
 }
 
 #[test]
-fn a_frozen_node_holds_up_neither_data_nor_the_end() {
+fn paused_node_blocks_neither_requests_nor_shutdown() {
     let lab = Lab::on_disk();
     let cluster = lab.dev(&["--name", "frozen"]);
     assert_eq!(cluster.profile(), "dev-frozen");
@@ -219,7 +224,7 @@ fn a_frozen_node_holds_up_neither_data_nor_the_end() {
     user.put("k2", "v2");
     assert_eq!(user.get("k"), ["v"]);
     cluster.thaw(2);
-    assert!(await_until(PATIENCE, || user.is_compared(&cluster, 2)), "{}", cluster.log(2));
+    assert!(await_until(TIMEOUT, || user.is_caught_up(&cluster, 2)), "{}", cluster.log(2));
     cluster.freeze(2);
     let pid = cluster.pid(2);
     cluster.stop().expect_code(0);
@@ -227,19 +232,19 @@ fn a_frozen_node_holds_up_neither_data_nor_the_end() {
 }
 
 #[test]
-fn what_a_killed_dev_left_running_is_stopped_by_the_next_one() {
+fn orphaned_nodes_are_stopped_by_the_next_run() {
     let lab = Lab::on_disk();
     let cluster = lab.dev(&[]);
     User::of(&lab, &cluster).put("k", "v");
     let left = [1, 2, 3].map(|n| cluster.pid(n));
     send(cluster.dev_pid(), Signal::KILL);
     let again = lab.dev(&[]);
-    assert!(await_until(PATIENCE, || left.iter().all(|pid| !is_alive(*pid))));
+    assert!(await_until(TIMEOUT, || left.iter().all(|pid| !is_alive(*pid))));
     assert_eq!(User::of(&lab, &again).get("k"), ["v"]);
 }
 
 #[test]
-fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
+fn startup_failure_shows_the_nodes_error() {
     let lab = Lab::on_disk();
     let cluster = lab.dev(&["--nodes", "2"]);
     let (address, file) = (cluster.addresses()[1], cluster.node(2).join("node.toml"));
@@ -259,7 +264,7 @@ fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
 }
 
 #[test]
-fn only_its_own_folders_are_cleaned_and_other_clusters_profiles_stay() {
+fn foreign_directories_and_profiles_are_preserved() {
     let lab = Lab::on_disk();
     let precious = lab.path().join("precious");
     fs::create_dir(&precious).unwrap();
@@ -277,7 +282,7 @@ fn only_its_own_folders_are_cleaned_and_other_clusters_profiles_stay() {
 }
 
 #[test]
-fn a_real_cluster_stays_the_current_one() {
+fn production_profile_stays_current() {
     let lab = Lab::on_disk();
     let file = lab.config_home().join("dynamo/config.toml");
     fs::create_dir_all(file.parent().unwrap()).unwrap();
@@ -289,19 +294,19 @@ fn a_real_cluster_stays_the_current_one() {
     let cluster = lab.dev(&["--nodes", "1"]);
     assert_eq!(profiles(&lab).current(), Some(&"prod".parse().unwrap()));
     assert_eq!(profiles(&lab).iter().count(), 2);
-    let names_it = || cluster.said().iter().any(|line| line.contains("dynamo-ctl --profile dev put"));
-    assert!(await_until(PATIENCE, names_it), "{:?}", cluster.said());
+    let names_it = || cluster.stdout_lines().iter().any(|line| line.contains("dynamo-ctl --profile dev put"));
+    assert!(await_until(TIMEOUT, names_it), "{:?}", cluster.stdout_lines());
 }
 
 #[test]
-fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
+fn extra_nodes_start_stop_and_resume_independently() {
     let lab = Lab::on_disk();
     let refused = lab.run("dynamo-node", &["dev", "--join"]).expect_code(3);
     assert!(refused.stderr.contains("there is no development cluster in"), "{}", refused.stderr);
 
     let cluster = lab.dev(&["--nodes", "2", "--partitions", "16"]);
     let user = User::of(&lab, &cluster);
-    let three = Added::start(&lab, &["--zone", "b"]);
+    let three = ExtraNode::start(&lab, &["--zone", "b"]);
     let (node, address, id) = (three.node.clone(), three.address, three.id(&user));
     assert_eq!((node.as_str(), three.profile.as_str()), ("node-3", "dev"));
     let file = fs::read_to_string(cluster.node(3).join("node.toml")).unwrap();
@@ -311,40 +316,40 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
         "{file}"
     );
     let linked = || cluster.log(3).lines().filter(|line| line.contains(" peer connected ")).count() == 2;
-    assert!(await_until(PATIENCE, linked), "{}", cluster.log(3));
-    let four = Added::start(&lab, &[]);
+    assert!(await_until(TIMEOUT, linked), "{}", cluster.log(3));
+    let four = ExtraNode::start(&lab, &[]);
     assert_eq!(four.node, "node-4");
     let refused = lab.run("dynamo-node", &["dev", "--join=node-3"]).expect_code(3);
     assert!(refused.stderr.contains("node-3 is already running (pid"), "{}", refused.stderr);
     let refused = lab.run("dynamo-node", &["dev", "--join=node-1"]).expect_code(2);
     assert!(refused.stderr.contains("node-1 to node-2"), "{}", refused.stderr);
 
-    let said = three.stop();
+    let stdout_lines = three.stop();
     for line in ["dynamo-ctl node list\n", "dynamo-ctl node join node-3\n", "plan show\n", "plan commit\n"] {
-        assert!(said.contains(line), "{said}");
+        assert!(stdout_lines.contains(line), "{stdout_lines}");
     }
     assert!(!cluster.node(3).join("pid").exists());
     user.put("k", "v");
     let refused = lab.run("dynamo-node", &["dev", "--join=node-3", "--zone", "c"]).expect_code(2);
     assert!(refused.stderr.contains("created in zone `b`"), "{}", refused.stderr);
-    let five = Added::start(&lab, &["--new"]);
+    let five = ExtraNode::start(&lab, &["--new"]);
     assert_eq!(five.node, "node-5");
-    let again = Added::start(&lab, &[]);
+    let again = ExtraNode::start(&lab, &[]);
     assert_eq!((again.node.as_str(), again.address, again.id(&user)), ("node-3", address, id));
 
     // `dev --join` fails when its node dies.
     send(cluster.pid(4), Signal::KILL);
-    let Added { mut dev, .. } = four;
+    let ExtraNode { mut dev, .. } = four;
     assert_eq!(dev.wait().unwrap().code(), Some(1));
 
     // Stopping `dev` leaves the added nodes running.
     let pids = [3, 5].map(|n| cluster.pid(n));
     send(cluster.dev_pid(), Signal::TERM);
-    assert!(await_until(PATIENCE, || [1, 2].iter().all(|n| !cluster.node(*n).join("pid").exists())));
+    assert!(await_until(TIMEOUT, || [1, 2].iter().all(|n| !cluster.node(*n).join("pid").exists())));
     assert!(pids.iter().all(|pid| is_alive(*pid)));
     five.stop();
-    let said = again.stop();
-    assert!(said.contains("node-3 is waiting"), "{said}");
+    let stdout_lines = again.stop();
+    assert!(stdout_lines.contains("node-3 is waiting"), "{stdout_lines}");
     cluster.stop().expect_code(0);
     let refused = lab.run("dynamo-node", &["dev", "--join"]).expect_code(1);
     assert!(refused.stderr.contains("is not running"), "{}", refused.stderr);
@@ -355,7 +360,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     assert_eq!(cluster.addresses().len(), 4);
     assert!([1, 2, 3, 4].iter().all(|n| is_alive(cluster.pid(*n))));
     assert_eq!(User::of(&lab, &cluster).get("k"), ["v"]);
-    let five = Added::start(&lab, &[]);
+    let five = ExtraNode::start(&lab, &[]);
     assert_eq!(five.node, "node-5");
     five.stop();
     cluster.stop().expect_code(0);
@@ -370,10 +375,10 @@ fn zones_are_cut_and_healed_and_survive_a_restart_with_an_extra_node() {
     let dev = |arguments: &[&str]| lab.run("dynamo-node", &[&["dev"], arguments, &select].concat());
     let cluster =
         lab.dev(&[&select[..], &["--zones", "3", "--latency", "5ms", "--partitions", "16"]].concat());
-    assert!(await_until(PATIENCE, || cluster.said().iter().any(|line| line.starts_with("Ctrl-C"))));
-    let said = cluster.said();
+    assert!(await_until(TIMEOUT, || cluster.stdout_lines().iter().any(|line| line.starts_with("Ctrl-C"))));
+    let stdout_lines = cluster.stdout_lines();
     let paste = |verb: &str| {
-        let line = said.iter().find(|line| line.contains(verb)).unwrap();
+        let line = stdout_lines.iter().find(|line| line.contains(verb)).unwrap();
         lab.shell(line).expect_code(0).text().to_owned()
     };
     let all_three = ["put", "k", "v", "--w", "3", "--timeout", "2s"];
@@ -383,12 +388,12 @@ fn zones_are_cut_and_healed_and_survive_a_restart_with_an_extra_node() {
     assert!(dev(&["cut", "x"]).expect_code(2).stderr.contains("the zones are a, b, c"));
     dev(&["--clean", "heal"]).expect_code(2);
     assert!(!paste(" heal ").contains("cut off"));
-    assert!(await_until(PATIENCE, || lab.ctl(&all_three).code == 0));
+    assert!(await_until(TIMEOUT, || lab.ctl(&all_three).code == 0));
     assert!(cluster.bytes_between_zones() > 0);
 
-    let four = Added::start(&lab, &[&select[..], &["--zone", "b"]].concat());
+    let four = ExtraNode::start(&lab, &[&select[..], &["--zone", "b"]].concat());
     let address = four.address;
-    assert!(await_until(PATIENCE, || lab.ctl(&["node", "list"]).text().contains(&address.to_string())));
+    assert!(await_until(TIMEOUT, || lab.ctl(&["node", "list"]).text().contains(&address.to_string())));
     four.stop();
     cluster.cut("b");
     cluster.stop().expect_code(0);
@@ -402,19 +407,19 @@ fn zones_are_cut_and_healed_and_survive_a_restart_with_an_extra_node() {
     assert!(!zones.contains("cut off"), "{zones}");
     let user = User::of(&lab, &cluster);
     assert!(user.get("k").contains(&"v".to_owned()));
-    assert!(await_until(PATIENCE, || user.runtime.block_on(user.observer.whoami(address)).is_ok()));
+    assert!(await_until(TIMEOUT, || user.runtime.block_on(user.observer.whoami(address)).is_ok()));
 }
 
 #[test]
-fn a_signal_while_it_starts_is_an_orderly_end() {
+fn signal_during_startup_exits_cleanly() {
     let lab = Lab::on_disk();
     let mut dev = lab.command("dynamo-node");
     let mut dev = dev.args(["dev", "--base-port", "0"]).stdin(Stdio::null()).spawn().unwrap();
     let node = lab.state_home().join("dynamo/dev/node-1");
-    assert!(await_until(PATIENCE, || node.join("log").exists()));
+    assert!(await_until(TIMEOUT, || node.join("log").exists()));
     send(i32::try_from(dev.id()).unwrap(), Signal::TERM);
     let mut ended = None;
-    assert!(await_until(PATIENCE, || {
+    assert!(await_until(TIMEOUT, || {
         ended = dev.try_wait().unwrap();
         ended.is_some()
     }));
@@ -423,16 +428,16 @@ fn a_signal_while_it_starts_is_an_orderly_end() {
 }
 
 #[test]
-fn an_added_member_that_was_wiped_is_not_said_to_wait() {
+fn wiped_extra_member_is_not_reported_as_waiting() {
     let lab = Lab::on_disk();
     let cluster = lab.dev(&["--partitions", "16"]);
-    let four = Added::start(&lab, &[]);
-    assert!(await_until(PATIENCE, || lab.ctl(&["node", "join", "node-4"]).code == 0));
+    let four = ExtraNode::start(&lab, &[]);
+    assert!(await_until(TIMEOUT, || lab.ctl(&["node", "join", "node-4"]).code == 0));
     lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
     four.stop();
     fs::remove_dir_all(cluster.node(4).join("data")).unwrap();
-    let said = Added::start(&lab, &[]).stop();
-    assert!(said.contains("node-4 is a member"), "{said}");
+    let stdout_lines = ExtraNode::start(&lab, &[]).stop();
+    assert!(stdout_lines.contains("node-4 is a member"), "{stdout_lines}");
 }
 
 #[test]

@@ -16,6 +16,7 @@ use dynamo_transport::{
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use shared::compat::{encode_command, encode_query};
 use shared::context::Context;
 use shared::error::Failure;
 use shared::id::{BucketId, ClusterId, Name, NodeId, RequestId};
@@ -23,17 +24,18 @@ use shared::key::{Key, Value};
 use shared::level::Durability;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
-use shared::wire::admin::{Admin, AdminResult, Init, InitMember};
+use shared::wire::admin::{AdminResult, Init, InitMember};
 use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::control::{Extension, Query, QueryResult, Report};
-use shared::wire::look::{Look, LookResult, NodeStatus, Seen, Whoami};
+use shared::wire::control::{self, Query, QueryResult, Report};
+use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::status::Whoami;
 use shared::wire::{self, Plane};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
 /// The timeout of all waits. It is generous, since these tests do not measure speed.
-pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
 
 const DAY_S: u64 = 24 * 60 * 60;
 const CLUSTER: ClusterId = ClusterId(0xc1);
@@ -47,12 +49,12 @@ pub(crate) fn now_s() -> u64 {
 }
 
 /// A validity period from a year ago until a year from now.
-pub(crate) fn long() -> Window {
+pub(crate) fn valid_window() -> Window {
     Window { not_before: now_s() - 365 * DAY_S, not_after: now_s() + 365 * DAY_S }
 }
 
 /// A validity period that has ended.
-pub(crate) fn over() -> Window {
+pub(crate) fn expired_window() -> Window {
     Window { not_before: now_s() - 400 * DAY_S, not_after: now_s() - 35 * DAY_S }
 }
 
@@ -61,7 +63,7 @@ pub(crate) fn node_subject(n: u8) -> Subject {
 }
 
 pub(crate) fn authority() -> Authority {
-    Authority::create(CLUSTER, long()).unwrap()
+    Authority::create(CLUSTER, valid_window()).unwrap()
 }
 
 /// A test cluster's directory, IP address and CA.
@@ -81,17 +83,17 @@ impl Fixture {
         SocketAddr::new(IpAddr::V4(self.ip), 7000 + u16::from(n))
     }
 
-    pub(crate) fn folder(&self, n: u8) -> PathBuf {
+    pub(crate) fn node_dir(&self, n: u8) -> PathBuf {
         self.home.path().join(format!("node-{n}"))
     }
 
     /// Writes the configuration and certificate files of node `n`, and returns the configuration's path.
     pub(crate) fn config_file(&self, n: u8) -> PathBuf {
-        let folder = self.folder(n);
+        let node_dir = self.node_dir(n);
         self.write_certificate(n);
-        let file = folder.join("node.toml");
-        let more = std::fs::read_to_string(folder.join("more.toml")).unwrap_or_default();
-        let store = std::fs::read_to_string(folder.join("store.toml")).unwrap_or_default();
+        let file = node_dir.join("node.toml");
+        let more = std::fs::read_to_string(node_dir.join("more.toml")).unwrap_or_default();
+        let store = std::fs::read_to_string(node_dir.join("store.toml")).unwrap_or_default();
         let listen = format!("listen = \"{}\"\n", self.address(n));
         let listen = if more.contains("listen = ") { String::new() } else { listen };
         let text = format!(
@@ -105,19 +107,19 @@ impl Fixture {
 
     /// Sets the extra top-level configuration lines of node `n`, replacing any earlier ones.
     pub(crate) fn configure(&self, n: u8, lines: &str) {
-        std::fs::create_dir_all(self.folder(n)).unwrap();
-        std::fs::write(self.folder(n).join("more.toml"), lines).unwrap();
+        std::fs::create_dir_all(self.node_dir(n)).unwrap();
+        std::fs::write(self.node_dir(n).join("more.toml"), lines).unwrap();
     }
 
     /// Sets the extra lines of its `[store]` table.
     pub(crate) fn configure_store(&self, n: u8, lines: &str) {
-        std::fs::create_dir_all(self.folder(n)).unwrap();
-        std::fs::write(self.folder(n).join("store.toml"), lines).unwrap();
+        std::fs::create_dir_all(self.node_dir(n)).unwrap();
+        std::fs::write(self.node_dir(n).join("store.toml"), lines).unwrap();
     }
 
     /// The log of node `n`, if it ran as a process.
     pub(crate) fn log(&self, n: u8) -> String {
-        std::fs::read_to_string(self.folder(n).join("log")).unwrap_or_default()
+        std::fs::read_to_string(self.node_dir(n).join("log")).unwrap_or_default()
     }
 
     /// Waits until the process of node `n` has logged a line with all these substrings.
@@ -127,7 +129,7 @@ impl Fixture {
 
     /// Like [`Self::await_log`], for `times` matching lines.
     pub(crate) async fn await_log_times(&self, n: u8, words: &[&str], times: usize) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let has_all = |line: &&str| words.iter().all(|word| line.contains(word));
         while self.log(n).lines().filter(has_all).count() < times {
             assert!(Instant::now() < deadline, "node {n} never said {words:?}:\n{}", self.log(n));
@@ -137,10 +139,10 @@ impl Fixture {
 
     /// Issues and installs a new certificate for node `n`.
     pub(crate) fn write_certificate(&self, n: u8) -> Issued {
-        let folder = self.folder(n);
-        let issued = self.authority.issue(&node_subject(n), long()).unwrap();
-        issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
-        std::fs::write(folder.join("ca.crt"), self.authority.certificate_pem()).unwrap();
+        let node_dir = self.node_dir(n);
+        let issued = self.authority.issue(&node_subject(n), valid_window()).unwrap();
+        issued.write(&node_dir.join("node.crt"), &node_dir.join("node.key")).unwrap();
+        std::fs::write(node_dir.join("ca.crt"), self.authority.certificate_pem()).unwrap();
         issued
     }
 
@@ -151,7 +153,7 @@ impl Fixture {
     /// Starts node `n` in the test process. Retries while a previous instance releases its port and
     /// directory.
     pub(crate) async fn start(&self, n: u8) -> Daemon {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             match Box::pin(Daemon::start(self.config(n))).await {
                 Ok(daemon) => return daemon,
@@ -174,8 +176,8 @@ impl Fixture {
 
     /// Starts node `n` as a process that logs to a file in its directory.
     pub(crate) fn spawn(&self, n: u8) -> Process {
-        std::fs::create_dir_all(self.folder(n)).unwrap();
-        let log = std::fs::File::options().create(true).append(true).open(self.folder(n).join("log"));
+        std::fs::create_dir_all(self.node_dir(n)).unwrap();
+        let log = std::fs::File::options().create(true).append(true).open(self.node_dir(n).join("log"));
         self.spawn_logging_to(n, log.unwrap())
     }
 
@@ -200,13 +202,13 @@ impl Fixture {
 
     /// A dialler with the cluster's credentials.
     pub(crate) fn dialler(&self, subject: &Subject) -> Endpoint {
-        Endpoint::dialer(&self.credentials(subject, long()), Settings::default()).unwrap()
+        Endpoint::dialer(&self.credentials(subject, valid_window()), Settings::default()).unwrap()
     }
 
     /// Connects to a plane of node `n`, retrying until it is up.
     pub(crate) async fn caller(&self, n: u8, subject: &Subject, plane: Plane) -> Caller {
         let endpoint = self.dialler(subject);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             match endpoint.dial(self.address(n), plane).await {
                 Ok(connection) => return Caller { connection },
@@ -227,23 +229,28 @@ impl Fixture {
     }
 
     /// Bootstraps a cluster of waiting nodes through the first of them.
-    pub(crate) async fn found(&self, nodes: &[u8], quorum: Quorum) -> AdminResult {
+    pub(crate) async fn bootstrap(&self, nodes: &[u8], quorum: Quorum) -> AdminResult {
         let mut members = Vec::new();
         for &n in nodes {
             members.push(self.observer(n).await.whoami().await);
         }
-        self.found_with(nodes[0], &members, quorum).await
+        self.bootstrap_with(nodes[0], &members, quorum).await
     }
 
     /// A cluster of one node, which runs inside the test.
-    pub(crate) async fn alone(&self) -> Daemon {
+    pub(crate) async fn start_single_node(&self) -> Daemon {
         let daemon = self.start(1).await;
-        self.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+        self.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
         daemon
     }
 
     /// Asks one node to bootstrap a cluster, whether or not its members are running.
-    pub(crate) async fn found_with(&self, founder: u8, members: &[Whoami], quorum: Quorum) -> AdminResult {
+    pub(crate) async fn bootstrap_with(
+        &self,
+        founder: u8,
+        members: &[Whoami],
+        quorum: Quorum,
+    ) -> AdminResult {
         let member = |who: &Whoami| InitMember {
             node: who.node,
             name: who.name.clone(),
@@ -262,14 +269,14 @@ impl Fixture {
             members: members.iter().map(member).collect(),
         };
         let admin = self.caller(founder, &Subject::Admin(name("alice")), Plane::Admin).await;
-        admin.ask(&Admin::Init(init)).await
+        admin.command(&control::Command::Init(init)).await
     }
 }
 
-/// Credentials issued by `signed_by` that also trust the CA `believes`.
+/// Credentials issued by `signed_by` that also trust the CA `trusts`.
 pub(crate) fn credentials(
     signed_by: &Authority,
-    believes: &Authority,
+    trusts: &Authority,
     subject: &Subject,
     window: Window,
 ) -> Credentials {
@@ -277,7 +284,7 @@ pub(crate) fn credentials(
     // rejects them.
     let clock = Clock::new(move || u64::midpoint(window.not_before, window.not_after));
     let issued = signed_by.issue(subject, window).unwrap();
-    let both = format!("{}{}", signed_by.certificate_pem(), believes.certificate_pem());
+    let both = format!("{}{}", signed_by.certificate_pem(), trusts.certificate_pem());
     Credentials::from_pem(&both, &issued.certificate_pem, &issued.key_pem, &clock).unwrap()
 }
 
@@ -309,7 +316,7 @@ impl Process {
 
     /// Waits for the process to exit, and returns its code.
     pub(crate) async fn code(&mut self) -> Option<i32> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             if let Some(status) = self.0.try_wait().unwrap() {
                 return status.code();
@@ -338,7 +345,7 @@ impl Caller {
         &self,
         message: &T,
     ) -> Result<R, LinkError> {
-        let answer = self.connection.ask(wire::encode(message), Instant::now() + PATIENCE).await?;
+        let answer = self.connection.ask(wire::encode(message), Instant::now() + TIMEOUT).await?;
         Ok(wire::decode("answer", &answer).unwrap())
     }
 
@@ -346,23 +353,36 @@ impl Caller {
         self.try_ask(message).await.unwrap()
     }
 
+    pub(crate) async fn query(&self, query: &Query) -> QueryResult {
+        self.send(encode_query(self.connection.protocol(), query).unwrap()).await
+    }
+
+    pub(crate) async fn command(&self, command: &control::Command) -> AdminResult {
+        self.send(encode_command(self.connection.protocol(), command).unwrap()).await
+    }
+
+    async fn send<R: DeserializeOwned>(&self, payload: Bytes) -> R {
+        let response = self.connection.ask(payload, Instant::now() + TIMEOUT).await.unwrap();
+        wire::decode("response", &response).unwrap()
+    }
+
     pub(crate) async fn whoami(&self) -> Whoami {
-        match self.ask::<_, LookResult>(&Look::Whoami).await {
-            Ok(Seen::Whoami(whoami)) => whoami,
+        match self.query(&Query::Whoami).await {
+            Ok(Report::Whoami(whoami)) => whoami,
             other => panic!("{other:?}"),
         }
     }
 
-    pub(crate) async fn status(&self) -> NodeStatus {
-        match self.ask::<_, LookResult>(&Look::Status).await {
-            Ok(Seen::Status(status)) => *status,
+    pub(crate) async fn status(&self) -> NodeReport {
+        match self.query(&Query::Status).await {
+            Ok(Report::Status(status)) => *status,
             other => panic!("{other:?}"),
         }
     }
 
     /// Polls the status until it matches.
-    pub(crate) async fn await_status(&self, what: &str, wanted: impl Fn(&NodeStatus) -> bool) -> NodeStatus {
-        let deadline = Instant::now() + PATIENCE;
+    pub(crate) async fn await_status(&self, what: &str, wanted: impl Fn(&NodeReport) -> bool) -> NodeReport {
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let status = self.status().await;
             if wanted(&status) {
@@ -375,9 +395,9 @@ impl Caller {
 
     /// Waits until the bucket usage is exact.
     pub(crate) async fn await_usage(&self) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
-            let report: QueryResult = self.ask(&Extension::new(Query::BucketUsage)).await;
+            let report = self.query(&Query::BucketUsage).await;
             if matches!(&report, Ok(Report::BucketUsage(usage)) if !usage.is_estimate) {
                 return;
             }

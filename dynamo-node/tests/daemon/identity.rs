@@ -5,10 +5,10 @@ use dynamo_transport::{Authority, Credentials, Endpoint, LinkError, Settings, Su
 use rustix::process::Signal;
 use shared::error::Failure;
 use shared::id::{Boot, ClusterId, NodeId};
-use shared::wire::look::{Look, LookResult};
+use shared::wire::control::{Query, QueryResult};
 use shared::wire::{self, Plane};
 
-use crate::fixture::{Fixture, authority, credentials, long, name, node_subject, over};
+use crate::fixture::{Fixture, authority, credentials, expired_window, name, node_subject, valid_window};
 
 async fn dialled(fixture: &Fixture, who: &Credentials, plane: Plane) -> Result<(), LinkError> {
     let endpoint = Endpoint::dialer(who, Settings::default()).unwrap();
@@ -16,18 +16,18 @@ async fn dialled(fixture: &Fixture, who: &Credentials, plane: Plane) -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn strangers_are_refused_in_words_and_counted() {
+async fn unauthorised_connections_are_rejected_and_counted() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let admin = Subject::Admin(name("mallory"));
     let observer = fixture.observer(1).await;
     assert_eq!(observer.status().await.counters.refused_connections, 0);
 
-    let elsewhere = credentials(&authority(), &fixture.authority, &admin, long());
+    let elsewhere = credentials(&authority(), &fixture.authority, &admin, valid_window());
     let error = dialled(&fixture, &elsewhere, Plane::Admin).await.unwrap_err();
     assert!(matches!(error, LinkError::NotAuthorised { .. }), "{error}");
 
-    let expired = credentials(&fixture.authority, &fixture.authority, &admin, over());
+    let expired = credentials(&fixture.authority, &fixture.authority, &admin, expired_window());
     let error = dialled(&fixture, &expired, Plane::Admin).await.unwrap_err();
     assert!(error.to_string().contains("expired"), "{error}");
 
@@ -38,19 +38,20 @@ async fn strangers_are_refused_in_words_and_counted() {
         (Subject::Admin(name("alice")), Plane::Peer, "role is admin"),
         (node_subject(2), Plane::Client, "role is node"),
     ] {
-        let error = dialled(&fixture, &fixture.credentials(&subject, long()), plane).await.unwrap_err();
+        let error =
+            dialled(&fixture, &fixture.credentials(&subject, valid_window()), plane).await.unwrap_err();
         assert!(matches!(&error, LinkError::Refused { reason, .. } if reason.contains(words)), "{error}");
     }
     observer.await_status("seven are counted", |status| status.counters.refused_connections == 7).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_sees_who_a_node_is_and_not_how_the_cluster_does() {
+async fn client_role_may_read_identity_but_not_status() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
     let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
     assert_eq!(client.whoami().await.name.as_str(), "node-1");
-    let refused: LookResult = client.ask(&Look::Status).await;
+    let refused: QueryResult = client.query(&Query::Status).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("client")),
         "{refused:?}"
@@ -58,13 +59,13 @@ async fn a_client_sees_who_a_node_is_and_not_how_the_cluster_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_speaks_in_anothers_name_is_cut_off() {
+async fn wrong_sender_or_recipient_closes_the_connection() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let observer = fixture.observer(1).await;
     let envelope = |from, to| {
         let (from, to) = (NodeId(from), NodeId(to));
-        Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body: Body::Ping }
+        Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body: Body::Ping }
     };
     let wrong =
         [(envelope(3, 1), "from node 0000000000000003"), (envelope(2, 3), "for node 0000000000000003")];
@@ -81,13 +82,13 @@ async fn a_node_that_speaks_in_anothers_name_is_cut_off() {
 async fn a_second_process_with_the_same_certificate_is_cut_off() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
-    let twin = fixture.caller(1, &node_subject(1), Plane::Peer).await;
-    let end = twin.connection.closed().await;
+    let duplicate = fixture.caller(1, &node_subject(1), Plane::Peer).await;
+    let end = duplicate.connection.closed().await;
     assert!(end.to_string().contains("duplicate node id"), "{end}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not() {
+async fn reload_accepts_valid_certificates_and_rejects_invalid_ones() {
     let fixture = Fixture::new();
     let mut process = fixture.spawn(1);
     let observer = fixture.observer(1).await;
@@ -101,12 +102,12 @@ async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not(
     }
     assert_eq!(shown, new);
 
-    let other = Authority::create(ClusterId(0xbad), long()).unwrap();
-    let folder = fixture.folder(1);
-    let issued = other.issue(&node_subject(1), long()).unwrap();
-    issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
+    let other = Authority::create(ClusterId(0xbad), valid_window()).unwrap();
+    let node_dir = fixture.node_dir(1);
+    let issued = other.issue(&node_subject(1), valid_window()).unwrap();
+    issued.write(&node_dir.join("node.crt"), &node_dir.join("node.key")).unwrap();
     process.signal(Signal::HUP);
-    let log = folder.join("log");
+    let log = node_dir.join("log");
     while !std::fs::read_to_string(&log).unwrap().contains("certificate reload failed") {
         crate::fixture::pause().await;
     }

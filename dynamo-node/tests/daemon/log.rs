@@ -11,8 +11,8 @@ use shared::quorum::Quorum;
 use crate::fixture::{Fixture, Process};
 
 /// Asserts that the node serves before and after a certificate reload, which it logs, and then stops cleanly.
-async fn lives_and_stops(fixture: &Fixture, mut node: Process) {
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+async fn assert_serves_and_stops(fixture: &Fixture, mut node: Process) {
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "key", Some("value"), None).await.unwrap();
@@ -29,31 +29,31 @@ async fn lives_and_stops(fixture: &Fixture, mut node: Process) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_on_a_full_disk_does_not_end_a_node() {
+async fn node_survives_a_full_log_disk() {
     let fixture = Fixture::new();
     let full = File::options().write(true).open("/dev/full").unwrap();
     let node = fixture.spawn_logging_to(1, full);
-    lives_and_stops(&fixture, node).await;
+    assert_serves_and_stops(&fixture, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_of_the_log_that_goes_away_does_not_end_a_node() {
+async fn node_survives_a_closed_log_pipe() {
     let fixture = Fixture::new();
     let (reader, writer) = std::io::pipe().unwrap();
     let node = fixture.spawn_logging_to(1, writer);
     let mut first = String::new();
     BufReader::new(reader).read_line(&mut first).unwrap();
     assert!(first.contains("node-1"), "{first}");
-    lives_and_stops(&fixture, node).await;
+    assert_serves_and_stops(&fixture, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_of_the_log_that_stands_still_does_not_hold_up_a_node() {
+async fn blocked_log_pipe_does_not_block_the_node() {
     let fixture = Fixture::new();
     let (mut reader, mut writer) = std::io::pipe().unwrap();
     let filled = fill(&mut writer);
     let node = fixture.spawn_logging_to(1, writer);
-    lives_and_stops(&fixture, node).await;
+    assert_serves_and_stops(&fixture, node).await;
     // Lines that could not be written before the exit are dropped.
     let mut read = Vec::new();
     reader.read_to_end(&mut read).unwrap();
@@ -61,7 +61,7 @@ async fn a_reader_of_the_log_that_stands_still_does_not_hold_up_a_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_said_while_a_reader_slept_reaches_it_when_it_wakes() {
+async fn buffered_log_lines_arrive_when_the_reader_resumes() {
     let fixture = Fixture::new();
     let (mut reader, mut writer) = std::io::pipe().unwrap();
     let filled = fill(&mut writer);
@@ -92,7 +92,7 @@ fn fill(pipe: &mut PipeWriter) -> usize {
 }
 
 #[test]
-fn a_development_cluster_outlives_whoever_reads_what_it_says() {
+fn dev_survives_unwritable_output() {
     let lab = dynamo_testkit::Lab::on_disk();
     let mut dev = lab.command("dynamo-node");
     dev.args(["dev", "--nodes", "1", "--base-port", "0"]);
@@ -100,13 +100,13 @@ fn a_development_cluster_outlives_whoever_reads_what_it_says() {
     let mut dev: std::process::Child =
         Command::spawn(dev.stdin(Stdio::null()).stdout(full()).stderr(full())).unwrap();
     let is_up = || lab.ctl(&["status"]).code == 0;
-    assert!(dynamo_testkit::await_until(dynamo_testkit::patience::PATIENCE, is_up), "it is up");
+    assert!(dynamo_testkit::await_until(dynamo_testkit::wait::TIMEOUT, is_up), "it is up");
     // Killing the node makes `dev` print a message, and it must survive the failed write.
     let pid = std::fs::read_to_string(lab.state_home().join("dynamo/dev/node-1/pid")).unwrap();
     let pid = rustix::process::Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
     rustix::process::kill_process(pid, Signal::KILL).unwrap();
     let is_down = || lab.ctl(&["status"]).code != 0;
-    assert!(dynamo_testkit::await_until(dynamo_testkit::patience::PATIENCE, is_down), "it is down");
+    assert!(dynamo_testkit::await_until(dynamo_testkit::wait::TIMEOUT, is_down), "it is down");
     rustix::process::kill_process(rustix::process::Pid::from_child(&dev), Signal::TERM).unwrap();
     assert_eq!(dev.wait().unwrap().code(), Some(0));
 }

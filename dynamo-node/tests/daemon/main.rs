@@ -14,5 +14,6 @@ mod log;
 #[cfg(target_os = "linux")]
 mod memory;
 mod restart;
+mod roles;
 mod seeds;
 mod telemetry;

@@ -3,7 +3,7 @@
 use crate::fixture::Fixture;
 
 #[tokio::test]
-async fn a_node_gets_no_huge_pages_whatever_its_system_prefers() {
+async fn node_disables_transparent_huge_pages() {
     let fixture = Fixture::new();
     let process = fixture.spawn(1);
     fixture.observer(1).await.whoami().await;

@@ -13,10 +13,10 @@ use tokio::task::JoinSet;
 const WRITERS: usize = 16;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_acknowledged_is_gone_after_kill_9() {
+async fn acknowledged_writes_survive_kill_9() {
     let fixture = Arc::new(Fixture::new());
     let mut process = fixture.spawn(1);
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let bucket = fixture.client(1).await.bucket().await;
     let mut acknowledged = Vec::new();
     for round in 0..3 {
@@ -64,11 +64,11 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_killed_member_comes_back_and_gets_what_it_missed() {
+async fn killed_member_catches_up_after_restart() {
     let fixture = Fixture::new();
     let _others = [fixture.spawn(1), fixture.spawn(2)];
     let mut third = fixture.spawn(3);
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     third.kill_9();
@@ -85,10 +85,10 @@ async fn a_killed_member_comes_back_and_gets_what_it_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn told_to_stop_it_finishes_what_is_under_way_and_exits_0() {
+async fn sigint_exits_0_and_keeps_data() {
     let fixture = Arc::new(Fixture::new());
     let mut process = fixture.spawn(1);
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "key", Some("value"), None).await.unwrap();
@@ -105,10 +105,10 @@ async fn told_to_stop_it_finishes_what_is_under_way_and_exits_0() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
+async fn sigterm_stops_a_node_with_a_hung_disk() {
     let fixture = Fixture::new();
     let mut node = fixture.spawn(1);
-    let file = fixture.folder(1).join("data/BOOT");
+    let file = fixture.node_dir(1).join("data/BOOT");
     while !file.exists() {
         crate::fixture::pause().await;
     }
@@ -126,11 +126,11 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() {
+async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
     let fixture = Fixture::new();
     fixture.configure_store(1, "memtable_bytes = 65536\n");
     let mut node = fixture.spawn(1);
-    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
     let (bucket, value) = (client.bucket().await, "x".repeat(30_000));
     let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();

@@ -5,21 +5,20 @@ use shared::quorum::Quorum;
 
 use crate::fixture::Fixture;
 
-fn seeds(stages: &[(&Fixture, u8)]) -> String {
-    let addresses: Vec<_> =
-        stages.iter().map(|(fixture, n)| format!("\"{}\"", fixture.address(*n))).collect();
+fn seeds(nodes: &[(&Fixture, u8)]) -> String {
+    let addresses: Vec<_> = nodes.iter().map(|(fixture, n)| format!("\"{}\"", fixture.address(*n))).collect();
     format!("seeds = [{}]\n", addresses.join(", "))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_waiting_node_is_linked_to_its_seeds_as_soon_as_they_are_there() {
+async fn waiting_node_connects_to_seeds_when_they_start() {
     let fixture = Fixture::new();
     // The list includes the node itself, as when all nodes share one.
     fixture.configure(2, &seeds(&[(&fixture, 1), (&fixture, 2), (&fixture, 3)]));
     let _two = fixture.spawn(2);
     fixture.await_log(2, &["seed unreachable", &fixture.address(1).to_string()]).await;
 
-    let one = fixture.alone().await;
+    let one = fixture.start_single_node().await;
     fixture.await_log(2, &["peer connected", &NodeId(1).to_string()]).await;
     let _three = fixture.start(3).await;
     fixture.await_log(2, &["peer connected", &NodeId(3).to_string()]).await;
@@ -33,24 +32,24 @@ async fn a_waiting_node_is_linked_to_its_seeds_as_soon_as_they_are_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_seed_of_another_cluster_is_said_once_and_in_words() {
+async fn foreign_seed_is_logged_once() {
     let (fixture, elsewhere) = (Fixture::new(), Fixture::new());
-    let _theirs = elsewhere.alone().await;
+    let _theirs = elsewhere.start_single_node().await;
     fixture.configure(2, &seeds(&[(&elsewhere, 1)]));
     let _two = fixture.spawn(2);
     let observer = elsewhere.observer(1).await;
     observer.await_status("it was dialled often", |status| status.counters.refused_connections >= 4).await;
-    let said: Vec<String> =
+    let message: Vec<String> =
         fixture.log(2).lines().filter(|line| line.contains("seed")).map(str::to_owned).collect();
-    assert_eq!(said.len(), 1, "{said:#?}");
-    assert!(said[0].contains("cannot use seed") && said[0].contains("CA"), "{said:#?}");
+    assert_eq!(message.len(), 1, "{message:#?}");
+    assert!(message[0].contains("cannot use seed") && message[0].contains("CA"), "{message:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_whose_others_have_all_moved_finds_them_by_a_seed() {
+async fn member_finds_moved_peers_through_a_seed() {
     let fixture = Fixture::new();
     let (one, two) = (fixture.start(1).await, fixture.start(2).await);
-    fixture.found(&[1, 2], Quorum::new(2, 1, 1).unwrap()).await.unwrap();
+    fixture.bootstrap(&[1, 2], Quorum::new(2, 1, 1).unwrap()).await.unwrap();
     one.stop().await.unwrap();
     two.stop().await.unwrap();
 

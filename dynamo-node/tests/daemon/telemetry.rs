@@ -7,17 +7,18 @@ use rustix::process::Signal;
 use shared::error::Failure;
 use shared::quorum::Quorum;
 use shared::wire::Plane;
-use shared::wire::look::{Liveness, Look, LookResult, Seen};
+use shared::wire::control::{Query, Report};
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, Since, Start};
 
-use crate::fixture::{Caller, Fixture, PATIENCE, name};
+use crate::fixture::{Caller, Fixture, TIMEOUT, name};
 use tokio::time::Instant;
 
 const EVERYTHING: Since = Since { resolution: Resolution::Second, start: Start::Oldest };
 
 async fn ask(observer: &Caller, since: Since) -> Page {
-    match observer.ask::<_, LookResult>(&Look::Telemetry(since)).await {
-        Ok(Seen::Telemetry(page)) => *page,
+    match observer.query(&Query::Telemetry(since)).await {
+        Ok(Report::Telemetry(page)) => *page,
         other => panic!("{other:?}"),
     }
 }
@@ -36,7 +37,7 @@ impl Follower {
 
     /// Polls until the collected samples match.
     async fn until(&mut self, what: &str, wanted: impl Fn(&[Sample]) -> bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !wanted(&self.samples) {
             assert!(Instant::now() < deadline, "not in time: {what}; {:#?}", self.samples.last());
             let page = ask(&self.observer, self.since).await;
@@ -56,10 +57,10 @@ fn puts(samples: &[Sample]) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn puts_and_gets_are_seen_by_kind_rank_peer_range_and_key() {
+async fn requests_are_counted_by_kind_rank_peer_range_and_key() {
     let fixture = Fixture::new();
     let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     let mut follower = Follower::new(fixture.observer(1).await);
@@ -93,7 +94,7 @@ async fn puts_and_gets_are_seen_by_kind_rank_peer_range_and_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_second_has_its_number_and_says_how_things_stand() {
+async fn samples_are_sequential_and_include_node_state() {
     let fixture = Fixture::new();
     let _one = fixture.start(1).await;
     let two = fixture.start(2).await;
@@ -101,7 +102,7 @@ async fn every_second_has_its_number_and_says_how_things_stand() {
     let mut follower = Follower::new(fixture.observer(1).await);
     follower.until("a second of waiting", |samples| !samples.is_empty()).await;
     assert_eq!(follower.samples[0].state, None);
-    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.bootstrap(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let state_of = |sample: &Sample| sample.state.clone().filter(|state| state.partitions_owned > 0);
     follower
         .until("a second as a member", |samples| samples.iter().any(|sample| state_of(sample).is_some()))
@@ -125,9 +126,9 @@ async fn every_second_has_its_number_and_says_how_things_stand() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ten_seconds_are_there_when_they_are_over() {
+async fn ten_second_samples_are_published() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let mut follower = Follower::new(fixture.observer(1).await);
     follower.since.resolution = Resolution::Ten;
     follower.until("the first ten seconds", |samples| !samples.is_empty()).await;
@@ -137,7 +138,7 @@ async fn ten_seconds_are_there_when_they_are_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn seconds_in_which_a_process_was_frozen_are_missing() {
+async fn paused_process_leaves_a_gap() {
     let fixture = Fixture::new();
     let process = fixture.spawn(1);
     let mut follower = Follower::new(fixture.observer(1).await);
@@ -155,11 +156,11 @@ async fn seconds_in_which_a_process_was_frozen_are_missing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_may_not_look_at_telemetry() {
+async fn client_role_cannot_read_telemetry() {
     let fixture = Fixture::new();
-    let _one = fixture.alone().await;
+    let _one = fixture.start_single_node().await;
     let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
-    let refused = client.ask::<_, LookResult>(&Look::Telemetry(EVERYTHING)).await;
+    let refused = client.query(&Query::Telemetry(EVERYTHING)).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("telemetry")),
         "{refused:?}"

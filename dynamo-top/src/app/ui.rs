@@ -22,7 +22,7 @@ pub struct Ui {
     pub shows_help: bool,
     /// The scroll offset of the help, in lines.
     pub help_scroll: usize,
-    pub shows_cost: bool,
+    pub shows_usage: bool,
     /// A case-insensitive substring filter on names. Empty matches everything.
     pub filter: String,
     /// The sort order of the node table; `None` for the default.
@@ -63,7 +63,7 @@ impl Ui {
             by_bytes: false,
             shows_help: false,
             help_scroll: 0,
-            shows_cost: false,
+            shows_usage: false,
             filter: String::new(),
             sort: None,
             listing_sort: None,
@@ -92,18 +92,18 @@ impl Ui {
         if self.shows_help { Context::Help } else { Context::Pane(self.pane) }
     }
 
-    pub fn passes(&self, name: &str) -> bool {
+    pub fn matches_filter(&self, name: &str) -> bool {
         self.filter.is_empty() || name.to_lowercase().contains(&self.filter.to_lowercase())
     }
 
     /// Whether any of the names matches the filter.
-    pub fn passes_any<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
-        names.into_iter().any(|name| self.passes(name))
+    pub fn matches_filter_any<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
+        names.into_iter().any(|name| self.matches_filter(name))
     }
 
     /// The filter, if it is set and applies to the open pane. Aggregate and pairwise views ignore it.
-    pub fn filter_in_force(&self) -> Option<&str> {
-        let is_obeyed = !matches!(self.pane, Pane::Latency | Pane::Matrix | Pane::NodeDetail);
-        (is_obeyed && !self.filter.is_empty()).then_some(self.filter.as_str())
+    pub fn active_filter(&self) -> Option<&str> {
+        let applies = !matches!(self.pane, Pane::Latency | Pane::Matrix | Pane::NodeDetail);
+        (applies && !self.filter.is_empty()).then_some(self.filter.as_str())
     }
 }

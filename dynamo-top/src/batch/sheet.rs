@@ -5,10 +5,9 @@ use std::fmt::Write as _;
 
 use jiff::tz::TimeZone;
 
-use crate::model::latency::Latency;
 use crate::model::maintenance::rate_label;
 use crate::model::nodes::NodeRow;
-use crate::model::{Finding, Model};
+use crate::model::{FindingRow, Model};
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::view::findings::sign;
@@ -33,12 +32,7 @@ pub fn of(model: &Model, pane: Pane) -> Sheet {
         Pane::Maintenance => maintenance(model),
         Pane::Events => events(model),
         Pane::Findings => findings(model),
-        Pane::Clients
-        | Pane::Buckets
-        | Pane::Slowlog
-        | Pane::NodeDetail
-        | Pane::LargestKeys
-        | Pane::Zones => {
+        _ => {
             let listing = Listing::of(model, pane, &TimeZone::UTC);
             Sheet {
                 columns: listing.columns.iter().map(|(name, _)| *name).collect(),
@@ -66,12 +60,12 @@ pub fn headline(model: &Model) -> String {
 }
 
 /// Formats a finding as one line.
-pub fn finding(finding: &Finding) -> String {
+pub fn finding(finding: &FindingRow) -> String {
     let steps: String = finding.steps.iter().flat_map(|step| ["   ", step]).collect();
     format!("{}{} {}{steps}\n", if finding.symptom { "  " } else { "" }, sign(finding.severity), finding.text)
 }
 
-fn words(text: impl Into<String>) -> Value {
+fn text_cell(text: impl Into<String>) -> Value {
     Value::Text(text.into())
 }
 
@@ -81,52 +75,38 @@ fn number(number: u32) -> Value {
 
 fn overview(model: &Model) -> Sheet {
     let head = &model.head;
-    let percentiles = |latency: &Latency| [Value::Us(latency.p50_us), Value::Us(latency.p99_us)];
     let size = |count: usize| Value::Count(Some(count as u64));
-    let columns = vec![
-        "freshness",
-        "nodes",
-        "up",
-        "stale",
-        "down",
-        "ring",
-        "get_per_s",
-        "put_per_s",
-        "fail_per_s",
-        "read_p50_us",
-        "read_p99_us",
-        "write_p50_us",
-        "write_p99_us",
-        "skew",
-        "findings",
+    let cells = [
+        ("freshness", text_cell(head.freshness.word())),
+        ("nodes", size(head.nodes)),
+        ("up", size(head.up)),
+        ("stale", size(head.stale)),
+        ("down", size(head.down)),
+        ("ring", Value::Count(head.ring_version)),
+        ("get_per_s", Value::Rate(head.gets_per_s)),
+        ("put_per_s", Value::Rate(head.puts_per_s)),
+        ("fail_per_s", Value::Rate(head.failures_per_s)),
+        ("read_p50_us", Value::Us(model.reads.p50_us)),
+        ("read_p99_us", Value::Us(model.reads.p99_us)),
+        ("write_p50_us", Value::Us(model.writes.p50_us)),
+        ("write_p99_us", Value::Us(model.writes.p99_us)),
+        ("skew", Value::Rate(model.nodes.skew)),
+        ("findings", size(model.findings.len())),
     ];
-    let mut row = vec![
-        words(head.freshness.word()),
-        size(head.nodes),
-        size(head.up),
-        size(head.stale),
-        size(head.down),
-        Value::Count(head.ring_version),
-        Value::Rate(head.gets_per_s),
-        Value::Rate(head.puts_per_s),
-        Value::Rate(head.failures_per_s),
-    ];
-    row.extend(percentiles(&model.reads));
-    row.extend(percentiles(&model.writes));
-    row.extend([Value::Rate(model.nodes.skew), size(model.findings.len())]);
+    let (columns, row) = cells.into_iter().unzip();
     Sheet { columns, rows: vec![row] }
 }
 
 fn ring(model: &Model) -> Sheet {
-    let rows = model.ring.ranges.iter().zip(0_u32..).map(|(range, place)| {
+    let rows = model.ring.ranges.iter().zip(0_u32..).map(|(range, position)| {
         vec![
-            number(place),
+            number(position),
             Value::Rate(range.ops_per_s),
             Value::Rate(range.puts_per_s),
             Value::Rate(range.bytes_per_s),
             Value::Count(range.stored_bytes),
-            words(range.owners.join(" ")),
-            words(range.mark.map(|mark| format!("{mark:?}").to_lowercase()).unwrap_or_default()),
+            text_cell(range.owners.join(" ")),
+            text_cell(range.mark.map(|mark| format!("{mark:?}").to_lowercase()).unwrap_or_default()),
         ]
     });
     Sheet {
@@ -136,55 +116,34 @@ fn ring(model: &Model) -> Sheet {
 }
 
 fn nodes(model: &Model) -> Sheet {
-    let columns = vec![
-        "node",
-        "st",
-        "own",
-        "load",
-        "target",
-        "stored_bytes",
-        "get_per_s",
-        "put_per_s",
-        "fail_per_s",
-        "read_p99_us",
-        "write_p99_us",
-        "decides",
-        "hints",
-        "conflicts",
-        "disk_used_bytes",
-        "disk_free_bytes",
-        "zone",
-        "address",
-        "memory_bytes",
-        "uptime_ms",
-    ];
+    let columns = node(&NodeRow::default()).map(|(name, _)| name).into();
     let mut rows: Vec<&NodeRow> = model.nodes.rows.iter().collect();
     rows.sort_by_key(|row| &row.zone);
-    Sheet { columns, rows: rows.into_iter().map(node).collect() }
+    Sheet { columns, rows: rows.into_iter().map(|row| node(row).map(|(_, value)| value).into()).collect() }
 }
 
-fn node(row: &NodeRow) -> Vec<Value> {
-    vec![
-        words(row.name.clone()),
-        words(row.state.clone()),
-        Value::Share(row.owned_share),
-        Value::Share(row.load_share),
-        Value::Share(row.target_share),
-        Value::Count(row.stored_bytes),
-        Value::Rate(row.gets_per_s),
-        Value::Rate(row.puts_per_s),
-        Value::Rate(row.failures_per_s),
-        Value::Us(row.read_p99_us),
-        Value::Us(row.write_p99_us),
-        Value::Share(row.decides_share),
-        Value::Count(row.hints),
-        Value::Count(row.conflicts),
-        Value::Count(row.disk_used_bytes),
-        Value::Count(row.disk_free_bytes),
-        words(row.zone.clone().unwrap_or_default()),
-        words(row.address.clone()),
-        Value::Count(row.resident_bytes),
-        Value::Ms(row.uptime_ms),
+fn node(row: &NodeRow) -> [(&'static str, Value); 20] {
+    [
+        ("node", text_cell(row.name.clone())),
+        ("st", text_cell(row.state.clone())),
+        ("own", Value::Share(row.owned_share)),
+        ("load", Value::Share(row.load_share)),
+        ("target", Value::Share(row.target_share)),
+        ("stored_bytes", Value::Count(row.stored_bytes)),
+        ("get_per_s", Value::Rate(row.gets_per_s)),
+        ("put_per_s", Value::Rate(row.puts_per_s)),
+        ("fail_per_s", Value::Rate(row.failures_per_s)),
+        ("read_p99_us", Value::Us(row.read_p99_us)),
+        ("write_p99_us", Value::Us(row.write_p99_us)),
+        ("decides", Value::Share(row.decides_share)),
+        ("hints", Value::Count(row.hints)),
+        ("conflicts", Value::Count(row.conflicts)),
+        ("disk_used_bytes", Value::Count(row.disk_used_bytes)),
+        ("disk_free_bytes", Value::Count(row.disk_free_bytes)),
+        ("zone", text_cell(row.zone.clone().unwrap_or_default())),
+        ("address", text_cell(row.address.clone())),
+        ("memory_bytes", Value::Count(row.resident_bytes)),
+        ("uptime_ms", Value::Ms(row.uptime_ms)),
     ]
 }
 
@@ -192,22 +151,22 @@ fn node(row: &NodeRow) -> Vec<Value> {
 fn latency(model: &Model) -> Sheet {
     let mut rows = Vec::new();
     for latency in [&model.reads, &model.writes] {
-        let kind = || words(text::variant_name(&latency.kind));
+        let kind = || text_cell(text::variant_name(&latency.kind));
         let all = [Value::Rate(latency.done_per_s), Value::Us(latency.p50_us), Value::Us(latency.p99_us)];
-        rows.push([vec![kind(), words("all")], all.to_vec(), vec![Value::Share(None)]].concat());
+        rows.push([vec![kind(), text_cell("all")], all.to_vec(), vec![Value::Share(None)]].concat());
         for rank in &latency.ranks {
             let times = [Value::Us(rank.p50_us), Value::Us(rank.p99_us), Value::Share(None)];
-            let of = [kind(), words(format!("rank {}", rank.rank)), Value::Rate(None)];
+            let of = [kind(), text_cell(format!("rank {}", rank.rank)), Value::Rate(None)];
             rows.push([of, times].concat());
         }
         for replica in &latency.replicas {
-            let of = [kind(), words(replica.name.clone()), Value::Rate(Some(replica.answers_per_s))];
+            let of = [kind(), text_cell(replica.name.clone()), Value::Rate(Some(replica.answers_per_s))];
             let decides = Value::Share(Some(replica.decides_share));
             rows.push([of, [Value::Us(replica.p50_us), Value::Us(replica.p99_us), decides]].concat());
         }
     }
     if let Some(stats) = &model.conditional {
-        let of = [words("conditional"), words("all"), Value::Rate(Some(stats.requests_per_s))];
+        let of = [text_cell("conditional"), text_cell("all"), Value::Rate(Some(stats.requests_per_s))];
         rows.push([of, [Value::Us(stats.p50_us), Value::Us(stats.p99_us), Value::Share(None)]].concat());
     }
     Sheet { columns: vec!["kind", "of", "per_s", "p50_us", "p99_us", "decides"], rows }
@@ -221,9 +180,9 @@ fn matrix(model: &Model) -> Sheet {
             for (replica, cell) in matrix.names.iter().zip(row) {
                 let Some(cell) = cell else { continue };
                 rows.push(vec![
-                    words(kind),
-                    words(coordinator.clone()),
-                    words(replica.clone()),
+                    text_cell(kind),
+                    text_cell(coordinator.clone()),
+                    text_cell(replica.clone()),
                     Value::Rate(Some(cell.answers_per_s)),
                     Value::Us(cell.p50_us),
                     Value::Us(cell.p99_us),
@@ -238,44 +197,44 @@ fn matrix(model: &Model) -> Sheet {
 fn moves(model: &Model) -> Sheet {
     let staged = model.moves.staged.iter().map(|change| {
         vec![
-            words("staged"),
-            words(change.clone()),
-            words(""),
+            text_cell("staged"),
+            text_cell(change.clone()),
+            text_cell(""),
             Value::Share(None),
             Value::Count(None),
-            words(""),
+            text_cell(""),
         ]
     });
     let operations = model.moves.operations.iter().map(|operation| {
         vec![
-            words("operation"),
-            words(operation.what.clone()),
-            words(operation.state),
+            text_cell("operation"),
+            text_cell(operation.what.clone()),
+            text_cell(operation.state),
             Value::Share(Some(operation.done_share)),
             Value::Count(None),
-            words(operation.stalled.clone().unwrap_or_default()),
+            text_cell(operation.stalled.clone().unwrap_or_default()),
         ]
     });
     let transfers = model.moves.transfers.iter().map(|transfer| {
         let source = transfer.source.as_deref().unwrap_or("?");
         vec![
-            words("transfer"),
-            words(format!("{} {source} to {}", transfer.partition, transfer.target)),
+            text_cell("transfer"),
+            text_cell(format!("{} {source} to {}", transfer.partition, transfer.target)),
             Value::Labelled(transfer.stage, transfer.stage_label()),
             Value::Share(None),
             Value::Count(Some(transfer.bytes)),
-            words(transfer.reason.clone().unwrap_or_default()),
+            text_cell(transfer.reason.clone().unwrap_or_default()),
         ]
     });
     let background = model.moves.background.iter().map(|activity| {
         let [what, _] = activity.lines();
         vec![
-            words("background"),
-            words(what),
-            words(activity.limit.clone()),
+            text_cell("background"),
+            text_cell(what),
+            text_cell(activity.limit.clone()),
             Value::Share(None),
             Value::Count(None),
-            words(activity.reason.clone()),
+            text_cell(activity.reason.clone()),
         ]
     });
     Sheet {
@@ -288,14 +247,14 @@ fn maintenance(model: &Model) -> Sheet {
     let maintenance = &model.maintenance;
     let hints = maintenance.hints.iter().map(|hint| {
         vec![
-            words(format!("hints at {} for {}", hint.keeper, hint.owner)),
+            text_cell(format!("hints at {} for {}", hint.keeper, hint.owner)),
             Value::Count(Some(hint.hints)),
             Value::Rate(None),
             Value::Ms(Some(hint.age_ms)),
         ]
     });
     let counts = [
-        (words("keys with siblings"), maintenance.conflicts, None),
+        (text_cell("keys with siblings"), maintenance.conflicts, None),
         (Value::Labelled("set aside", "quarantined"), maintenance.quarantined, None),
         (
             Value::Labelled("waits to be reaped", "awaiting purge"),
@@ -317,23 +276,23 @@ fn maintenance(model: &Model) -> Sheet {
 fn events(model: &Model) -> Sheet {
     let row = |event: &crate::model::EventRow| {
         vec![
-            words(text::stamp(event.at_ms)),
-            words(&event.kind),
-            words(event.node.clone().unwrap_or_default()),
-            words(event.text.clone()),
+            text_cell(text::stamp(event.at_ms)),
+            text_cell(text::variant_name(&event.kind)),
+            text_cell(event.node.clone().unwrap_or_default()),
+            text_cell(event.text.clone()),
         ]
     };
     Sheet { columns: vec!["when", "what", "node", "text"], rows: model.events.iter().map(row).collect() }
 }
 
 fn findings(model: &Model) -> Sheet {
-    let row = |finding: &Finding| {
+    let row = |finding: &FindingRow| {
         vec![
-            words(format!("{:?}", finding.severity).to_lowercase()),
-            words(finding.code),
-            words(finding.node.clone().unwrap_or_default()),
-            words(finding.text.clone()),
-            words(finding.command.clone()),
+            text_cell(format!("{:?}", finding.severity).to_lowercase()),
+            text_cell(finding.code),
+            text_cell(finding.node.clone().unwrap_or_default()),
+            text_cell(finding.text.clone()),
+            text_cell(finding.command.clone()),
         ]
     };
     let columns = vec!["severity", "code", "node", "text", "command"];
@@ -345,24 +304,24 @@ impl Sheet {
     pub fn table(&self) -> String {
         let rows: Vec<Vec<String>> =
             self.rows.iter().map(|row| row.iter().map(Value::human).collect()).collect();
-        let heads: Vec<String> = self.columns.iter().map(|name| heading(name)).collect();
-        let width = |place: usize| {
-            let cells = rows.iter().filter_map(|row| row.get(place)).chain(heads.get(place));
+        let headings: Vec<String> = self.columns.iter().map(|name| heading(name)).collect();
+        let width = |position: usize| {
+            let cells = rows.iter().filter_map(|row| row.get(position)).chain(headings.get(position));
             cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
         };
-        let widths: Vec<usize> = (0..heads.len()).map(width).collect();
-        let is_words = |place: usize| {
+        let widths: Vec<usize> = (0..headings.len()).map(width).collect();
+        let is_text = |position: usize| {
             self.rows
                 .first()
-                .and_then(|row| row.get(place))
+                .and_then(|row| row.get(position))
                 .is_some_and(|value| matches!(value, Value::Text(_) | Value::Labelled(..) | Value::Time(_)))
         };
         let mut text = String::new();
-        for row in std::iter::once(&heads).chain(&rows) {
+        for row in std::iter::once(&headings).chain(&rows) {
             let mut line = String::new();
-            for (place, (cell, width)) in row.iter().zip(&widths).enumerate() {
+            for (position, (cell, width)) in row.iter().zip(&widths).enumerate() {
                 // Writing to a string does not fail.
-                let _ = if is_words(place) {
+                let _ = if is_text(position) {
                     write!(line, "{cell:<width$}  ")
                 } else {
                     write!(line, "{cell:>width$}  ")
@@ -379,21 +338,23 @@ impl Sheet {
         self.rows.drain(rows.min(self.rows.len())..).count()
     }
 
-    pub fn csv_head(&self) -> String {
+    pub fn csv_header(&self) -> String {
         format!("at_ms,{}\n", self.columns.join(","))
     }
 
     /// Formats the rows as CSV, each prefixed with the Unix time `at_ms`.
     pub fn csv(&self, at_ms: u64) -> String {
-        let line = |row: &Vec<Value>| {
-            let cells: Vec<String> = row.iter().map(Value::machine).collect();
-            format!("{at_ms},{}\n", cells.join(","))
-        };
-        self.rows.iter().map(line).collect()
+        let mut writer = csv::WriterBuilder::new().flexible(true).from_writer(Vec::new());
+        for row in &self.rows {
+            // Writing to memory does not fail.
+            let _ =
+                writer.write_record([at_ms.to_string()].into_iter().chain(row.iter().map(Value::machine)));
+        }
+        String::from_utf8_lossy(&writer.into_inner().unwrap_or_default()).into_owned()
     }
 }
 
-/// A name of a column as people read it: `write_p99_us` is `W P99`.
+/// The heading of a column: `write_p99_us` is `W P99`.
 fn heading(name: &str) -> String {
     let name = name.replace("_per_s", "/s").replace("read_p", "r_p").replace("write_p", "w_p");
     let name = name.trim_end_matches("_us").trim_end_matches("_ms").trim_end_matches("_bytes");
@@ -408,16 +369,16 @@ mod tests {
         Sheet {
             columns: vec!["node", "write_p99_us", "get_per_s"],
             rows: vec![
-                vec![words("a,\"b\""), Value::Us(Some(2_500)), Value::Rate(None)],
-                vec![words("node-2"), Value::Us(None), Value::Rate(Some(1_500.0))],
+                vec![text_cell("a,\"b\""), Value::Us(Some(2_500)), Value::Rate(None)],
+                vec![text_cell("node-2"), Value::Us(None), Value::Rate(Some(1_500.0))],
             ],
         }
     }
 
     #[test]
-    fn people_get_a_table_and_programs_base_units() {
+    fn formats_table_and_csv() {
         assert_eq!(sheet().table(), "NODE    W P99  GET/S\na,\"b\"     2.5    ...\nnode-2    ...   1.5k\n");
-        assert_eq!(sheet().csv_head(), "at_ms,node,write_p99_us,get_per_s\n");
+        assert_eq!(sheet().csv_header(), "at_ms,node,write_p99_us,get_per_s\n");
         assert_eq!(sheet().csv(7), "7,\"a,\"\"b\"\"\",2500,\n7,node-2,,1500\n");
     }
 }

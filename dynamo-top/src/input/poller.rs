@@ -1,29 +1,20 @@
-//! Polls all nodes concurrently, so an unresponsive node does not delay the others. At most one request per
-//! node and topic is in flight.
-//!
-//! Telemetry is read by cursor: the latest samples first, to fill the screen quickly, then older history two
-//! pages at a time. [`schedule`] and [`queries`] list the polling intervals.
+//! Runs the client's poller against a live cluster, timestamps its answers, and scans for the largest keys on
+//! request.
 
 pub mod largest;
-pub mod queries;
-pub mod schedule;
 pub mod wall_clock;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::observe::{self, Answer, Collector, Focus};
 use dynamo_client::{ClientError, Observer, Profile, Settings};
-use shared::error::Failure;
 use shared::wire::Plane;
-use shared::wire::control::{Query, Report};
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::Report;
 use tokio::task::JoinSet;
 
 pub use largest::{Scan, Scope};
-pub use queries::QuerySchedule;
-pub use schedule::{PollTargets, Schedule, Topic};
 pub use wall_clock::WallClock;
 
 /// A node that takes longer to respond counts as unresponsive.
@@ -35,37 +26,35 @@ pub struct Response {
     /// The Unix time of arrival.
     pub at_ms: u64,
     pub from: SocketAddr,
-    /// The response to a [`Look`]; `None` if only reports or a scan were requested.
-    pub answer: Option<Result<Seen, String>>,
-    /// The responses to queries; nodes before release 0.3 send none.
-    pub reports: Vec<Report>,
+    pub answer: Answer,
     /// The result of a scan for the largest keys.
     pub scan: Option<Scan>,
 }
 
 impl Response {
-    /// A response without reports.
-    pub fn new(at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) -> Self {
-        Self { answer: Some(answer), ..Self::of_reports(at_ms, from, Vec::new()) }
+    pub fn new(at_ms: u64, from: SocketAddr, answer: Answer) -> Self {
+        Self { at_ms, from, answer, scan: None }
     }
 
-    /// A response with only reports.
-    pub fn of_reports(at_ms: u64, from: SocketAddr, reports: Vec<Report>) -> Self {
-        Self { at_ms, from, answer: None, reports, scan: None }
+    pub fn reports(&self) -> &[Report] {
+        self.answer.as_deref().unwrap_or_default()
     }
 }
 
-type Completed = (SocketAddr, Topic, Result<Seen, ClientError>, Vec<Report>);
+/// What decides the next requests.
+#[derive(Debug)]
+pub struct PollTargets<'a> {
+    pub collector: &'a Collector,
+    pub focus: Focus,
+    /// What to scan, while the largest keys are open.
+    pub largest_keys: Option<Scope>,
+}
 
 /// Polls a live cluster.
 #[derive(Debug)]
 pub struct Poller {
-    observer: Observer,
+    pub(super) nodes: observe::Poller,
     wall: WallClock,
-    schedule: Schedule,
-    asked: JoinSet<Completed>,
-    queries: QuerySchedule,
-    queried: JoinSet<(SocketAddr, Vec<Query>, Vec<Report>)>,
     scope: Option<Scope>,
     scan: JoinSet<(SocketAddr, Scan)>,
 }
@@ -77,24 +66,15 @@ impl Poller {
         let mut settings = Settings::default();
         // Detect a restarted node within a second or two.
         settings.link.back_off_max = Duration::from_secs(1);
-        let met = Acquaintances::of(credentials.identity().cluster);
+        let peer_cache = Acquaintances::of(credentials.identity().cluster);
         let observer =
-            Observer::connect_with(&met.behind(&profile.addresses), &credentials, &settings).await?;
+            Observer::connect_with(&peer_cache.behind(&profile.addresses), &credentials, &settings).await?;
         Ok(Self {
-            observer: observer.with_timeout(REQUEST_TIMEOUT),
-            wall: WallClock::new(WallClock::machine_ms()),
-            schedule: Schedule::default(),
-            asked: JoinSet::new(),
-            queries: QuerySchedule::default(),
-            queried: JoinSet::new(),
+            nodes: observe::Poller::new(observer.with_timeout(REQUEST_TIMEOUT)),
+            wall: WallClock::new(WallClock::system_ms()),
             scope: None,
             scan: JoinSet::new(),
         })
-    }
-
-    /// The seed addresses.
-    pub fn addresses(&self) -> &[SocketAddr] {
-        self.observer.addresses()
     }
 
     /// Monotonic Unix time.
@@ -103,35 +83,20 @@ impl Poller {
     }
 
     /// Sends the requests that are due.
-    pub fn ask(&mut self, wanted: &PollTargets) {
-        self.wall.follow(WallClock::machine_ms());
-        let due = self.schedule.due(self.now_ms(), wanted);
-        due.into_iter().for_each(|(address, topic, look)| self.spawn(address, topic, look));
-        self.query(wanted);
+    pub fn send_due(&mut self, targets: &PollTargets<'_>) {
+        self.wall.catch_up(WallClock::system_ms());
+        self.nodes.poll(self.now_ms(), targets.collector);
+        self.poll_details(targets);
     }
 
-    /// Sends the queries that are due, and starts or cancels the scan for the largest keys.
-    pub fn query(&mut self, wanted: &PollTargets) {
-        for (address, queries) in self.queries.due(self.now_ms(), wanted) {
-            let observer = self.observer.clone();
-            self.queried.spawn(async move {
-                let mut reports = Vec::new();
-                for query in &queries {
-                    match observer.query(address, query).await {
-                        Ok(report) => reports.push(report),
-                        Err(error) if error.failure().is_some() => {}
-                        // The node is silent or too old, so the other queries would fail too.
-                        Err(_) => break,
-                    }
-                }
-                (address, queries, reports)
-            });
-        }
-        if wanted.largest_keys != self.scope {
+    /// Sends the requests for details that are due, and starts or cancels the scan for the largest keys.
+    pub fn poll_details(&mut self, targets: &PollTargets<'_>) {
+        self.nodes.poll_details(self.now_ms(), targets.collector, targets.focus);
+        if targets.largest_keys != self.scope {
             // Dropping the set aborts its task.
             (self.scope, self.scan) = (None, JoinSet::new());
-            if let (Some(scope), Some(&from)) = (wanted.largest_keys, wanted.up.first()) {
-                let (observer, up) = (self.observer.clone(), wanted.up.clone());
+            let (observer, up) = (self.nodes.observer.clone(), targets.collector.up(self.now_ms()));
+            if let (Some(scope), Some(&from)) = (targets.largest_keys, up.first()) {
                 self.scan.spawn(async move {
                     (from, Scan { scope, keys: largest::scan(observer, up, scope).await })
                 });
@@ -140,86 +105,25 @@ impl Poller {
         }
     }
 
-    /// Whether a query or a scan is in flight.
-    pub fn is_querying(&self) -> bool {
-        !self.queried.is_empty() || !self.scan.is_empty()
-    }
-
-    /// The nodes whose latest samples or status are pending.
-    pub fn pending(&self) -> Vec<SocketAddr> {
-        let pending: BTreeSet<_> = [Topic::Seconds, Topic::Status]
-            .into_iter()
-            .flat_map(|topic| self.schedule.pending(topic))
-            .collect();
-        pending.into_iter().collect()
-    }
-
-    /// Whether a request for history is in flight.
-    pub fn is_backfilling(&self) -> bool {
-        self.schedule.is_backfilling()
+    /// Whether a request for details or a scan is in flight.
+    pub fn awaits_details(&self) -> bool {
+        self.nodes.awaits_details() || !self.scan.is_empty()
     }
 
     /// The next response, or `None` if no request is in flight. Cancel safe.
     pub async fn next(&mut self) -> Option<Response> {
-        loop {
-            let completed = tokio::select! {
-                Some(completed) = self.asked.join_next() => completed,
-                Some(Ok((from, queries, reports))) = self.queried.join_next() => {
-                    self.queries.answered(from, &queries, &reports);
-                    return Some(Response::of_reports(self.now_ms(), from, reports));
-                }
-                Some(Ok((from, scan))) = self.scan.join_next() => {
-                    let response = Response::of_reports(self.now_ms(), from, Vec::new());
-                    return Some(Response { scan: Some(scan), ..response });
-                }
-                else => return None,
-            };
-            let Ok((from, topic, answer, reports)) = completed else {
-                // A task failed without identifying its request, so allow all requests to be resent.
-                self.schedule.clear_in_flight();
-                continue;
-            };
-            let more = self.schedule.answered(from, topic, answer.as_ref().ok());
-            if let Some((topic, look)) = more {
-                self.spawn(from, topic, look);
-            }
-            let answer = match answer {
-                Ok(seen) => Ok(seen),
-                // Only the most frequent request determines whether a node is reachable.
-                Err(error) if topic == Topic::Seconds => {
-                    Err(error.cause().unwrap_or_else(|| error.to_string()))
-                }
-                Err(_) => continue,
-            };
-            return Some(Response { reports, ..Response::new(self.now_ms(), from, answer) });
-        }
+        let (from, answer, scan) = tokio::select! {
+            Some((from, answer)) = self.nodes.next() => (from, answer, None),
+            Some(Ok((from, scan))) = self.scan.join_next() => (from, Ok(Vec::new()), Some(scan)),
+            else => return None,
+        };
+        Some(Response { at_ms: self.now_ms(), from, answer, scan })
     }
 
     /// Closes the connections.
     pub async fn close(&mut self) {
-        self.asked.abort_all();
-        self.queried.abort_all();
+        self.nodes.abort();
         self.scan.abort_all();
-        self.observer.close(Duration::from_millis(200)).await;
-    }
-
-    fn spawn(&mut self, address: SocketAddr, topic: Topic, look: Look) {
-        let observer = self.observer.clone();
-        self.asked.spawn(async move {
-            let answer = match observer.ask(address, look).await {
-                // A node that is waiting to join has no status, only an identity.
-                Err(error)
-                    if topic == Topic::Status && matches!(error.failure(), Some(Failure::Waiting { .. })) =>
-                {
-                    observer.ask(address, Look::Whoami).await
-                }
-                answer => answer,
-            };
-            let mut reports = Vec::new();
-            if matches!(answer, Ok(Seen::Status(_))) {
-                reports.extend(observer.query(address, &Query::Background).await);
-            }
-            (address, topic, answer, reports)
-        });
+        self.nodes.observer.close(Duration::from_millis(200)).await;
     }
 }

@@ -32,6 +32,16 @@ pub struct RecordError {
     pub source: io::Error,
 }
 
+/// Applies `step` to the recorder, if there is one. An error ends the recording, and is returned as a notice.
+pub fn attempt(
+    recorder: &mut Option<Recorder>,
+    step: impl FnOnce(&mut Recorder) -> Result<(), RecordError>,
+) -> Option<String> {
+    let error = step(recorder.as_mut()?).err()?;
+    *recorder = None;
+    Some(error.to_string())
+}
+
 impl Recorder {
     /// Creates the file and writes the header. Fails if the file exists.
     pub fn create(path: &Path, header: &Header) -> Result<Self, RecordError> {

@@ -1,24 +1,24 @@
 //! The recording format: JSON lines, with a header followed by one line per response in arrival order.
 //!
 //! ```json
-//! {"format":"dynamo-recording","version":1,"wire":"dynamo-look/2","profile":"prod","began_ms":1795392000000,"addresses":["10.0.0.1:7401"]}
-//! {"at_ms":1795392000042,"from":"10.0.0.1:7401","seen":"AwEB..."}
+//! {"format":"dynamo-recording","version":1,"wire":"dynamo-look/4","profile":"prod","began_ms":1795392000000,"addresses":["10.0.0.1:7401"]}
+//! {"at_ms":1795392000042,"from":"10.0.0.1:7401","reports":"ARcB..."}
 //! {"at_ms":1795392000950,"from":"10.0.0.2:7401","silent":"no response within 2s"}
 //! ```
 //!
 //! | field | meaning |
 //! |---|---|
 //! | `format`, `version` | as shown; readers reject other values and ignore unknown fields |
-//! | `wire` | the protocol and version that encode `seen` |
+//! | `wire` | the protocol and version that encode the responses |
 //! | `profile` | the profile used for recording |
 //! | `addresses` | the nodes polled initially |
 //! | `host`, `authority` | the recording host and its CA directory; optional |
 //! | `began_ms`, `at_ms` | Unix milliseconds on the recording host; never decreasing |
 //! | `from` | the node's address |
-//! | `seen` | the response ([`Seen`]) in wire encoding, as base64 |
-//! | `reports` | [`Report`](shared::wire::control::Report)s, encoded likewise; optional, and valid without `seen` |
+//! | `reports` | [`Report`](shared::wire::control::Report)s in wire encoding, as base64 |
 //! | `scan` | a [`Scan`](super::poller::Scan) for the largest keys, encoded likewise; optional |
-//! | `silent` | replaces `seen` if the request failed: the error text |
+//! | `silent` | replaces `reports` if the request failed: the error text |
+//! | `seen` | only from releases 0.1 to 0.3: one response in their encoding, which precedes any `reports` |
 //!
 //! A truncated recording is valid up to its last complete line.
 
@@ -28,12 +28,11 @@ use std::net::SocketAddr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use dynamo_client::findings::Viewpoint;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use shared::wire::look::Seen;
 use shared::wire::protocol::{Protocol, decode_from};
-use shared::wire::{self, Plane};
+use shared::wire::{self, NotAMessage, Plane};
 
+use crate::compat::decode_seen;
 use crate::input::poller::Response;
 
 /// The value of the header's `format` field.
@@ -50,7 +49,7 @@ pub enum ParseError {
     Malformed(String),
     /// An unsupported format, version or protocol.
     #[error("unsupported format {found}; expected {FORMAT} version {VERSION} with {wire} or older", wire = wire_name())]
-    Other {
+    Unsupported {
         /// The format that the header declares.
         found: String,
     },
@@ -76,17 +75,17 @@ pub struct Header {
     pub authority: Option<String>,
 }
 
+/// The borrowed fields are empty if absent.
 #[derive(Debug, Serialize, Deserialize)]
 struct Line<'a> {
     at_ms: u64,
     from: SocketAddr,
-    /// Empty if absent.
     #[serde(borrow, skip_serializing_if = "str::is_empty", default)]
     seen: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none", default)]
     silent: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none", default)]
-    reports: Option<String>,
+    #[serde(borrow, skip_serializing_if = "str::is_empty", default)]
+    reports: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none", default)]
     scan: Option<String>,
 }
@@ -125,7 +124,7 @@ impl Header {
         let header: Self = serde_json::from_str(line).map_err(malformed)?;
         if header.format != FORMAT || header.version != VERSION || header.protocol().is_none() {
             let found = format!("{} version {} with {}", header.format, header.version, header.wire);
-            return Err(ParseError::Other { found });
+            return Err(ParseError::Unsupported { found });
         }
         Ok(header)
     }
@@ -139,38 +138,31 @@ impl Header {
 
 /// Serializes a response, without a trailing newline.
 pub fn write(response: &Response) -> String {
-    let (seen, silent) = match &response.answer {
-        Some(Ok(seen)) => (STANDARD.encode(wire::encode(seen)), None),
-        Some(Err(trouble)) => (String::new(), Some(trouble.clone())),
-        None => (String::new(), None),
-    };
-    let reports = (!response.reports.is_empty() || response.answer.is_none())
-        .then(|| STANDARD.encode(wire::encode(&response.reports)));
-    let scan = response.scan.as_ref().map(|scan| STANDARD.encode(wire::encode(scan)));
-    json(&Line { at_ms: response.at_ms, from: response.from, seen: seen.into(), silent, reports, scan })
+    let Response { at_ms, from, answer, scan } = response;
+    let reports = answer.as_ref().map(|reports| STANDARD.encode(wire::encode(reports)).into());
+    let (silent, reports) = (answer.as_ref().err().cloned(), reports.unwrap_or_default());
+    let scan = scan.as_ref().map(|scan| STANDARD.encode(wire::encode(scan)));
+    json(&Line { at_ms: *at_ms, from: *from, seen: "".into(), silent, reports, scan })
 }
 
 /// Parses a response line encoded with `protocol`.
 pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
     let line: Line<'_> = serde_json::from_str(line).map_err(malformed)?;
-    let answer = match (&*line.seen, line.silent) {
-        ("", Some(silent)) => Some(Err(silent)),
-        ("", None) if line.reports.is_some() => None,
-        (seen, None) if !seen.is_empty() => Some(Ok(decode::<Seen>(protocol, "answer", seen)?)),
-        _ => return Err(ParseError::Malformed("expected exactly one of `seen` and `silent`".to_owned())),
-    };
-    let reports =
-        line.reports.map(|text| decode(protocol, "reports", &text)).transpose()?.unwrap_or_default();
-    let scan = line.scan.map(|text| decode(protocol, "scan", &text)).transpose()?;
-    Ok(Response { at_ms: line.at_ms, from: line.from, answer, reports, scan })
+    if line.silent.is_some() != (line.seen.is_empty() && line.reports.is_empty()) {
+        return Err(malformed("expected exactly one of `reports` and `silent`"));
+    }
+    let mut reports = Vec::from_iter(decode(&line.seen, |bytes| decode_seen(protocol, bytes))?);
+    reports.append(
+        &mut decode(&line.reports, |bytes| decode_from(protocol, "reports", bytes))?.unwrap_or_default(),
+    );
+    let scan = decode(&line.scan.unwrap_or_default(), |bytes| decode_from(protocol, "scan", bytes))?;
+    Ok(Response { at_ms: line.at_ms, from: line.from, answer: line.silent.map_or(Ok(reports), Err), scan })
 }
 
-fn decode<T: DeserializeOwned>(
-    protocol: Protocol,
-    what: &'static str,
-    base64: &str,
-) -> Result<T, ParseError> {
-    decode_from(protocol, what, &STANDARD.decode(base64).map_err(malformed)?).map_err(malformed)
+/// `None` if the field is empty.
+fn decode<T>(base64: &str, read: impl Fn(&[u8]) -> Result<T, NotAMessage>) -> Result<Option<T>, ParseError> {
+    let bytes = STANDARD.decode(base64).map_err(malformed)?;
+    (!bytes.is_empty()).then(|| read(&bytes).map_err(malformed)).transpose()
 }
 
 fn wire_name() -> String {
@@ -190,6 +182,8 @@ fn json(line: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use shared::wire::control::Report;
+
     use super::*;
 
     fn from() -> SocketAddr {
@@ -197,24 +191,24 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn header_and_responses_round_trip() {
         let header = Header::new("prod".into(), 7, vec![from()]);
         assert_eq!(Header::read(&header.write()), Ok(header));
-        for answer in [Ok(Seen::Transfers(Vec::new())), Err("no answer".to_owned())] {
+        for answer in [Ok(vec![Report::Transfers(Vec::new())]), Err("no answer".to_owned())] {
             let response = Response::new(9, from(), answer);
             assert_eq!(read(Protocol::NEWEST, &write(&response)), Ok(response));
         }
     }
 
     #[test]
-    fn another_version_is_named_and_nonsense_is_refused() {
+    fn rejects_unknown_versions_and_malformed_lines() {
         let other =
             Header::new("prod".into(), 7, vec![from()]).write().replace("\"version\":1", "\"version\":2");
         let error = Header::read(&other).unwrap_err();
         assert!(error.to_string().contains("dynamo-recording version 2"), "{error}");
-        for wrong in ["", "{}", "{\"at_ms\":1,\"from\":\"127.0.0.1:1\"}"] {
-            assert!(read(Protocol::NEWEST, wrong).is_err(), "{wrong}");
-            assert!(Header::read(wrong).is_err(), "{wrong}");
+        for invalid in ["", "{}", "{\"at_ms\":1,\"from\":\"127.0.0.1:1\"}"] {
+            assert!(read(Protocol::NEWEST, invalid).is_err(), "{invalid}");
+            assert!(Header::read(invalid).is_err(), "{invalid}");
         }
         let bad = "{\"at_ms\":1,\"from\":\"127.0.0.1:1\",\"seen\":\"AA==\",\"silent\":\"x\"}";
         assert!(read(Protocol::NEWEST, bad).is_err());
@@ -222,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recording_of_the_first_release_is_read_in_its_protocol() {
+    fn header_selects_the_protocol() {
         let header = Header::new("prod".into(), 7, vec![from()])
             .write()
             .replace(&format!("look/{}", Protocol::NEWEST), "look/1");
@@ -233,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_that_are_new_are_passed_over() {
+    fn ignores_unknown_fields() {
         assert!(
             read(Protocol::NEWEST, "{\"at_ms\":1,\"from\":\"127.0.0.1:1\",\"silent\":\"x\",\"zone\":7}")
                 .is_ok()
@@ -244,8 +238,8 @@ mod tests {
         #![proptest_config(seeded())]
 
         #[test]
-        fn whatever_a_line_says_it_is_an_answer_or_none(at in 0_usize..400, with: char, text: String) {
-            let response = Response::new(9, from(), Ok(Seen::Transfers(Vec::new())));
+        fn parsing_never_panics(at in 0_usize..400, with: char, text: String) {
+            let response = Response::new(9, from(), Ok(vec![Report::Transfers(Vec::new())]));
             for line in [write(&response), Header::new("prod".into(), 7, vec![from()]).write()] {
                 let mut changed: Vec<char> = line.chars().collect();
                 let at = at % changed.len();

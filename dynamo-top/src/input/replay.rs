@@ -22,10 +22,7 @@ const READ_BYTES: usize = 64 * 1024;
 pub enum ReplayError {
     /// An I/O error.
     #[error("cannot read the recording {}: {source}", .path.display())]
-    File {
-        path: PathBuf,
-        source: io::Error,
-    },
+    File { path: PathBuf, source: io::Error },
     /// The file is not a recording, or has an invalid line. Earlier lines are still replayed.
     #[error("the recording {} is corrupt or truncated at line {line}: {source}", .path.display())]
     Corrupt {
@@ -46,7 +43,7 @@ pub struct Replay {
     text: String,
     line: u64,
     next: Option<Response>,
-    broken: Option<ReplayError>,
+    failure: Option<ReplayError>,
 }
 
 impl std::fmt::Debug for Replay {
@@ -58,7 +55,7 @@ impl std::fmt::Debug for Replay {
 impl Replay {
     /// Opens a file and reads its header and first response.
     pub fn open(path: &Path) -> Result<Self, ReplayError> {
-        let text = unpacked(path).and_then(TextReader::new);
+        let text = open_decompressed(path).and_then(TextReader::new);
         let text = text.map_err(|source| ReplayError::File { path: path.to_owned(), source })?;
         Self::read(path, BufReader::with_capacity(READ_BYTES, text))
     }
@@ -73,7 +70,7 @@ impl Replay {
             text: String::new(),
             line: 0,
             next: None,
-            broken: None,
+            failure: None,
         };
         replay.next_line()?;
         replay.header = Header::read(&replay.text).map_err(|source| replay.corrupt(source))?;
@@ -102,8 +99,8 @@ impl Replay {
     }
 
     /// The error that ended the replay early, if any.
-    pub fn broken(&self) -> Option<&ReplayError> {
-        self.broken.as_ref()
+    pub fn failure(&self) -> Option<&ReplayError> {
+        self.failure.as_ref()
     }
 
     fn advance(&mut self) {
@@ -111,13 +108,13 @@ impl Replay {
             Ok(true) => match recording::read(self.protocol, &self.text) {
                 Ok(response) => Some(response),
                 Err(source) => {
-                    self.broken = Some(self.corrupt(source));
+                    self.failure = Some(self.corrupt(source));
                     None
                 }
             },
             Ok(false) => None,
             Err(error) => {
-                self.broken = Some(error);
+                self.failure = Some(error);
                 None
             }
         };
@@ -126,9 +123,9 @@ impl Replay {
     /// Reads the next line, returning false at the end. Skips blank lines, which editors may append.
     fn next_line(&mut self) -> Result<bool, ReplayError> {
         loop {
-            let is_there = self.next_text()?;
-            if !is_there || !self.text.trim().is_empty() {
-                return Ok(is_there);
+            let has_line = self.next_text()?;
+            if !has_line || !self.text.trim().is_empty() {
+                return Ok(has_line);
             }
         }
     }
@@ -150,7 +147,7 @@ impl Replay {
 }
 
 /// Opens a file, decompressing it if it is gzipped.
-fn unpacked(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+fn open_decompressed(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     let mut file = BufReader::new(File::open(path)?);
     let is_gzip = file.fill_buf()?.starts_with(&[0x1f, 0x8b]);
     Ok(if is_gzip { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
@@ -179,18 +176,18 @@ mod tests {
     }
 
     #[test]
-    fn it_plays_as_far_as_time_has_come() {
+    fn yields_responses_up_to_a_time() {
         let mut replay = open(text(5)).unwrap();
         assert_eq!(replay.header().profile, "prod");
         assert_eq!(replay.take_until(0), None);
         assert_eq!(replay.take_until(2).map(|response| response.at_ms), Some(1));
         assert_eq!(replay.next_ms(), Some(2));
         assert_eq!(played(&mut replay), [2, 3, 4, 5]);
-        assert!(replay.broken().is_none());
+        assert!(replay.failure().is_none());
     }
 
     #[test]
-    fn a_compressed_one_plays_all_that_was_flushed_though_it_was_never_closed() {
+    fn unclosed_gzip_replays_flushed_data() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("some.jsonl.gz");
         let mut plain = open(text(500)).unwrap();
@@ -201,22 +198,22 @@ mod tests {
         assert_eq!(played(&mut Replay::open(&path).unwrap()).len(), 500);
         drop(recorder);
         let mut replay = Replay::open(&path).unwrap();
-        assert_eq!((played(&mut replay).len(), replay.broken().is_none()), (500, true));
+        assert_eq!((played(&mut replay).len(), replay.failure().is_none()), (500, true));
         assert!(std::fs::read(&path).unwrap().len() < text(500).len() / 3);
     }
 
     #[test]
-    fn an_editor_that_has_touched_it_changes_nothing() {
+    fn accepts_bom_crlf_and_blank_lines() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("some.jsonl");
         std::fs::write(&path, ["\u{feff}", &text(3).replace('\n', "\r\n"), "\r\n\n"].concat()).unwrap();
         let mut replay = Replay::open(&path).unwrap();
         assert_eq!(played(&mut replay), [1, 2, 3]);
-        assert!(replay.broken().is_none(), "{:?}", replay.broken());
+        assert!(replay.failure().is_none(), "{:?}", replay.failure());
     }
 
     #[test]
-    fn one_that_is_cut_off_anywhere_plays_what_it_has_and_says_where_it_ends() {
+    fn truncated_recording_replays_complete_lines() {
         let whole = text(3);
         let header = whole.find('\n').unwrap() + 1;
         for length in header..whole.len() {
@@ -225,12 +222,12 @@ mod tests {
             let is_whole_line = whole[..length].ends_with('\n') || whole[length..].starts_with('\n');
             let count = count + u64::from(whole[length..].starts_with('\n'));
             assert_eq!(played(&mut replay), (1..=count).collect::<Vec<_>>(), "{length} bytes");
-            assert_eq!(replay.broken().is_none(), is_whole_line, "{length} bytes");
-            if let Some(broken) = replay.broken() {
-                let said = broken.to_string();
+            assert_eq!(replay.failure().is_none(), is_whole_line, "{length} bytes");
+            if let Some(failure) = replay.failure() {
+                let message = failure.to_string();
                 assert!(
-                    said.contains("some.jsonl") && said.contains(&format!("line {}", count + 2)),
-                    "{said}"
+                    message.contains("some.jsonl") && message.contains(&format!("line {}", count + 2)),
+                    "{message}"
                 );
             }
         }

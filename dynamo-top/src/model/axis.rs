@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::state::cluster::ClusterState;
-use crate::state::event_log::{Entry, MarkerKind};
+use crate::state::event_log::{Entry, EntryKind};
 
 /// A time range divided into equal columns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -29,7 +29,7 @@ pub struct Marker {
     pub column: usize,
     /// Unix time.
     pub at_ms: u64,
-    pub kind: MarkerKind,
+    pub kind: EntryKind,
     pub text: String,
 }
 
@@ -68,7 +68,7 @@ pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
         Some(Marker {
             column: axis.column_of(entry.at_ms)?,
             at_ms: entry.at_ms,
-            kind: entry.kind.marker()?,
+            kind: entry.kind.letter().and(Some(entry.kind))?,
             text: describe(state, entry),
         })
     };
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_moment_lies_in_one_column_or_outside() {
+    fn maps_times_to_columns() {
         let axis = Axis::ending(100_000, 1_000, 60);
         assert_eq!((axis.from_ms, axis.to_ms), (40_000, 100_000));
         assert_eq!(axis.column_of(40_000), Some(0));
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_before_everything_that_is_known_is_told_from_gaps() {
+    fn counts_columns_before_history() {
         let unknown = |first_ms| {
             let mut axis = Axis::ending(100_000, 1_000, 60);
             axis.begin_at(first_ms);

@@ -94,7 +94,7 @@ impl LargestKeys {
     pub fn of(scene: &Scene<'_>) -> Self {
         let (state, scope) = (&scene.app.state, scene.app.ui.scope);
         let name = |id: BucketId| {
-            let bucket = state.map.as_ref().and_then(|map| map.buckets.get(&id));
+            let bucket = state.latest.map.as_ref().and_then(|map| map.buckets.get(&id));
             bucket.map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())
         };
         let row = |size: &KeySize| KeyRow {

@@ -60,7 +60,7 @@ pub struct ErrorCount {
 impl Clients {
     /// `None` if no node had reported any.
     pub fn of(scene: &Scene<'_>) -> Option<Self> {
-        let (at_ms, summary) = scene.app.state.reports.clients(scene.reported_ms);
+        let (at_ms, summary) = scene.app.state.reports.clients.at(scene.reported_ms, &scene.app.state.latest);
         let rows = summary.clients.iter().map(|client| row(client, &summary.errors)).collect();
         (summary.nodes > 0).then_some(Self { at_ms, nodes: summary.nodes, rows, omitted: summary.omitted })
     }

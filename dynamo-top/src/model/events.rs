@@ -5,8 +5,6 @@ use serde::Serialize;
 use crate::model::scene::Scene;
 use crate::state::cluster::ClusterState;
 use crate::state::event_log::{Entry, EntryKind};
-use crate::text::variant_name;
-
 const SHOWN_MAX: usize = 300;
 
 /// A row of the events pane.
@@ -15,7 +13,7 @@ pub struct EventRow {
     /// Unix time.
     pub at_ms: u64,
     /// `down`, `up`, `start`, `plan`, `commit`, `done`, `ring`, `audit`, `refused`.
-    pub kind: String,
+    pub kind: EntryKind,
     /// The node that reported the event or is its subject.
     pub node: Option<String>,
     pub text: String,
@@ -28,7 +26,7 @@ pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
     entries
         .map(|entry| EventRow {
             at_ms: entry.at_ms,
-            kind: variant_name(&entry.kind),
+            kind: entry.kind,
             node: entry.node.map(|node| scene.name(node)),
             text: text(&scene.app.state, entry),
         })

@@ -9,7 +9,7 @@ use crate::model::scene::Scene;
 
 /// A diagnosed problem or notice, prepared for display.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Finding {
+pub struct FindingRow {
     pub severity: Severity,
     /// The stable code that `dynamo-ctl explain` accepts.
     pub code: &'static str,
@@ -36,7 +36,7 @@ pub struct Finding {
     pub until_ms: Option<u64>,
 }
 
-impl Finding {
+impl FindingRow {
     fn new(finding: &Diagnosis, ctl: &str) -> Self {
         let commands = finding.commands();
         let from_here = |step: &Step| match (step.host(), step.line(ctl)) {
@@ -67,14 +67,14 @@ impl Finding {
 }
 
 /// Returns the findings, and whether checks ran for the displayed time.
-pub fn of(scene: &Scene<'_>) -> (Vec<Finding>, bool) {
+pub fn of(scene: &Scene<'_>) -> (Vec<FindingRow>, bool) {
     let app = scene.app;
-    let verdict = scene.verdict();
+    let diagnoses = scene.diagnoses();
     let notices: Vec<_> = app
         .notices
         .iter()
         .map(|notice| Diagnosis::new(Severity::Note, Check::Notice, notice, "explain notice"))
         .collect();
-    let all = verdict.unwrap_or_default().iter().chain(&notices);
-    (all.map(|finding| Finding::new(finding, &app.settings.ctl)).collect(), verdict.is_some())
+    let all = diagnoses.unwrap_or_default().iter().chain(&notices);
+    (all.map(|finding| FindingRow::new(finding, &app.settings.ctl)).collect(), diagnoses.is_some())
 }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use shared::wire::operation::OperationState;
-use shared::wire::telemetry::Sample;
+use shared::wire::telemetry::StateSample;
 
 use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};
@@ -59,13 +59,11 @@ pub struct Headline {
 
 impl Headline {
     pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Self {
-        let map = scene.app.state.map.as_ref();
-        let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
+        let map = scene.app.state.latest.map.as_ref();
+        let newest = |version: fn(&StateSample) -> u64| scene.states().map(version).max();
         let count = |wanted| nodes.rows.iter().filter(|row| row.freshness == Some(wanted)).count();
-        let sum = |of: fn(&Sample) -> u64| {
-            let rates: Vec<f64> = scene.live().map(|sample| per_second(of(sample), sample.seconds)).collect();
-            (!rates.is_empty()).then(|| rates.iter().sum())
-        };
+        let failed = scene
+            .rate(|sample| sample.gets.count() - sample.gets.done + (sample.puts.count() - sample.puts.done));
         // Fall back to the last cluster view if there are no samples for this time.
         let viewed = scene.cluster.as_ref();
         let mut operations = viewed.iter().flat_map(|view| &view.operations);
@@ -81,15 +79,10 @@ impl Headline {
             age_ms: scene.moment.ages_ms.values().copied().min(),
             at_ms: scene.at_ms,
             delay_s: scene.app.settings.delay.as_secs_f64(),
-            state_version: states()
-                .map(|state| state.state_version)
-                .max()
+            state_version: newest(|state| state.state_version)
                 .or(metadata)
                 .or(viewed.map(|view| view.version)),
-            ring_version: states()
-                .map(|state| state.ring_version)
-                .max()
-                .or(viewed.map(|view| view.ring_version)),
+            ring_version: newest(|state| state.ring_version).or(viewed.map(|view| view.ring_version)),
             quorum: map.map(|map| [map.quorum.n(), map.quorum.r(), map.quorum.w()]),
             n_target: running.and_then(|operation| Some(scene.replicas_change(operation.id)?.to)),
             partitions: map.map(|map| map.partitions.count()),
@@ -97,12 +90,10 @@ impl Headline {
             up: count(Freshness::Live),
             stale: count(Freshness::Stale),
             down: count(Freshness::Down),
-            gets_per_s: sum(|sample| sample.gets.count()),
-            puts_per_s: sum(|sample| sample.puts.count()),
-            failures_per_s: sum(|sample| {
-                sample.gets.count() - sample.gets.done + (sample.puts.count() - sample.puts.done)
-            })
-            .map(|failed| failed + per_second(scene.rates.rejected.values().sum(), 1_000)),
+            gets_per_s: scene.rate(|sample| sample.gets.count()),
+            puts_per_s: scene.rate(|sample| sample.puts.count()),
+            failures_per_s: failed
+                .map(|failed| failed + per_second(scene.rates.rejected.values().sum(), 1_000)),
             baseline_ms: scene.app.baseline.as_ref().map(|baseline| baseline.end_ms),
             cost: scene.app.cost,
         }

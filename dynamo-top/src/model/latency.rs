@@ -8,13 +8,13 @@ use shared::id::NodeId;
 use shared::wire::telemetry::{Histogram, OperationSample};
 
 use crate::model::scene::{Scene, per_second};
-use crate::state::history::{Acks, Column, OpStats};
+use crate::state::history::{Acks, Column};
 use crate::state::scale::Scale;
 use crate::stats::digest::Digest;
 use crate::stats::op_kind::OpKind;
 
 /// A replica is a bottleneck if it completes more than this multiple of the average share of quorums.
-const DECIDES_TIMES: f64 = 2.0;
+const BOTTLENECK_FACTOR: f64 = 2.0;
 
 /// A higher objective does not stretch the heat map, which would squeeze the data into a few rows.
 const OBJECTIVE_IN_VIEW_US: f64 = 100_000.0;
@@ -83,20 +83,12 @@ pub struct Replica {
 
 impl Latency {
     pub fn of(scene: &Scene<'_>, kind: OpKind) -> Self {
-        let columns: Vec<Option<Digest>> = scene
-            .columns
-            .iter()
-            .map(|column| column.as_ref().map(|column| kind.flow(column).digest.clone()))
-            .collect();
+        let digest = |column: &Column<'_>| kind.pick(&column.slot.reads, &column.slot.writes).digest.clone();
+        let columns: Vec<_> = scene.columns.iter().map(|column| column.as_ref().map(digest)).collect();
         let all = Digest::sum(columns.iter().flatten());
         let mut now = Histogram::default();
-        let samples = || scene.live();
-        samples().for_each(|sample| now.absorb(&kind.operations(sample).latencies));
-        let rate = |count: fn(&OperationSample) -> u64| {
-            let rates: Vec<f64> =
-                samples().map(|sample| per_second(count(kind.operations(sample)), sample.seconds)).collect();
-            (!rates.is_empty()).then(|| rates.iter().sum())
-        };
+        scene.live().for_each(|sample| now.absorb(&kind.operations(sample).latencies));
+        let rate = |count: fn(&OperationSample) -> u64| scene.rate(|sample| count(kind.operations(sample)));
         let baseline = scene.app.baseline.as_ref().map(|baseline| baseline.percentiles_us(kind));
         let objective_us = scene.app.settings.objective_us;
         #[expect(clippy::cast_precision_loss, reason = "shares and times")]
@@ -130,10 +122,8 @@ impl Latency {
 }
 
 fn ranks(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Rank> {
-    let quorum = scene.app.state.map.as_ref().map(|map| match kind {
-        OpKind::Reads => usize::from(map.quorum.r()),
-        OpKind::Writes => usize::from(map.quorum.w()),
-    });
+    let quorum =
+        scene.app.state.latest.map.as_ref().map(|map| usize::from(kind.pick(map.quorum.r(), map.quorum.w())));
     let ranks = acks.ranks.iter().zip(1..).map(|(digest, rank)| Rank {
         rank,
         is_quorum: quorum == Some(rank),
@@ -147,8 +137,8 @@ fn ranks(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Rank> {
 fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
     // The response rate and the number of quorums completed.
     let mut by_node: BTreeMap<NodeId, (f64, u64)> = BTreeMap::new();
-    for (answered, seconds) in scene.moment.answered() {
-        for (replica, tallies) in answered.tallies() {
+    for (responses, seconds) in scene.moment.responses() {
+        for (replica, tallies) in responses.tallies() {
             by_node.entry(*replica).or_default().0 += per_second(kind.of(tallies).count, seconds);
         }
     }
@@ -163,9 +153,9 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
         .into_iter()
         .map(|(node, (answers_per_s, decided))| {
             let decides_share = share(decided, all);
-            let is_told = scene.is_whole() || decides_too_often(decides_share, nodes);
-            let times = is_told.then(|| scene.moment.times_of(node, kind));
-            let quantile_us = |of_million| times.as_ref()?.quantile_us(of_million);
+            let is_needed = scene.is_complete() || is_bottleneck(decides_share, nodes);
+            let times = is_needed.then(|| scene.moment.latencies_of(node, kind));
+            let quantile_us = |ppm| times.as_ref()?.quantile_us(ppm);
             let replica = Replica {
                 name: scene.name(node),
                 answers_per_s,
@@ -182,22 +172,12 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
 
 /// Whether a replica that completes this share of quorums is the one that requests wait for.
 #[expect(clippy::cast_precision_loss, reason = "a handful")]
-pub fn decides_too_often(share: f64, replicas: usize) -> bool {
-    share * replicas.max(1) as f64 > DECIDES_TIMES
+pub fn is_bottleneck(share: f64, replicas: usize) -> bool {
+    share * replicas.max(1) as f64 > BOTTLENECK_FACTOR
 }
 
 /// `part / whole`, or zero if `whole` is zero.
 #[expect(clippy::cast_precision_loss, reason = "a share is shown with two digits")]
 pub fn share(part: u64, whole: u64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 / whole as f64 }
-}
-
-impl OpKind {
-    /// Selects a column's statistics for this kind of operation.
-    pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a OpStats {
-        match self {
-            Self::Reads => &column.slot.reads,
-            Self::Writes => &column.slot.writes,
-        }
-    }
 }

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 
 use serde::Serialize;
-use shared::wire::look::Counters;
+use shared::wire::status::{Counters, StoreStatus};
 
-use crate::model::scene::{Scene, per_second};
+use crate::model::scene::Scene;
 use crate::state::clock::Mode;
 
 /// The data of the maintenance pane.
@@ -94,16 +94,11 @@ pub fn rate_label(id: &'static str) -> &'static str {
 
 impl Maintenance {
     pub fn of(scene: &Scene<'_>) -> Self {
-        let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
-        let is_heard = states().next().is_some();
-        let sum =
-            |of: fn(&shared::wire::telemetry::StateSample) -> u64| is_heard.then(|| states().map(of).sum());
-        let rate = |count: fn(&Counters) -> u64| {
-            let rates: Vec<f64> =
-                scene.live().map(|sample| per_second(count(&sample.counters), sample.seconds)).collect();
-            (!rates.is_empty()).then(|| rates.iter().sum())
+        let sum = |of: fn(&StoreStatus) -> u64| {
+            scene.states().map(|state| of(&state.store)).reduce(u64::saturating_add)
         };
-        let statuses = || scene.app.state.sources.values().filter_map(|source| scene.status(source));
+        let rate = |count: fn(&Counters) -> u64| scene.rate(|sample| count(&sample.counters));
+        let statuses = || scene.app.state.sources.keys().filter_map(|address| scene.status(*address));
         let mut held_up: Vec<String> = statuses()
             .flat_map(|status| &status.reaping.held_up)
             .map(|held| match held.node {
@@ -115,9 +110,9 @@ impl Maintenance {
         held_up.dedup();
         Self {
             hints: hints(scene),
-            hints_total: sum(|state| state.store.hints),
-            conflicts: states().map(|state| state.store.conflicts).max(),
-            quarantined: sum(|state| state.store.quarantined),
+            hints_total: sum(|store| store.hints),
+            conflicts: scene.states().map(|state| state.store.conflicts).max(),
+            quarantined: sum(|store| store.quarantined),
             reaping_waiting: statuses().next().map(|_| statuses().map(|status| status.reaping.waiting).sum()),
             reaping_waiting_ms: statuses().map(|status| status.reaping.waiting_ms).max().unwrap_or(0),
             held_up,
@@ -128,21 +123,13 @@ impl Maintenance {
 }
 
 fn hints(scene: &Scene<'_>) -> Vec<HintRow> {
-    let mut rows: Vec<HintRow> = scene
-        .moment
-        .samples
-        .iter()
-        .flat_map(|(keeper, sample)| {
-            sample.state.iter().flat_map(|state| &state.noted).map(|other| (*keeper, other))
-        })
-        .filter(|(_, other)| other.hints > 0)
-        .map(|(keeper, other)| HintRow {
-            keeper: scene.name(keeper),
-            owner: scene.name(other.node),
-            hints: other.hints,
-            age_ms: other.hints_ms,
-        })
-        .collect();
+    let mut rows = Vec::new();
+    for (keeper, sample) in &scene.moment.samples {
+        for other in sample.state.iter().flat_map(|state| &state.noted).filter(|other| other.hints > 0) {
+            let (keeper, owner) = (scene.name(*keeper), scene.name(other.node));
+            rows.push(HintRow { keeper, owner, hints: other.hints, age_ms: other.hints_ms });
+        }
+    }
     rows.sort_by_key(|row| Reverse((row.age_ms, row.hints)));
     rows
 }
@@ -151,11 +138,12 @@ fn comparisons(scene: &Scene<'_>) -> Vec<RepairRow> {
     let mut rows: Vec<RepairRow> = scene
         .nodes
         .iter()
-        .filter_map(|(_, source)| {
+        .filter_map(|(address, source)| {
             let node = source.node?;
-            let state = scene.moment.samples.get(&node)?.state.as_ref()?;
+            let state = scene.moment.state_of(node)?;
             // Repair status has no history, so it applies only to the live view.
-            let repair = source.repair.as_ref().filter(|_| scene.app.clock.mode() == Mode::Live);
+            let repair = scene.app.state.latest.source(*address).last_repair();
+            let repair = repair.filter(|_| scene.app.clock.mode() == Mode::Live);
             let rounds = repair.map(|repair| &repair.rounds);
             Some(RepairRow {
                 node: scene.name(node),

@@ -54,14 +54,14 @@ fn row(
     coordinator: NodeId,
     nodes: &[(NodeId, String)],
 ) -> Vec<Option<Cell>> {
-    let (sample, answered) =
-        (scene.moment.samples.get(&coordinator), scene.moment.answered.get(&coordinator));
-    let Some((sample, answered)) = sample.zip(answered) else { return vec![None; nodes.len()] };
-    let decided: u64 = answered.tallies().iter().map(|(_, tallies)| kind.of(tallies).decided).sum();
+    let (sample, responses) =
+        (scene.moment.samples.get(&coordinator), scene.moment.responses.get(&coordinator));
+    let Some((sample, responses)) = sample.zip(responses) else { return vec![None; nodes.len()] };
+    let decided: u64 = responses.tallies().iter().map(|(_, tallies)| kind.of(tallies).decided).sum();
     let cell = |(replica, _): &(NodeId, String)| {
-        let tally = answered.tally_of(*replica, kind)?;
+        let tally = responses.tally_of(*replica, kind)?;
         let mut times = Latencies::default();
-        answered.add_times(*replica, kind, &mut times);
+        responses.add_latencies(*replica, kind, &mut times);
         Some(Cell {
             answers_per_s: per_second(tally.count, sample.seconds),
             decides_share: share(tally.decided, decided),

@@ -7,7 +7,7 @@ use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage
 use shared::wire::replication::ReplicasChange;
 
 use crate::model::latency::share;
-use crate::model::scene::{Scene, per_second};
+use crate::model::scene::Scene;
 use crate::state::event_log::changes;
 
 /// The data of the moves pane.
@@ -92,21 +92,20 @@ pub struct TransferRow {
 impl Moves {
     pub fn of(scene: &Scene<'_>) -> Self {
         let view = scene.cluster.as_deref();
-        let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
-        let mut transfers: Vec<TransferRow> = states()
+        let mut transfers: Vec<TransferRow> = scene
+            .states()
             .flat_map(|state| &state.transfers)
             .map(|transfer| TransferRow::of(scene, transfer))
             .collect();
         transfers.sort_by_key(|transfer| (transfer.stage == "queued", transfer.partition));
-        let rates: Vec<f64> = scene
-            .live()
-            .map(|sample| per_second(sample.counters.transferred_bytes, sample.seconds))
-            .collect();
         let background = scene.background();
         let measured = background.iter().find(|activity| activity.work == JobKind::Transfer.code());
         let members = view.iter().flat_map(|view| &view.staged).map(|staged| staged.change.to_string());
         let replicas = scene.replication.as_ref().and_then(|report| {
-            Some(replicas_in_words(ReplicasChange::new(report.quorum.n(), report.staged.as_ref()?.replicas)))
+            Some(describe_replicas_change(ReplicasChange::new(
+                report.quorum.n(),
+                report.staged.as_ref()?.replicas,
+            )))
         });
         Self {
             staged: members.chain(replicas).collect(),
@@ -119,8 +118,8 @@ impl Moves {
                 })
                 .collect(),
             transfers,
-            transfers_total: states().map(|state| u64::from(state.transfers_total)).sum(),
-            bytes_per_s: (!rates.is_empty()).then(|| rates.iter().sum()),
+            transfers_total: scene.states().map(|state| u64::from(state.transfers_total)).sum(),
+            bytes_per_s: scene.rate(|sample| sample.counters.transferred_bytes),
             limit_bytes_per_s: view.map(|view| view.limits.bytes_per_second).filter(|limit| *limit > 0),
             background_percent: background_percent(scene),
             partitions_at_once: view.map(|view| view.limits.partitions_at_once),
@@ -135,22 +134,17 @@ impl Moves {
     }
 }
 
-fn replicas_in_words(change: ReplicasChange) -> String {
+fn describe_replicas_change(change: ReplicasChange) -> String {
     format!("replication factor {} to {}", change.from, change.to)
 }
 
 /// Available only in the live view, because node status has no history.
 fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
-    let statuses = scene.app.state.sources.values().filter_map(|source| scene.status(source));
-    let takes_in = |node| {
-        let state = scene.moment.samples.get(&node).and_then(|sample| sample.state.as_ref());
-        state.is_some_and(|state| !state.transfers.is_empty())
-    };
-    let percents = || {
-        let busy = statuses.clone().filter(|status| takes_in(status.whoami.node));
-        busy.filter_map(|status| status.background_percent)
-    };
-    percents().min().zip(percents().max())
+    let statuses = scene.app.state.sources.keys().filter_map(|address| scene.status(*address));
+    let is_receiving = |node| scene.moment.state_of(node).is_some_and(|state| !state.transfers.is_empty());
+    let busy = statuses.filter(|status| is_receiving(status.whoami.node));
+    let percents = busy.filter_map(|status| status.background_percent);
+    percents.clone().min().zip(percents.max())
 }
 
 impl OperationRow {
@@ -161,7 +155,7 @@ impl OperationRow {
         at_ms: u64,
         measured: Option<&Activity>,
     ) -> Self {
-        let ran_ms = at_ms.saturating_sub(operation.started_ms);
+        let elapsed_ms = at_ms.saturating_sub(operation.started_ms);
         let done_share = share(operation.done_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
         #[expect(
@@ -171,10 +165,10 @@ impl OperationRow {
             reason = "an estimate in milliseconds"
         )]
         let left_ms = (!is_over && operation.stalled.is_none() && done_share > 0.0)
-            .then(|| (ran_ms as f64 * (1.0 - done_share) / done_share) as u64);
+            .then(|| (elapsed_ms as f64 * (1.0 - done_share) / done_share) as u64);
         Self {
             id: operation.id.to_string(),
-            what: match replicas.map(replicas_in_words) {
+            what: match replicas.map(describe_replicas_change) {
                 Some(replicas) if operation.changes.is_empty() => replicas,
                 Some(replicas) => format!("{replicas}, {}", changes(operation)),
                 None => changes(operation),

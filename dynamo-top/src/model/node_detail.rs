@@ -66,15 +66,14 @@ pub struct PeerRow {
 
 /// The selected node, or all if none is selected.
 pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Vec<NodeDetail> {
-    let (at_ms, mut resources) = scene.app.state.reports.resources(scene.reported_ms);
+    let (at_ms, resources) = scene.resources();
     let selected = scene.app.ui.node.as_ref();
     let rows = nodes.rows.iter().filter(|row| selected.is_none_or(|address| *address == row.address));
     rows.map(|row| {
-        let (report, ports) = row.address.parse().ok().and_then(|address| resources.remove(&address)).unzip();
-        let report = report.as_ref();
+        let report = row.address.parse().ok().and_then(|address| resources.get(&address));
         let mut peers: Vec<_> = report.iter().flat_map(|report| &report.peers).map(peer).collect();
         peers.sort_by(|a, b| (a.state == "ok", natural(&a.name)).cmp(&(b.state == "ok", natural(&b.name))));
-        let ports = ports.iter().flatten();
+        let ports = report.iter().flat_map(|report| &report.ports);
         NodeDetail {
             name: row.name.clone(),
             at_ms: report.map(|_| at_ms),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use dynamo_client::observe::Source;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::cluster::{NodeView, Status};
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::Sample;
 
 use crate::model::latency::share;
@@ -103,7 +104,7 @@ pub struct NodeRow {
 
 /// Response rates, completed quorums and pending hints by replica.
 #[derive(Debug, Default)]
-struct Work {
+struct ReplicaLoad {
     answers: BTreeMap<NodeId, f64>,
     decided: BTreeMap<NodeId, u64>,
     hinted: BTreeMap<NodeId, u64>,
@@ -111,7 +112,7 @@ struct Work {
 
 impl Nodes {
     pub fn of(scene: &Scene<'_>) -> Self {
-        let work = Work::of(scene);
+        let work = ReplicaLoad::of(scene);
         let mut rows: Vec<(Option<NodeId>, NodeRow)> = scene
             .nodes
             .iter()
@@ -119,7 +120,7 @@ impl Nodes {
             .collect();
         rows.sort_by(|(_, a), (_, b)| natural(&a.name).cmp(&natural(&b.name)));
         let ids: Vec<Option<NodeId>> = rows.iter().map(|(node, _)| *node).collect();
-        let seen = ids.iter().map(|observer| sees(scene, *observer, &ids)).collect();
+        let seen = ids.iter().map(|observer| peer_liveness(scene, *observer, &ids)).collect();
         Self { rows: rows.into_iter().map(|(_, row)| row).collect(), skew: work.skew(scene), seen }
     }
 
@@ -133,20 +134,18 @@ impl Nodes {
     }
 }
 
-impl Work {
+impl ReplicaLoad {
     fn of(scene: &Scene<'_>) -> Self {
         let mut work = Self::default();
-        for (answered, seconds) in scene.moment.answered() {
-            for (replica, [gets, puts]) in answered.tallies() {
+        for (responses, seconds) in scene.moment.responses() {
+            for (replica, [gets, puts]) in responses.tallies() {
                 let answers = per_second(gets.count + puts.count, seconds);
                 *work.answers.entry(*replica).or_default() += answers;
                 *work.decided.entry(*replica).or_default() += gets.decided + puts.decided;
             }
         }
-        for sample in scene.moment.samples.values() {
-            for other in sample.state.iter().flat_map(|state| &state.noted) {
-                *work.hinted.entry(other.node).or_default() += other.hints;
-            }
+        for other in scene.states().flat_map(|state| &state.noted) {
+            *work.hinted.entry(other.node).or_default() += other.hints;
         }
         work
     }
@@ -178,16 +177,17 @@ impl NodeRow {
         self.id.as_ref().map_or_else(|| "profile show".to_owned(), |_| format!("node show {}", self.name))
     }
 
-    fn of(scene: &Scene<'_>, work: &Work, address: SocketAddr, source: &NodeState) -> Self {
+    fn of(scene: &Scene<'_>, work: &ReplicaLoad, address: SocketAddr, source: &NodeState) -> Self {
+        let latest = scene.app.state.latest.source(address);
         let sample = source.node.and_then(|node| scene.moment.samples.get(&node)).map(Arc::as_ref);
         let view = source.node.and_then(|node| {
-            let nodes = &scene.cluster.as_deref().or(scene.app.state.cluster.as_deref())?.nodes;
+            let nodes = &scene.cluster.as_deref().or(scene.app.state.latest.cluster.as_deref())?.nodes;
             nodes.iter().find(|view| view.node == node)
         });
         let age_ms = source.node.and_then(|node| scene.moment.ages_ms.get(&node)).copied();
         let freshness = Freshness::of_age(age_ms);
         let is_cut_off = source.node.is_some_and(|node| scene.is_cut_off(node));
-        let is_down = source.node.is_some_and(|node| scene.is_judged_down(node));
+        let is_down = source.node.is_some_and(|node| scene.is_diagnosed_down(node));
         let sample = sample.filter(|_| !is_down);
         let shown = if is_down || is_cut_off { Freshness::Down } else { freshness };
         let mut row = Self {
@@ -196,35 +196,36 @@ impl NodeRow {
             address: address.to_string(),
             zone: zone(scene, source, view),
             // Unknown until the first poll succeeds or fails.
-            freshness: (age_ms.is_some() || is_known_silent(scene, source)).then_some(shown),
+            freshness: (age_ms.is_some() || is_known_down(scene, source, latest)).then_some(shown),
             is_cut_off,
             silent_ms: age_ms.filter(|_| freshness != Freshness::Live),
-            trouble: source.trouble.clone().filter(|_| freshness != Freshness::Live),
+            trouble: latest.error().filter(|_| freshness != Freshness::Live).map(str::to_owned),
             ..Self::default()
         };
-        row.state = state(&row, view, sample, source);
+        row.state = state(&row, view, sample, latest);
         if let Some(node) = source.node {
-            row.take_shares(scene, work, node, view, sample);
-            row.take_series(scene, node);
+            row.fill_shares(scene, work, node, view, sample);
+            row.fill_series(scene, node);
         }
         if let Some(sample) = sample {
-            row.take_sample(sample, scene.rates.rejected.get(&address).copied().unwrap_or(0));
+            row.fill_sample(sample, scene.rates.rejected.get(&address).copied().unwrap_or(0));
         }
-        row.uptime_ms = scene.status(source).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
-        row.program = source.status.as_ref().map(|status| status.whoami.program.clone());
-        row.take_baseline(scene);
+        row.uptime_ms = scene.status(address).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
+        row.program = latest.last_status().map(|status| status.whoami.program.clone());
+        let baseline = scene.app.baseline.as_ref().and_then(|baseline| baseline.node(&row.name));
+        (row.baseline_ops_per_s, row.baseline_write_p99_us) = baseline.unwrap_or_default();
         row
     }
 
-    fn take_shares(
+    fn fill_shares(
         &mut self,
         scene: &Scene<'_>,
-        work: &Work,
+        work: &ReplicaLoad,
         node: NodeId,
         view: Option<&NodeView>,
         sample: Option<&Sample>,
     ) {
-        let map = scene.app.state.map.as_ref();
+        let map = scene.app.state.latest.map.as_ref();
         let partitions = map.map(|map| u64::from(map.partitions.count()));
         let replicas = map.map(|map| map.replicas.iter().map(|owners| owners.len() as u64).sum());
         let owned = sample.and_then(|sample| sample.state.as_ref()).map(|state| state.partitions_owned);
@@ -232,14 +233,15 @@ impl NodeRow {
         self.owned_share = owned.zip(partitions).map(|(owned, all)| share(u64::from(owned), all));
         self.target_share =
             view.zip(partitions).map(|(view, all)| share(view.ideal_millireplicas, all * 1_000));
-        let of_a_partition = replicas.zip(partitions).map(|(replicas, all)| share(replicas, all));
-        self.load_share = work.load_share(node).zip(of_a_partition).map(|(load, replicas)| load * replicas);
+        let replicas_per_partition = replicas.zip(partitions).map(|(replicas, all)| share(replicas, all));
+        self.load_share =
+            work.load_share(node).zip(replicas_per_partition).map(|(load, replicas)| load * replicas);
         self.decides_share = work.decides_share(node);
         self.hinted =
             (!scene.moment.samples.is_empty()).then(|| work.hinted.get(&node).copied().unwrap_or(0));
     }
 
-    fn take_sample(&mut self, sample: &Sample, rejected_per_kilosecond: u64) {
+    fn fill_sample(&mut self, sample: &Sample, rejected_per_kilosecond: u64) {
         let (gets, puts) = (sample.gets.count(), sample.puts.count());
         let failures = gets.saturating_sub(sample.gets.done) + puts.saturating_sub(sample.puts.done);
         self.ops_per_s = Some(per_second(gets.saturating_add(puts), sample.seconds));
@@ -263,42 +265,34 @@ impl NodeRow {
         self.state_version = Some(state.state_version);
     }
 
-    fn take_series(&mut self, scene: &Scene<'_>, node: NodeId) {
+    fn fill_series(&mut self, scene: &Scene<'_>, node: NodeId) {
         let Some(index) = scene.app.state.history.index_of(node) else { return };
         let of_column = |column: &Option<crate::state::history::Column<'_>>| {
             column.as_ref()?.slot.cell_of(index).map(crate::state::history::NodeCell::ops_per_s)
         };
         self.series = scene.columns.iter().map(of_column).collect();
     }
-
-    fn take_baseline(&mut self, scene: &Scene<'_>) {
-        let baseline = scene.app.baseline.as_ref().and_then(|baseline| baseline.node(&self.name));
-        if let Some((ops_per_s, write_p99_us)) = baseline {
-            self.baseline_ops_per_s = ops_per_s;
-            self.baseline_write_p99_us = write_p99_us;
-        }
-    }
 }
 
 /// Whether a node without samples is known to be down, rather than not yet polled.
-fn is_known_silent(scene: &Scene<'_>, source: &NodeState) -> bool {
-    let is_seen_down = source.node.is_some_and(|node| scene.is_seen_down(node));
-    is_seen_down || (source.trouble.is_some() && scene.app.clock.mode() == Mode::Live)
+fn is_known_down(scene: &Scene<'_>, source: &NodeState, latest: &Source) -> bool {
+    let is_reported_down = source.node.is_some_and(|node| scene.is_reported_down(node));
+    is_reported_down || (latest.error().is_some() && scene.app.clock.mode() == Mode::Live)
 }
 
 fn zone(scene: &Scene<'_>, source: &NodeState, view: Option<&NodeView>) -> Option<String> {
-    let member = || scene.app.state.map.as_ref()?.members.get(&source.node?);
+    let member = || scene.app.state.latest.map.as_ref()?.members.get(&source.node?);
     view.map(|view| view.zone.to_string()).or_else(|| member().map(|member| member.zone.to_string()))
 }
 
-fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, source: &NodeState) -> String {
+fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, latest: &Source) -> String {
     let first = match row.freshness {
         None => '?',
         Some(Freshness::Live) => 'U',
         Some(Freshness::Stale) => 'S',
         Some(Freshness::Down) => 'D',
     };
-    let waits = || source.status.as_ref().is_some_and(|status| status.whoami.state_version.is_none());
+    let waits = || latest.last_status().is_some_and(|status| status.whoami.state_version.is_none());
     let second = match (view.map(|view| view.status), sample.and_then(|sample| sample.state.as_ref())) {
         (Some(Status::Joining), _) => 'J',
         (Some(Status::Leaving), _) => 'L',
@@ -314,10 +308,12 @@ fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, source
 
 /// The liveness of each of `ids` according to `observer`; all `None` unless the observer is live. Peers that
 /// its sample omits are up.
-fn sees(scene: &Scene<'_>, observer: Option<NodeId>, ids: &[Option<NodeId>]) -> Vec<Option<Liveness>> {
-    let state = observer
-        .filter(|node| scene.is_live(*node))
-        .and_then(|node| scene.moment.samples.get(&node)?.state.as_ref());
+fn peer_liveness(
+    scene: &Scene<'_>,
+    observer: Option<NodeId>,
+    ids: &[Option<NodeId>],
+) -> Vec<Option<Liveness>> {
+    let state = observer.filter(|node| scene.is_live(*node)).and_then(|node| scene.moment.state_of(node));
     let see = |id: &Option<NodeId>| {
         let (state, id) = (state?, (*id)?);
         if Some(id) == observer {

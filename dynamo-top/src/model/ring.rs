@@ -109,10 +109,10 @@ struct Load {
 impl Ring {
     pub fn of(scene: &Scene<'_>) -> Self {
         let loads = loads(scene);
-        let is_heard = scene.live().next().is_some();
+        let has_samples = scene.live().next().is_some();
         let baseline = scene.app.baseline.as_ref();
         let copies = |range| {
-            let first = scene.app.state.map.as_ref().and_then(|map| partitions(map, range).next());
+            let first = scene.app.state.latest.map.as_ref().and_then(|map| partitions(map, range).next());
             first.map_or(1, |partition| scene.owners(partition).len().max(1) as u64)
         };
         let marks = marks(scene);
@@ -121,17 +121,17 @@ impl Ring {
             let worst = worst(scene, &marks, range);
             worst.map(|worst| scene.names(scene.owners(worst))).unwrap_or_default()
         };
-        let is_read = |range| scene.is_whole() || usize::from(range) == scene.app.ui.range;
+        let needs_owners = |range| scene.is_complete() || usize::from(range) == scene.app.ui.range;
         let mut ranges: Vec<RangeCell> = loads
             .iter()
             .zip(0_u8..=255)
             .map(|(load, range)| RangeCell {
-                ops_per_s: is_heard.then_some(load.gets_per_s + load.puts_per_s),
-                puts_per_s: is_heard.then_some(load.puts_per_s),
-                bytes_per_s: is_heard.then_some(load.bytes_per_s),
+                ops_per_s: has_samples.then_some(load.gets_per_s + load.puts_per_s),
+                puts_per_s: has_samples.then_some(load.puts_per_s),
+                bytes_per_s: has_samples.then_some(load.bytes_per_s),
                 stored_bytes: (load.stored_bytes > 0).then(|| load.stored_bytes / copies(range)),
                 baseline_per_s: baseline.and_then(|baseline| baseline.range_per_s(range)),
-                owners: if is_read(range) { owners(range) } else { Vec::new() },
+                owners: if needs_owners(range) { owners(range) } else { Vec::new() },
                 mark: worst(scene, &marks, range)
                     .and_then(|worst| mark_of(&marks, worst))
                     .or_else(|| scene.siblings.contains(&range).then_some(Mark::Siblings)),
@@ -149,7 +149,7 @@ impl Ring {
         Self {
             hottest,
             ranges,
-            mean_per_s: is_heard.then_some(mean),
+            mean_per_s: has_samples.then_some(mean),
             keys: keys(scene),
             partitions_without_quorum: count(Mark::NoQuorum),
             partitions_short_of_owners: count(Mark::ShortQuorum),
@@ -190,7 +190,7 @@ fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> 
 /// The partition in a range with the most severe mark.
 fn worst(scene: &Scene<'_>, marks: &[Option<Mark>], range: u8) -> Option<PartitionId> {
     let mark = |partition: &PartitionId| mark_of(marks, *partition);
-    let map = scene.app.state.map.as_ref()?;
+    let map = scene.app.state.latest.map.as_ref()?;
     partitions(map, range).min_by_key(|partition| (mark(partition).is_none(), mark(partition)))
 }
 
@@ -201,7 +201,7 @@ fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
 /// The mark of each partition. Empty if ownership is unknown or no node has responded.
 fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
-    let Some(map) = scene.app.state.map.as_ref().filter(|_| is_known) else { return Vec::new() };
+    let Some(map) = scene.app.state.latest.map.as_ref().filter(|_| is_known) else { return Vec::new() };
     let joining =
         scene.cluster.iter().flat_map(|view| &view.nodes).filter(|node| node.status == Status::Joining);
     let quorums = Quorums::new(map.quorum, map.members.len().saturating_sub(joining.count()));
@@ -271,7 +271,7 @@ fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
 }
 
 fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
-    let map = scene.app.state.map.as_ref();
+    let map = scene.app.state.latest.map.as_ref();
     let bucket = map.and_then(|map| map.buckets.get(&key.bucket));
     let nodes: &[NodeId] = map.map_or(&[], |map| map.owners_of(key.token));
     HotKey {
@@ -289,8 +289,8 @@ fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
 /// Builds the command for a key, hex-encoding it if a shell or terminal could misinterpret it.
 fn command(bucket: Option<&Bucket>, key: &telemetry::HotKey) -> String {
     // Telemetry truncates long keys.
-    let is_whole = u32::try_from(key.key.len()).is_ok_and(|bytes| bytes == key.key_bytes);
-    let Some(bucket) = bucket.filter(|_| is_whole) else { return "ring show".to_owned() };
+    let is_complete = u32::try_from(key.key.len()).is_ok_and(|bytes| bytes == key.key_bytes);
+    let Some(bucket) = bucket.filter(|_| is_complete) else { return "ring show".to_owned() };
     let written = match std::str::from_utf8(&key.key) {
         Ok(text) if is_plain(text) => text.to_owned(),
         _ => {
@@ -309,7 +309,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_key_runs_anything_in_a_shell() {
+    fn key_commands_are_shell_safe() {
         let bucket = Bucket::plain("carts".parse().unwrap());
         let command = |bytes: &'static [u8], key_bytes| {
             let key = telemetry::HotKey {

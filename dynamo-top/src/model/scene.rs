@@ -10,8 +10,9 @@ use dynamo_client::health::is_cut_off;
 use shared::id::{NodeId, OperationId};
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
-use shared::wire::look::{Liveness, NodeStatus};
+use shared::wire::node::NodeReport;
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Sample, StateSample, StoredRange};
 
 use crate::app::App;
@@ -20,7 +21,7 @@ use crate::state::clock::Mode;
 use crate::state::cluster::Moment;
 use crate::state::history::{Acks, Column};
 use crate::state::node::NodeState;
-use crate::state::reports::Rates;
+use crate::state::reports::{Rates, Resources};
 use crate::stats::freshness::Freshness;
 use crate::tui::pane::Pane;
 
@@ -61,7 +62,7 @@ impl<'a> Scene<'a> {
     pub fn of(app: &'a App, columns: usize, pane: Option<Pane>) -> Self {
         let at_ms = app.clock.at_ms();
         let moment = match app.clock.mode() {
-            Mode::Live => app.state.present(),
+            Mode::Live => app.state.current(),
             Mode::Frozen => app.state.past(at_ms),
         };
         let step_ms = app.clock.step_ms();
@@ -70,8 +71,8 @@ impl<'a> Scene<'a> {
         let mut axis = Axis::ending(to_ms, step_ms, columns);
         axis.begin_at(app.state.history.first_ms());
         axis.markers = axis::markers(&app.state, &axis);
-        let column = |place: usize| {
-            let from_ms = axis.start_of(place);
+        let column = |position: usize| {
+            let from_ms = axis.start_of(position);
             app.state.history.column(from_ms, (from_ms + step_ms).min(at_ms.max(from_ms + 1)))
         };
         let columns = (0..axis.columns).map(column).collect();
@@ -79,8 +80,8 @@ impl<'a> Scene<'a> {
         let (cluster, ring) = metadata(app);
         let nodes = nodes(app, cluster.as_deref(), &moment);
         let siblings = siblings(app, &moment);
-        let reported_ms = if app.clock.mode() == Mode::Live { u64::MAX } else { heard_ms(app) };
-        let rates = app.state.reports.rates(reported_ms);
+        let reported_ms = if app.clock.mode() == Mode::Live { u64::MAX } else { arrival_cutoff_ms(app) };
+        let (_, rates) = app.state.reports.rates.at(reported_ms, &app.state.latest);
         Self {
             app,
             pane,
@@ -100,7 +101,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Whether the data of all panes is needed.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.pane.is_none()
     }
 
@@ -135,25 +136,25 @@ impl<'a> Scene<'a> {
     }
 
     /// The findings at that time; `None`: no checks ran.
-    pub fn verdict(&self) -> Option<&'a [Diagnosis]> {
+    pub fn diagnoses(&self) -> Option<&'a [Diagnosis]> {
         match self.app.clock.mode() {
             // A sample arrives in the second after the one that it covers.
             Mode::Frozen if self.at_ms < self.app.state.newest_ms => {
                 self.app.diagnostics.at(self.at_ms + 1_000)
             }
-            _ => self.app.diagnostics.present(),
+            _ => self.app.diagnostics.current(&self.app.state.latest),
         }
     }
 
     /// Whether a finding reports the node down, however recent its last sample is.
-    pub fn is_judged_down(&self, node: NodeId) -> bool {
-        let mut findings = self.verdict().unwrap_or_default().iter().flat_map(Diagnosis::with_parts);
+    pub fn is_diagnosed_down(&self, node: NodeId) -> bool {
+        let mut findings = self.diagnoses().unwrap_or_default().iter().flat_map(Diagnosis::with_parts);
         findings.any(|finding| finding.calls_down(&self.name(node)))
     }
 
     /// Whether the node responds to dynamo-top, but a finding reports its zone as isolated.
-    fn is_judged_isolated(&self, node: NodeId) -> bool {
-        let findings = self.verdict().unwrap_or_default().iter();
+    fn is_diagnosed_isolated(&self, node: NodeId) -> bool {
+        let findings = self.diagnoses().unwrap_or_default().iter();
         let isolated = findings.filter(|finding| finding.code == Check::ZoneIsolated && !finding.is_past());
         let mut parts = isolated.flat_map(|finding| &finding.parts);
         parts.any(|part| part.code == Check::CutOff && part.node == Some(self.name(node)))
@@ -165,39 +166,52 @@ impl<'a> Scene<'a> {
     }
 
     /// Whether any peer reported the node down.
-    pub fn is_seen_down(&self, node: NodeId) -> bool {
-        let states = self.moment.samples.values().filter_map(|sample| sample.state.as_ref());
-        let mut noted = states.flat_map(|state| &state.noted);
+    pub fn is_reported_down(&self, node: NodeId) -> bool {
+        let mut noted = self.states().flat_map(|state| &state.noted);
         noted.any(|other| other.node == node && other.liveness == Liveness::Down)
     }
 
     /// The owners of a partition at the displayed time, falling back to the current owners.
     pub fn owners(&self, partition: PartitionId) -> &[NodeId] {
-        let place = partition.0 as usize;
+        let position = partition.0 as usize;
         let ring = self.ring.as_ref().filter(|_| self.app.clock.mode() == Mode::Frozen);
         let then =
-            ring.and_then(|ring| ring.partitions.get(place)).map(|partition| partition.owners.as_slice());
-        let map = self.app.state.map.as_ref();
+            ring.and_then(|ring| ring.partitions.get(position)).map(|partition| partition.owners.as_slice());
+        let map = self.app.state.latest.map.as_ref();
         then.or_else(|| map.map(|map| map.owners(partition))).unwrap_or_default()
     }
 
     /// A node's status, in the live view only. History holds only samples.
-    pub fn status<'b>(&self, source: &'b NodeState) -> Option<&'b NodeStatus> {
-        source.status.as_deref().filter(|_| self.app.clock.mode() == Mode::Live)
+    pub fn status(&self, address: SocketAddr) -> Option<&NodeReport> {
+        self.app.state.latest.source(address).last_status().filter(|_| self.app.clock.mode() == Mode::Live)
+    }
+
+    /// The nodes' resources, and when they were reported.
+    pub fn resources(&self) -> (u64, Resources) {
+        self.app.state.reports.resources.at(self.reported_ms, &self.app.state.latest)
     }
 
     /// The background work that was running then.
     pub fn background(&self) -> Vec<Activity> {
-        self.app.state.background.at(self.reported_ms)
+        self.app.state.reports.background.at(self.reported_ms).unwrap_or_default()
     }
 
     /// Whether ownership at the displayed time is known: the ring was recorded or has not changed since.
     pub fn is_ring_known(&self) -> bool {
-        let now = self.app.state.cluster.as_ref().map(|view| view.ring_version);
-        let states = self.moment.samples.values().filter_map(|sample| sample.state.as_ref());
-        let then = states.map(|state| state.ring_version).max();
+        let now = self.app.state.latest.cluster.as_ref().map(|view| view.ring_version);
+        let then = self.states().map(|state| state.ring_version).max();
         let is_same = then.is_none() || now.is_none() || then >= now;
         self.app.clock.mode() == Mode::Live || self.ring.is_some() || is_same
+    }
+
+    /// The state in each node's sample.
+    pub fn states(&self) -> impl Iterator<Item = &StateSample> {
+        self.moment.samples.values().filter_map(|sample| sample.state.as_ref())
+    }
+
+    /// A count per second, summed over the live nodes; `None` if there are none.
+    pub fn rate(&self, count: impl Fn(&Sample) -> u64) -> Option<f64> {
+        self.live().map(|sample| per_second(count(sample), sample.seconds)).reduce(|sum, rate| sum + rate)
     }
 
     /// Whether the node had a recent sample.
@@ -219,17 +233,18 @@ impl<'a> Scene<'a> {
             let noted = state.noted.iter().find(|other| other.node == node);
             noted.map_or(Liveness::Up, |other| other.liveness)
         });
-        self.is_live(node) && (is_cut_off(seen) || self.is_judged_isolated(node))
+        self.is_live(node) && (is_cut_off(seen) || self.is_diagnosed_isolated(node))
     }
 
     /// Whether the node was serving requests: it was live and not cut off, or all live nodes reported it up.
     /// A node that dynamo-top cannot reach may still be reachable by its peers.
     pub fn serves(&self, node: NodeId) -> bool {
         let mut states = self.live().filter_map(|sample| sample.state.as_ref()).peekable();
-        let is_missed = |state: &StateSample| {
+        let reports_not_up = |state: &StateSample| {
             state.noted.iter().any(|other| other.node == node && other.liveness != Liveness::Up)
         };
-        (self.is_live(node) && !self.is_cut_off(node)) || (states.peek().is_some() && !states.any(is_missed))
+        (self.is_live(node) && !self.is_cut_off(node))
+            || (states.peek().is_some() && !states.any(reports_not_up))
     }
 
     /// A node's stored bytes by range. Falls back to the latest values, since they are sent only every 10 s.
@@ -244,7 +259,7 @@ impl<'a> Scene<'a> {
 
 /// The time by which all data for the displayed time had arrived. Samples and the responses polled with them
 /// arrive in the following second.
-fn heard_ms(app: &App) -> u64 {
+fn arrival_cutoff_ms(app: &App) -> u64 {
     app.clock.at_ms().saturating_add(1_000)
 }
 
@@ -255,44 +270,44 @@ fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(
     if app.clock.mode() == Mode::Live {
         return now.collect();
     }
-    let is_viewed = |node: NodeId, view: &ClusterView| {
+    let is_in_view = |node: NodeId, view: &ClusterView| {
         view.nodes.iter().any(|known| known.node == node && known.status != Status::Left)
     };
-    let was_there = |source: &NodeState, otherwise: bool| {
-        source.node.zip(view).map_or(otherwise, |(node, view)| is_viewed(node, view))
+    let existed = |source: &NodeState, otherwise: bool| {
+        source.node.zip(view).map_or(otherwise, |(node, view)| is_in_view(node, view))
     };
     let departed = app
         .state
         .departed
         .iter()
-        .filter(|(node, (_, source))| was_there(source, moment.ages_ms.contains_key(node)));
+        .filter(|(node, (_, source))| existed(source, moment.ages_ms.contains_key(node)));
     let departed = departed.map(|(_, (address, source))| (*address, source));
-    now.filter(|(_, source)| was_there(source, true)).chain(departed).collect()
+    now.filter(|(_, source)| existed(source, true)).chain(departed).collect()
 }
 
 /// The ranges that had keys with siblings. The list of ranges is refreshed rarely, so it is checked against
 /// the conflict count in each sample.
 fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
-    let has_any = |node: NodeId| {
-        let state = moment.samples.get(&node).and_then(|sample| sample.state.as_ref());
-        state.is_some_and(|state| state.store.conflicts > 0)
-    };
+    let has_any = |node| moment.state_of(node).is_some_and(|state| state.store.conflicts > 0);
     if app.clock.mode() == Mode::Live {
         let sources = app.state.sources.values().filter(|source| source.node.is_some_and(has_any));
         return sources.flat_map(|source| source.siblings.ranges()).collect();
     }
     let had_any = moment.samples.keys().any(|node| has_any(*node));
-    had_any.then(|| app.state.siblings.at(heard_ms(app))).flatten().unwrap_or_default()
+    had_any.then(|| app.state.siblings.at(arrival_cutoff_ms(app))).flatten().unwrap_or_default()
 }
 
 /// The cluster and ring views at the displayed time.
 fn metadata(app: &App) -> (Option<Cow<'_, ClusterView>>, Option<Cow<'_, RingView>>) {
     let state = &app.state;
     if app.clock.mode() == Mode::Live {
-        return (state.cluster.as_deref().map(Cow::Borrowed), state.ring.as_deref().map(Cow::Borrowed));
+        return (
+            state.latest.cluster.as_deref().map(Cow::Borrowed),
+            state.latest.ring.as_deref().map(Cow::Borrowed),
+        );
     }
-    let heard_ms = heard_ms(app);
-    (state.clusters.at(heard_ms).map(Cow::Owned), state.rings.at(heard_ms).map(Cow::Owned))
+    let arrival_cutoff_ms = arrival_cutoff_ms(app);
+    (state.clusters.at(arrival_cutoff_ms).map(Cow::Owned), state.rings.at(arrival_cutoff_ms).map(Cow::Owned))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "rates are shown with two or three digits")]

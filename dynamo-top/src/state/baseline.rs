@@ -25,10 +25,7 @@ type NodeBaseline = (Option<f64>, Option<u64>);
 
 impl Baseline {
     pub fn percentiles_us(&self, kind: OpKind) -> Percentiles {
-        match kind {
-            OpKind::Reads => self.reads,
-            OpKind::Writes => self.writes,
-        }
+        kind.pick(self.reads, self.writes)
     }
 
     /// The request rate of a range.

@@ -20,7 +20,7 @@ pub enum Mode {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Clock {
     /// Unix time; `None` while live.
-    stands_at_ms: Option<u64>,
+    frozen_at_ms: Option<u64>,
     oldest_ms: u64,
     newest_ms: u64,
     zoom: usize,
@@ -28,13 +28,13 @@ pub struct Clock {
 
 impl Default for Clock {
     fn default() -> Self {
-        Self { stands_at_ms: None, oldest_ms: u64::MAX, newest_ms: 0, zoom: 0 }
+        Self { frozen_at_ms: None, oldest_ms: u64::MAX, newest_ms: 0, zoom: 0 }
     }
 }
 
 impl Clock {
     /// Extends the range that has data to include this Unix time.
-    pub fn note(&mut self, at_ms: u64) {
+    pub fn extend_to(&mut self, at_ms: u64) {
         self.oldest_ms = self.oldest_ms.min(at_ms);
         self.newest_ms = self.newest_ms.max(at_ms);
     }
@@ -55,12 +55,12 @@ impl Clock {
     }
 
     pub fn mode(&self) -> Mode {
-        if self.stands_at_ms.is_some() { Mode::Frozen } else { Mode::Live }
+        if self.frozen_at_ms.is_some() { Mode::Frozen } else { Mode::Live }
     }
 
     /// The displayed time.
     pub fn at_ms(&self) -> u64 {
-        self.stands_at_ms.unwrap_or(self.newest_ms)
+        self.frozen_at_ms.unwrap_or(self.newest_ms)
     }
 
     /// The duration of an axis column.
@@ -70,23 +70,23 @@ impl Clock {
 
     /// Freezes or unfreezes the display.
     pub fn toggle(&mut self) {
-        self.stands_at_ms = match self.stands_at_ms {
+        self.frozen_at_ms = match self.frozen_at_ms {
             None if self.newest_ms > 0 => Some(self.newest_ms),
             _ => None,
         };
     }
 
     pub fn go_live(&mut self) {
-        self.stands_at_ms = None;
+        self.frozen_at_ms = None;
     }
 
     /// Moves back by `columns`, or forward if negative. Reaching the latest data resumes live mode.
     pub fn rewind(&mut self, columns: i64) {
         let by_ms = columns.unsigned_abs().saturating_mul(self.step_ms());
         let at_ms = self.at_ms();
-        let wanted = if columns < 0 { at_ms.saturating_add(by_ms) } else { at_ms.saturating_sub(by_ms) };
-        if self.stands_at_ms.is_some() || columns > 0 {
-            self.jump(wanted);
+        let target_ms = if columns < 0 { at_ms.saturating_add(by_ms) } else { at_ms.saturating_sub(by_ms) };
+        if self.frozen_at_ms.is_some() || columns > 0 {
+            self.jump(target_ms);
         }
     }
 
@@ -95,7 +95,7 @@ impl Clock {
         if self.newest_ms == 0 {
             return;
         }
-        self.stands_at_ms = (to_ms < self.newest_ms).then(|| to_ms.max(self.oldest_ms));
+        self.frozen_at_ms = (to_ms < self.newest_ms).then(|| to_ms.max(self.oldest_ms));
     }
 
     pub fn jump_to_oldest(&mut self) {
@@ -119,23 +119,23 @@ mod tests {
 
     fn clock() -> Clock {
         let mut clock = Clock::default();
-        [100_000, 200_000].into_iter().for_each(|at_ms| clock.note(at_ms));
+        [100_000, 200_000].into_iter().for_each(|at_ms| clock.extend_to(at_ms));
         clock
     }
 
     #[test]
-    fn what_stands_does_not_follow_and_what_is_live_does() {
+    fn frozen_clock_ignores_new_samples() {
         let mut clock = clock();
         assert_eq!((clock.mode(), clock.at_ms()), (Mode::Live, 200_000));
         clock.toggle();
-        clock.note(201_000);
+        clock.extend_to(201_000);
         assert_eq!((clock.mode(), clock.at_ms()), (Mode::Frozen, 200_000));
         clock.toggle();
         assert_eq!((clock.mode(), clock.at_ms()), (Mode::Live, 201_000));
     }
 
     #[test]
-    fn it_goes_back_to_the_oldest_and_forward_until_it_is_live() {
+    fn rewind_is_clamped_to_history() {
         let mut clock = clock();
         clock.rewind(-5);
         assert_eq!(clock.mode(), Mode::Live, "there is nothing ahead of now");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_frozen_before_anything_is_known() {
+    fn cannot_freeze_without_data() {
         let mut clock = Clock::default();
         clock.toggle();
         clock.rewind(3);
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_goes_as_far_as_a_column_is_long() {
+    fn step_size_follows_zoom() {
         let mut clock = clock();
         clock.zoom_out();
         clock.zoom_out();

@@ -3,29 +3,26 @@
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 
-use dynamo_client::findings::{Criteria, Diagnosis, Evidence, Viewpoint};
+use dynamo_client::findings::{Criteria, Diagnosis, Viewpoint};
+use dynamo_client::observe::Collector;
 
-use crate::input::poller::Response;
-
-/// The minimum time between polling rounds. Findings are saved when a new round begins.
-const ROUND_MS: u64 = 900;
+use crate::state::reports::ROUND_MS;
 
 /// The limit on saved findings across all rounds.
-const KEPT_MAX: usize = 10_000;
+const FINDINGS_MAX: usize = 10_000;
 
 /// How long the previous findings stay valid while a member's response is pending.
-const STANDS_MS: u64 = 5_000;
+const FINDINGS_TTL_MS: u64 = 5_000;
 
-/// The collected evidence and the findings derived from it.
+/// Current and past findings.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
     thresholds: Criteria,
     viewpoint: Viewpoint,
-    evidence: Evidence,
-    heard_ms: u64,
+    last_seen_ms: u64,
     round_ms: u64,
-    judged_ms: u64,
-    present: OnceCell<Option<Vec<Diagnosis>>>,
+    diagnosed_ms: u64,
+    current: OnceCell<Option<Vec<Diagnosis>>>,
     past: VecDeque<(u64, Vec<Diagnosis>)>,
 }
 
@@ -34,26 +31,19 @@ impl Diagnostics {
         Self { thresholds, viewpoint, ..Self::default() }
     }
 
-    /// Adds a response to the evidence.
-    pub fn ingest(&mut self, response: &Response) {
-        if response.at_ms >= self.round_ms + ROUND_MS {
-            self.round_ms = response.at_ms;
-            self.keep();
+    /// Call this before `latest` records a response. Saves the findings if a new round begins.
+    pub fn before_change(&mut self, at_ms: u64, latest: &Collector) {
+        if at_ms >= self.round_ms + ROUND_MS {
+            self.round_ms = at_ms;
+            self.archive(latest);
         }
-        match &response.answer {
-            Some(Ok(seen)) => self.evidence.hear(response.at_ms, response.from, seen),
-            Some(Err(why)) => self.evidence.miss(response.at_ms, response.from, why),
-            None => {}
-        }
-        for report in &response.reports {
-            self.evidence.hear_report(response.at_ms, response.from, report);
-        }
-        (self.heard_ms, self.present) = (response.at_ms, OnceCell::new());
+        (self.last_seen_ms, self.current) = (at_ms, OnceCell::new());
     }
 
     /// The current findings, or `None` until all members have responded or failed.
-    pub fn present(&self) -> Option<&[Diagnosis]> {
-        self.verdict().or_else(|| self.at(u64::MAX).filter(|_| self.heard_ms < self.judged_ms + STANDS_MS))
+    pub fn current(&self, latest: &Collector) -> Option<&[Diagnosis]> {
+        self.diagnose(latest)
+            .or_else(|| self.at(u64::MAX).filter(|_| self.last_seen_ms < self.diagnosed_ms + FINDINGS_TTL_MS))
     }
 
     /// The findings at a past time, or `None` if no checks had run.
@@ -61,19 +51,19 @@ impl Diagnostics {
         self.past.iter().rfind(|(since_ms, _)| *since_ms <= at_ms).map(|(_, findings)| findings.as_slice())
     }
 
-    fn verdict(&self) -> Option<&[Diagnosis]> {
-        self.present
-            .get_or_init(|| self.evidence.diagnose(self.heard_ms, &self.thresholds, &self.viewpoint))
+    fn diagnose(&self, latest: &Collector) -> Option<&[Diagnosis]> {
+        self.current
+            .get_or_init(|| latest.diagnose(self.last_seen_ms, &self.thresholds, &self.viewpoint))
             .as_deref()
     }
 
-    fn keep(&mut self) {
-        let Some(findings) = self.verdict().map(<[Diagnosis]>::to_vec) else { return };
-        self.judged_ms = self.heard_ms;
+    fn archive(&mut self, latest: &Collector) {
+        let Some(findings) = self.diagnose(latest).map(<[Diagnosis]>::to_vec) else { return };
+        self.diagnosed_ms = self.last_seen_ms;
         if self.at(u64::MAX) != Some(&findings) {
-            self.past.push_back((self.heard_ms, findings));
+            self.past.push_back((self.last_seen_ms, findings));
         }
-        while self.past.iter().map(|(_, findings)| findings.len()).sum::<usize>() > KEPT_MAX {
+        while self.past.iter().map(|(_, findings)| findings.len()).sum::<usize>() > FINDINGS_MAX {
             self.past.pop_front();
         }
     }

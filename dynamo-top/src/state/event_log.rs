@@ -7,18 +7,18 @@ use serde::Serialize;
 use shared::id::{Boot, NodeId};
 use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use shared::wire::cluster::ClusterView;
-use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState};
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Resolution, StateSample};
 
 /// The capacity of the log. The oldest entries are evicted first.
-const KEPT: usize = 1_000;
+const CAPACITY: usize = 1_000;
 
 /// Reports about one node within this window are merged into one event.
-const SAME_MS: u64 = 15_000;
+const DEDUP_WINDOW_MS: u64 = 15_000;
 
 /// How far an outage may be backdated from its detection to the node's last sample.
-const SILENT_MAX_MS: u64 = 30_000;
+const BACKDATE_MAX_MS: u64 = 30_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -67,14 +67,14 @@ pub struct EventLog {
 
 impl EntryKind {
     /// The marker on the time axis, if this kind has one.
-    pub fn marker(self) -> Option<MarkerKind> {
+    pub fn letter(self) -> Option<char> {
         match self {
-            Self::Down => Some(MarkerKind::Down),
-            Self::Up => Some(MarkerKind::Up),
-            Self::Plan => Some(MarkerKind::Plan),
-            Self::Commit => Some(MarkerKind::Commit),
-            Self::Done => Some(MarkerKind::Done),
-            Self::Start => Some(MarkerKind::Start),
+            Self::Down => Some('D'),
+            Self::Up => Some('U'),
+            Self::Start => Some('S'),
+            Self::Plan => Some('P'),
+            Self::Commit => Some('C'),
+            Self::Done => Some('E'),
             Self::Audit | Self::Refused => None,
         }
     }
@@ -95,7 +95,7 @@ impl EventLog {
 
     /// Logs liveness changes from an observer's sample that ends at Unix time `end_ms`.
     ///
-    /// Failure detection lags by a few seconds, so an outage is backdated using `heard_ms`, which returns the
+    /// Failure detection lags by a few seconds, so an outage is backdated using `last_seen_ms`, which returns the
     /// time of a node's last sample as of a given time.
     pub fn observe(
         &mut self,
@@ -103,7 +103,7 @@ impl EventLog {
         resolution: Resolution,
         end_ms: u64,
         state: &StateSample,
-        heard_ms: impl Fn(NodeId, u64) -> Option<u64>,
+        last_seen_ms: impl Fn(NodeId, u64) -> Option<u64>,
     ) {
         let down: BTreeMap<NodeId, u64> = state
             .noted
@@ -115,37 +115,44 @@ impl EventLog {
             self.down.insert((observer, resolution), down.keys().copied().collect()).unwrap_or_default();
         for (node, since_ms) in &down {
             if !before.contains(node) {
-                let heard_ms = heard_ms(*node, *since_ms).map(|heard_ms| heard_ms.min(*since_ms));
-                let heard_ms = heard_ms.filter(|heard_ms| since_ms - heard_ms <= SILENT_MAX_MS);
-                self.note_once(heard_ms.unwrap_or(*since_ms), EntryKind::Down, *node, (observer, resolution));
+                let last_seen_ms =
+                    last_seen_ms(*node, *since_ms).map(|last_seen_ms| last_seen_ms.min(*since_ms));
+                let last_seen_ms =
+                    last_seen_ms.filter(|last_seen_ms| since_ms - last_seen_ms <= BACKDATE_MAX_MS);
+                self.record_liveness(
+                    last_seen_ms.unwrap_or(*since_ms),
+                    EntryKind::Down,
+                    *node,
+                    (observer, resolution),
+                );
             }
         }
         for node in before.iter().filter(|node| !down.contains_key(node)) {
-            self.note_once(end_ms, EntryKind::Up, *node, (observer, resolution));
+            self.record_liveness(end_ms, EntryKind::Up, *node, (observer, resolution));
         }
     }
 
     /// Logs a node's start once per incarnation. `at_ms` derives from the node's own clocks.
     pub fn started(&mut self, node: NodeId, boot: Boot, at_ms: u64) {
         if self.starts.insert((node, boot)) {
-            self.note(at_ms, EntryKind::Start, Some(node), "started".to_owned());
+            self.record(at_ms, EntryKind::Start, Some(node), "started".to_owned());
         }
     }
 
     /// Logs the staged changes and operations in a cluster view.
-    pub fn learn(&mut self, view: &ClusterView) {
+    pub fn observe_cluster(&mut self, view: &ClusterView) {
         for staged in &view.staged {
             let text = format!("{} staged by {}", staged.change, staged.author.name);
-            self.note(staged.staged_ms, EntryKind::Plan, None, text);
+            self.record(staged.staged_ms, EntryKind::Plan, None, text);
         }
         for operation in &view.operations {
             let what = changes(operation);
             let by = &operation.author.name;
             let text = format!("{what} committed by {by}: operation {}", operation.id);
-            self.note(operation.started_ms, EntryKind::Commit, None, text);
+            self.record(operation.started_ms, EntryKind::Commit, None, text);
             if let Some(ended_ms) = operation.ended_ms {
                 let how = if operation.state == OperationState::Cancelled { "cancelled" } else { "done" };
-                self.note(ended_ms, EntryKind::Done, None, format!("{what} {how}"));
+                self.record(ended_ms, EntryKind::Done, None, format!("{what} {how}"));
             }
         }
     }
@@ -153,7 +160,7 @@ impl EventLog {
     /// Logs a node's audit entries, skipping corrupt lines.
     pub fn audit(&mut self, node: NodeId, lines: &[AuditLine]) {
         for line in lines {
-            let Ok(entry) = serde_json::from_str::<AuditEntry<serde::de::IgnoredAny>>(&line.text) else {
+            let Ok(entry) = serde_json::from_str::<AuditEntry<serde_json::Value>>(&line.text) else {
                 continue;
             };
             let kind = match entry.event.kind {
@@ -161,9 +168,10 @@ impl EventLog {
                 AuditKind::Refused => EntryKind::Refused,
                 AuditKind::Asked => continue,
                 AuditKind::Note => {
-                    match parse_boot(&entry.event.what) {
+                    let boot = entry.event.request.and_then(|request| request.get("boot")?.as_u64());
+                    match boot.map(Boot).or_else(|| crate::compat::parse_boot(&entry.event.what)) {
                         Some(boot) => self.started(node, boot, entry.at_ms),
-                        None => self.note(entry.at_ms, EntryKind::Audit, Some(node), entry.event.what),
+                        None => self.record(entry.at_ms, EntryKind::Audit, Some(node), entry.event.what),
                     }
                     continue;
                 }
@@ -171,12 +179,12 @@ impl EventLog {
             let who = entry.event.who.as_deref().or(entry.event.from.as_deref()).unwrap_or("unknown client");
             let outcome = entry.event.outcome.as_deref().unwrap_or("refused");
             let text = format!("{who}: {}: {outcome}", entry.event.what);
-            self.note(entry.at_ms, kind, Some(node), text);
+            self.record(entry.at_ms, kind, Some(node), text);
         }
     }
 
     /// Logs a liveness change, or adds the observer to an existing event for it.
-    fn note_once(
+    fn record_liveness(
         &mut self,
         at_ms: u64,
         kind: EntryKind,
@@ -188,17 +196,18 @@ impl EventLog {
         } else {
             (EntryKind::Down, "came back up")
         };
-        let moments = |wanted: EntryKind| {
-            let near = self.between(at_ms.saturating_sub(SAME_MS), at_ms.saturating_add(SAME_MS));
+        let nearby = |wanted: EntryKind| {
+            let near =
+                self.between(at_ms.saturating_sub(DEDUP_WINDOW_MS), at_ms.saturating_add(DEDUP_WINDOW_MS));
             near.filter(move |entry| entry.kind == wanted && entry.node == Some(node))
         };
         // Two events are distinct if the opposite change lies between them. 10 s samples are too coarse for
         // this test.
-        let is_another = |known_ms: u64| {
+        let is_distinct = |known_ms: u64| {
             let between = known_ms.min(at_ms)..known_ms.max(at_ms);
-            resolution == Resolution::Second && moments(opposite).any(|entry| between.contains(&entry.at_ms))
+            resolution == Resolution::Second && nearby(opposite).any(|entry| between.contains(&entry.at_ms))
         };
-        let known = moments(kind).find(|entry| !is_another(entry.at_ms)).cloned();
+        let known = nearby(kind).find(|entry| !is_distinct(entry.at_ms)).cloned();
         let mut entry = known.unwrap_or_else(|| Entry {
             at_ms,
             kind,
@@ -211,22 +220,16 @@ impl EventLog {
         self.insert(entry);
     }
 
-    fn note(&mut self, at_ms: u64, kind: EntryKind, node: Option<NodeId>, text: String) {
+    fn record(&mut self, at_ms: u64, kind: EntryKind, node: Option<NodeId>, text: String) {
         self.insert(Entry { at_ms, kind, node, text, observers: BTreeSet::new() });
     }
 
     fn insert(&mut self, entry: Entry) {
         self.entries.insert(entry);
-        if self.entries.len() > KEPT {
+        if self.entries.len() > CAPACITY {
             self.entries.pop_first();
         }
     }
-}
-
-/// The boot number in a node's startup audit note. Releases 0.1 and 0.2 use the second wording.
-fn parse_boot(what: &str) -> Option<Boot> {
-    let rest = what.strip_prefix("node started (boot ").or(what.strip_prefix("the node starts for the "))?;
-    rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(Boot)
 }
 
 /// Describes the changes that an operation applies.
@@ -234,38 +237,6 @@ pub fn changes(operation: &Operation) -> String {
     let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
     // Without changes of members, an operation sets or restores the replication factor.
     if changes.is_empty() { "replication factor".to_owned() } else { changes.join(", ") }
-}
-
-/// The kinds of event that appear on the time axis.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum MarkerKind {
-    /// A node went down.
-    Down,
-    /// A node came back.
-    Up,
-    /// A node started.
-    Start,
-    /// Changes were staged.
-    Plan,
-    /// A plan was committed.
-    Commit,
-    /// An operation ended, changing the ring.
-    Done,
-}
-
-impl MarkerKind {
-    /// The ASCII letter drawn on the axis.
-    pub fn letter(self) -> char {
-        match self {
-            Self::Down => 'D',
-            Self::Up => 'U',
-            Self::Start => 'S',
-            Self::Plan => 'P',
-            Self::Commit => 'C',
-            Self::Done => 'E',
-        }
-    }
 }
 
 #[cfg(test)]
@@ -287,20 +258,20 @@ mod tests {
     }
 
     /// A history without samples from the observed nodes.
-    fn unheard(_: NodeId, _: u64) -> Option<u64> {
+    fn no_samples(_: NodeId, _: u64) -> Option<u64> {
         None
     }
 
-    fn told(event_log: &EventLog) -> Vec<(u64, EntryKind, u64)> {
+    fn logged(event_log: &EventLog) -> Vec<(u64, EntryKind, u64)> {
         event_log.between(0, u64::MAX).map(|entry| (entry.at_ms, entry.kind, entry.node.unwrap().0)).collect()
     }
 
     #[test]
-    fn what_several_see_happens_once() {
+    fn deduplicates_reports_from_several_observers() {
         let mut event_log = EventLog::default();
         for observer in [1, 2] {
             let mut observe = |end_ms, down: &[(u64, u64)]| {
-                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), no_samples);
             };
             observe(60_000, &[]);
             observe(61_000 + observer, &[(3, 1_000)]);
@@ -308,13 +279,13 @@ mod tests {
             observe(90_000, &[]);
         }
         // The same outage, from 10 s samples.
-        event_log.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), unheard);
-        event_log.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), unheard);
-        assert_eq!(told(&event_log), [(60_001, EntryKind::Down, 3), (90_000, EntryKind::Up, 3)]);
+        event_log.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), no_samples);
+        event_log.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), no_samples);
+        assert_eq!(logged(&event_log), [(60_001, EntryKind::Down, 3), (90_000, EntryKind::Up, 3)]);
     }
 
     #[test]
-    fn a_node_goes_down_when_it_falls_silent_and_not_when_others_give_it_up() {
+    fn backdates_outage_to_last_sample() {
         let mut event_log = EventLog::default();
         let last_seen = |node: NodeId, _: u64| (node == NodeId(3)).then_some(55_000);
         event_log.observe(
@@ -324,38 +295,38 @@ mod tests {
             &state(&[(3, 1_000), (4, 1_000)]),
             last_seen,
         );
-        assert_eq!(told(&event_log), [(55_000, EntryKind::Down, 3), (60_000, EntryKind::Down, 4)]);
+        assert_eq!(logged(&event_log), [(55_000, EntryKind::Down, 3), (60_000, EntryKind::Down, 4)]);
     }
 
     #[test]
-    fn a_node_that_falls_again_and_again_is_told_of_each_time() {
+    fn logs_each_outage_of_a_flapping_node() {
         let mut event_log = EventLog::default();
         for observer in [1, 2] {
             for (end_ms, down) in [(10_000, true), (14_000, false), (18_000, true), (22_000, false)] {
                 let down: &[(u64, u64)] = if down { &[(3, 0)] } else { &[] };
-                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), no_samples);
             }
         }
         let (down, up) = (EntryKind::Down, EntryKind::Up);
         assert_eq!(
-            told(&event_log),
+            logged(&event_log),
             [(10_000, down, 3), (14_000, up, 3), (18_000, down, 3), (22_000, up, 3)]
         );
     }
 
     #[test]
-    fn the_oldest_are_forgotten() {
+    fn evicts_oldest_entries() {
         let mut event_log = EventLog::default();
         for at_s in 0..1_200 {
             event_log.started(NodeId(1), Boot(at_s), at_s * 60_000);
         }
-        let told = told(&event_log);
-        assert_eq!(told.len(), KEPT);
-        assert_eq!(told.last(), Some(&(1_199 * 60_000, EntryKind::Start, 1)));
+        let logged = logged(&event_log);
+        assert_eq!(logged.len(), CAPACITY);
+        assert_eq!(logged.last(), Some(&(1_199 * 60_000, EntryKind::Start, 1)));
     }
 
     #[test]
-    fn an_audit_tells_who_did_what() {
+    fn converts_audit_entries_to_events() {
         let mut event_log = EventLog::default();
         let line = |text: &str| AuditLine { sequence: 1, text: text.to_owned() };
         let lines = [
@@ -371,12 +342,18 @@ mod tests {
             line(
                 "{\"sequence\":4,\"previous\":\"00\",\"at\":\"\",\"at_ms\":9,\"kind\":\"note\",\"what\":\"node started (boot 5, version 0.3.0)\"}",
             ),
+            line(
+                r#"{"sequence":5,"previous":"00","at":"","at_ms":10,"kind":"note","what":"any wording","request":{"boot":6}}"#,
+            ),
             line("nonsense"),
         ];
         event_log.audit(NodeId(1), &lines);
         // Samples report the same start.
         event_log.started(NodeId(1), Boot(4), 8);
-        let texts: Vec<&str> = event_log.between(0, 10).map(|entry| entry.text.as_str()).collect();
-        assert_eq!(texts, ["admin ann: pause transfers: done", "the end was cut off", "started", "started"]);
+        let texts: Vec<&str> = event_log.between(0, 11).map(|entry| entry.text.as_str()).collect();
+        assert_eq!(
+            texts,
+            ["admin ann: pause transfers: done", "the end was cut off", "started", "started", "started"]
+        );
     }
 }

@@ -52,11 +52,11 @@ impl Default for History {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Insertion {
     /// The sample is a duplicate or too old.
-    Known,
+    Ignored,
     /// Added to the time series.
     New,
     /// Also stored as a snapshot, which rounded it in place.
-    Whole,
+    Snapshotted,
 }
 
 /// The data of one column of the time axis.
@@ -77,10 +77,10 @@ impl History {
         resolution: Resolution,
         number: u64,
         sample: &mut Sample,
-        answers: &Arc<ReplicaStats>,
+        replica_stats: &Arc<ReplicaStats>,
     ) -> Insertion {
-        let Some(index) = self.intern(node) else { return Insertion::Known };
-        for (replica, _) in answers.tallies() {
+        let Some(index) = self.intern(node) else { return Insertion::Ignored };
+        for (replica, _) in replica_stats.tallies() {
             self.intern(replica);
         }
         let nodes = &self.nodes;
@@ -88,11 +88,11 @@ impl History {
             Resolution::Second => &mut self.seconds,
             Resolution::Ten => &mut self.tens,
         };
-        if !series.insert(index, number, (sample, answers), |node| place_of(nodes, node)) {
-            return Insertion::Known;
+        if !series.insert(index, number, (sample, replica_stats), |node| position_of(nodes, node)) {
+            return Insertion::Ignored;
         }
-        let is_whole = self.snapshots.insert(node, resolution, number, sample, answers);
-        if is_whole { Insertion::Whole } else { Insertion::New }
+        let is_snapshotted = self.snapshots.insert(node, resolution, number, sample, replica_stats);
+        if is_snapshotted { Insertion::Snapshotted } else { Insertion::New }
     }
 
     /// The data for a range of Unix time, if any. Uses 1 s samples where available and 10 s samples before
@@ -106,8 +106,8 @@ impl History {
             // If the nodes started within this 10 s slot, it does not describe the time before their start.
             let end_ms = (from_ms / TEN_MS + 1) * TEN_MS;
             let known_ms = end_ms.saturating_sub(first_ms);
-            let told_ms = tens.slot.nodes.iter().map(|cell| u64::from(cell.seconds) * 1_000).max();
-            to_ms > first_ms || known_ms == 0 || told_ms > Some(known_ms)
+            let covered_ms = tens.slot.nodes.iter().map(|cell| u64::from(cell.seconds) * 1_000).max();
+            to_ms > first_ms || known_ms == 0 || covered_ms > Some(known_ms)
         });
         tens.or_else(|| self.seconds.column(from_ms, to_ms))
     }
@@ -139,7 +139,7 @@ impl History {
     }
 
     /// The Unix time at the end of the node's latest slot that begins at or before `at_ms`.
-    pub fn last_heard_ms(&self, node: NodeId, at_ms: u64) -> Option<u64> {
+    pub fn last_sample_ms(&self, node: NodeId, at_ms: u64) -> Option<u64> {
         let index = self.index_of(node)?;
         let second = self.seconds.last_with(index, at_ms);
         second.max(self.tens.last_with(index, at_ms))
@@ -147,7 +147,7 @@ impl History {
 
     /// A node's index, as stored in [`NodeCell::node`].
     pub fn index_of(&self, node: NodeId) -> Option<u16> {
-        place_of(&self.nodes, node)
+        position_of(&self.nodes, node)
     }
 
     /// Full samples at selected times.
@@ -185,9 +185,9 @@ impl History {
     }
 }
 
-fn place_of(nodes: &[NodeId], node: NodeId) -> Option<u16> {
-    let place = nodes.iter().position(|known| *known == node)?;
-    u16::try_from(place).ok()
+fn position_of(nodes: &[NodeId], node: NodeId) -> Option<u16> {
+    let position = nodes.iter().position(|known| *known == node)?;
+    u16::try_from(position).ok()
 }
 
 fn to_usize(count: u64) -> usize {
@@ -207,12 +207,12 @@ mod tests {
     }
 
     #[test]
-    fn a_column_adds_up_its_slots_and_a_gap_is_no_column() {
+    fn columns_sum_slots_and_preserve_gaps() {
         let mut history = History::default();
         for (node, number, gets) in [(1, 100, 5), (2, 100, 7), (1, 101, 1), (1, 104, 9)] {
-            let taken =
+            let insertion =
                 history.insert(NodeId(node), Resolution::Second, number, &mut sample(gets), &Arc::default());
-            assert_ne!(taken, Insertion::Known);
+            assert_ne!(insertion, Insertion::Ignored);
         }
         let done = |from_s: u64, to_s: u64| {
             history.column(from_s * 1_000, to_s * 1_000).map(|column| column.slot.reads.done)
@@ -225,17 +225,17 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_twice_counts_once() {
+    fn ignores_duplicate_samples() {
         let mut history = History::default();
         let mut insert =
             || history.insert(NodeId(1), Resolution::Second, 100, &mut sample(5), &Arc::default());
-        assert_eq!(insert(), Insertion::Whole);
-        assert_eq!(insert(), Insertion::Known);
+        assert_eq!(insert(), Insertion::Snapshotted);
+        assert_eq!(insert(), Insertion::Ignored);
         assert_eq!(history.column(100_000, 101_000).unwrap().slot.reads.done, 5);
     }
 
     #[test]
-    fn tens_stand_in_where_seconds_are_gone() {
+    fn falls_back_to_ten_second_samples() {
         let mut history = History::default();
         let mut ten = sample(50);
         ten.seconds = 10;
@@ -245,13 +245,13 @@ mod tests {
         assert_eq!((column.slot.reads.done, column.seconds), (50, 10.0));
         assert_eq!(history.column(110_000, 111_000).unwrap().slot.reads.done, 3);
         assert_eq!(history.oldest_ms(), Some(110_000));
-        assert_eq!(history.last_heard_ms(NodeId(1), 109_000), Some(110_000));
-        assert_eq!(history.last_heard_ms(NodeId(1), 500_000), Some(111_000));
-        assert_eq!(history.last_heard_ms(NodeId(2), 500_000), None);
+        assert_eq!(history.last_sample_ms(NodeId(1), 109_000), Some(110_000));
+        assert_eq!(history.last_sample_ms(NodeId(1), 500_000), Some(111_000));
+        assert_eq!(history.last_sample_ms(NodeId(2), 500_000), None);
     }
 
     #[test]
-    fn nothing_is_shown_of_the_time_before_the_first_start() {
+    fn no_data_before_first_start() {
         let mut history = History::default();
         let mut ten = sample(50);
         ten.seconds = 4;
@@ -264,14 +264,20 @@ mod tests {
     }
 
     #[test]
-    fn thirty_two_busy_nodes_stay_within_their_room() {
+    fn thirty_two_busy_nodes_fit_the_memory_budget() {
         const SECONDS: u64 = 12;
         let mut history = History::default();
         for number in 0..SECONDS {
             for node in 1..=32 {
-                let (mut sample, answers) = Packed::new(&busy(node)).unpack_with().unwrap().split();
+                let (mut sample, replica_stats) = Packed::new(&busy(node)).unpack_with().unwrap().split();
                 let number = 100_000 + number;
-                history.insert(NodeId(node), Resolution::Second, number, &mut sample, &Arc::new(answers));
+                history.insert(
+                    NodeId(node),
+                    Resolution::Second,
+                    number,
+                    &mut sample,
+                    &Arc::new(replica_stats),
+                );
             }
         }
         // Snapshots have their own budget.
@@ -282,16 +288,21 @@ mod tests {
 
     fn busy(node: u64) -> Sample {
         use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
-        let histogram =
-            Histogram::new((1..60).map(|place| (place * place * 37, 5 + u64::from(place))).collect())
-                .unwrap();
+        let histogram = Histogram::new(
+            (1..60).map(|position| (position * position * 37, 5 + u64::from(position))).collect(),
+        )
+        .unwrap();
         let mut sample = sample(900 + node);
         sample.gets.latencies = histogram.clone();
         sample.puts = sample.gets.clone();
         sample.gets.ranks = vec![histogram.clone(); 3];
-        let answers = AnswerSample { latencies: histogram, decided: 3 };
+        let replica_stats = AnswerSample { latencies: histogram, decided: 3 };
         sample.peers = (1..=32)
-            .map(|peer| PeerSample { node: NodeId(peer), gets: answers.clone(), puts: answers.clone() })
+            .map(|peer| PeerSample {
+                node: NodeId(peer),
+                gets: replica_stats.clone(),
+                puts: replica_stats.clone(),
+            })
             .collect();
         sample.ranges = (0..=255)
             .map(|range| RangeSample { range, gets: 3, puts: 2, read_bytes: 3_000, written_bytes: 2_000 })

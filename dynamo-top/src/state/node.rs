@@ -1,7 +1,7 @@
-//! The observed state of one node, and the alignment of its samples to the shared time axis.
+//! The alignment of one node's samples to the shared time axis.
 //!
 //! Nodes number their samples with a monotonic clock. [`NodeState`] maps those numbers to wall time, keeping
-//! consecutive samples adjacent. If a node's clock is badly skewed, arrival time is used instead.
+//! consecutive samples adjacent.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -9,20 +9,14 @@ use std::sync::Arc;
 use shared::id::{Boot, NodeId};
 use shared::token::Token;
 use shared::wire::conflict::ConflictsPage;
-use shared::wire::look::NodeStatus;
-use shared::wire::repair::RepairStatus;
 use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange, range_of};
 
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
-use crate::stats::freshness::Freshness;
 
 /// The window for current rates and percentiles.
 pub const SPAN_S: u64 = 5;
 
-/// Clock skew above this is corrected.
-const OFF_MAX_MS: u64 = 5_000;
-
-/// Everything observed about one node.
+/// What is derived from one node's pages.
 #[derive(Debug, Clone, Default)]
 pub struct NodeState {
     /// `None` until the node is identified.
@@ -30,15 +24,7 @@ pub struct NodeState {
     /// The latest incarnation seen.
     pub boot: Option<Boot>,
     /// The Unix time at which the last new sample arrived.
-    pub heard_ms: Option<u64>,
-    /// The error of the last poll, if it failed.
-    pub trouble: Option<String>,
-    /// The latest status.
-    pub status: Option<Box<NodeStatus>>,
-    /// The latest repair status.
-    pub repair: Option<Box<RepairStatus>>,
-    /// How far its clock lags ours; zero if the skew is small.
-    pub behind_ms: i64,
+    pub last_seen_ms: Option<u64>,
     /// The latest reported size of each range.
     pub stored: Vec<StoredRange>,
     pub siblings: Siblings,
@@ -47,13 +33,15 @@ pub struct NodeState {
     /// The cached sum of `recent`, without replica responses. Shared with frames to avoid copying.
     sum: Option<Arc<Sample>>,
     anchors: [Option<Anchor>; 2],
+    /// The clock correction that the anchors are based on.
+    correction_ms: i64,
 }
 
 /// The ranges in which a node has keys with siblings, gathered page by page.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Siblings {
     known: BTreeSet<u8>,
-    gathering: BTreeSet<u8>,
+    current_pass: BTreeSet<u8>,
 }
 
 impl Siblings {
@@ -64,11 +52,11 @@ impl Siblings {
     /// Adds a page. The last page of a pass also drops the ranges that the pass did not find.
     pub fn ingest(&mut self, page: &ConflictsPage) {
         let ranges = page.conflicts.iter().map(|found| range_of(Token::of(found.bucket, &found.key)));
-        self.gathering.extend(ranges);
+        self.current_pass.extend(ranges);
         if page.next.is_none() {
-            self.known = std::mem::take(&mut self.gathering);
+            self.known = std::mem::take(&mut self.current_pass);
         } else {
-            self.known.extend(&self.gathering);
+            self.known.extend(&self.current_pass);
         }
     }
 }
@@ -80,7 +68,7 @@ pub struct AlignedSample {
     pub number: u64,
     /// Excludes replica responses.
     pub sample: Sample,
-    pub answers: Arc<ReplicaStats>,
+    pub replica_stats: Arc<ReplicaStats>,
 }
 
 /// Ties one of a node's sequence numbers to a slot. Other samples are placed relative to it.
@@ -92,74 +80,51 @@ struct Anchor {
 }
 
 impl NodeState {
-    pub fn freshness(&self, now_ms: u64) -> Freshness {
-        Freshness::of_age(self.age_ms(now_ms))
-    }
-
     /// The time since the last new sample arrived.
     pub fn age_ms(&self, now_ms: u64) -> Option<u64> {
-        self.heard_ms.map(|heard_ms| now_ms.saturating_sub(heard_ms))
-    }
-
-    /// Records a failed request.
-    pub fn mark_unreachable(&mut self, trouble: String) {
-        self.trouble = Some(trouble);
-    }
-
-    /// Records a successful response of any kind.
-    pub fn answered(&mut self, status: Option<Box<NodeStatus>>) {
-        self.trouble = None;
-        if let Some(status) = status {
-            self.node = Some(status.whoami.node);
-            self.status = Some(status);
-        }
+        self.last_seen_ms.map(|last_seen_ms| now_ms.saturating_sub(last_seen_ms))
     }
 
     /// Aligns the samples of a page received at Unix time `at_ms`. Undecodable samples are skipped and become
     /// gaps.
-    pub fn ingest(&mut self, at_ms: u64, page: &Page) -> Vec<AlignedSample> {
+    pub fn ingest(&mut self, at_ms: u64, page: &Page, correction_ms: i64) -> Vec<AlignedSample> {
         self.node = Some(page.node);
-        self.trouble = None;
+        if self.correction_ms != correction_ms {
+            (self.correction_ms, self.anchors) = (correction_ms, [None, None]);
+        }
         if self.boot.replace(page.boot).is_some_and(|known| known != page.boot) {
             self.recent.clear();
             self.sum = None;
         }
         let unpacked = page.samples.iter().filter_map(|packed| packed.unpack_with().ok());
         let samples: Vec<(Sample, ReplicaStats)> = unpacked.map(SampleWith::split).collect();
-        let newest = samples.last().map(|(last, _)| last).filter(|last| last.sequence == page.newest);
-        if let (Some(newest), Resolution::Second) = (newest, page.resolution) {
-            self.correct_skew(at_ms, newest);
-            self.heard_ms = Some(at_ms);
+        let has_newest = samples.last().is_some_and(|(last, _)| last.sequence == page.newest);
+        if has_newest && page.resolution == Resolution::Second {
+            self.last_seen_ms = Some(at_ms);
         }
-        let placed: Vec<AlignedSample> = samples
+        let aligned: Vec<AlignedSample> = samples
             .into_iter()
-            .map(|(sample, answers)| AlignedSample {
-                number: self.place(page.boot, page.resolution, &sample),
+            .map(|(sample, replica_stats)| AlignedSample {
+                number: self.align(page.boot, page.resolution, &sample),
                 sample,
-                answers: Arc::new(answers),
+                replica_stats: Arc::new(replica_stats),
             })
             .collect();
-        if let Some(last) = placed.iter().rev().find(|one| !one.sample.stored.is_empty()) {
+        if let Some(last) = aligned.iter().rev().find(|entry| !entry.sample.stored.is_empty()) {
             self.stored.clone_from(&last.sample.stored);
         }
-        placed
+        aligned
     }
 
     /// The summed samples and replica responses of the last [`SPAN_S`] seconds; `None` without samples.
-    pub fn present(&self) -> Option<(Arc<Sample>, ReplicaWindow)> {
-        let answers = self.recent.iter().map(|recent| recent.answers.clone());
-        Some((self.sum.clone()?, ReplicaWindow::of(answers.collect())))
+    pub fn current(&self) -> Option<(Arc<Sample>, ReplicaWindow)> {
+        let replica_stats = self.recent.iter().map(|recent| recent.replica_stats.clone());
+        Some((self.sum.clone()?, ReplicaWindow::of(replica_stats.collect())))
     }
 
-    /// The latest reported number of keys with siblings.
-    pub fn conflicts(&self) -> u64 {
-        let sampled = self.sum.as_ref().and_then(|sum| sum.state.as_ref()).map(|state| state.store.conflicts);
-        sampled.or(self.status.as_ref().map(|status| status.store.conflicts)).unwrap_or(0)
-    }
-
-    /// Adds a sample to the window of [`NodeState::present`]. Ignores out-of-order samples, which come from
+    /// Adds a sample to the window of [`NodeState::current`]. Ignores out-of-order samples, which come from
     /// backfill.
-    pub fn remember(&mut self, AlignedSample { number, sample, answers }: AlignedSample) {
+    pub fn push_recent(&mut self, AlignedSample { number, sample, replica_stats }: AlignedSample) {
         if self.recent.back().is_some_and(|last| last.number >= number) {
             return;
         }
@@ -170,27 +135,16 @@ impl NodeState {
         } else {
             sum.absorb(&sample);
         }
-        self.recent.push_back(AlignedSample { number, sample, answers });
+        self.recent.push_back(AlignedSample { number, sample, replica_stats });
         while let Some(old) = self.recent.pop_front_if(|old| old.number + SPAN_S <= number) {
             sum.release(&old.sample);
         }
         sum.late_us = self.recent.iter().map(|recent| recent.sample.late_us).max().unwrap_or(0);
     }
 
-    /// Estimates clock skew from the arrival time of the newest sample.
-    fn correct_skew(&mut self, at_ms: u64, newest: &Sample) {
-        let end_ms = newest.wall_ms.saturating_add(u64::from(newest.seconds) * 1_000);
-        let behind_ms = signed(at_ms).saturating_sub(signed(end_ms));
-        let is_off = |behind_ms: i64| behind_ms.unsigned_abs() > OFF_MAX_MS;
-        if behind_ms.abs_diff(self.behind_ms) > OFF_MAX_MS {
-            self.behind_ms = if is_off(behind_ms) { behind_ms } else { 0 };
-            self.anchors = [None, None];
-        }
-    }
-
-    fn place(&mut self, boot: Boot, resolution: Resolution, sample: &Sample) -> u64 {
+    fn align(&mut self, boot: Boot, resolution: Resolution, sample: &Sample) -> u64 {
         let step_ms = resolution.seconds() * 1_000;
-        let began_ms = sample.wall_ms.saturating_add_signed(self.behind_ms);
+        let began_ms = sample.wall_ms.saturating_add_signed(self.correction_ms);
         let [of_seconds, of_tens] = &mut self.anchors;
         let anchor = if resolution == Resolution::Second { of_seconds } else { of_tens };
         if let Some(known) = anchor.filter(|known| known.boot == boot) {
@@ -214,9 +168,12 @@ fn signed(number: u64) -> i64 {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_client::observe::Collector;
+    use shared::wire::control::Report;
     use shared::wire::telemetry::Packed;
 
     use super::*;
+    use crate::stats::freshness::Freshness;
 
     fn page(samples: &[(u64, u64)]) -> Page {
         let newest = samples.last().map_or(0, |(sequence, _)| *sequence);
@@ -238,62 +195,64 @@ mod tests {
     }
 
     fn ingest(source: &mut NodeState, at_ms: u64, page: &Page) -> Vec<AlignedSample> {
-        let placed = source.ingest(at_ms, page);
-        placed.iter().cloned().for_each(|one| source.remember(one));
-        placed
+        let (mut collector, from) = (Collector::default(), ([127, 0, 0, 1], 1).into());
+        collector.record(at_ms, from, &Report::Telemetry(Box::new(page.clone())));
+        let aligned = source.ingest(at_ms, page, collector.source(from).correction_ms);
+        aligned.iter().cloned().for_each(|entry| source.push_recent(entry));
+        aligned
     }
 
-    fn numbers(placed: &[AlignedSample]) -> Vec<u64> {
-        placed.iter().map(|placed| placed.number).collect()
+    fn numbers(aligned: &[AlignedSample]) -> Vec<u64> {
+        aligned.iter().map(|aligned| aligned.number).collect()
     }
 
     #[test]
-    fn neighbours_stay_neighbours_although_the_clock_trembles() {
+    fn samples_stay_adjacent_despite_clock_jitter() {
         let mut source = NodeState::default();
         let response =
             ingest(&mut source, 104_100, &page(&[(7, 100_999), (8, 102_001), (9, 102_998), (11, 105_000)]));
         assert_eq!(numbers(&response), [100, 101, 102, 104], "and a gap stays one");
-        assert_eq!(source.present().map(|(sum, _)| sum.gets.done), Some(7 + 8 + 9 + 11));
-        assert_eq!(source.freshness(106_000), Freshness::Live);
-        assert_eq!(source.freshness(107_100), Freshness::Stale);
+        assert_eq!(source.current().map(|(sum, _)| sum.gets.done), Some(7 + 8 + 9 + 11));
+        assert_eq!(Freshness::of_age(source.age_ms(106_000)), Freshness::Live);
+        assert_eq!(Freshness::of_age(source.age_ms(107_100)), Freshness::Stale);
     }
 
     #[test]
-    fn a_leap_of_the_clock_is_followed() {
+    fn follows_clock_jumps() {
         let mut source = NodeState::default();
         let response = ingest(&mut source, 700_000, &page(&[(7, 100_000), (8, 101_000), (9, 699_000)]));
         assert_eq!(numbers(&response), [100, 101, 699]);
-        assert_eq!(source.behind_ms, 0);
+        assert_eq!(source.correction_ms, 0);
     }
 
     #[test]
-    fn a_node_whose_clock_is_off_is_moved_to_when_it_was_heard() {
+    fn corrects_skew_using_arrival_time() {
         let mut source = NodeState::default();
         let response = ingest(&mut source, 1_000_500, &page(&[(7, 98_000), (8, 99_000)]));
         assert_eq!(numbers(&response), [998, 999]);
-        assert_eq!(source.behind_ms, 900_500);
+        assert_eq!(source.correction_ms, 900_500);
         let next = ingest(&mut source, 1_001_500, &page(&[(9, 100_000)]));
         assert_eq!(numbers(&next), [1_000]);
     }
 
     #[test]
-    fn history_that_comes_later_is_not_the_present() {
+    fn backfill_does_not_affect_current_window() {
         let mut source = NodeState::default();
         ingest(&mut source, 110_000, &page(&[(10, 109_000)]));
         let mut past = page(&[(3, 102_000), (4, 103_000)]);
         past.newest = 10;
         assert_eq!(numbers(&ingest(&mut source, 110_100, &past)), [102, 103]);
-        assert_eq!(source.present().map(|(sum, _)| sum.gets.done), Some(10));
-        assert_eq!(source.heard_ms, Some(110_000));
+        assert_eq!(source.current().map(|(sum, _)| sum.gets.done), Some(10));
+        assert_eq!(source.last_seen_ms, Some(110_000));
     }
 
     #[test]
-    fn another_start_is_another_present() {
+    fn restart_clears_current_window() {
         let mut source = NodeState::default();
         ingest(&mut source, 110_000, &page(&[(10, 109_000)]));
         let mut restarted = page(&[(1, 111_000)]);
         restarted.boot = Boot(2);
         assert_eq!(numbers(&ingest(&mut source, 112_000, &restarted)), [111]);
-        assert_eq!(source.present().map(|(sum, _)| sum.gets.done), Some(1));
+        assert_eq!(source.current().map(|(sum, _)| sum.gets.done), Some(1));
     }
 }

@@ -29,12 +29,12 @@ pub struct ReplicaStats {
 struct Replica {
     node: NodeId,
     /// Gets, then puts.
-    parts: [Part; 2],
+    parts: [OpEntry; 2],
 }
 
 /// One replica's responses to one kind of operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Part {
+struct OpEntry {
     tally: Tally,
     /// The byte range of its packed histogram.
     from: u32,
@@ -68,12 +68,12 @@ impl ReplicaStats {
     }
 
     fn push(&mut self, peer: &PeerSample) {
-        let parts = [&peer.gets, &peer.puts].map(|answers| Part::pack(answers, &mut self.times));
+        let parts = [&peer.gets, &peer.puts].map(|answers| OpEntry::pack(answers, &mut self.times));
         self.replicas.push(Replica { node: peer.node, parts });
     }
 
-    fn times_of(&self, part: &Part) -> counts::Iter<'_> {
-        // The range is valid, because `Part::pack` produced it.
+    fn latencies_of(&self, part: &OpEntry) -> counts::Iter<'_> {
+        // The range is valid, because `OpEntry::pack` produced it.
         let bytes = usize::try_from(part.from).ok().zip(usize::try_from(part.to).ok());
         counts::unpack(bytes.and_then(|(from, to)| self.times.get(from..to)).unwrap_or_default())
     }
@@ -82,17 +82,17 @@ impl ReplicaStats {
 impl<'de> Deserialize<'de> for ReplicaStats {
     /// Reads a sequence of [`PeerSample`]s, holding only one unpacked at a time.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_seq(Peers)
+        deserializer.deserialize_seq(PeersVisitor)
     }
 }
 
 /// Packs peer samples while deserializing them.
-struct Peers;
+struct PeersVisitor;
 
 /// Caps preallocation from the untrusted length prefix. Nodes track no more peers than this.
 const PEERS_EXPECTED_MAX: usize = 64;
 
-impl<'de> Visitor<'de> for Peers {
+impl<'de> Visitor<'de> for PeersVisitor {
     type Value = ReplicaStats;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -101,28 +101,28 @@ impl<'de> Visitor<'de> for Peers {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut peers: A) -> Result<ReplicaStats, A::Error> {
         let expected = peers.size_hint().unwrap_or(0).min(PEERS_EXPECTED_MAX);
-        let mut answers = ReplicaStats {
+        let mut replica_stats = ReplicaStats {
             replicas: Vec::with_capacity(expected),
             times: Vec::with_capacity(expected * 256),
         };
         while let Some(peer) = peers.next_element::<PeerSample>()? {
-            answers.push(&peer);
+            replica_stats.push(&peer);
         }
         // Thousands of samples are retained, so spare capacity adds up.
-        answers.replicas.shrink_to_fit();
-        answers.times.shrink_to_fit();
-        Ok(answers)
+        replica_stats.replicas.shrink_to_fit();
+        replica_stats.times.shrink_to_fit();
+        Ok(replica_stats)
     }
 }
 
-impl Part {
+impl OpEntry {
     fn pack(answers: &AnswerSample, times: &mut Vec<u8>) -> Self {
-        let place = |times: &Vec<u8>| u32::try_from(times.len()).unwrap_or(u32::MAX);
-        let from = place(times);
+        let position = |times: &Vec<u8>| u32::try_from(times.len()).unwrap_or(u32::MAX);
+        let from = position(times);
         let buckets = answers.latencies.buckets().iter();
         counts::pack(buckets.map(|&(upper_us, count)| (BUCKETS.of(upper_us), count)), times);
         let tally = Tally { count: answers.latencies.count(), decided: answers.decided };
-        Self { tally, from, to: place(times) }
+        Self { tally, from, to: position(times) }
     }
 }
 
@@ -136,11 +136,13 @@ pub struct ReplicaWindow {
 
 impl ReplicaWindow {
     pub fn of(seconds: Vec<Arc<ReplicaStats>>) -> Self {
-        let mut answered = Self { seconds: Vec::new(), tallies: Vec::new() };
-        for (place, (replica, more)) in seconds.iter().flat_map(|answers| answers.tallies().enumerate()) {
-            answered.add(place, replica, more);
+        let mut responses = Self { seconds: Vec::new(), tallies: Vec::new() };
+        for (position, (replica, more)) in
+            seconds.iter().flat_map(|replica_stats| replica_stats.tallies().enumerate())
+        {
+            responses.add(position, replica, more);
         }
-        Self { seconds, ..answered }
+        Self { seconds, ..responses }
     }
 
     /// Each replica's response counts for gets and puts.
@@ -151,32 +153,32 @@ impl ReplicaWindow {
     /// A replica's response counts, or `None` if it sent no responses.
     pub fn tally_of(&self, replica: NodeId, kind: OpKind) -> Option<Tally> {
         self.tallies
-            .get(self.place_of(replica).ok()?)
+            .get(self.position_of(replica).ok()?)
             .map(|(_, tallies)| *kind.of(tallies))
             .filter(|tally| tally.count > 0)
     }
 
-    /// Adds to a replica's totals. Tries `place` before searching, because most samples list the same
+    /// Adds to a replica's totals. Tries `position` before searching, because most samples list the same
     /// replicas in the same order.
-    fn add(&mut self, place: usize, replica: NodeId, more: [Tally; 2]) {
-        let is_there = self.tallies.get(place).is_some_and(|(node, _)| *node == replica);
-        let place = if is_there { Ok(place) } else { self.place_of(replica) };
-        match place.map(|place| self.tallies.get_mut(place)) {
+    fn add(&mut self, position: usize, replica: NodeId, more: [Tally; 2]) {
+        let is_match = self.tallies.get(position).is_some_and(|(node, _)| *node == replica);
+        let position = if is_match { Ok(position) } else { self.position_of(replica) };
+        match position.map(|position| self.tallies.get_mut(position)) {
             Ok(Some((_, sums))) => sums.iter_mut().zip(more).for_each(|(sum, more)| sum.add(more)),
             Ok(None) => {}
-            Err(place) => self.tallies.insert(place, (replica, more)),
+            Err(position) => self.tallies.insert(position, (replica, more)),
         }
     }
 
-    fn place_of(&self, replica: NodeId) -> Result<usize, usize> {
+    fn position_of(&self, replica: NodeId) -> Result<usize, usize> {
         self.tallies.binary_search_by_key(&replica, |(node, _)| *node)
     }
 
     /// Adds a replica's response latencies to `to`.
-    pub fn add_times(&self, replica: NodeId, kind: OpKind, to: &mut Latencies) {
-        for answers in &self.seconds {
-            if let Some(replica) = answers.replicas.iter().find(|one| one.node == replica) {
-                to.add(answers.times_of(kind.of(&replica.parts)));
+    pub fn add_latencies(&self, replica: NodeId, kind: OpKind, to: &mut Latencies) {
+        for replica_stats in &self.seconds {
+            if let Some(replica) = replica_stats.replicas.iter().find(|one| one.node == replica) {
+                to.add(replica_stats.latencies_of(kind.of(&replica.parts)));
             }
         }
     }
@@ -196,9 +198,9 @@ impl Default for Latencies {
 
 impl Latencies {
     /// The latency at a quantile given in parts per million; `None` if empty.
-    pub fn quantile_us(&self, of_million: u32) -> Option<u64> {
+    pub fn quantile_us(&self, ppm: u32) -> Option<u64> {
         let all: u64 = self.counts.iter().sum();
-        let wanted = (u128::from(all) * u128::from(of_million)).div_ceil(1_000_000);
+        let wanted = (u128::from(all) * u128::from(ppm)).div_ceil(1_000_000);
         let mut sum = 0;
         let buckets = (0..).zip(&self.counts).filter(|(_, count)| **count > 0);
         let mut sums = buckets.map(|(bucket, count)| {
@@ -223,37 +225,37 @@ mod tests {
 
     use super::*;
 
-    fn answers(buckets: &[(u32, u64)]) -> AnswerSample {
+    fn replica_stats(buckets: &[(u32, u64)]) -> AnswerSample {
         AnswerSample { latencies: Histogram::new(buckets.to_vec()).unwrap(), decided: 2 }
     }
 
     fn second(node: u64, gets: &[(u32, u64)], puts: &[(u32, u64)]) -> Arc<ReplicaStats> {
-        let peer = PeerSample { node: NodeId(node), gets: answers(gets), puts: answers(puts) };
+        let peer = PeerSample { node: NodeId(node), gets: replica_stats(gets), puts: replica_stats(puts) };
         let peers = vec![peer.clone(), PeerSample { node: NodeId(9), ..peer }];
         let sample = Packed::new(&Sample { peers, ..Sample::default() });
         Arc::new(sample.unpack_with().unwrap().peers)
     }
 
     #[test]
-    fn seconds_add_up_replica_by_replica() {
+    fn sums_samples_by_replica() {
         let seconds = vec![
             second(1, &[(100, 5), (30_000, 1)], &[]),
             second(2, &[(7, 1)], &[(u32::MAX, 300)]),
             second(1, &[(101, 4), (900, 40)], &[(0, 1)]),
         ];
-        let answered = ReplicaWindow::of(seconds);
+        let responses = ReplicaWindow::of(seconds);
         let counts = |node| {
-            let of = |kind| answered.tally_of(NodeId(node), kind).map(|tally| (tally.count, tally.decided));
+            let of = |kind| responses.tally_of(NodeId(node), kind).map(|tally| (tally.count, tally.decided));
             [of(OpKind::Reads), of(OpKind::Writes)]
         };
         assert_eq!(counts(1), [Some((50, 4)), Some((1, 4))]);
         assert_eq!(counts(2), [Some((1, 2)), Some((300, 2))]);
         assert_eq!(counts(9), [Some((51, 6)), Some((301, 6))]);
         assert_eq!(counts(3), [None, None]);
-        let quantile_us = |node, kind, of_million| {
+        let quantile_us = |node, kind, ppm| {
             let mut times = Latencies::default();
-            answered.add_times(NodeId(node), kind, &mut times);
-            times.quantile_us(of_million)
+            responses.add_latencies(NodeId(node), kind, &mut times);
+            times.quantile_us(ppm)
         };
         assert_eq!(quantile_us(1, OpKind::Reads, 100_000), Some(103));
         assert_eq!(quantile_us(1, OpKind::Reads, 500_000), Some(959));

@@ -1,21 +1,23 @@
-//! The nodes' reports on clients, buckets, resources and conditional writes, with a bounded history.
+//! Summaries of the nodes' reports on clients, buckets, resources and background work, with a bounded history.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::clients::{merge_clients, merge_errors};
+use dynamo_client::findings::background::Activity;
+use dynamo_client::observe::{Collector, Source};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use shared::wire::clients::{ClientErrors, ClientStats, ClientsReport, PortStats};
-use shared::wire::conditional::{ConditionalReport, ConditionalStats};
+use shared::wire::background::Limit;
+use shared::wire::clients::{ClientErrors, ClientStats, PortStats};
+use shared::wire::conditional::ConditionalStats;
 use shared::wire::control::Report;
-use shared::wire::node::NodeReport;
+use shared::wire::node::PeerLink;
 use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::UsageReport;
 
-use crate::input::poller::Scan;
-use crate::state::node::NodeState;
+use crate::input::poller::{Response, Scan};
 use crate::state::slow_log::SlowLog;
 use crate::state::timeline::Timeline;
 
@@ -23,7 +25,7 @@ use crate::state::timeline::Timeline;
 const CLIENTS_KEPT: usize = 64;
 
 /// The reports of one round arrive within this time.
-const ROUND_MS: u64 = 900;
+pub(super) const ROUND_MS: u64 = 900;
 
 /// The clients of the whole cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -49,17 +51,52 @@ pub struct Rates {
     pub conditional: ConditionalStats,
 }
 
-/// Each node's resources and ports.
-pub type Resources = BTreeMap<SocketAddr, (NodeReport, Vec<PortStats>)>;
-
-#[derive(Debug, Clone, Default)]
-struct Latest {
-    clients: Option<ClientsReport>,
-    node: Option<Box<NodeReport>>,
-    conditional: ConditionalReport,
+/// The part of a node's reports that its detail shows.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct NodeResources {
+    pub uptime_ms: u64,
+    pub memory_limit_bytes: Option<u64>,
+    pub descriptors_open: Option<u64>,
+    pub descriptors_limit: Option<u64>,
+    pub compaction_backlog: u64,
+    pub peers: Vec<PeerLink>,
+    pub ports: Vec<PortStats>,
 }
 
-/// The latest reports, and summaries of earlier rounds.
+pub type Resources = BTreeMap<SocketAddr, NodeResources>;
+
+/// A digest of the latest reports of all reachable nodes.
+pub trait Summary: Default + Serialize + DeserializeOwned {
+    fn of(latest: &Collector) -> Self;
+}
+
+/// A summary of each polling round. It is archived when the next round begins, so that reports are merged once
+/// per round, not per node.
+#[derive(Debug, Clone, Default)]
+pub struct Rounds<T> {
+    began_ms: u64,
+    past: Timeline<T>,
+}
+
+impl<T: Summary> Rounds<T> {
+    /// The summary at some time, and when its round began.
+    pub fn at(&self, at_ms: u64, latest: &Collector) -> (u64, T) {
+        if at_ms >= self.began_ms {
+            (self.began_ms, T::of(latest))
+        } else {
+            self.past.dated(at_ms).unwrap_or_default()
+        }
+    }
+
+    fn before_change(&mut self, at_ms: u64, latest: &Collector) {
+        if at_ms >= self.began_ms.saturating_add(ROUND_MS) {
+            self.past.record(self.began_ms, &T::of(latest));
+            self.began_ms = at_ms;
+        }
+    }
+}
+
+/// The history of everything but samples and metadata.
 #[derive(Debug, Clone, Default)]
 pub struct Reports {
     pub usage: Timeline<UsageReport>,
@@ -68,87 +105,58 @@ pub struct Reports {
     /// Scans for the largest keys, each with the time at which it ended.
     pub scans: Timeline<(u64, Scan)>,
     pub slow_log: SlowLog,
-    latest: BTreeMap<SocketAddr, Latest>,
-    /// The start of the current round, which is not in the timelines yet.
-    round_ms: u64,
-    clients: Timeline<ClientSummary>,
-    rates: Timeline<Rates>,
-    resources: Timeline<Resources>,
+    /// Rebuilds, hinted handoff, transfers and repairs.
+    pub background: Timeline<Vec<Activity>>,
+    pub clients: Rounds<ClientSummary>,
+    pub rates: Rounds<Rates>,
+    pub resources: Rounds<Resources>,
 }
 
 impl Reports {
-    /// Ingests the reports of one response, and drops those of unreachable or removed nodes.
-    pub fn ingest(
-        &mut self,
-        at_ms: u64,
-        from: SocketAddr,
-        reports: Vec<Report>,
-        sources: &BTreeMap<SocketAddr, NodeState>,
-    ) {
-        let version = |source: &NodeState| source.status.as_ref()?.whoami.state_version;
-        let is_current =
-            || sources.get(&from).and_then(version) >= sources.values().filter_map(version).max();
-        for report in reports {
+    /// Archives the summaries that a response is about to change.
+    pub fn archive_before(&mut self, response: &Response, latest: &Collector) {
+        let has = |is_match: fn(&Report) -> bool| response.reports().iter().any(is_match);
+        let changes_all =
+            has(|report| matches!(report, Report::Clients(_) | Report::Conditional(_) | Report::Node(_)))
+                || (response.answer.is_err() && latest.source(response.from).measured().is_some());
+        if changes_all {
+            self.clients.before_change(response.at_ms, latest);
+            self.rates.before_change(response.at_ms, latest);
+        }
+        if changes_all || has(|report| matches!(report, Report::Status(status) if status.is_measured())) {
+            self.resources.before_change(response.at_ms, latest);
+        }
+    }
+
+    /// Ingests a response that `latest` has recorded.
+    pub fn ingest(&mut self, Response { at_ms, from, answer, scan }: Response, latest: &Collector) {
+        let (source, mut changes_background) = (latest.source(from), answer.is_err());
+        for report in answer.unwrap_or_default() {
             match report {
-                Report::Clients(report) => self.change(at_ms).entry(from).or_default().clients = Some(report),
-                Report::Node(report) => self.change(at_ms).entry(from).or_default().node = Some(report),
-                Report::Conditional(report) => {
-                    self.change(at_ms).entry(from).or_default().conditional = report;
-                }
+                Report::Status(_) | Report::Whoami(_) | Report::Background(_) => changes_background = true,
                 Report::BucketUsage(report) => self.usage.record(at_ms, &report),
-                Report::Replication(report) if is_current() => self.replication.record(at_ms, &report),
-                Report::SlowLog(page) => {
-                    self.slow_log.ingest(page, sources.get(&from).map_or(0, |source| source.behind_ms));
+                Report::Replication(report) if source.state_version() >= latest.newest_version() => {
+                    self.replication.record(at_ms, &report);
                 }
+                Report::SlowLog(page) => self.slow_log.ingest(page, source.correction_ms),
                 _ => {}
             }
         }
-        let responds =
-            |address: &SocketAddr| sources.get(address).is_some_and(|source| source.trouble.is_none());
-        if !self.latest.keys().all(responds) {
-            self.change(at_ms).retain(|address, _| responds(address));
+        if changes_background {
+            // Idle nodes are left out, so that a large quiet cluster costs little here.
+            let all = latest.polled().filter_map(|(_, source)| source.background.as_ref());
+            let busy = all.filter(|status| !status.jobs.is_empty() || status.limit != Limit::Hardware);
+            self.background.record(at_ms, &Activity::summarise(&busy.cloned().collect::<Vec<_>>()));
+        }
+        if let Some(scan) = scan {
+            self.scans.record(at_ms, &(at_ms, scan));
         }
     }
+}
 
-    /// The clients at some time, and when they were reported.
-    pub fn clients(&self, at_ms: u64) -> (u64, ClientSummary) {
-        self.at(at_ms, &self.clients, Self::latest_clients)
-    }
-
-    /// The rates at some time.
-    pub fn rates(&self, at_ms: u64) -> Rates {
-        self.at(at_ms, &self.rates, Self::latest_rates).1
-    }
-
-    /// The resources at some time, and when they were reported.
-    pub fn resources(&self, at_ms: u64) -> (u64, Resources) {
-        self.at(at_ms, &self.resources, Self::latest_resources)
-    }
-
-    fn at<T>(&self, at_ms: u64, past: &Timeline<T>, latest: fn(&Self) -> T) -> (u64, T)
-    where
-        T: Default + Serialize + DeserializeOwned,
-    {
-        if at_ms >= self.round_ms {
-            (self.round_ms, latest(self))
-        } else {
-            past.dated(at_ms).unwrap_or_default()
-        }
-    }
-
-    /// Archives the previous round when a new one begins, so reports are merged once per round, not per node.
-    fn change(&mut self, at_ms: u64) -> &mut BTreeMap<SocketAddr, Latest> {
-        if at_ms >= self.round_ms.saturating_add(ROUND_MS) {
-            self.clients.record(self.round_ms, &self.latest_clients());
-            self.rates.record(self.round_ms, &self.latest_rates());
-            self.resources.record(self.round_ms, &self.latest_resources());
-            self.round_ms = at_ms;
-        }
-        &mut self.latest
-    }
-
-    fn latest_clients(&self) -> ClientSummary {
-        let reports = || self.latest.values().filter_map(|latest| latest.clients.as_ref());
+impl Summary for ClientSummary {
+    fn of(latest: &Collector) -> Self {
+        let reports = || latest.polled().filter_map(|(_, source)| source.clients());
         let mut clients = merge_clients(reports());
         let mut rest = clients.split_off(CLIENTS_KEPT.min(clients.len()));
         let measures: [fn(&ClientStats) -> u64; 2] =
@@ -160,27 +168,39 @@ impl Reports {
         }
         let errors = merge_errors(reports()).into_iter().filter(|errors| errors.recent > 0);
         let errors = errors.take(CLIENTS_KEPT).collect();
-        ClientSummary { nodes: reports().count(), clients, omitted: rest.len(), errors }
+        Self { nodes: reports().count(), clients, omitted: rest.len(), errors }
     }
+}
 
-    fn latest_rates(&self) -> Rates {
-        let mut rates = Rates::default();
-        for (address, Latest { clients, conditional, .. }) in &self.latest {
-            let clients = clients.iter().flat_map(|report| &report.clients);
+impl Summary for Rates {
+    fn of(latest: &Collector) -> Self {
+        let mut rates = Self::default();
+        for (address, source) in latest.polled() {
+            let clients = source.clients().into_iter().flat_map(|report| &report.clients);
             let rejected = clients.map(|client| client.per_kilosecond.rejected).fold(0, u64::saturating_add);
-            rates.rejected.insert(*address, rejected);
+            rates.rejected.insert(address, rejected);
+            let Some(conditional) = source.conditional() else { continue };
             rates.conditional.absorb(&conditional.recent);
             rates.conditional_requests +=
                 conditional.recent.requests().saturating_mul(1_000_000) / conditional.window_ms.max(1_000);
         }
         rates
     }
+}
 
-    fn latest_resources(&self) -> Resources {
-        let resources = |(address, latest): (&SocketAddr, &Latest)| {
-            let ports = latest.clients.as_ref().map(|report| report.ports.clone());
-            Some((*address, (latest.node.as_deref()?.clone(), ports.unwrap_or_default())))
+impl Summary for Resources {
+    fn of(latest: &Collector) -> Self {
+        let resources = |source: &Source| {
+            source.measured().map(|report| NodeResources {
+                uptime_ms: report.uptime_ms,
+                memory_limit_bytes: report.memory_limit_bytes,
+                descriptors_open: report.descriptors_open,
+                descriptors_limit: report.descriptors_limit,
+                compaction_backlog: report.compaction_backlog,
+                peers: report.peers.clone(),
+                ports: source.clients().map(|clients| clients.ports.clone()).unwrap_or_default(),
+            })
         };
-        self.latest.iter().filter_map(resources).collect()
+        latest.polled().filter_map(|(address, source)| Some((address, resources(source)?))).collect()
     }
 }

@@ -2,7 +2,7 @@
 //! it is empty over the whole visible window.
 
 /// An end of the scale shrinks only once this many powers of two are unused.
-const EMPTY_MIN: i32 = 3;
+const SHRINK_THRESHOLD: i32 = 3;
 
 /// Bounds as base-2 logarithms of microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,17 +14,18 @@ pub struct Scale {
 impl Scale {
     /// The smallest scale that covers a latency range.
     pub fn over(low_us: f64, high_us: f64) -> Self {
-        let doublings = |us: f64| if us.is_finite() { us.max(1.0).log2() } else { 0.0 };
-        let low = whole(doublings(low_us).floor());
-        Self { low, high: whole(doublings(high_us).ceil()).max(low + 1) }
+        let log2 = |us: f64| if us.is_finite() { us.max(1.0).log2() } else { 0.0 };
+        let low = to_i32(log2(low_us).floor());
+        Self { low, high: to_i32(log2(high_us).ceil()).max(low + 1) }
     }
 
     /// Applies hysteresis to this required scale, given the one in the previous frame.
     #[must_use]
     pub fn after(self, shown: Option<Self>) -> Self {
         let Some(shown) = shown else { return self };
-        let low = if self.low - shown.low >= EMPTY_MIN { self.low } else { self.low.min(shown.low) };
-        let high = if shown.high - self.high >= EMPTY_MIN { self.high } else { self.high.max(shown.high) };
+        let low = if self.low - shown.low >= SHRINK_THRESHOLD { self.low } else { self.low.min(shown.low) };
+        let high =
+            if shown.high - self.high >= SHRINK_THRESHOLD { self.high } else { self.high.max(shown.high) };
         Self { low, high }
     }
 
@@ -34,8 +35,8 @@ impl Scale {
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "doublings of a microsecond: at most a thousand")]
-fn whole(doublings: f64) -> i32 {
-    doublings as i32
+fn to_i32(log2: f64) -> i32 {
+    log2 as i32
 }
 
 #[cfg(test)]
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_grows_at_once_and_shrinks_late() {
+    fn grows_immediately_and_shrinks_with_hysteresis() {
         let first = Scale::over(600.0, 20_000.0);
         assert_eq!(first.bounds_us(), (512.0, 32_768.0));
         let grown = Scale::over(300.0, 90_000.0).after(Some(first));
@@ -54,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn no_sense_does_no_harm() {
+    fn invalid_bounds_give_a_valid_scale() {
         for (low_us, high_us) in [(f64::NAN, f64::INFINITY), (0.0, 0.0), (9.0, 3.0), (-1.0, 1.0)] {
             let (low, high) = Scale::over(low_us, high_us).bounds_us();
             assert!(low < high, "{low_us} {high_us}");

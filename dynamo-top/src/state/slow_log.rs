@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use shared::wire::slowlog::{SlowLogPage, SlowRequest};
 
-const KEPT: usize = 4_096;
+const CAPACITY: usize = 4_096;
 
 /// Requests per second that survive thinning.
 const KEPT_PER_SECOND: usize = 4;
@@ -34,14 +34,14 @@ impl SlowLog {
             }
         }
         for second in self.seconds.values_mut() {
-            if self.len <= KEPT {
+            if self.len <= CAPACITY {
                 return;
             }
             self.len -= second.len().saturating_sub(KEPT_PER_SECOND);
             second.truncate(KEPT_PER_SECOND);
             second.shrink_to_fit();
         }
-        while self.len > KEPT
+        while self.len > CAPACITY
             && let Some((_, second)) = self.seconds.pop_first()
         {
             self.len -= second.len();
@@ -78,7 +78,7 @@ mod tests {
             }
             log.ingest(page, 0);
         }
-        assert_eq!(log.before(u64::MAX).count(), KEPT);
+        assert_eq!(log.before(u64::MAX).count(), CAPACITY);
         let kept: Vec<_> = log.between(500_000, 501_000).iter().map(|request| request.total_us).collect();
         assert_eq!(kept, [9, 8, 7, 6]);
     }

@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_time_lies_in_its_bucket_and_buckets_follow_each_other() {
+    fn buckets_are_contiguous_and_cover_all_values() {
         for buckets in [Buckets::new(3), Buckets::new(4)] {
             for us in (0..5_000).chain([65_535, 65_536, 1_000_003, u32::MAX]) {
                 let bucket = buckets.of(us);

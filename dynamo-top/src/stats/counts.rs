@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_counted_is_read_again_in_few_bytes() {
+    fn encoding_is_compact_and_round_trips() {
         let pairs = [(0, 1), (1, 127), (2, 128), (300, u64::MAX), (u16::MAX, 7)];
         assert_eq!(counts(&pairs).iter().collect::<Vec<_>>(), pairs);
         assert_eq!(counts(&[(5, 1), (5, 2), (6, 0), (9, 3)]), counts(&[(5, 3), (9, 3)]));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn one_by_one_or_all_at_once_it_adds_up() {
+    fn absorb_and_sum_agree() {
         let all = [counts(&[(1, 2), (7, 1)]), counts(&[(0, 5), (7, 200)]), counts(&[]), counts(&[(9, 1)])];
         let mut sum = Counts::default();
         all.iter().for_each(|one| sum.absorb(one));

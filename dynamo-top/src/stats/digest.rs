@@ -56,8 +56,8 @@ impl Digest {
     }
 
     /// The latency at a quantile given in parts per thousand; `None` if empty.
-    pub fn quantile_us(&self, of_thousand: u64) -> Option<u64> {
-        let wanted = (self.count() * of_thousand).div_ceil(1000);
+    pub fn quantile_us(&self, permille: u64) -> Option<u64> {
+        let wanted = (self.count() * permille).div_ceil(1000);
         let mut sum = 0;
         for (bucket, count) in &self.buckets {
             sum += count;
@@ -70,7 +70,9 @@ impl Digest {
 
     /// The number of latencies above a limit, interpolated within the bucket that contains it.
     pub fn longer_than(&self, limit_us: f64) -> f64 {
-        self.buckets.iter().map(|(bucket, count)| overlap(bucket, count, limit_us, f64::INFINITY)).sum()
+        self.spans()
+            .map(|(low, high, count)| count * ((high - limit_us) / (high - low)).clamp(0.0, 1.0))
+            .sum()
     }
 
     /// The non-empty buckets as `(lower_us, upper_us, count)`.
@@ -85,13 +87,6 @@ impl Digest {
     pub fn bytes(&self) -> usize {
         self.buckets.bytes()
     }
-}
-
-/// The part of a bucket's count within a range, assuming a uniform distribution.
-fn overlap(bucket: u16, count: u64, from_us: f64, to_us: f64) -> f64 {
-    let (lower, upper) = bounds_us(bucket);
-    let inside = upper.min(to_us) - lower.max(from_us);
-    number(count) * (inside / (upper - lower)).clamp(0.0, 1.0)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "times are below 2^32")]
@@ -113,20 +108,20 @@ mod tests {
     }
 
     #[test]
-    fn a_percentile_is_at_most_a_sixteenth_too_long() {
+    fn quantile_error_is_at_most_one_sixteenth() {
         let histogram = Histogram::new(vec![(100, 90), (1_000, 9), (50_000, 1)]).unwrap();
         let (digest, coarse) = (Digest::of(&histogram), Digest::coarse(&histogram));
-        for (of_thousand, exact) in [(500, 100), (990, 1_000), (999, 50_000)] {
-            let shown = digest.quantile_us(of_thousand).unwrap();
+        for (permille, exact) in [(500, 100), (990, 1_000), (999, 50_000)] {
+            let shown = digest.quantile_us(permille).unwrap();
             assert!(shown >= exact && shown <= exact + exact / 16 + 1, "{shown} for {exact}");
-            let coarse = coarse.quantile_us(of_thousand).unwrap();
+            let coarse = coarse.quantile_us(permille).unwrap();
             assert!(coarse >= exact && coarse <= exact + exact / 8 + 1, "{coarse} for {exact}");
         }
         assert_eq!(Digest::default().quantile_us(500), None);
     }
 
     #[test]
-    fn a_bucket_that_a_limit_splits_counts_by_its_parts() {
+    fn interpolates_within_a_bucket() {
         // The bucket of 100 us is 100 to 104.
         let digest = digest(vec![(100, 90), (1_000, 10)]);
         assert!((digest.longer_than(102.0) - 55.0).abs() < 1e-6);
@@ -134,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_added_is_counted_bucket_by_bucket() {
+    fn merges_counts_by_bucket() {
         let mut sum = digest(vec![(100, 1), (300, 2)]);
         sum.absorb(&digest(vec![(50, 4), (300, 3), (900, 5)]));
         assert_eq!(sum, digest(vec![(50, 4), (100, 1), (300, 5), (900, 5)]));

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_ages_from_live_over_stale_to_down() {
+    fn classifies_by_age() {
         let ages = [Some(0), Some(2_999), Some(3_000), Some(9_999), Some(10_000), None];
         let words: Vec<&str> = ages.into_iter().map(|age| Freshness::of_age(age).word()).collect();
         assert_eq!(words, ["LIVE", "LIVE", "STALE", "STALE", "DOWN", "DOWN"]);

@@ -15,14 +15,20 @@ pub enum OpKind {
 impl OpKind {
     /// Selects this kind's statistics from a sample.
     pub fn operations(self, sample: &Sample) -> &OperationSample {
-        match self {
-            Self::Reads => &sample.gets,
-            Self::Writes => &sample.puts,
-        }
+        self.pick(&sample.gets, &sample.puts)
     }
 
     /// Selects this kind's element of a `[reads, writes]` pair.
     pub fn of<T>(self, [reads, writes]: &[T; 2]) -> &T {
+        self.pick(reads, writes)
+    }
+
+    #[must_use]
+    pub fn other(self) -> Self {
+        self.pick(Self::Writes, Self::Reads)
+    }
+
+    pub fn pick<T>(self, reads: T, writes: T) -> T {
         match self {
             Self::Reads => reads,
             Self::Writes => writes,

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ticks_between_two_readings_are_a_share() {
+    fn computes_cpu_share_between_readings() {
         let stat = |user: u64| format!("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 {user} 3 0 0 20 0");
         let mut meter = Meter::default();
         assert_eq!(meter.measured(1_000, &stat(10), "9 5 1"), None);

@@ -27,16 +27,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_terminal_is_asked_and_the_user_told() {
+    fn sends_osc_52_and_returns_a_message() {
         let mut written = Vec::new();
-        let said = copy(&mut written, "dynamo-ctl status").unwrap();
-        assert_eq!(said, "sent to the terminal's clipboard: dynamo-ctl status");
+        let message = copy(&mut written, "dynamo-ctl status").unwrap();
+        assert_eq!(message, "sent to the terminal's clipboard: dynamo-ctl status");
         // Base64 of the command.
         assert_eq!(String::from_utf8(written).unwrap(), "\x1b]52;c;ZHluYW1vLWN0bCBzdGF0dXM=\x1b\\");
     }
 
     #[test]
-    fn nothing_and_too_much_are_not_sent() {
+    fn skips_empty_and_oversized_text() {
         let mut written = Vec::new();
         assert_eq!(copy(&mut written, "").unwrap(), "nothing to copy");
         assert_eq!(copy(&mut written, &"x".repeat(9000)).unwrap(), "too long to copy: 9000 bytes");

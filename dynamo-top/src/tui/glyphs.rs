@@ -105,7 +105,7 @@ impl Glyphs {
         self.pick('-', '-', '┄')
     }
 
-    pub fn upright(self) -> char {
+    pub fn vertical_line(self) -> char {
         self.pick('|', '│', '│')
     }
 
@@ -124,7 +124,7 @@ impl Glyphs {
     }
 
     /// The marker of the selected row.
-    pub fn chosen(self) -> char {
+    pub fn selected(self) -> char {
         self.pick('>', '►', '▶')
     }
 
@@ -157,13 +157,8 @@ impl Glyphs {
     }
 
     /// Marks truncated text.
-    pub fn cut(self) -> char {
+    pub fn ellipsis(self) -> char {
         self.pick('~', '~', '…')
-    }
-
-    /// The multiplication sign.
-    pub fn times(self) -> char {
-        self.pick('x', 'x', '×')
     }
 
     fn pick(self, ascii: char, console: char, other: char) -> char {
@@ -198,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn locale_and_terminal_decide_what_can_be_shown() {
+    fn detects_glyphs_from_locale_and_term() {
         assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "de_DE.UTF-8")]), Glyphs::Braille);
         assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "C")]), Glyphs::Ascii);
         assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "en_US.UTF-8"), ("LC_ALL", "C")]), Glyphs::Ascii);
@@ -209,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_blank_and_anything_is_not() {
+    fn only_zero_is_blank() {
         for glyphs in Glyphs::value_variants() {
             for draw in [Glyphs::shade, Glyphs::rising] {
                 assert_eq!(draw(*glyphs, 0.0), ' ');
@@ -230,7 +225,7 @@ mod tests {
         assert!(
             drawn
                 .chain(ascii.interval())
-                .chain([ascii.gap(), ascii.cut(), ascii.over()])
+                .chain([ascii.gap(), ascii.ellipsis(), ascii.over()])
                 .all(|c| c.is_ascii())
         );
     }

@@ -17,13 +17,13 @@ use crate::tui::pane::Pane;
 use crate::tui::widget::footer::Hint;
 
 /// Quits in every context and cannot be rebound, so the user can always exit.
-const END: Chord = Chord::ctrl('c');
+const QUIT_KEY: Chord = Chord::ctrl('c');
 
 /// The scope of a binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Context {
     /// Applies unless a more specific context binds the key.
-    Everywhere,
+    Global,
     Pane(Pane),
     /// The help overlay.
     Help,
@@ -31,7 +31,7 @@ pub enum Context {
 
 impl Context {
     pub fn all() -> impl Iterator<Item = Self> {
-        [Self::Everywhere, Self::Help].into_iter().chain(Pane::all().map(Self::Pane))
+        [Self::Global, Self::Help].into_iter().chain(Pane::all().map(Self::Pane))
     }
 
     /// Looks a context up by its name in the file.
@@ -42,7 +42,7 @@ impl Context {
     /// The section name in the key-map file.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Everywhere => "everywhere",
+            Self::Global => "everywhere",
             Self::Pane(pane) => pane.name(),
             Self::Help => "help",
         }
@@ -72,7 +72,7 @@ impl Default for Keymap {
 impl Keymap {
     /// Adds the fixed quit binding. It goes last, because the footer shows an action's first key.
     fn new(mut bindings: Vec<Binding>) -> Self {
-        bindings.push(Binding { context: Context::Everywhere, chord: END, action: Action::Quit });
+        bindings.push(Binding { context: Context::Global, chord: QUIT_KEY, action: Action::Quit });
         Self { bindings }
     }
 
@@ -82,7 +82,7 @@ impl Keymap {
         let bound = |context: Context| {
             self.bindings.iter().find(|binding| binding.context == context && binding.chord == chord)
         };
-        bound(context).or_else(|| bound(Context::Everywhere)).map(|binding| binding.action)
+        bound(context).or_else(|| bound(Context::Global)).map(|binding| binding.action)
     }
 
     pub fn bindings(&self) -> &[Binding] {
@@ -97,12 +97,10 @@ impl Keymap {
         let is_free = |binding: &&Binding| {
             !self.bindings.iter().any(|other| other.context == context && other.chord == binding.chord)
         };
-        let everywhere = self.bindings.iter().filter(|binding| {
-            binding.context == Context::Everywhere && binding.action == action && is_free(binding)
+        let global = self.bindings.iter().filter(|binding| {
+            binding.context == Context::Global && binding.action == action && is_free(binding)
         });
-        here.chain(everywhere.filter(|_| context != Context::Everywhere))
-            .map(|binding| binding.chord)
-            .collect()
+        here.chain(global.filter(|_| context != Context::Global)).map(|binding| binding.chord).collect()
     }
 
     /// The footer hints and their click actions. Context-specific keys appear among the global ones, and help
@@ -110,21 +108,24 @@ impl Keymap {
     pub fn hints(&self, context: Context, glyphs: Glyphs) -> Vec<(Hint, Action)> {
         let here = self.bindings.iter().filter(|binding| binding.context == context);
         let wanted = here.map(|binding| binding.action).filter(|action| *action != Action::Help);
-        let mut said = Vec::new();
+        let mut listed = Vec::new();
         // One hint is enough where `open` is bound: it zooms if there is nothing to open.
         let zoom = if self.chords(context, Action::Open).is_empty() { Action::Zoom } else { Action::Open };
         let mut hints = Vec::new();
         for action in action::BEFORE.into_iter().chain([zoom]).chain(wanted).chain(action::AFTER) {
-            if said.contains(&action) {
+            if listed.contains(&action) {
                 continue;
             }
             // Opposite directions share one hint.
-            let both = [Some(action), action.pair()].into_iter().flatten();
+            let both = [Some(action), action.opposite()].into_iter().flatten();
             let first = both.clone().filter_map(|action| self.chords(context, action).into_iter().next());
             let keys: Vec<String> = first.map(|chord| chord.short(glyphs)).collect();
-            said.extend(both);
+            listed.extend(both);
             if !keys.is_empty() {
-                hints.push((Hint { key: joined(&keys), does: action.word_in(context).to_owned() }, action));
+                hints.push((
+                    Hint { key: join_keys(&keys), label: action.label_in(context).to_owned() },
+                    action,
+                ));
             }
         }
         hints
@@ -133,7 +134,7 @@ impl Keymap {
     /// The help text: one section per context, with the keys and description of each action.
     pub fn help(&self, context: Context) -> Vec<(String, Vec<(String, &'static str)>)> {
         let mut sections = Vec::new();
-        for shown in [context, Context::Everywhere] {
+        for shown in [context, Context::Global] {
             let mut lines: Vec<(String, &'static str)> = Vec::new();
             for action in Action::all() {
                 let bound = self.bindings.iter().filter(|b| b.context == shown && b.action == action);
@@ -151,9 +152,9 @@ impl Keymap {
 }
 
 /// Joins keys with a slash, as in `h/l`, except for symbols, as in `←→`.
-fn joined(keys: &[String]) -> String {
-    let are_signs = keys.iter().all(|key| key.chars().all(|letter| !letter.is_ascii()));
-    keys.join(if are_signs { "" } else { "/" })
+fn join_keys(keys: &[String]) -> String {
+    let are_symbols = keys.iter().all(|key| key.chars().all(|letter| !letter.is_ascii()));
+    keys.join(if are_symbols { "" } else { "/" })
 }
 
 #[cfg(test)]

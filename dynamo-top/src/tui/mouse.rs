@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_drawn_later_lies_on_top() {
+    fn later_targets_take_precedence() {
         let mut hits = Hits::default();
         hits.add(Rect::new(0, 0, 10, 10), "pane");
         hits.add(Rect::new(2, 3, 4, 1), "button");

@@ -138,26 +138,26 @@ impl Pane {
 
 /// The columns of the nodes pane. Rows can be sorted by each.
 pub const NODE_COLUMNS: [Column; 20] = [
-    Column::words("NODE", 6, 21),
-    Column::words("ST", 2, 2),
-    Column::numbers("OWN%", 5).drop_order(4),
-    Column::numbers("STORED", 6).drop_order(3),
-    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right: false, drop_order: 2 },
-    Column::numbers("op/s", 5).drop_order(1),
-    Column::numbers("W p99", 5).drop_order(1),
-    Column::numbers("R p99", 5).drop_order(1),
-    Column::numbers("DECIDED", 7).drop_order(3),
-    Column::numbers("HINTS", 5).drop_order(2),
-    Column::numbers("fail/s", 6).drop_order(5),
-    Column::numbers("get/s", 5).drop_order(6),
-    Column::numbers("put/s", 5).drop_order(6),
-    Column { title: "op/s history", width_min: 12, width_max: 40, is_right: false, drop_order: 7 },
-    Column::numbers("CONFL", 5).drop_order(8),
-    Column::numbers("DISK", 5).drop_order(9),
-    Column::numbers("FREE", 5).drop_order(9),
-    Column::numbers("MEM", 5).drop_order(10),
-    Column::words("ZONE", 4, 12).drop_order(11),
-    Column::words("UPTIME", 6, 7).drop_order(12),
+    Column::text("NODE", 6, 21),
+    Column::text("ST", 2, 2),
+    Column::numeric("OWN%", 5).drop_order(4),
+    Column::numeric("STORED", 6).drop_order(3),
+    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right_aligned: false, drop_order: 2 },
+    Column::numeric("op/s", 5).drop_order(1),
+    Column::numeric("W p99", 5).drop_order(1),
+    Column::numeric("R p99", 5).drop_order(1),
+    Column::numeric("DECIDED", 7).drop_order(3),
+    Column::numeric("HINTS", 5).drop_order(2),
+    Column::numeric("fail/s", 6).drop_order(5),
+    Column::numeric("get/s", 5).drop_order(6),
+    Column::numeric("put/s", 5).drop_order(6),
+    Column { title: "op/s history", width_min: 12, width_max: 40, is_right_aligned: false, drop_order: 7 },
+    Column::numeric("CONFL", 5).drop_order(8),
+    Column::numeric("DISK", 5).drop_order(9),
+    Column::numeric("FREE", 5).drop_order(9),
+    Column::numeric("MEM", 5).drop_order(10),
+    Column::text("ZONE", 4, 12).drop_order(11),
+    Column::text("UPTIME", 6, 7).drop_order(12),
 ];
 
 #[cfg(test)]
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn they_go_round() {
+    fn next_and_previous_wrap_around() {
         assert_eq!(Pane::Overview.next(), Pane::Ring);
         assert_eq!(Pane::Overview.previous(), Pane::Slowlog);
         assert!(Pane::TABS.iter().all(|pane| pane.next().previous() == *pane));

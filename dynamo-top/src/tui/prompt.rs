@@ -8,7 +8,7 @@ use tui_input::{Input, InputRequest};
 
 use crate::tui::theme::Role;
 use crate::tui::widget::Skin;
-use crate::tui::widget::paint::{put, shortened, tint, width};
+use crate::tui::widget::paint::{put, set_style, truncate_to, width};
 
 /// What a prompt asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub enum PromptKind {
 
 impl PromptKind {
     /// The character shown before the input.
-    pub const fn sign(self) -> char {
+    pub const fn prefix(self) -> char {
         match self {
             Self::Filter => '/',
             Self::Command => ':',
@@ -32,11 +32,11 @@ impl PromptKind {
 /// The result of a key press in the prompt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    Same,
+    Unchanged,
     /// The text changed. Filters apply immediately.
     Changed(String),
     /// Submitted with Enter.
-    Entered(String),
+    Submitted(String),
     /// Dismissed with Esc, or with Backspace on an empty line.
     Cancelled,
 }
@@ -51,7 +51,7 @@ pub struct Candidate {
 /// A single-line editor with completion.
 #[derive(Debug, Clone)]
 pub struct Prompt {
-    pub ask: PromptKind,
+    pub kind: PromptKind,
     input: Input,
     candidates: Vec<Candidate>,
     /// While cycling through completions: the original input and the index of the current match.
@@ -60,8 +60,8 @@ pub struct Prompt {
 
 impl Prompt {
     /// Opens a prompt with `text` as its initial input.
-    pub fn open(ask: PromptKind, text: &str, candidates: Vec<Candidate>) -> Self {
-        Self { ask, input: Input::new(text.to_owned()), candidates, completing: None }
+    pub fn open(kind: PromptKind, text: &str, candidates: Vec<Candidate>) -> Self {
+        Self { kind, input: Input::new(text.to_owned()), candidates, completing: None }
     }
 
     pub fn text(&self) -> &str {
@@ -69,7 +69,7 @@ impl Prompt {
     }
 
     /// The matching completions: prefix matches first, then substring matches in the text or description.
-    pub fn fitting(&self) -> Vec<&Candidate> {
+    pub fn completions(&self) -> Vec<&Candidate> {
         let typed = self.completing.as_ref().map_or(self.text(), |(typed, _)| typed).to_lowercase();
         let begins = |candidate: &&Candidate| candidate.text.to_lowercase().starts_with(&typed);
         let has = |candidate: &&Candidate| {
@@ -87,14 +87,14 @@ impl Prompt {
             KeyCode::Esc => return Outcome::Cancelled,
             KeyCode::Char('c' | 'g') if has_ctrl => return Outcome::Cancelled,
             KeyCode::Backspace if self.text().is_empty() => return Outcome::Cancelled,
-            KeyCode::Enter => return Outcome::Entered(self.meant()),
+            KeyCode::Enter => return Outcome::Submitted(self.resolved_text()),
             KeyCode::Tab | KeyCode::Down => return self.complete(1),
             KeyCode::BackTab | KeyCode::Up => return self.complete(-1),
             _ => {}
         }
         match request(key).and_then(|request| self.input.handle(request)) {
             Some(changed) if changed.value => self.changed(),
-            _ => Outcome::Same,
+            _ => Outcome::Unchanged,
         }
     }
 
@@ -108,10 +108,10 @@ impl Prompt {
     }
 
     /// The text to submit. Expands an unambiguous command prefix, such as `:q`.
-    fn meant(&self) -> String {
+    fn resolved_text(&self) -> String {
         let typed = self.text().trim();
         let is_known = self.candidates.iter().any(|candidate| candidate.text == typed);
-        if self.ask == PromptKind::Filter || is_known || typed.is_empty() {
+        if self.kind == PromptKind::Filter || is_known || typed.is_empty() {
             return typed.to_owned();
         }
         let mut begins = self.candidates.iter().filter(|candidate| candidate.text.starts_with(typed));
@@ -122,14 +122,15 @@ impl Prompt {
     }
 
     fn complete(&mut self, by: isize) -> Outcome {
-        let fitting: Vec<String> = self.fitting().iter().map(|candidate| candidate.text.clone()).collect();
-        let Some(last) = fitting.len().checked_sub(1) else { return Outcome::Same };
+        let completions: Vec<String> =
+            self.completions().iter().map(|candidate| candidate.text.clone()).collect();
+        let Some(last) = completions.len().checked_sub(1) else { return Outcome::Unchanged };
         let (typed, at) = match self.completing.take() {
             Some((typed, at)) if by > 0 => (typed, if at >= last { 0 } else { at + 1 }),
             Some((typed, at)) => (typed, at.checked_sub(1).unwrap_or(last)),
             None => (self.text().to_owned(), if by > 0 { 0 } else { last }),
         };
-        let text = fitting.get(at).cloned().unwrap_or_default();
+        let text = completions.get(at).cloned().unwrap_or_default();
         self.input = Input::new(text.clone());
         self.completing = Some((typed, at));
         Outcome::Changed(text)
@@ -188,20 +189,21 @@ impl Widget for PromptLine<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         Clear.render(area.intersection(buf.area), buf);
         let accent = self.skin.style(Role::Accent);
-        let start = put(buf, area, (0, 0), &self.prompt.ask.sign().to_string(), accent);
-        let room = area.width.saturating_sub(start).saturating_sub(1);
-        let scroll = self.prompt.input.visual_scroll(usize::from(room));
+        let start = put(buf, area, (0, 0), &self.prompt.kind.prefix().to_string(), accent);
+        let available = area.width.saturating_sub(start).saturating_sub(1);
+        let scroll = self.prompt.input.visual_scroll(usize::from(available));
         let shown = skipped(self.prompt.text(), scroll);
-        let end = put(buf, area, (start, 0), &shortened(&shown, room, ' '), self.skin.style(Role::Text));
+        let end =
+            put(buf, area, (start, 0), &truncate_to(&shown, available, ' '), self.skin.style(Role::Text));
         let cursor = self.prompt.input.visual_cursor().saturating_sub(scroll);
         let cursor = start.saturating_add(u16::try_from(cursor).unwrap_or(u16::MAX));
-        tint(buf, area, (cursor.min(area.width.saturating_sub(1)), 0), self.skin.style(Role::Selected));
+        set_style(buf, area, (cursor.min(area.width.saturating_sub(1)), 0), self.skin.style(Role::Selected));
         let mut x = end.max(cursor).saturating_add(2);
-        let chosen = self.prompt.completing.as_ref().map(|(_, at)| *at);
+        let selected = self.prompt.completing.as_ref().map(|(_, at)| *at);
         // Scroll the completions so that the selected one stays visible.
-        let skipped = chosen.unwrap_or(0);
-        for (index, candidate) in self.prompt.fitting().iter().enumerate().skip(skipped) {
-            let is_chosen = chosen == Some(index);
+        let skipped = selected.unwrap_or(0);
+        for (index, candidate) in self.prompt.completions().iter().enumerate().skip(skipped) {
+            let is_chosen = selected == Some(index);
             let description = if is_chosen {
                 format!("{}: {}", candidate.text, candidate.description)
             } else {
@@ -262,20 +264,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_typed_is_entered() {
+    fn enter_submits_and_expands_unique_prefixes() {
         let mut prompt = palette();
         typed(&mut prompt, "live 10:42");
-        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Entered("live 10:42".into()));
+        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Submitted("live 10:42".into()));
         let mut prompt = palette();
         typed(&mut prompt, "q");
-        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Entered("quit".into()));
+        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Submitted("quit".into()));
         let mut prompt = palette();
         typed(&mut prompt, "f");
-        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Entered("f".into()));
+        assert_eq!(prompt.press(key(KeyCode::Enter)), Outcome::Submitted("f".into()));
     }
 
     #[test]
-    fn tab_goes_round_what_fits() {
+    fn tab_cycles_through_completions() {
         let mut prompt = palette();
         typed(&mut prompt, "f");
         let tab = key(KeyCode::Tab);
@@ -285,18 +287,18 @@ mod tests {
         assert_eq!(prompt.press(key(KeyCode::BackTab)), Outcome::Changed("filter".into()));
         typed(&mut prompt, "x");
         assert_eq!(prompt.text(), "filterx");
-        assert_eq!(prompt.press(tab), Outcome::Same);
+        assert_eq!(prompt.press(tab), Outcome::Unchanged);
     }
 
     #[test]
-    fn what_something_does_finds_it_too() {
+    fn completion_matches_descriptions() {
         let mut prompt = palette();
         typed(&mut prompt, "clock");
-        assert_eq!(prompt.fitting().first().map(|candidate| candidate.text.as_str()), Some("freeze"));
+        assert_eq!(prompt.completions().first().map(|candidate| candidate.text.as_str()), Some("freeze"));
     }
 
     #[test]
-    fn escape_and_the_last_letter_taken_back_cancel() {
+    fn escape_or_backspace_on_empty_input_cancels() {
         let mut prompt = palette();
         assert_eq!(prompt.press(key(KeyCode::Esc)), Outcome::Cancelled);
         typed(&mut prompt, "a");
@@ -305,13 +307,13 @@ mod tests {
     }
 
     #[test]
-    fn a_paste_brings_one_line_and_nothing_that_acts() {
+    fn paste_keeps_first_line_without_control_characters() {
         let mut prompt = Prompt::open(PromptKind::Filter, "no", Vec::new());
         assert_eq!(prompt.paste("de-1\u{1b}\nq"), Outcome::Changed("node-1".into()));
     }
 
     #[test]
-    fn it_is_drawn_with_what_could_be_meant() {
+    fn renders_input_and_completions() {
         let mut prompt = palette();
         typed(&mut prompt, "f");
         assert_eq!(shown(&prompt, 30), ":f  freeze  filter            ");

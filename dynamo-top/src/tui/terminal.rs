@@ -22,19 +22,19 @@ use ratatui::layout::{Position, Rect};
 use ratatui::{Frame, Terminal};
 use rustix::process::{Signal, getpgrp, getsid, kill_current_process_group};
 
-pub use signals::{Interruption, Signals};
+pub use signals::{SignalEvent, Signals};
 
 use crate::tui::clipboard;
 
 /// Enables click and wheel reports in SGR encoding, which supports coordinates above 223. Motion is not
 /// reported, to avoid a flood of events.
-const CLICKS: &str = "\u{1b}[?1000h\u{1b}[?1006h";
+const ENABLE_MOUSE: &str = "\u{1b}[?1000h\u{1b}[?1006h";
 
 /// Rust's standard exit code for a panic.
-const PANICKED: i32 = 101;
+const PANIC_EXIT_CODE: i32 = 101;
 
 /// Whether the terminal needs restoring. Global, because the panic hook can run on any thread.
-static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
 
 /// Whether `TERM` supports a full-screen UI. `variable` reads the environment.
 pub fn is_drawable(variable: impl Fn(&str) -> Option<String>) -> bool {
@@ -74,7 +74,7 @@ pub struct Screen {
 
 impl Screen {
     /// Enters raw mode and the alternate screen, optionally capturing the mouse.
-    pub fn take(has_mouse: bool) -> io::Result<Self> {
+    pub fn open(has_mouse: bool) -> io::Result<Self> {
         restore_on_panic();
         let frame = FrameBuffer::default();
         let terminal = Terminal::new(CrosstermBackend::new(frame.clone()))?;
@@ -93,7 +93,7 @@ impl Screen {
     }
 
     /// Forces the next frame to repaint everything.
-    pub fn forget(&mut self) -> io::Result<()> {
+    pub fn invalidate(&mut self) -> io::Result<()> {
         // `Terminal::clear` would query the cursor position, and the input thread would consume the reply.
         let size = self.terminal.size()?;
         self.terminal.resize(Rect::from((Position::ORIGIN, size)))
@@ -107,7 +107,7 @@ impl Screen {
     /// Restores the terminal, suspends the process, and sets the terminal up again on resume. Without job
     /// control it returns an error message instead of suspending.
     pub fn suspend(&mut self) -> io::Result<Option<&'static str>> {
-        if !can_be_continued() {
+        if !has_job_control() {
             return Ok(Some("cannot suspend: not started from a shell with job control"));
         }
         restore()?;
@@ -121,14 +121,14 @@ impl Screen {
     pub fn resume(&mut self) -> io::Result<()> {
         restore()?;
         self.enter()?;
-        self.forget()
+        self.invalidate()
     }
 
     fn enter(&self) -> io::Result<()> {
-        IS_TAKEN.store(true, Ordering::SeqCst);
+        IS_ACTIVE.store(true, Ordering::SeqCst);
         enable_raw_mode()?;
         execute!(io::stdout(), EnterAlternateScreen, EnableBracketedPaste)?;
-        if self.has_mouse { execute!(io::stdout(), Print(CLICKS)) } else { Ok(()) }
+        if self.has_mouse { execute!(io::stdout(), Print(ENABLE_MOUSE)) } else { Ok(()) }
     }
 }
 
@@ -141,7 +141,7 @@ impl Drop for Screen {
 
 /// Restores the terminal if it was set up. Attempts every step and returns the first error.
 pub fn restore() -> io::Result<()> {
-    if !IS_TAKEN.swap(false, Ordering::SeqCst) {
+    if !IS_ACTIVE.swap(false, Ordering::SeqCst) {
         return Ok(());
     }
     let mut stdout = io::stdout();
@@ -163,20 +163,20 @@ pub fn restore() -> io::Result<()> {
 fn restore_on_panic() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let before = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
-            let was_taken = IS_TAKEN.load(Ordering::SeqCst);
+            let was_active = IS_ACTIVE.load(Ordering::SeqCst);
             let _ = restore();
-            before(panic);
-            if was_taken {
-                std::process::exit(PANICKED);
+            previous_hook(panic);
+            if was_active {
+                std::process::exit(PANIC_EXIT_CODE);
             }
         }));
     });
 }
 
 /// The session leader's process group has no parent shell to resume it.
-fn can_be_continued() -> bool {
+fn has_job_control() -> bool {
     getsid(None).is_ok_and(|session| session != getpgrp())
 }
 
@@ -185,14 +185,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_screen_needs_a_terminal_that_can_move_its_cursor() {
+    fn dumb_terminals_are_not_drawable() {
         let drawable = |term: Option<&str>| is_drawable(|_| term.map(str::to_owned));
         assert!(drawable(Some("xterm-256color")) && drawable(Some("linux")));
         assert!(!drawable(Some("dumb")) && !drawable(Some("")) && !drawable(None));
     }
 
     #[test]
-    fn what_was_not_taken_is_not_given_back() {
+    fn restore_without_setup_is_a_no_op() {
         assert!(restore().is_ok());
     }
 }

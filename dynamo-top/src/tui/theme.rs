@@ -82,37 +82,6 @@ pub enum Role {
     Baseline,
 }
 
-impl Role {
-    pub const ALL: [Self; 13] = [
-        Self::Text,
-        Self::Dim,
-        Self::Title,
-        Self::Focus,
-        Self::Good,
-        Self::Warn,
-        Self::Bad,
-        Self::Accent,
-        Self::Selected,
-        Self::Objective,
-        Self::Transfer,
-        Self::Gap,
-        Self::Baseline,
-    ];
-
-    fn modifier(self) -> Modifier {
-        match self {
-            Self::Text | Self::Good | Self::Warn | Self::Accent | Self::Objective | Self::Transfer => {
-                Modifier::empty()
-            }
-            Self::Baseline => Modifier::empty(),
-            Self::Dim | Self::Gap => Modifier::DIM,
-            Self::Title | Self::Bad => Modifier::BOLD,
-            Self::Focus => Modifier::BOLD.union(Modifier::UNDERLINED),
-            Self::Selected => Modifier::REVERSED,
-        }
-    }
-}
-
 /// A colour scheme at the terminal's colour depth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Theme {
@@ -122,11 +91,7 @@ pub struct Theme {
 
 impl Theme {
     pub fn style(self, role: Role) -> Style {
-        let style = Style::new().add_modifier(self.modifier(role));
-        match self.colour(role) {
-            Some(colour) => style.fg(colour),
-            None => style,
-        }
+        Style { fg: self.colour(role), ..Style::new() }.add_modifier(self.modifier(role))
     }
 
     /// The style for an intensity, clamped to the range from 0 (coldest visible) to 1 (hottest).
@@ -144,10 +109,13 @@ impl Theme {
     /// Monochrome relies on modifiers alone to distinguish roles.
     fn modifier(self, role: Role) -> Modifier {
         match (self.depth, role) {
-            (Depth::Mono, Role::Warn | Role::Accent) => Modifier::BOLD,
+            (Depth::Mono, Role::Warn | Role::Accent) | (_, Role::Title | Role::Bad) => Modifier::BOLD,
             // Use a colour instead: some terminals make dim text invisible on a light background.
             (Depth::Indexed | Depth::Truecolor, Role::Dim | Role::Gap) => Modifier::empty(),
-            _ => role.modifier(),
+            (_, Role::Dim | Role::Gap) => Modifier::DIM,
+            (_, Role::Focus) => Modifier::BOLD | Modifier::UNDERLINED,
+            (_, Role::Selected) => Modifier::REVERSED,
+            _ => Modifier::empty(),
         }
     }
 
@@ -165,6 +133,22 @@ impl Theme {
 mod tests {
     use super::*;
 
+    const ROLES: [Role; 13] = [
+        Role::Text,
+        Role::Dim,
+        Role::Title,
+        Role::Focus,
+        Role::Good,
+        Role::Warn,
+        Role::Bad,
+        Role::Accent,
+        Role::Selected,
+        Role::Objective,
+        Role::Transfer,
+        Role::Gap,
+        Role::Baseline,
+    ];
+
     fn detect(variables: &[(&str, &str)]) -> Depth {
         Depth::detect(|name| {
             variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
@@ -172,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn the_environment_decides_how_many_colours_there_are() {
+    fn detects_colour_depth() {
         assert_eq!(detect(&[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")]), Depth::Truecolor);
         assert_eq!(detect(&[("TERM", "xterm-direct")]), Depth::Truecolor);
         assert_eq!(detect(&[("TERM", "screen-256color")]), Depth::Indexed);
@@ -199,7 +183,7 @@ mod tests {
     fn mono_uses_no_colour_at_all() {
         for scheme in Scheme::value_variants() {
             let theme = Theme { scheme: *scheme, depth: Depth::Mono };
-            let styles = Role::ALL
+            let styles = ROLES
                 .map(|role| theme.style(role))
                 .into_iter()
                 .chain([0.0, 0.5, 1.0].map(|at| theme.heat(at)));
@@ -210,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn heat_beyond_the_ends_is_the_end() {
+    fn heat_level_is_clamped() {
         for scheme in Scheme::value_variants() {
             for depth in Depth::value_variants() {
                 let theme = Theme { scheme: *scheme, depth: *depth };

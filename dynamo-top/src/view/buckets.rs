@@ -11,20 +11,20 @@ use crate::text;
 use crate::tui::widget::table::Column;
 
 const BUCKETS: [(&str, Column); 7] = [
-    ("bucket", Column::words("BUCKET", 12, 64)),
-    ("keys", Column::numbers("KEYS", 6)),
-    ("bytes", Column::numbers("BYTES", 6)),
-    ("quota_keys", Column::numbers("MAX KEYS", 9).drop_order(3)),
-    ("quota_bytes", Column::numbers("MAX BYTES", 10).drop_order(3)),
-    ("quota_used", Column::numbers("QUOTA%", 7).drop_order(2)),
-    ("state", Column::words("STATE", 10, 10).drop_order(2)),
+    ("bucket", Column::text("BUCKET", 12, 64)),
+    ("keys", Column::numeric("KEYS", 6)),
+    ("bytes", Column::numeric("BYTES", 6)),
+    ("quota_keys", Column::numeric("MAX KEYS", 9).drop_order(3)),
+    ("quota_bytes", Column::numeric("MAX BYTES", 10).drop_order(3)),
+    ("quota_used", Column::numeric("QUOTA%", 7).drop_order(2)),
+    ("state", Column::text("STATE", 10, 10).drop_order(2)),
 ];
 
 const KEYS: [(&str, Column); 4] = [
-    ("bytes", Column::numbers("BYTES", 5)),
-    ("siblings", Column::numbers("SIBLINGS", 8).drop_order(3)),
-    ("bucket", Column::words("BUCKET", 12, 32).drop_order(2)),
-    ("key", Column::words("KEY", 10, 300)),
+    ("bytes", Column::numeric("BYTES", 5)),
+    ("siblings", Column::numeric("SIBLINGS", 8).drop_order(3)),
+    ("bucket", Column::text("BUCKET", 12, 32).drop_order(2)),
+    ("key", Column::text("KEY", 10, 300)),
 ];
 
 /// The buckets pane.

@@ -11,7 +11,7 @@ use crate::tui::mouse::{Hits, Target};
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::Skin;
-use crate::tui::widget::paint::{fit, put, shortened, width};
+use crate::tui::widget::paint::{fit, put, truncate_to, width};
 use crate::tui::widget::table::{Cell, Column, Hit, Sort, Table};
 
 /// The inputs and outputs of drawing one frame.
@@ -47,10 +47,10 @@ impl Canvas<'_> {
         let right = if right.is_empty() && is_focused { &command } else { right };
         let role = if is_focused { Role::Focus } else { Role::Title };
         let end = put(self.buf, area, (2, 0), &format!(" {name} "), self.skin.style(role));
-        let room = area.width.saturating_sub(end + 1);
-        let said = if description.is_empty() { String::new() } else { format!("{description} ") };
-        let said = shortened(&said, room, self.skin.glyphs.cut());
-        let end = put(self.buf, area, (end, 0), &said, self.skin.style(Role::Text));
+        let available = area.width.saturating_sub(end + 1);
+        let label = if description.is_empty() { String::new() } else { format!("{description} ") };
+        let label = truncate_to(&label, available, self.skin.glyphs.ellipsis());
+        let end = put(self.buf, area, (end, 0), &label, self.skin.style(Role::Text));
         let wanted = width(right) + 3;
         if !right.is_empty() && end + wanted < area.width {
             let text = format!(" {right} ");
@@ -61,7 +61,7 @@ impl Canvas<'_> {
 
     /// Draws a line of text and returns the area below.
     pub fn line(&mut self, area: Rect, text: &str, role: Role) -> Rect {
-        let text = shortened(text, area.width, self.skin.glyphs.cut());
+        let text = truncate_to(text, area.width, self.skin.glyphs.ellipsis());
         put(self.buf, area, (0, 0), &text, self.skin.style(role));
         below(area, 1)
     }
@@ -72,16 +72,25 @@ impl Canvas<'_> {
         area: Rect,
         columns: &[Column],
         rows: &[Vec<Cell>],
-        (sort, chosen): (Option<Sort>, Option<usize>),
+        (sort, selected): (Option<Sort>, Option<usize>),
         target: impl Fn(Hit) -> Option<Target>,
     ) {
-        let table = Table { columns, rows, sort, selected: chosen, skin: self.skin };
+        let table = Table { columns, rows, sort, selected, skin: self.skin };
         (&table).render(area, self.buf);
-        for (place, hit) in table.hits(area) {
+        for (position, hit) in table.hits(area) {
             if let Some(target) = target(hit) {
-                self.hits.add(place, target);
+                self.hits.add(position, target);
             }
         }
+    }
+
+    /// Draws an unsorted table, with a selected row while `pane` is shown alone.
+    pub fn list(&mut self, area: Rect, pane: Pane, columns: &[Column], rows: &[Vec<Cell>]) {
+        let selected = (self.ui.pane == pane).then_some(self.ui.line);
+        self.table(area, columns, rows, (None, selected), |hit| match hit {
+            Hit::Row(row) => Some(Target::Line(row)),
+            Hit::Heading(_) => None,
+        });
     }
 }
 

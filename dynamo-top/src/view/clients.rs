@@ -10,17 +10,17 @@ use crate::text;
 use crate::tui::widget::table::Column;
 
 const COLUMNS: [(&str, Column); 11] = [
-    ("client", Column::words("CLIENT", 18, 48)),
-    ("address", Column::words("ADDRESS", 15, 39).drop_order(2)),
-    ("protocol", Column::words("PROTO", 5, 5).drop_order(3)),
-    ("connections", Column::numbers("CONNS", 5).drop_order(2)),
-    ("requests_per_s", Column::numbers("req/s", 5)),
-    ("errors_per_s", Column::numbers("err/s", 5)),
-    ("bytes_in_per_s", Column::numbers("in B/s", 6).drop_order(4)),
-    ("bytes_out_per_s", Column::numbers("out B/s", 7).drop_order(4)),
-    ("p99_us", Column::numbers("p99", 4).drop_order(2)),
-    ("error", Column::words("TOP ERROR", 15, 40).drop_order(5)),
-    ("bucket", Column::words("BUCKET", 10, 32).drop_order(6)),
+    ("client", Column::text("CLIENT", 18, 48)),
+    ("address", Column::text("ADDRESS", 15, 39).drop_order(2)),
+    ("protocol", Column::text("PROTO", 5, 5).drop_order(3)),
+    ("connections", Column::numeric("CONNS", 5).drop_order(2)),
+    ("requests_per_s", Column::numeric("req/s", 5)),
+    ("errors_per_s", Column::numeric("err/s", 5)),
+    ("bytes_in_per_s", Column::numeric("in B/s", 6).drop_order(4)),
+    ("bytes_out_per_s", Column::numeric("out B/s", 7).drop_order(4)),
+    ("p99_us", Column::numeric("p99", 4).drop_order(2)),
+    ("error", Column::text("TOP ERROR", 15, 40).drop_order(5)),
+    ("bucket", Column::text("BUCKET", 10, 32).drop_order(6)),
 ];
 
 /// The clients pane.

@@ -4,17 +4,17 @@ use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below};
 use crate::app::ui::Ui;
-use crate::model::{Finding, Model, Severity};
+use crate::model::{FindingRow, Model, Severity};
 use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::paint::{fit, tint, width};
+use crate::tui::widget::paint::{fit, set_style, width};
 
 type StyledText = (String, Role);
 
 /// The findings that match the filter.
-pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Finding> {
-    model.findings.iter().filter(|finding| ui.passes_any([finding.text.as_str(), finding.code]))
+pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a FindingRow> {
+    model.findings.iter().filter(|finding| ui.matches_filter_any([finding.text.as_str(), finding.code]))
 }
 
 /// Draws the banner and returns the area below. Warnings take space from the charts, but notes use only the
@@ -26,8 +26,8 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
         29..=48 => 2,
         _ => 3,
     };
-    let room = usize::from(area.height) * 2 / 3;
-    let (mut lines, mut left_out) = (Vec::new(), 0);
+    let available = usize::from(area.height) * 2 / 3;
+    let (mut lines, mut omitted) = (Vec::new(), 0);
     for group in canvas.model.findings.chunk_by(|_, next| next.symptom) {
         let Some(cause) = group.first() else { continue };
         let (mut more, limit) = if group.iter().all(|finding| finding.severity == Severity::Note) {
@@ -36,22 +36,22 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
             (vec![(if is_whole { format!("{text}   {steps}") } else { text }, Role::Text)], reserved)
         } else {
             let texts = group.iter().flat_map(|finding| headline(finding, area.width));
-            (texts.chain(steps(cause, area.width)).collect(), room - 1)
+            (texts.chain(steps(cause, area.width)).collect(), available - 1)
         };
         if lines.is_empty() && more.len() > limit {
             // Omit a command rather than truncate it.
             more = headline(cause, area.width).into_iter().take(limit).collect();
-            left_out += group.len();
-        } else if left_out > 0 || lines.len() + more.len() > limit {
-            left_out += group.len();
+            omitted += group.len();
+        } else if omitted > 0 || lines.len() + more.len() > limit {
+            omitted += group.len();
             continue;
         }
         lines.append(&mut more);
     }
     if lines.is_empty() {
-        lines.push((calm(canvas.model).to_owned(), Role::Dim));
-    } else if left_out > 0 {
-        lines.push((format!("   {left_out} more in :findings"), Role::Dim));
+        lines.push((empty_message(canvas.model).to_owned(), Role::Dim));
+    } else if omitted > 0 {
+        lines.push((format!("   {omitted} more in :findings"), Role::Dim));
     }
     let height = fit(lines.len().max(reserved));
     canvas.hits.add(Rect { height, ..area }, Target::Pane(Pane::Findings));
@@ -61,44 +61,46 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
 
 /// Draws the full-screen pane, with evidence for the selected finding.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let (found, passing) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
-    let of_all = if passing < found { format!(" of {found}") } else { String::new() };
-    let description = format!("{passing}{of_all}; y copies the command");
+    let (found, matching) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
+    let of_all = if matching < found { format!(" of {found}") } else { String::new() };
+    let description = format!("{matching}{of_all}; y copies the command");
     let mut left = canvas.title(area, Pane::Findings, "FINDINGS", &description, "");
-    if passing == 0 {
+    if matching == 0 {
         canvas.line(
             left,
-            if found == 0 { calm(canvas.model) } else { " no findings match the filter" },
+            if found == 0 { empty_message(canvas.model) } else { " no findings match the filter" },
             Role::Dim,
         );
         return;
     }
-    let chosen = canvas.ui.line;
-    let paragraph = |(place, finding): (usize, &Finding)| -> Vec<StyledText> {
+    let selected = canvas.ui.line;
+    let paragraph = |(position, finding): (usize, &FindingRow)| -> Vec<StyledText> {
         let details = finding
             .details
             .iter()
-            .filter(|_| place == chosen)
+            .filter(|_| position == selected)
             .flat_map(|line| wrapped("     ", line, area.width, Role::Dim));
         headline(finding, area.width).into_iter().chain(steps(finding, area.width)).chain(details).collect()
     };
     let paragraphs: Vec<Vec<StyledText>> =
         shown(canvas.model, canvas.ui).enumerate().map(paragraph).collect();
     let height_from =
-        |first: usize| paragraphs.iter().take(chosen + 1).skip(first).map(Vec::len).sum::<usize>();
-    let first = (0..chosen).find(|first| height_from(*first) <= usize::from(left.height)).unwrap_or(chosen);
-    for (place, lines) in paragraphs.iter().enumerate().skip(first) {
+        |first: usize| paragraphs.iter().take(selected + 1).skip(first).map(Vec::len).sum::<usize>();
+    let first =
+        (0..selected).find(|first| height_from(*first) <= usize::from(left.height)).unwrap_or(selected);
+    for (position, lines) in paragraphs.iter().enumerate().skip(first) {
         let height = fit(lines.len()).min(left.height);
-        canvas.hits.add(Rect { height, ..left }, Target::Line(place));
+        canvas.hits.add(Rect { height, ..left }, Target::Line(position));
         draw_lines(canvas, left, lines);
-        if place == chosen {
-            (0..left.width).for_each(|x| tint(canvas.buf, left, (x, 0), canvas.skin.style(Role::Selected)));
+        if position == selected {
+            (0..left.width)
+                .for_each(|x| set_style(canvas.buf, left, (x, 0), canvas.skin.style(Role::Selected)));
         }
         left = below(left, height);
     }
 }
 
-fn calm(model: &Model) -> &'static str {
+fn empty_message(model: &Model) -> &'static str {
     if model.is_judged { " no problems found" } else { " health unknown: incomplete data for this time" }
 }
 
@@ -108,15 +110,15 @@ fn draw_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[StyledText]) {
     }
 }
 
-fn headline(finding: &Finding, columns: u16) -> Vec<StyledText> {
+fn headline(finding: &FindingRow, columns: u16) -> Vec<StyledText> {
     let lead = format!("{}{} ", if finding.symptom { "   " } else { " " }, sign(finding.severity));
     wrapped(&lead, &finding.text, columns, role(finding.severity))
 }
 
 /// Wraps long commands with a trailing backslash, so that they can be pasted unchanged.
-fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = StyledText> {
+fn steps(finding: &FindingRow, columns: u16) -> impl Iterator<Item = StyledText> {
     finding.steps.iter().flat_map(move |step| {
-        let pieces = pieces(&format!("   {step}"), columns.saturating_sub(1));
+        let pieces = wrap_text(&format!("   {step}"), columns.saturating_sub(1));
         let count = pieces.len();
         pieces
             .into_iter()
@@ -128,13 +130,13 @@ fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = StyledText> {
 fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> {
     let leads = std::iter::once(lead.to_owned()).chain(std::iter::repeat(" ".repeat(lead.len())));
     leads
-        .zip(pieces(text, columns.saturating_sub(width(lead))))
+        .zip(wrap_text(text, columns.saturating_sub(width(lead))))
         .map(|(lead, piece)| (lead + &piece, role))
         .collect()
 }
 
 /// Wraps text to `columns`, breaking after a space if possible. Preserves every character.
-pub(super) fn pieces(text: &str, columns: u16) -> Vec<String> {
+pub(super) fn wrap_text(text: &str, columns: u16) -> Vec<String> {
     let (mut pieces, mut piece) = (Vec::new(), String::new());
     for letter in text.chars() {
         if !piece.is_empty() && width(&piece).saturating_add(width(letter.encode_utf8(&mut [0; 4]))) > columns

@@ -8,7 +8,7 @@ use crate::tui::keymap::{Context, Keymap};
 use crate::tui::widget::help::Help;
 
 /// Explains the symbols that have no inline legend.
-const SIGNS: [&str; 12] = [
+const LEGEND: [&str; 12] = [
     "ST       U up, S stale (3 s), D down (10 s), ? unknown;",
     "         then N normal, C catching up (repair), J joining,",
     "         L leaving, X removed, W waiting to join",
@@ -32,7 +32,7 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
         format!("ring     {} no quorum, {} no spare replica,", glyphs.lost(), glyphs.short()),
         format!("         {} moving, {} siblings", glyphs.transfer(), glyphs.siblings()),
     ];
-    let notes: Vec<String> = SIGNS.into_iter().map(str::to_owned).chain(marks).collect();
+    let notes: Vec<String> = LEGEND.into_iter().map(str::to_owned).chain(marks).collect();
     let help = Help {
         title: "Help",
         sections: &sections,

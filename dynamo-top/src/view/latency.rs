@@ -7,8 +7,8 @@ use ratatui::widgets::Widget;
 use super::canvas::{Canvas, split, split_left};
 use crate::model::Model;
 use crate::model::axis::{Axis, Marker};
-use crate::model::latency::{Latency, decides_too_often};
-use crate::state::event_log::MarkerKind;
+use crate::model::latency::{Latency, is_bottleneck};
+use crate::state::event_log::EntryKind;
 use crate::state::scale::Scale;
 use crate::stats::digest::Digest;
 use crate::stats::op_kind::OpKind;
@@ -26,15 +26,12 @@ const TICK_COLUMNS: usize = 15;
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let area = super::conditional::draw(canvas, area, 5);
-    let (first, second) = match canvas.ui.kind {
-        OpKind::Writes => (OpKind::Writes, OpKind::Reads),
-        OpKind::Reads => (OpKind::Reads, OpKind::Writes),
-    };
+    let (first, second) = (canvas.ui.kind, canvas.ui.kind.other());
     if area.height < 14 {
         return section(canvas, area, first);
     }
-    let of_ranks = (canvas.model.nodes.rows.len() + 6).min(12);
-    let (maps, below) = split(area, area.height - super::canvas::rows(of_ranks).min(area.height / 3));
+    let ranks_height = (canvas.model.nodes.rows.len() + 6).min(12);
+    let (maps, below) = split(area, area.height - super::canvas::rows(ranks_height).min(area.height / 3));
     let (upper, lower) = if maps.height >= 16 { split(maps, maps.height / 2) } else { (maps, Rect::ZERO) };
     section(canvas, upper, first);
     if !lower.is_empty() {
@@ -50,12 +47,9 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 /// Draws one titled heat map.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
-    let reads_out = readout(canvas, area, latency);
-    let description = reads_out.unwrap_or_else(|| headline(canvas.model, latency));
-    let name = match kind {
-        OpKind::Reads => "READ LATENCY",
-        OpKind::Writes => "WRITE LATENCY",
-    };
+    let cursor_text = readout(canvas, area, latency);
+    let description = cursor_text.unwrap_or_else(|| headline(canvas.model, latency));
+    let name = kind.pick("READ LATENCY", "WRITE LATENCY");
     let rest = canvas.title(area, Pane::Latency, name, &description, "");
     with_map(canvas, latency, |canvas, map| {
         map.render(rest, canvas.buf);
@@ -68,16 +62,16 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
 fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<String> {
     let row = canvas.ui.row.filter(|_| canvas.ui.focused() == Pane::Latency)?;
     let inner = super::canvas::below(area, 1);
-    let mut said = None;
+    let mut label = None;
     with_map(canvas, latency, |_, map| {
         let row = row.min(map.plan(inner).rows.count().saturating_sub(1));
         let column = map.columns.len().saturating_sub(1);
         let reading = map.read(inner, Cursor { column, row: Some(row) });
         let bound = |us: f64| text::with_unit(text::short_millis(us));
         let count = reading.count.map_or_else(|| "no data".to_owned(), |count| text::amount(Some(count)));
-        said = Some(format!("{} to {}: {count}", bound(reading.low_us), bound(reading.high_us)));
+        label = Some(format!("{} to {}: {count}", bound(reading.low_us), bound(reading.high_us)));
     });
-    said
+    label
 }
 
 fn headline(model: &Model, latency: &Latency) -> String {
@@ -104,10 +98,14 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
     let columns: Vec<Option<&[Bucket]>> = buckets.iter().skip(unknown).map(Option::as_deref).collect();
     let mut markers: Vec<&Marker> = canvas.model.axis.markers.iter().collect();
     // The last marker drawn in a column wins. Draw starts first, since "up" is more informative.
-    markers.sort_by_key(|marker| marker.kind != MarkerKind::Start);
+    markers.sort_by_key(|marker| marker.kind != EntryKind::Start);
     let mark = |marker: &Marker| {
         let column = marker.column.checked_sub(unknown)?;
-        Some(Mark { column, letter: marker.kind.letter(), role: role(marker.kind) })
+        Some(Mark {
+            column,
+            letter: marker.kind.letter()?,
+            role: super::events::role(marker.kind).unwrap_or(Role::Accent),
+        })
     };
     let marks: Vec<Mark> = markers.into_iter().filter_map(mark).collect();
     let ticks = ticks(canvas, &canvas.model.axis, unknown);
@@ -133,15 +131,6 @@ fn spread(digest: &Digest) -> Vec<Bucket> {
     digest.spans().map(|(low_us, high_us, count)| Bucket { low_us, high_us, count }).collect()
 }
 
-fn role(kind: MarkerKind) -> Role {
-    match kind {
-        MarkerKind::Down => Role::Bad,
-        MarkerKind::Up => Role::Good,
-        MarkerKind::Start => Role::Accent,
-        MarkerKind::Plan | MarkerKind::Commit | MarkerKind::Done => Role::Transfer,
-    }
-}
-
 /// Time labels, spaced back from the newest column.
 fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
     let newest = axis.columns.saturating_sub(1);
@@ -157,10 +146,7 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
 
 /// Draws acknowledgement latency by rank and each replica's share of completed quorums.
 pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
-    let name = match kind {
-        OpKind::Reads => "READ RESPONSES",
-        OpKind::Writes => "WRITE ACKS",
-    };
+    let name = kind.pick("READ RESPONSES", "WRITE ACKS");
     let axis = &canvas.model.axis;
     let known = axis.columns.saturating_sub(axis.unknown) as u64;
     let over = text::duration(axis.step_ms.saturating_mul(known));
@@ -177,7 +163,7 @@ pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
             label,
             p50_us: us(rank.p50_us),
             p99_us: us(rank.p99_us),
-            makes_quorum: rank.is_quorum,
+            completes_quorum: rank.is_quorum,
         })
         .collect();
     // Across sites, the nearest remote replica completes most quorums, however fast it is.
@@ -196,8 +182,7 @@ pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
         .map(|replica| Decider {
             name: &replica.name,
             share: replica.decides_share,
-            role: if decides_too_often(replica.decides_share, latency.replicas.len())
-                && is_suspect(&replica.name)
+            role: if is_bottleneck(replica.decides_share, latency.replicas.len()) && is_suspect(&replica.name)
             {
                 Role::Warn
             } else {

@@ -80,9 +80,12 @@ impl Listing {
             }
             None => (0..self.rows.len()).collect(),
         };
-        if ui.filter_in_force().is_some() {
-            let passes = |value: &Value| matches!(value, Value::Text(text) if ui.passes(text));
-            shown.retain(|index| self.rows.get(*index).is_some_and(|row| row.values.iter().any(passes)));
+        if ui.active_filter().is_some() {
+            let matches_filter =
+                |value: &Value| matches!(value, Value::Text(text) if ui.matches_filter(text));
+            shown.retain(|index| {
+                self.rows.get(*index).is_some_and(|row| row.values.iter().any(matches_filter))
+            });
         }
         shown
     }
@@ -95,10 +98,11 @@ impl Listing {
 
     /// The columns, each no wider than its contents.
     fn layout(&self) -> Vec<Column> {
-        let fitted = |(place, (_, column)): (usize, &(&str, Column))| {
-            let values = self.rows.iter().filter_map(|row| row.values.get(place));
+        let fitted = |(position, (_, column)): (usize, &(&str, Column))| {
+            let values = self.rows.iter().filter_map(|row| row.values.get(position));
             let needed = values.map(|value| width(&value.human())).fold(width(column.title), u16::max);
-            let width_min = if column.is_right { column.width_min } else { column.width_min.min(needed) };
+            let width_min =
+                if column.is_right_aligned { column.width_min } else { column.width_min.min(needed) };
             Column { width_min, width_max: needed.clamp(width_min, column.width_max), ..*column }
         };
         self.columns.iter().enumerate().map(fitted).collect()
@@ -124,9 +128,9 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         listing.shown(canvas.ui).iter().filter_map(|index| listing.rows.get(*index)).collect();
     let line = canvas.ui.line.min(shown.len().saturating_sub(1));
     let Some(selected) = shown.get(line) else {
-        let why = if listing.rows.is_empty() { &listing.empty } else { "no rows match the filter" };
-        let why = super::findings::pieces(why, rest.width.saturating_sub(1));
-        lines(canvas, rest, &why, Role::Dim);
+        let reason = if listing.rows.is_empty() { &listing.empty } else { "no rows match the filter" };
+        let reason = super::findings::wrap_text(reason, rest.width.saturating_sub(1));
+        lines(canvas, rest, &reason, Role::Dim);
         return;
     };
     let (table, details) = split(rest, rest.height - rows(selected.details.len()).min(rest.height / 3));

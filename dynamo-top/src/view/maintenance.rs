@@ -7,29 +7,32 @@ use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::maintenance::{HintRow, RepairRow, rate_label};
 use crate::text;
-use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
-use crate::tui::widget::table::{Cell, Column, Hit};
+use crate::tui::widget::table::{Cell, Column};
 
 const HINTS: [Column; 4] = [
-    Column::words("STORED ON", 8, 16),
-    Column::words("TARGET", 8, 16),
-    Column::numbers("HINTS", 6),
-    Column::numbers("AGE", 8),
+    Column::text("STORED ON", 8, 16),
+    Column::text("TARGET", 8, 16),
+    Column::numeric("HINTS", 6),
+    Column::numeric("AGE", 8),
 ];
 
 const REPAIR: [Column; 5] = [
-    Column::words("NODE", 8, 16),
-    Column::numbers("CHECKED", 7),
-    Column::numbers("OWNED", 5),
-    Column::numbers("DIFFERED", 8).drop_order(2),
-    Column::numbers("LAST ROUND", 10).drop_order(3),
+    Column::text("NODE", 8, 16),
+    Column::numeric("CHECKED", 7),
+    Column::numeric("OWNED", 5),
+    Column::numeric("DIFFERED", 8).drop_order(2),
+    Column::numeric("LAST ROUND", 10).drop_order(3),
 ];
 
 /// The hints that pass the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a HintRow> {
-    model.maintenance.hints.iter().filter(|hint| ui.passes_any([hint.keeper.as_str(), hint.owner.as_str()]))
+    model
+        .maintenance
+        .hints
+        .iter()
+        .filter(|hint| ui.matches_filter_any([hint.keeper.as_str(), hint.owner.as_str()]))
 }
 
 /// Draws the full-screen pane.
@@ -50,19 +53,16 @@ fn draw_hints(canvas: &mut Canvas<'_>, area: Rect) {
     let description = maintenance.hints_total.map(|hints| format!("{} pending", text::count(Some(hints))));
     let rest = canvas.title(area, Pane::Maintenance, "HINTED HANDOFF", &description.unwrap_or_default(), "");
     if maintenance.hints.is_empty() {
-        let why = if maintenance.hints_total.is_some() {
+        let reason = if maintenance.hints_total.is_some() {
             " no pending hints"
         } else {
             " unknown: no node is reachable"
         };
-        canvas.line(rest, why, Role::Dim);
+        canvas.line(rest, reason, Role::Dim);
         return;
     }
     let cells: Vec<Vec<Cell>> = shown(canvas.model, canvas.ui).map(hint).collect();
-    canvas.table(rest, &HINTS, &cells, (None, Some(canvas.ui.line)), |hit| match hit {
-        Hit::Row(row) => Some(Target::Line(row)),
-        Hit::Heading(_) => None,
-    });
+    canvas.list(rest, Pane::Maintenance, &HINTS, &cells);
 }
 
 fn hint(row: &HintRow) -> Vec<Cell> {
@@ -76,12 +76,13 @@ fn hint(row: &HintRow) -> Vec<Cell> {
 
 fn draw_repair(canvas: &mut Canvas<'_>, area: Rect) {
     let rest = canvas.title(area, Pane::Maintenance, "ANTI-ENTROPY", "(partitions since startup)", "");
-    let comparisons = canvas.model.maintenance.comparisons.iter().filter(|row| canvas.ui.passes(&row.node));
-    let cells: Vec<Vec<Cell>> = comparisons.map(comparison).collect();
+    let comparisons =
+        canvas.model.maintenance.comparisons.iter().filter(|row| canvas.ui.matches_filter(&row.node));
+    let cells: Vec<Vec<Cell>> = comparisons.map(repair_row).collect();
     canvas.table(rest, &REPAIR, &cells, (None, None), |_| None);
 }
 
-fn comparison(row: &RepairRow) -> Vec<Cell> {
+fn repair_row(row: &RepairRow) -> Vec<Cell> {
     let role = if row.compared < row.owned { Role::Transfer } else { Role::Text };
     let unknown = || text::UNKNOWN.to_owned();
     vec![

@@ -2,11 +2,10 @@
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use super::canvas::{Canvas, rows, split};
 use crate::model::matrix::Cell as PairStats;
-use crate::stats::op_kind::OpKind;
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
@@ -16,24 +15,21 @@ use crate::tui::widget::paint::number;
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let wanted = rows(canvas.model.matrix.names.len() + 2);
-    let of_answers = if area.height >= wanted.saturating_mul(2) { wanted } else { area.height };
-    let (upper, lower) = split(area, of_answers.max(area.height.saturating_sub(wanted)));
-    answers(canvas, upper);
+    let latency_height = if area.height >= wanted.saturating_mul(2) { wanted } else { area.height };
+    let (upper, lower) = split(area, latency_height.max(area.height.saturating_sub(wanted)));
+    latencies(canvas, upper);
     if lower.height > 2 {
         seen(canvas, lower);
     }
 }
 
-fn answers(canvas: &mut Canvas<'_>, area: Rect) {
+fn latencies(canvas: &mut Canvas<'_>, area: Rect) {
     let matrix = &canvas.model.matrix;
-    let (answers, kind) = match canvas.ui.kind {
-        OpKind::Reads => (&matrix.reads, "READ"),
-        OpKind::Writes => (&matrix.writes, "WRITE"),
-    };
+    let (latencies, kind) = canvas.ui.kind.pick((&matrix.reads, "READ"), (&matrix.writes, "WRITE"));
     let (row, column) = canvas.ui.cell;
-    let under = answers.get(row).and_then(|row| row.get(column)).copied().flatten();
-    let name = |place: usize| matrix.names.get(place).map_or("?", String::as_str);
-    let reads_out = under.map_or_else(String::new, |cell| {
+    let under = latencies.get(row).and_then(|row| row.get(column)).copied().flatten();
+    let name = |position: usize| matrix.names.get(position).map_or("?", String::as_str);
+    let cursor_text = under.map_or_else(String::new, |cell| {
         format!(
             "  {}->{}: p50 {} p99 {}, {}/s, decided {:.0}%",
             name(row),
@@ -45,10 +41,10 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
         )
     });
     let title = format!("REPLICA {kind}S");
-    let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{reads_out}"), "");
-    let slowest = answers.iter().flatten().flatten().map(net_p99_us).max().unwrap_or(0).max(1);
+    let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{cursor_text}"), "");
+    let slowest = latencies.iter().flatten().flatten().map(net_p99_us).max().unwrap_or(0).max(1);
     let cells: Vec<Vec<Cell>> =
-        answers.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
+        latencies.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
     let matrix = Matrix {
         corner: "coordinator",
         rows: &matrix.names,

@@ -8,33 +8,32 @@ use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::moves::{OperationRow, TransferRow};
 use crate::text;
-use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::bullet::Amounts;
-use crate::tui::widget::table::{Cell, Column, Content, Hit};
+use crate::tui::widget::table::{Cell, Column, Content};
 
 const TRANSFERS: [Column; 8] = [
-    Column::numbers("PART", 5),
-    Column::words("STAGE", 9, 10),
-    Column::words("FROM", 6, 14),
-    Column::words("TO", 6, 14),
-    Column { title: "PROGRESS", width_min: 8, width_max: 24, is_right: false, drop_order: 3 },
-    Column::numbers("BYTES", 6).drop_order(1),
-    Column::numbers("ELAPSED", 7).drop_order(2),
-    Column::words("REASON", 10, 60).drop_order(4),
+    Column::numeric("PART", 5),
+    Column::text("STAGE", 9, 10),
+    Column::text("FROM", 6, 14),
+    Column::text("TO", 6, 14),
+    Column { title: "PROGRESS", width_min: 8, width_max: 24, is_right_aligned: false, drop_order: 3 },
+    Column::numeric("BYTES", 6).drop_order(1),
+    Column::numeric("ELAPSED", 7).drop_order(2),
+    Column::text("REASON", 10, 60).drop_order(4),
 ];
 
 /// The number of finished operations shown.
-const OVER_MAX: usize = 5;
+const FINISHED_MAX: usize = 5;
 
 /// The transfers that pass the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a TransferRow> {
-    let passes = |transfer: &&TransferRow| {
+    let matches_filter = |transfer: &&TransferRow| {
         let source = transfer.source.as_deref().into_iter();
-        ui.passes_any(source.chain([transfer.target.as_str(), transfer.stage_label()]))
+        ui.matches_filter_any(source.chain([transfer.target.as_str(), transfer.stage_label()]))
     };
-    model.moves.transfers.iter().filter(passes)
+    model.moves.transfers.iter().filter(matches_filter)
 }
 
 /// The `dynamo-ctl` arguments for the running operation or staged plan.
@@ -71,18 +70,14 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         rest = canvas.line(rest, &format!(" staged: {change}"), Role::Transfer);
     }
     let (running, over): (Vec<_>, Vec<_>) = moves.operations.iter().partition(|operation| !operation.is_over);
-    for operation in running.into_iter().chain(over.into_iter().take(OVER_MAX)) {
+    for operation in running.into_iter().chain(over.into_iter().take(FINISHED_MAX)) {
         rest = draw_operation(canvas, rest, operation);
     }
     if moves.transfers.is_empty() || rest.height < 2 {
         return;
     }
     let rows: Vec<Vec<Cell>> = shown(canvas.model, canvas.ui).map(transfer).collect();
-    let chosen = (canvas.ui.pane == Pane::Moves).then_some(canvas.ui.line);
-    canvas.table(rest, &TRANSFERS, &rows, (None, chosen), |hit| match hit {
-        Hit::Row(row) => Some(Target::Line(row)),
-        Hit::Heading(_) => None,
-    });
+    canvas.list(rest, Pane::Moves, &TRANSFERS, &rows);
 }
 
 /// Draws the rate, time remaining and limit of background work; returns the area below.
@@ -92,7 +87,7 @@ pub fn background(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
 }
 
 fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow) -> Rect {
-    let began = text::time(operation.started_ms, canvas.zone);
+    let started = text::time(operation.started_ms, canvas.zone);
     let how = match (operation.is_over, operation.left_ms) {
         (true, _) => {
             let ended_ms = operation.ended_ms.unwrap_or(operation.started_ms);
@@ -105,13 +100,13 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
     };
     let (joint, over, settled, all) =
         (operation.joint, operation.handed_over, operation.settled, operation.partitions);
-    let line = format!(" {began} {} {}: {how} (by {})", operation.state, operation.what, operation.author);
+    let line = format!(" {started} {} {}: {how} (by {})", operation.state, operation.what, operation.author);
     let role = if operation.is_over { Role::Dim } else { Role::Transfer };
     let rest = canvas.line(area, &line, role);
     let progress = format!("   partitions: {settled}/{all} done, {over} handed off, {joint} streaming");
     let rest = if operation.state == "done" { rest } else { canvas.line(rest, &progress, role) };
     match &operation.stalled {
-        Some(why) => canvas.line(rest, &format!("   stalled: {why}"), Role::Warn),
+        Some(reason) => canvas.line(rest, &format!("   stalled: {reason}"), Role::Warn),
         None => rest,
     }
 }

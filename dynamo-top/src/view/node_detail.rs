@@ -10,13 +10,13 @@ use crate::text::{self, count};
 use crate::tui::widget::table::Column;
 
 const COLUMNS: [(&str, Column); 7] = [
-    ("node", Column::words("FROM", 12, 32).drop_order(4)),
-    ("peer", Column::words("TO", 12, 32)),
-    ("rtt_us", Column::numbers("RTT ms", 7)),
-    ("loss", Column::numbers("LOSS%", 6)),
-    ("mtu", Column::numbers("MTU", 5)),
-    ("outages", Column::numbers("OUTAGES/h", 10).drop_order(3)),
-    ("state", Column::words("LINK", 14, 14).drop_order(2)),
+    ("node", Column::text("FROM", 12, 32).drop_order(4)),
+    ("peer", Column::text("TO", 12, 32)),
+    ("rtt_us", Column::numeric("RTT ms", 7)),
+    ("loss", Column::numeric("LOSS%", 6)),
+    ("mtu", Column::numeric("MTU", 5)),
+    ("outages", Column::numeric("OUTAGES/h", 10).drop_order(3)),
+    ("state", Column::text("LINK", 14, 14).drop_order(2)),
 ];
 
 /// The node detail pane.

@@ -3,6 +3,7 @@
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below, rows, split};
+use super::value::Value;
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
@@ -17,21 +18,21 @@ use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 
 /// Draws the full-screen pane: the table, its legend and the selected node's details.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let chosen = chosen(canvas.model, canvas.ui);
-    let of_chosen = if area.height >= 16 && chosen.is_some() { 5 } else { 0 };
-    let (upper, lower) = split(area, area.height - of_chosen);
+    let selected = selected(canvas.model, canvas.ui);
+    let detail_height = if area.height >= 16 && selected.is_some() { 5 } else { 0 };
+    let (upper, lower) = split(area, area.height - detail_height);
     // The nodes keep at least half of the rows.
     let reserved = rows(canvas.model.nodes.rows.len() + 2).min(upper.height / 2);
     let upper = super::zones::section(canvas, upper, reserved);
     section(canvas, upper);
-    if let (Some(row), true) = (chosen, of_chosen > 0) {
+    if let (Some(row), true) = (selected, detail_height > 0) {
         let rest = canvas.title(lower, Pane::Nodes, &row.name, &row.address, "");
-        draw_chosen(canvas, rest, row);
+        draw_selected(canvas, rest, row);
     }
 }
 
 /// The selected node, identified by address because its name may be unknown.
-pub fn chosen<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
+pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
     model.nodes.rows.iter().find(|row| Some(&row.address) == ui.node.as_ref())
 }
 
@@ -53,40 +54,29 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let shown = ordered(canvas.model, canvas.ui);
     let full = full(canvas.model);
     let rows: Vec<Vec<Cell>> = shown.iter().map(|row| cells(row, full)).collect();
-    let chosen = shown.iter().position(|row| Some(&row.address) == canvas.ui.node.as_ref());
+    let selected = shown.iter().position(|row| Some(&row.address) == canvas.ui.node.as_ref());
     if rows.is_empty() && rest.height > 1 {
-        let why = if canvas.ui.filter.is_empty() {
+        let reason = if canvas.ui.filter.is_empty() {
             " no nodes discovered yet"
         } else {
             " no nodes match the filter"
         };
-        canvas.line(below(rest, 1), why, Role::Dim);
+        canvas.line(below(rest, 1), reason, Role::Dim);
     }
     let mut columns = columns(&shown, rest.width);
+    let [_, _, _, _, shares, _, _, _, decided, _, failures, .., disk, free, memory, zone, uptime] =
+        &mut columns;
     if canvas.ui.pane == Pane::Nodes {
         // The overview prioritizes load columns, and the full-screen pane prioritizes resources.
-        for column in &mut columns {
-            match column.title {
-                "fail/s" | "DISK" | "FREE" | "MEM" | "UPTIME" => column.drop_order = 2,
-                "own/load/target" | "DECIDED" => column.drop_order = 5,
-                _ => {}
-            }
-        }
+        [failures, disk, free, memory, uptime].into_iter().for_each(|column| column.drop_order = 2);
+        (shares.drop_order, decided.drop_order) = (5, 5);
     }
     if canvas.model.topology.zones.len() > 1 {
         let longest = shown.iter().filter_map(|row| row.zone.as_deref()).map(width).max().unwrap_or(0);
-        for column in &mut columns {
-            match column.title {
-                "ZONE" => {
-                    (column.drop_order, column.width_min) =
-                        (1, longest.clamp(column.width_min, column.width_max));
-                }
-                "DECIDED" => column.drop_order = 6,
-                _ => {}
-            }
-        }
+        zone.width_min = longest.clamp(zone.width_min, zone.width_max);
+        (zone.drop_order, decided.drop_order) = (1, 6);
     }
-    canvas.table(rest, &columns, &rows, (canvas.ui.sort, chosen), |hit| match hit {
+    canvas.table(rest, &columns, &rows, (canvas.ui.sort, selected), |hit| match hit {
         Hit::Heading(column) => Some(Target::Heading(column)),
         Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),
     });
@@ -95,28 +85,28 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
 /// The visible nodes in display order. The default is by zone and name, with down nodes first so that they
 /// stay visible in a truncated table.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
-    let mut passing: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| passes(row, ui)).collect();
+    let mut matching: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| matches_filter(row, ui)).collect();
     let Some(sort) = ui.sort else {
-        passing.sort_by_key(|row| (row.freshness != Some(Freshness::Down), &row.zone));
-        return passing;
+        matching.sort_by_key(|row| (row.freshness != Some(Freshness::Down), &row.zone));
+        return matching;
     };
     let full = full(model);
-    let rows: Vec<Vec<Cell>> = passing.iter().map(|row| cells(row, full)).collect();
-    order(&rows, sort).into_iter().filter_map(|place| passing.get(place).copied()).collect()
+    let rows: Vec<Vec<Cell>> = matching.iter().map(|row| cells(row, full)).collect();
+    order(&rows, sort).into_iter().filter_map(|position| matching.get(position).copied()).collect()
 }
 
 /// Widens the name column to the longest name if the state still fits, because names and addresses often
 /// differ only at the end.
-fn columns(rows: &[&NodeRow], room: u16) -> [Column; 20] {
+fn columns(rows: &[&NodeRow], available: u16) -> [Column; 20] {
     let mut columns = NODE_COLUMNS;
     let [name, ..] = &mut columns;
     let longest = rows.iter().map(|row| width(&row.name)).max().unwrap_or(0);
-    name.width_min = longest.min(room.saturating_sub(5)).clamp(name.width_min, name.width_max);
+    name.width_min = longest.min(available.saturating_sub(5)).clamp(name.width_min, name.width_max);
     columns
 }
 
-fn passes(row: &NodeRow, ui: &Ui) -> bool {
-    ui.passes(&row.name) || ui.passes(&row.address) || row.zone.as_ref().is_some_and(|zone| ui.passes(zone))
+fn matches_filter(row: &NodeRow, ui: &Ui) -> bool {
+    ui.matches_filter_any([row.name.as_str(), &row.address].into_iter().chain(row.zone.as_deref()))
 }
 
 /// The full-scale value of the bars: slightly above the largest share.
@@ -126,21 +116,30 @@ fn full(model: &Model) -> f64 {
 }
 
 fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
+    let number = |value: Value| Cell::number(value.human(), value.sort_key());
+    let (rate, counted) = (|rate| number(Value::Rate(rate)), |count| number(Value::Count(count)));
+    let (role, severity) = match row.freshness {
+        Some(Freshness::Live) if row.state.ends_with('N') => (Role::Good, 0.0),
+        Some(Freshness::Live) => (Role::Transfer, 1.0),
+        None => (Role::Dim, 2.0),
+        Some(Freshness::Stale) => (Role::Warn, 3.0),
+        Some(Freshness::Down) => (Role::Bad, 4.0),
+    };
     let amounts = Amounts { owned: row.owned_share, load: row.load_share, target: row.target_share, full };
     let bullet = Cell { content: Content::Bullet(amounts), role: Role::Text, key: row.load_share };
     let last = row.series.iter().rev().flatten().next().copied();
     let series = Cell { content: Content::Spark(row.series.clone()), role: Role::Accent, key: last };
-    let hints = warned(counted(row.hints), row.hints.is_some_and(|hints| hints > 0));
-    let failures = warned(rate(row.failures_per_s), row.failures_per_s.is_some_and(|rate| rate > 0.0));
+    let hints = warn_if(counted(row.hints), row.hints.is_some_and(|hints| hints > 0));
+    let failures = warn_if(rate(row.failures_per_s), row.failures_per_s.is_some_and(|rate| rate > 0.0));
     vec![
         Cell::text(row.name.clone()),
-        Cell::number(row.state.clone(), Some(badness(row))).role(state_role(row)),
-        shared(row.owned_share),
+        Cell::number(row.state.clone(), Some(severity)).role(role),
+        number(Value::Share(row.owned_share)),
         counted(row.stored_bytes),
         bullet,
         rate(row.ops_per_s),
-        time(row.write_p99_us),
-        time(row.read_p99_us),
+        number(Value::Us(row.write_p99_us)),
+        number(Value::Us(row.read_p99_us)),
         Cell::number(
             row.decides_share
                 .map_or_else(|| text::UNKNOWN.to_owned(), |share| format!("{:.0}%", share * 100.0)),
@@ -160,50 +159,11 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
     ]
 }
 
-fn rate(rate: Option<f64>) -> Cell {
-    Cell::number(text::amount(rate), rate)
-}
-
-#[expect(clippy::cast_precision_loss, reason = "for sorting")]
-fn counted(count: Option<u64>) -> Cell {
-    Cell::number(text::count(count), count.map(|count| count as f64))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "for sorting")]
-fn time(time_us: Option<u64>) -> Cell {
-    Cell::number(text::millis(time_us), time_us.map(|us| us as f64))
-}
-
-fn shared(share: Option<f64>) -> Cell {
-    Cell::number(text::percent(share), share)
-}
-
-fn warned(cell: Cell, warns: bool) -> Cell {
+fn warn_if(cell: Cell, warns: bool) -> Cell {
     if warns { cell.role(Role::Warn) } else { cell }
 }
 
-fn state_role(row: &NodeRow) -> Role {
-    match row.freshness {
-        None => Role::Dim,
-        Some(Freshness::Live) if row.state.ends_with('N') => Role::Good,
-        Some(Freshness::Live) => Role::Transfer,
-        Some(Freshness::Stale) => Role::Warn,
-        Some(Freshness::Down) => Role::Bad,
-    }
-}
-
-/// The sort key of the state column. Higher is worse.
-fn badness(row: &NodeRow) -> f64 {
-    match row.freshness {
-        Some(Freshness::Live) if row.state.ends_with('N') => 0.0,
-        Some(Freshness::Live) => 1.0,
-        None => 2.0,
-        Some(Freshness::Stale) => 3.0,
-        Some(Freshness::Down) => 4.0,
-    }
-}
-
-fn draw_chosen(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
+fn draw_selected(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
     let unknown = || text::UNKNOWN.to_owned();
     let number = |count: Option<u32>| count.map_or_else(unknown, |count| count.to_string());
     let before = row.baseline_ops_per_s.map(|rate| format!(" (was {})", text::amount(Some(rate))));

@@ -14,27 +14,27 @@ use crate::tui::widget::strip::{Cell, Marks, Strip};
 use crate::tui::widget::table::{Cell as TableCell, Column};
 
 /// The shade of the median load.
-const USUAL: f64 = 0.375;
+const MEDIAN_SHADE: f64 = 0.375;
 
 const KEYS: [Column; 7] = [
-    Column::words("BUCKET", 6, 16).drop_order(2),
-    Column::words("KEY", 10, 60),
-    Column::numbers("op/s", 6),
-    Column::numbers("put/s", 6).drop_order(3),
-    Column::numbers("B/s", 6).drop_order(4),
-    Column::numbers("RANGE", 5).drop_order(5),
-    Column::words("REPLICAS", 8, 40).drop_order(1),
+    Column::text("BUCKET", 6, 16).drop_order(2),
+    Column::text("KEY", 10, 60),
+    Column::numeric("op/s", 6),
+    Column::numeric("put/s", 6).drop_order(3),
+    Column::numeric("B/s", 6).drop_order(4),
+    Column::numeric("RANGE", 5).drop_order(5),
+    Column::text("REPLICAS", 8, 40).drop_order(1),
 ];
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let passes = |key: &&HotKey| {
+    let matches_filter = |key: &&HotKey| {
         let owners = key.owners.iter().map(String::as_str);
-        canvas.ui.passes_any(owners.chain([key.key.as_str(), key.bucket.as_str()]))
+        canvas.ui.matches_filter_any(owners.chain([key.key.as_str(), key.bucket.as_str()]))
     };
-    let keys: Vec<Vec<TableCell>> = canvas.model.ring.keys.iter().filter(passes).map(key).collect();
-    let of_keys = super::canvas::rows(canvas.model.ring.keys.len() + 2).min(area.height / 3);
-    let (upper, lower) = split(area, area.height - of_keys);
+    let keys: Vec<Vec<TableCell>> = canvas.model.ring.keys.iter().filter(matches_filter).map(key).collect();
+    let keys_height = super::canvas::rows(canvas.model.ring.keys.len() + 2).min(area.height / 3);
+    let (upper, lower) = split(area, area.height - keys_height);
     section(canvas, upper);
     if lower.height >= 3 {
         let rest = canvas.title(lower, Pane::Ring, "HOTTEST KEYS", "estimated", "");
@@ -63,7 +63,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let hot =
         hot.map(|hot| format!("; range {} hot x{:.0}", hot.range, hot.times_median)).unwrap_or_default();
     let owners = if ring.is_known { "" } else { "; current replicas" };
-    let [usual, most] = [USUAL, 1.0].map(|level| canvas.skin.glyphs.shade(level));
+    let [usual, most] = [MEDIAN_SHADE, 1.0].map(|level| canvas.skin.glyphs.shade(level));
     let description =
         format!("({} ranges; {shade}: {usual} median, {most} x3{hot}{owners})", ring.ranges.len());
     let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
@@ -100,7 +100,11 @@ pub fn command(model: &Model, ui: &Ui) -> String {
 /// middle of the second shade, and the darkest starts at three times the median. Scaling to the maximum would
 /// let one hot range wash out the rest.
 fn shade(load: f64, median: f64) -> f64 {
-    if load > 0.0 && median > 0.0 { (USUAL + 0.25 * (load / median).log2()).clamp(0.001, 1.0) } else { 0.0 }
+    if load > 0.0 && median > 0.0 {
+        (MEDIAN_SHADE + 0.25 * (load / median).log2()).clamp(0.001, 1.0)
+    } else {
+        0.0
+    }
 }
 
 fn cells(model: &Model, ui: &Ui) -> Vec<Cell> {
@@ -176,7 +180,7 @@ mod tests {
     use crate::tui::glyphs::Glyphs;
 
     #[test]
-    fn one_hot_range_does_not_pale_the_others() {
+    fn hot_range_does_not_wash_out_others() {
         let loads = [0.0, 2.0, 4.0, 4.0, 8.0, 4_000.0];
         let median = median(loads.into_iter());
         let shades = loads.map(|load| Glyphs::Blocks.shade(shade(load, median)));
@@ -185,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_less_bad_is_not_marked_where_the_worst_is_not() {
+    fn short_quorums_are_unmarked_if_lost_ones_are() {
         let (lost, short) = (Some(Mark::NoQuorum), Some(Mark::ShortQuorum));
         assert_eq!([marks(lost, [false, true]), marks(short, [false, true])], [Marks::default(); 2]);
         assert!(marks(lost, [true, false]).no_quorum && marks(short, [true, true]).short_quorum);

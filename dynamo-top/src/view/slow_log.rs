@@ -10,20 +10,20 @@ use crate::text;
 use crate::tui::widget::table::Column;
 
 const COLUMNS: [(&str, Column); 14] = [
-    ("when", Column::words("TIME", 8, 8)),
-    ("total_us", Column::numbers("TOTAL", 5)),
-    ("queue_us", Column::numbers("QUEUE", 5).drop_order(2)),
-    ("disk_us", Column::numbers("DISK", 5).drop_order(2)),
-    ("network_us", Column::numbers("NET", 5).drop_order(2)),
-    ("replica", Column::words("REPLICA", 10, 24).drop_order(3)),
-    ("client", Column::words("CLIENT", 12, 40).drop_order(3)),
-    ("address", Column::words("ADDRESS", 15, 39).drop_order(7)),
-    ("node", Column::words("NODE", 10, 24).drop_order(6)),
-    ("operation", Column::words("OP", 6, 6).drop_order(3)),
-    ("value_bytes", Column::numbers("SIZE", 4).drop_order(5)),
-    ("error", Column::words("ERROR", 11, 20).drop_order(6)),
-    ("bucket", Column::words("BUCKET", 10, 24).drop_order(4)),
-    ("key", Column::words("KEY", 14, 140).drop_order(1)),
+    ("when", Column::text("TIME", 8, 8)),
+    ("total_us", Column::numeric("TOTAL", 5)),
+    ("queue_us", Column::numeric("QUEUE", 5).drop_order(2)),
+    ("disk_us", Column::numeric("DISK", 5).drop_order(2)),
+    ("network_us", Column::numeric("NET", 5).drop_order(2)),
+    ("replica", Column::text("REPLICA", 10, 24).drop_order(3)),
+    ("client", Column::text("CLIENT", 12, 40).drop_order(3)),
+    ("address", Column::text("ADDRESS", 15, 39).drop_order(7)),
+    ("node", Column::text("NODE", 10, 24).drop_order(6)),
+    ("operation", Column::text("OP", 6, 6).drop_order(3)),
+    ("value_bytes", Column::numeric("SIZE", 4).drop_order(5)),
+    ("error", Column::text("ERROR", 11, 20).drop_order(6)),
+    ("bucket", Column::text("BUCKET", 10, 24).drop_order(4)),
+    ("key", Column::text("KEY", 14, 140).drop_order(1)),
 ];
 
 /// The slow log pane.
@@ -64,13 +64,13 @@ fn row(request: &SlowRow) -> Row {
     let SlowRow { client, protocol, node, operation, .. } = request;
     let [address, bucket] =
         [&request.address, &request.bucket].map(|name| name.as_deref().unwrap_or(text::UNKNOWN));
-    let why = if request.key.is_none() && !key.is_empty() { " this role may not see keys" } else { "" };
+    let reason = if request.key.is_none() && !key.is_empty() { " this role may not see keys" } else { "" };
     let details = vec![
         format!(
             "{client} at {address} ({protocol}) via {node}: {}",
             request.error.as_deref().unwrap_or("ok")
         ),
-        format!("{operation} of {}B in {bucket}: {key}{why}", text::count(Some(request.value_bytes))),
+        format!("{operation} of {}B in {bucket}: {key}{reason}", text::count(Some(request.value_bytes))),
     ];
     Row { values, is_problem: request.error.is_some(), details }
 }

@@ -30,13 +30,13 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
         // A key that is a letter of the name replaces that letter.
         let (before, after) =
             name.split_once(&key.to_lowercase()).filter(|_| gap.is_empty()).unwrap_or(("", name));
-        let (of_key, of_name) = if canvas.ui.pane.tab() == pane {
+        let (key_role, name_role) = if canvas.ui.pane.tab() == pane {
             (Role::Selected, Role::Selected)
         } else {
             (Role::Accent, Role::Dim)
         };
         let start = x;
-        for (text, role) in [(before, of_name), (&key, of_key), (gap, of_name), (after, of_name)] {
+        for (text, role) in [(before, name_role), (&key, key_role), (gap, name_role), (after, name_role)] {
             x = put(canvas.buf, area, (x, 0), text, canvas.skin.style(role));
         }
         canvas

@@ -75,9 +75,6 @@ impl Value {
     /// Formats the value for CSV.
     pub fn machine(&self) -> String {
         match self {
-            Self::Text(text) if text.contains(['"', ',', '\n', '\r']) => {
-                format!("\"{}\"", text.replace('"', "\"\""))
-            }
             Self::Text(text) => text.clone(),
             Self::Labelled(id, _) => (*id).to_owned(),
             Self::Rate(rate) | Self::Share(rate) => rate.map(|rate| rate.to_string()).unwrap_or_default(),

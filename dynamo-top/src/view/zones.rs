@@ -11,15 +11,15 @@ use crate::tui::pane::Pane;
 use crate::tui::widget::table::Column;
 
 const COLUMNS: [(&str, Column); 9] = [
-    ("from", Column::words("FROM", 10, 24)),
-    ("to", Column::words("TO", 10, 24)),
-    ("link", Column::words("LINK", 7, 7)),
-    ("rtt_us", Column::numbers("RTT ms", 7)),
-    ("base_rtt_us", Column::numbers("MIN RTT", 7).drop_order(4)),
-    ("sent_bytes_per_s", Column::numbers("SENT B/s", 8).drop_order(2)),
-    ("hints", Column::numbers("HINTS", 6)),
-    ("hints_age_ms", Column::numbers("OLDEST", 7).drop_order(3)),
-    ("catch_up", Column::numbers("CATCH-UP", 8).drop_order(3)),
+    ("from", Column::text("FROM", 10, 24)),
+    ("to", Column::text("TO", 10, 24)),
+    ("link", Column::text("LINK", 7, 7)),
+    ("rtt_us", Column::numeric("RTT ms", 7)),
+    ("base_rtt_us", Column::numeric("MIN RTT", 7).drop_order(4)),
+    ("sent_bytes_per_s", Column::numeric("SENT B/s", 8).drop_order(2)),
+    ("hints", Column::numeric("HINTS", 6)),
+    ("hints_age_ms", Column::numeric("OLDEST", 7).drop_order(3)),
+    ("catch_up", Column::numeric("CATCH-UP", 8).drop_order(3)),
 ];
 
 /// The most links that a section takes space for: all those of four zones.

@@ -10,14 +10,14 @@ use std::time::{Duration, Instant};
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native_pty_system};
 
 /// Generous, because only a failing test reaches it. Waits normally take under a second.
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The delimiters of a synchronized update.
 pub(crate) const FRAME_BEGIN: &str = "\u{1b}[?2026h";
 pub(crate) const FRAME_END: &str = "\u{1b}[?2026l";
 
 /// The program's output.
-struct Written {
+struct Output {
     parser: vt100::Parser,
     raw: Vec<u8>,
     is_over: bool,
@@ -28,7 +28,7 @@ pub(crate) struct Pty {
     master: Box<dyn MasterPty + Send>,
     writer: Box<dyn Write + Send>,
     child: Box<dyn Child + Send + Sync>,
-    written: Arc<(Mutex<Written>, Condvar)>,
+    written: Arc<(Mutex<Output>, Condvar)>,
     local_flags_before: String,
 }
 
@@ -53,8 +53,8 @@ impl Pty {
             }
         }
         let local_flags_before = local_flags(pair.master.as_ref());
-        let written = Arc::new((Mutex::new(Written::new(columns, rows)), Condvar::new()));
-        read_on(pair.master.try_clone_reader().unwrap(), Arc::clone(&written));
+        let written = Arc::new((Mutex::new(Output::new(columns, rows)), Condvar::new()));
+        spawn_reader(pair.master.try_clone_reader().unwrap(), Arc::clone(&written));
         let child = pair.slave.spawn_command(builder).unwrap();
         let writer = pair.master.take_writer().unwrap();
         // Close our copy, so that the reader sees EOF when the child exits.
@@ -73,10 +73,10 @@ impl Pty {
     }
 
     /// Waits until the screen satisfies the predicate, and returns its contents.
-    pub(crate) fn wait_for(&self, what: &str, is_there: impl Fn(&vt100::Screen) -> bool) -> String {
-        let end = Instant::now() + PATIENCE;
+    pub(crate) fn wait_for(&self, what: &str, predicate: impl Fn(&vt100::Screen) -> bool) -> String {
+        let end = Instant::now() + TIMEOUT;
         let mut written = self.lock();
-        while written.is_within_frame() || !is_there(written.parser.screen()) {
+        while written.is_within_frame() || !predicate(written.parser.screen()) {
             let left = end.saturating_duration_since(Instant::now());
             let shown = written.parser.screen().contents();
             assert!(!left.is_zero() && !written.is_over, "waited for {what}, but there is:\n{shown}");
@@ -100,8 +100,8 @@ impl Pty {
         String::from_utf8_lossy(&self.lock().raw[mark..]).into_owned()
     }
 
-    pub(crate) fn wait_for_end(&mut self) -> ExitStatus {
-        let end = Instant::now() + PATIENCE;
+    pub(crate) fn wait_for_exit(&mut self) -> ExitStatus {
+        let end = Instant::now() + TIMEOUT;
         let mut written = self.lock();
         while !written.is_over {
             let left = end.saturating_duration_since(Instant::now());
@@ -126,7 +126,7 @@ impl Pty {
     }
 
     /// Asserts that the terminal is back in its initial state.
-    pub(crate) fn expect_restored(&self) {
+    pub(crate) fn assert_restored(&self) {
         let written = self.lock();
         let screen = written.parser.screen();
         assert!(Self::looks_restored(screen), "{}", screen.contents());
@@ -134,7 +134,7 @@ impl Pty {
         assert_eq!(local_flags(self.master.as_ref()), self.local_flags_before, "echo, lines and signals");
     }
 
-    fn lock(&self) -> MutexGuard<'_, Written> {
+    fn lock(&self) -> MutexGuard<'_, Output> {
         self.written.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -146,7 +146,7 @@ impl Drop for Pty {
     }
 }
 
-impl Written {
+impl Output {
     /// Whether a synchronized update is incomplete. A real terminal would not show it yet.
     fn is_within_frame(&self) -> bool {
         let last = |mark: &[u8]| self.raw.windows(mark.len()).rposition(|window| window == mark);
@@ -168,7 +168,7 @@ fn local_flags(master: &(dyn MasterPty + Send)) -> String {
     format!("{:?}", master.get_termios().unwrap().local_flags)
 }
 
-fn read_on(mut reader: Box<dyn Read + Send>, written: Arc<(Mutex<Written>, Condvar)>) {
+fn spawn_reader(mut reader: Box<dyn Read + Send>, written: Arc<(Mutex<Output>, Condvar)>) {
     thread::spawn(move || {
         let mut bytes = [0; 8192];
         loop {

@@ -21,7 +21,7 @@ use shared::wire::slowlog::{SlowLogPage, SlowRequest};
 use shared::wire::telemetry::Histogram;
 use shared::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
 
-use crate::fixture::{self, BEGAN_MS, address, screen_of};
+use crate::fixture::{self, START_MS, address, screen_of};
 use crate::model;
 
 const AWKWARD_KEY: &[u8] = b"a\x1b[2J\n\xff";
@@ -60,7 +60,7 @@ fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64
 /// From second 15 on, a revoked token is rejected.
 fn clients(second: u64) -> ClientsReport {
     let mut report = ClientsReport::default();
-    (report.now_ms, report.recent_ms) = (BEGAN_MS + second * 1_000, second * 1_000);
+    (report.now_ms, report.recent_ms) = (START_MS + second * 1_000, second * 1_000);
     report
         .ports
         .push(with(|port: &mut PortStats| (port.port, port.open, port.max) = (Port::Http, 8, Some(1_024))));
@@ -93,7 +93,7 @@ fn reports(second: u64) -> Vec<Report> {
     };
     let buckets = vec![bucket(1, "default", 5_000, None), bucket(2, "logs", 2_000_000, Some(4_000_000))];
     let slow = with(|slow: &mut SlowRequest| {
-        (slow.id, slow.at_ms, slow.node) = (second, BEGAN_MS + second * 1_000 - 500, "node-1".into());
+        (slow.id, slow.at_ms, slow.node) = (second, START_MS + second * 1_000 - 500, "node-1".into());
         (slow.client, slow.operation) = (client(Credential::Token, "shop", 1).id, "put".into());
         (slow.bucket, slow.replica) = ("default".parse().ok(), Some("node-3".into()));
         (slow.total_us, slow.disk_us, slow.network_us) = (250_000, 248_000, 2_000);
@@ -123,10 +123,7 @@ pub(crate) fn busy() -> App {
     for second in 1..=20 {
         fixture::play(&mut app, second - 1);
         if second % 5 == 0 {
-            replay(
-                &mut app,
-                &Response::of_reports(BEGAN_MS + second * 1_000 + 60, address(1), reports(second)),
-            );
+            replay(&mut app, &Response::new(START_MS + second * 1_000 + 60, address(1), Ok(reports(second))));
         }
     }
     app
@@ -180,20 +177,20 @@ fn enter_on_the_heat_map_opens_that_moment_and_keys_stay_text() {
 fn only_enter_on_a_bucket_scans_it() {
     let mut app = busy();
     press(&mut app, "B/default\n");
-    assert_eq!(app.wanted().largest_keys, None);
+    assert_eq!(app.poll_targets().largest_keys, None);
     assert!(press(&mut app, "\n").contains("scanning"));
     let scope = Scope { bucket: Some(BucketId(1)) };
-    assert_eq!(app.wanted().largest_keys, Some(scope));
+    assert_eq!(app.poll_targets().largest_keys, Some(scope));
     let key = KeySize::new(BucketId(1), Key::new(AWKWARD_KEY).unwrap(), 900_000, 1);
     for (keys, shown) in
         [(Err("wrong role".into()), "scan failed: wrong role"), (Ok(vec![key]), r"default a\u{1b}")]
     {
-        let response = Response::of_reports(BEGAN_MS + 20_100, address(1), Vec::new());
+        let response = Response::new(START_MS + 20_100, address(1), Ok(Vec::new()));
         replay(&mut app, &Response { scan: Some(Scan { scope, keys }), ..response });
         assert!(press(&mut app, "").contains(shown), "{shown}");
     }
     assert!(press(&mut app, "\x1b").contains("BUCKETS"));
-    assert_eq!(app.wanted().largest_keys, None);
+    assert_eq!(app.poll_targets().largest_keys, None);
 }
 
 #[test]
@@ -201,7 +198,7 @@ fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
     let (mut app, mut report) = (busy(), ClientsReport::default());
     report.clients = (1..=10_000).map(|n| client(Credential::Token, &format!("app-{n}"), n)).collect();
     report.clients[0].connections = 900;
-    replay(&mut app, &Response::of_reports(BEGAN_MS + 20_100, address(1), vec![Report::Clients(report)]));
+    replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
     let screen = press(&mut app, "Csss");
     assert!(screen.contains("▶ token:app-1 ") && screen.contains("9872 more not shown"), "{screen}");
 }
@@ -211,7 +208,7 @@ fn old_and_silent_nodes_have_no_reports() {
     let mut app = busy();
     let old = press(&mut app, "3jj\n");
     assert!(old.contains("41MB used") && old.contains("release 0.3"), "{old}");
-    replay(&mut app, &Response::new(BEGAN_MS + 21_000, address(1), Err("timeout".into())));
+    replay(&mut app, &Response::new(START_MS + 21_000, address(1), Err("timeout".into())));
     assert_eq!((model(&app).clients, model(&app).head.failures_per_s), (None, Some(0.0)));
     assert!(press(&mut fixture::one_died(), "3\n").contains("no data from node-3: no response"));
 }
@@ -223,4 +220,31 @@ fn conditional_writes_appear_only_while_there_are_any() {
     assert!(screen.contains("CONDITIONAL WRITES 40/s  p50 6.0 ms  p99 40 ms"), "{screen}");
     assert!(screen.contains("50.0% queued  0.10 retries/request  25.0% condition not met"), "{screen}");
     assert!(!press(&mut app, "<").contains("CONDITIONAL"));
+}
+
+#[test]
+fn a_recording_of_release_0_3_joins_the_status_with_its_measurements() {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    use shared::wire::control::Tuning;
+    use shared::wire::look::Seen;
+    use shared::wire::protocol::encode_for;
+
+    let (mut app, protocol, at_ms) = (fixture::until(20), Protocol::numbered(3), START_MS + 20_060);
+    let node = with(|node: &mut NodeReport| {
+        (node.whoami.node, node.whoami.state_version) = (NodeId(1), Some(7));
+        (node.wall_ms, node.whoami.program) = (at_ms, "0.3.0".into());
+        (node.descriptors_open, node.descriptors_limit) = (Some(4_090), Some(4_096));
+    });
+    let seen = encode_for(protocol, &Seen::Status(Box::new(node.clone().into())));
+    let reports =
+        encode_for(protocol, &vec![Report::Node(Box::new(node)), Report::Tuning(Tuning::default())]);
+    for (field, bytes) in [("reports", reports), ("seen", seen)] {
+        let line = serde_json::json!({ "at_ms": at_ms, "from": address(1), field: BASE64_STANDARD.encode(bytes.unwrap()) });
+        app.update(Event::Response(recording::read(protocol, &line.to_string()).unwrap()));
+    }
+    press(&mut app, "3j\n");
+    let now = model(&app);
+    assert_eq!(now.nodes.rows[0].program.as_deref(), Some("0.3.0"));
+    assert_eq!(now.node_detail.unwrap()[0].descriptors_open, Some(4_090));
+    assert!(now.findings.iter().any(|finding| finding.text.contains("descriptors")), "{:?}", now.findings);
 }

@@ -9,19 +9,19 @@ use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
 use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
-use shared::wire::look::Seen;
+use shared::wire::control::Report;
 
-use crate::fixture::{self, BEGAN_MS, DEATH_S, address, one_died, screen_of, until};
+use crate::fixture::{self, DEATH_S, START_MS, address, one_died, screen_of, until};
 use crate::{act, model, names};
 
 /// Delivers a response from node 1.
-fn tell(app: &mut App, second: u64, seen: Seen) {
-    let at_ms = BEGAN_MS + second * 1_000 + 50;
-    app.update(Event::Response(Response::new(at_ms, address(1), Ok(seen))));
+fn deliver(app: &mut App, second: u64, report: Report) {
+    let at_ms = START_MS + second * 1_000 + 50;
+    app.update(Event::Response(Response::new(at_ms, address(1), Ok(vec![report]))));
 }
 
 #[test]
-fn time_stands_for_all_panes_and_goes_on() {
+fn freeze_and_rewind_apply_to_all_panes() {
     let mut app = until(DEATH_S);
     act(&mut app, &[Action::Freeze]);
     let frozen = model(&app);
@@ -35,35 +35,35 @@ fn time_stands_for_all_panes_and_goes_on() {
     act(&mut app, &[Action::Live]);
     assert_eq!(model(&app).head.up, 2);
     act(&mut app, &[Action::StepBack, Action::JumpBack, Action::JumpBack]);
-    assert_eq!(model(&app).head.at_ms, BEGAN_MS + 39_000);
+    assert_eq!(model(&app).head.at_ms, START_MS + 39_000);
     assert_eq!(model(&app).head.up, 3);
     act(&mut app, &[Action::NextMark]);
-    assert_eq!(model(&app).head.at_ms, BEGAN_MS + 46_000, "just behind the death of node 3");
+    assert_eq!(model(&app).head.at_ms, START_MS + 46_000, "just behind the death of node 3");
     assert_eq!(app.ui.message.as_deref(), Some("node-3 went down"));
     act(&mut app, &[Action::Oldest]);
-    assert_eq!((model(&app).head.at_ms, model(&app).head.up), (BEGAN_MS + 1_000, 3));
+    assert_eq!((model(&app).head.at_ms, model(&app).head.up), (START_MS + 1_000, 3));
 }
 
 #[test]
-fn rows_of_a_heat_map_stay_where_they_are() {
+fn heat_map_scale_is_stable_when_rewinding() {
     let past = |app: &mut App| {
         act(app, &[Action::Freeze, Action::JumpBack, Action::JumpBack]);
         model(app).writes.scale
     };
     let mut app = one_died();
     let slow = model(&app);
-    app.drew(&slow);
+    app.after_draw(&slow);
     assert_eq!(past(&mut app), slow.writes.scale, "when writes were fast yet, the same rows");
     assert_ne!(past(&mut one_died()), slow.writes.scale, "although fewer would do");
 }
 
 #[test]
-fn the_past_knows_who_was_down_and_not_who_owned() {
+fn rewinding_shows_outages_when_ownership_is_unknown() {
     let mut app = one_died();
     let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
-    let answer = Ok(Seen::Cluster(Box::new(view)));
-    app.update(Event::Response(Response::new(BEGAN_MS + 60_100, address(1), answer)));
+    let answer = Ok(vec![Report::Cluster(Box::new(view))]);
+    app.update(Event::Response(Response::new(START_MS + 60_100, address(1), answer)));
     act(&mut app, &[Action::StepBack]);
     let past = model(&app);
     assert_eq!(past.nodes.rows[2].state, "D?");
@@ -74,9 +74,9 @@ fn the_past_knows_who_was_down_and_not_who_owned() {
 }
 
 #[test]
-fn what_was_under_way_stands_with_everything_else() {
+fn freeze_includes_transfers() {
     let mut app = until(40);
-    let tell = |app: &mut App, second: u64, is_paused: bool, next: Option<u64>| {
+    let deliver = |app: &mut App, second: u64, is_paused: bool, next: Option<u64>| {
         let mut view = fixture::cluster();
         view.limits.is_paused = is_paused;
         let partition = PartitionView {
@@ -85,36 +85,40 @@ fn what_was_under_way_stands_with_everything_else() {
             phase: if next.is_some() { Phase::Joint } else { Phase::Old },
         };
         let ring = RingView { ring_version: 5, partitions: vec![partition; 64] };
-        for seen in [Seen::Cluster(Box::new(view)), Seen::Ring(Box::new(ring))] {
-            let at_ms = BEGAN_MS + second * 1_000 + 50;
-            app.update(Event::Response(Response::new(at_ms, address(1), Ok(seen))));
+        for report in [Report::Cluster(Box::new(view)), Report::Ring(Box::new(ring))] {
+            let at_ms = START_MS + second * 1_000 + 50;
+            app.update(Event::Response(Response::new(at_ms, address(1), Ok(vec![report]))));
         }
     };
-    tell(&mut app, 40, true, Some(1));
+    deliver(&mut app, 40, true, Some(1));
     act(&mut app, &[Action::Freeze]);
     let frozen = model(&app);
     assert!(frozen.moves.is_paused && frozen.ring.ranges[0].mark == Some(Mark::Transfer));
     (40..44).for_each(|second| fixture::play(&mut app, second));
-    tell(&mut app, 44, false, None);
+    deliver(&mut app, 44, false, None);
     assert_eq!((model(&app).moves, model(&app).ring), (frozen.moves, frozen.ring));
     act(&mut app, &[Action::Live]);
     assert!(!model(&app).moves.is_paused && model(&app).ring.ranges[0].mark.is_none());
 }
 
 #[test]
-fn who_has_left_is_still_there_in_the_past() {
+fn rewinding_shows_removed_nodes() {
     let mut app = until(10);
     let owners = vec![NodeId(1), NodeId(2), NodeId(3)];
     let partition = PartitionView { owners, next: None, phase: Phase::Old };
-    tell(&mut app, 10, Seen::Ring(Box::new(RingView { ring_version: 5, partitions: vec![partition; 64] })));
+    deliver(
+        &mut app,
+        10,
+        Report::Ring(Box::new(RingView { ring_version: 5, partitions: vec![partition; 64] })),
+    );
     (10..30).for_each(|second| fixture::play(&mut app, second));
     let (mut map, mut view) = (fixture::map(), fixture::cluster());
     map.members.remove(&NodeId(3));
     map.replicas = vec![vec![NodeId(1), NodeId(2)]; 64];
     (view.version, view.ring_version, map.version) = (8, 6, 8);
     view.nodes[2].status = Status::Left;
-    tell(&mut app, 30, Seen::Map(Box::new(map)));
-    tell(&mut app, 30, Seen::Cluster(Box::new(view)));
+    deliver(&mut app, 30, Report::Map(Box::new(map)));
+    deliver(&mut app, 30, Report::Cluster(Box::new(view)));
     (30..40).for_each(|second| fixture::play(&mut app, second));
     assert_eq!(names(&app), ["node-1", "node-2"]);
 
@@ -140,17 +144,17 @@ fn conflict(key: &str) -> Conflict {
 }
 
 #[test]
-fn siblings_are_marked_as_they_were() {
+fn rewinding_shows_past_sibling_markers() {
     let siblings = |app: &App| {
         let ranges = model(app).ring.ranges;
         ranges.iter().filter(|range| range.mark == Some(Mark::Siblings)).count()
     };
     let mut app = until(20);
     let mut page = ConflictsPage { conflicts: vec![conflict("a")], next: None, uncompared: 0 };
-    tell(&mut app, 20, Seen::Conflicts(Box::new(page.clone())));
+    deliver(&mut app, 20, Report::Conflicts(Box::new(page.clone())));
     (20..30).for_each(|second| fixture::play(&mut app, second));
     page.conflicts.push(conflict("b"));
-    tell(&mut app, 30, Seen::Conflicts(Box::new(page)));
+    deliver(&mut app, 30, Report::Conflicts(Box::new(page)));
     (30..35).for_each(|second| fixture::play(&mut app, second));
     assert_eq!(siblings(&app), 2);
     act(&mut app, &[Action::JumpBack]);
@@ -160,12 +164,12 @@ fn siblings_are_marked_as_they_were() {
 }
 
 #[test]
-fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
+fn full_outage_keeps_last_ring_and_renders_as_a_gap() {
     let mut app = until(5);
     (30..35).for_each(|second| fixture::play(&mut app, second));
     let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
-    tell(&mut app, 35, Seen::Cluster(Box::new(view)));
+    deliver(&mut app, 35, Report::Cluster(Box::new(view)));
     act(&mut app, &[Action::JumpBack, Action::StepBack]);
     let past = model(&app);
     assert_eq!((past.head.up, past.head.ring_version, past.head.state_version), (0, Some(5), Some(7)));

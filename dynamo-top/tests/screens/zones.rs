@@ -9,13 +9,12 @@ use shared::id::{NodeId, OperationId, PlanId};
 use shared::map::ClusterMap;
 use shared::quorum::Quorum;
 use shared::wire::control::Report;
-use shared::wire::look::Seen;
 use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Author;
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
 
-use crate::fixture::{self, BEGAN_MS, address, screen_of};
+use crate::fixture::{self, START_MS, address, screen_of};
 use crate::{act, model};
 
 fn links(from: u64) -> Report {
@@ -38,8 +37,8 @@ fn apart(seconds: u64) -> App {
     for second in 0..seconds {
         fixture::play(&mut app, second);
         for node in (1..=3).filter(|node| *node < 3 || second < fixture::DEATH_S) {
-            let at_ms = BEGAN_MS + (second + 1) * 1_000 + 30;
-            app.update(Event::Response(Response::of_reports(at_ms, address(node), vec![links(node)])));
+            let at_ms = START_MS + (second + 1) * 1_000 + 30;
+            app.update(Event::Response(Response::new(at_ms, address(node), Ok(vec![links(node)]))));
         }
     }
     app
@@ -68,7 +67,7 @@ fn a_shrinking_replication_factor_is_named_and_loses_no_quorum() {
         plan: PlanId(1),
         changes: Vec::new(),
         author: Author { name: "ann".into(), serial: "5e".into() },
-        started_ms: BEGAN_MS,
+        started_ms: START_MS,
         ended_ms: None,
         state: OperationState::Running,
         partitions: 64,
@@ -81,13 +80,8 @@ fn a_shrinking_replication_factor_is_named_and_loses_no_quorum() {
     });
     let mut report = ReplicationReport::unchanged(Quorum::DEFAULT, 32);
     report.operations.insert(OperationId(1), ReplicasChange::new(3, 1));
-    for seen in [Seen::Map(Box::new(map)), Seen::Cluster(Box::new(view))] {
-        let response = Response::new(BEGAN_MS + 10_040, address(1), Ok(seen));
-        app.update(Event::Response(Response {
-            reports: vec![Report::Replication(report.clone())],
-            ..response
-        }));
-    }
+    let reports = vec![Report::Map(map.into()), Report::Cluster(view.into()), Report::Replication(report)];
+    app.update(Event::Response(Response::new(START_MS + 10_040, address(1), Ok(reports))));
     let changing = model(&app);
     assert_eq!(changing.ring.partitions_without_quorum, 0);
     assert!(

@@ -8,6 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::ClientError;
+pub use crate::host_port::is_written_well;
 
 /// How long to wait for the remaining lookups after the first one succeeds.
 const LOOKUP_GRACE: Duration = Duration::from_millis(300);
@@ -58,14 +59,6 @@ pub(crate) async fn resolve_within(
     }
 }
 
-/// Whether `text` has the form `host:port`. Does not resolve the host.
-pub fn is_written_well(text: &str) -> bool {
-    let Some((host, port)) = text.rsplit_once(':') else { return false };
-    let is_in_brackets = host.starts_with('[') && host.ends_with(']');
-    let is_host = !host.is_empty() && (is_in_brackets || !host.contains(':'));
-    is_host && port.parse::<u16>().is_ok_and(|port| port > 0)
-}
-
 async fn resolve_one(text: &str) -> Result<Vec<SocketAddr>, ClientError> {
     // An IP address needs no DNS lookup.
     if let Ok(address) = text.parse() {
@@ -87,16 +80,6 @@ fn bad(text: &str, reason: String) -> ClientError {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_address_has_a_host_and_a_port() {
-        for good in ["n1.example:7400", "127.0.0.1:1", "[::1]:7400"] {
-            assert!(is_written_well(good), "{good}");
-        }
-        for bad in ["", "n1", "127.0.0.1", ":7400", "n1:", "n1:0", "n1:70000", "n1:http", "::1", "::1:7400"] {
-            assert!(!is_written_well(bad), "{bad}");
-        }
-    }
 
     #[tokio::test]
     async fn addresses_resolve_once_each_and_in_order() {

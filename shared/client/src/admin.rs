@@ -4,15 +4,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::Credentials;
-use serde::Serialize;
 use shared::error::Failure;
 use shared::wire::Plane;
-use shared::wire::admin::{Admin, Done, Init};
-use shared::wire::control::{Command, Extension};
+use shared::wire::admin::{Done, Init};
+use shared::wire::control::Command;
 use shared::wire::replication::PlanQuery;
 
 use crate::channel::{Channel, ChannelError};
-use crate::error::{Attempt, ClientError, Trouble};
+use crate::error::ClientError;
 use crate::profile::Profile;
 use crate::settings::Settings;
 
@@ -57,47 +56,25 @@ impl Administrator {
     /// Bootstraps a cluster and returns its metadata version. The node at the address must be one of the
     /// members, and all members must have empty stores.
     pub async fn init(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
-        match self.ask(address, &Admin::Init(init)).await? {
+        match self.command(&[address], &Command::Init(init)).await? {
             Done::Initialised { version } => Ok(version),
-            _ => Err(ChannelError::unexpected_response(Attempt {
-                node: address.to_string(),
-                trouble: unexpected_response(),
-            })
-            .into_error(true)),
+            _ => Err(ChannelError::mismatched_response(address).into_error(true)),
         }
-    }
-
-    /// Sends a change to the node at an address.
-    pub async fn ask(&self, address: SocketAddr, change: &Admin) -> Result<Done, ClientError> {
-        let asked = self.channel.ask(address, change, self.channel.timeout).await;
-        asked.map_err(|error| error.into_error(true))
-    }
-
-    /// Sends a change to the first of these nodes that accepts it. The next is tried only if the previous one
-    /// cannot have changed anything: it was unreachable, uninitialised, overloaded or stopping.
-    pub async fn ask_first_of(&self, addresses: &[SocketAddr], change: &Admin) -> Result<Done, ClientError> {
-        self.first_of(addresses, change).await
-    }
-
-    /// Like [`Self::ask_first_of`], for a [`Command`]. Requires nodes of release 0.3 or later.
-    pub async fn command(&self, addresses: &[SocketAddr], command: &Command) -> Result<Done, ClientError> {
-        self.first_of(addresses, &Extension::new(command)).await
     }
 
     /// Stages changes of members and of the replication factor, all or none, and returns [`Done::Staged`]. A
     /// replication factor needs protocol 3, and takes the last of the returned numbers.
     pub async fn stage(&self, addresses: &[SocketAddr], changes: PlanQuery) -> Result<Done, ClientError> {
         let PlanQuery { changes, replicas, .. } = changes;
-        match replicas {
-            Some(replicas) => self.command(addresses, &Command::StageReplicas { changes, replicas }).await,
-            None => self.ask_first_of(addresses, &Admin::Stage { changes }).await,
-        }
+        self.command(addresses, &Command::Stage { changes, replicas }).await
     }
 
-    async fn first_of(&self, addresses: &[SocketAddr], change: &impl Serialize) -> Result<Done, ClientError> {
+    /// Sends a command to the first of these nodes that accepts it. The next is tried only if the previous one
+    /// cannot have changed anything: it was unreachable, uninitialised, overloaded or stopping.
+    pub async fn command(&self, addresses: &[SocketAddr], command: &Command) -> Result<Done, ClientError> {
         let mut failures = Vec::new();
         for address in addresses {
-            match self.channel.ask(*address, change, self.channel.timeout).await {
+            match self.channel.command(*address, command).await {
                 Ok(done) => return Ok(done),
                 Err(error) if !can_fail_over(&error) => return Err(error.into_error(true)),
                 Err(error) => failures.push(error),
@@ -114,10 +91,6 @@ fn can_fail_over(error: &ChannelError) -> bool {
         Some(_) => false,
         None => !error.may_be_applied(),
     }
-}
-
-fn unexpected_response() -> Trouble {
-    Trouble::Strange("the response does not match the request".to_owned())
 }
 
 #[cfg(test)]
@@ -144,11 +117,11 @@ mod tests {
         });
         let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
         let admin = Administrator::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
-        let pause = Admin::Pause { pause: true };
-        let error = admin.ask_first_of(admin.addresses(), &pause).await.unwrap_err();
+        let pause = Command::Pause { pause: true };
+        let error = admin.command(admin.addresses(), &pause).await.unwrap_err();
         assert_eq!(error.to_string(), "somebody else was first");
         assert_eq!(*asked.lock().unwrap(), [0, 1]);
-        let done = admin.ask_first_of(&admin.addresses()[2..], &pause).await.unwrap();
+        let done = admin.command(&admin.addresses()[2..], &pause).await.unwrap();
         assert_eq!(done, Done::Set { version: 2 });
     }
 }

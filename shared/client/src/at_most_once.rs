@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::request::call::{Call, Completed, deadline_after, failed, final_error};
+use crate::request::call::{Call, Completed, deadline_after, final_error};
 use crate::request::route::Candidate;
 
 /// A node that completed an update this recently is not probed.
@@ -39,12 +39,8 @@ impl Client {
         verb: Verb,
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
-        let (dispatcher, settings) = (self.dispatcher(), &self.dispatcher().settings);
-        let _slot = dispatcher
-            .throttle
-            .slot(self.queue_timeout(deadline))
-            .await
-            .map_err(|node| failed(Failure::Busy { node }))?;
+        let settings = &self.dispatcher().settings;
+        let _slot = self.slot(deadline).await?;
         let retry_until = deadline - settings.attempt_max.min((deadline - Instant::now()) / 4);
         let nodes = self.candidates(map, map.partitions.of(token));
         let mut failover =

@@ -9,9 +9,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use shared::id::NodeId;
 use shared::wire::cluster::{ClusterView, NodeView};
-use shared::wire::look::{Liveness, Look, NodeStatus, Seen, Whoami};
+use shared::wire::control::Query;
+use shared::wire::node::NodeReport;
 use shared::wire::operation::Transfer;
 use shared::wire::repair::RepairStatus;
+use shared::wire::status::{Liveness, Whoami};
 use shared::wire::telemetry::{Sample, Since};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
@@ -51,43 +53,16 @@ pub fn each<'a>(
 }
 
 impl Observer {
-    /// Queries nodes concurrently, each with its own timeout. Returns the responses in input order.
-    pub async fn ask_each(&self, targets: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
-        let ask = |&(address, within)| async move {
-            (address, self.clone().with_timeout(within).ask(address, look.clone()).await)
-        };
-        join_all(targets.iter().map(ask)).await
-    }
-
-    /// Like [`Self::ask_each`], but converts each response with `read`. If that returns `None`, the result is
-    /// [`ClientError::Strange`].
-    pub async fn each_of<T>(
-        &self,
-        targets: &[(SocketAddr, Duration)],
-        look: &Look,
-        read: impl Fn(Seen) -> Option<T>,
-    ) -> Answers<T> {
-        let unexpected_response = |address| {
-            let reason = "the response does not match the request".to_owned();
-            ClientError::Strange { address, reason }
-        };
-        let answers = self.ask_each(targets, look).await.into_iter();
-        answers
-            .map(|(address, answer)| {
-                (address, answer.and_then(|seen| read(seen).ok_or_else(|| unexpected_response(address))))
-            })
-            .collect()
-    }
-
     /// Fetches the status of each node, with per-node timeouts.
     ///
     /// Stops waiting for a node once its peers report it down, since it may have failed just before the call.
-    pub async fn status_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<NodeStatus> {
+    #[doc(hidden)]
+    pub async fn report_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<NodeReport> {
         let began = Instant::now();
         let (mut tasks, mut answers) = (JoinSet::new(), BTreeMap::new());
         for (index, (address, within)) in targets.iter().copied().enumerate() {
             let observer = self.clone().with_timeout(within);
-            tasks.spawn(async move { (index, observer.status(address).await) });
+            tasks.spawn(async move { (index, observer.fetch(address, &Query::Status).await) });
         }
         let mut again = interval_at(began + LIVENESS_POLL_INTERVAL, LIVENESS_POLL_INTERVAL);
         while answers.len() < targets.len() && !tasks.is_empty() {
@@ -122,15 +97,12 @@ impl Observer {
     async fn view_from_first_responder(
         &self,
         targets: &[(SocketAddr, Duration)],
-        answers: &BTreeMap<usize, Result<NodeStatus, ClientError>>,
+        answers: &BTreeMap<usize, Result<NodeReport, ClientError>>,
     ) -> Option<ClusterView> {
         let mut responders =
             targets.iter().enumerate().filter(|(index, _)| answers.get(index).is_some_and(Result::is_ok));
         let (_, (address, _)) = responders.next()?;
-        match self.clone().with_timeout(LIVENESS_POLL_INTERVAL).ask(*address, Look::Cluster).await {
-            Ok(Seen::Cluster(view)) => Some(*view),
-            _ => None,
-        }
+        self.clone().with_timeout(LIVENESS_POLL_INTERVAL).fetch(*address, &Query::Cluster).await.ok()
     }
 }
 
@@ -149,29 +121,17 @@ pub type Remembered = Result<Vec<Sample>, ClientError>;
 impl Observer {
     /// Fetches the repair status of each node, with per-node timeouts.
     pub async fn repair_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<RepairStatus> {
-        self.each_of(targets, &Look::Repair, |seen| match seen {
-            Seen::Repair(repair) => Some(*repair),
-            _ => None,
-        })
-        .await
+        self.fetch_each(targets, &Query::Repair).await
     }
 
     /// Fetches the identity of each node, with per-node timeouts.
     pub async fn whoami_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<Whoami> {
-        self.each_of(targets, &Look::Whoami, |seen| match seen {
-            Seen::Whoami(whoami) => Some(whoami),
-            _ => None,
-        })
-        .await
+        self.fetch_each(targets, &Query::Whoami).await
     }
 
     /// Fetches the incoming and outgoing transfers of each node, with per-node timeouts.
     pub async fn transfers_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<Vec<Transfer>> {
-        self.each_of(targets, &Look::Transfers, |seen| match seen {
-            Seen::Transfers(transfers) => Some(transfers),
-            _ => None,
-        })
-        .await
+        self.fetch_each(targets, &Query::Transfers).await
     }
 
     /// Fetches each node's telemetry history from `since` on. A node's timeout applies to each page.
@@ -202,43 +162,13 @@ impl Observer {
 #[cfg(test)]
 mod tests {
     use dynamo_transport::Subject;
-    use shared::id::Boot;
     use shared::wire::Protocol;
     use shared::wire::cluster::{Program, Status, TransferLimits};
-    use shared::wire::look::{Counters, StoreStatus};
+    use shared::wire::control::Report;
 
     use super::*;
     use crate::fixture::{Fixture, test_settings};
     use crate::sample;
-
-    fn status(node: u64, address: SocketAddr) -> NodeStatus {
-        NodeStatus {
-            whoami: Whoami {
-                cluster: sample::CLUSTER,
-                node: NodeId(node),
-                name: format!("n{node}").parse().unwrap(),
-                address,
-                zone: "z".parse().unwrap(),
-                boot: Boot(1),
-                state_version: Some(1),
-                program: String::new(),
-                serial: None,
-                speaks: Protocol::NEWEST,
-            },
-            uptime_ms: 0,
-            peers: Vec::new(),
-            partitions_owned: 0,
-            partitions_compared: 0,
-            reaping: shared::wire::repair::Reaping::default(),
-            comparisons: Vec::new(),
-            lacking: Vec::new(),
-            background_percent: None,
-            vitals: None,
-            store: StoreStatus::default(),
-            counters: Counters::default(),
-            drain: None,
-        }
-    }
 
     /// A view whose only node is down.
     fn view_without(address: SocketAddr) -> ClusterView {
@@ -287,16 +217,14 @@ mod tests {
             Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap();
         let at: Vec<SocketAddr> = observer.addresses().to_vec();
         let addresses = at.clone();
-        *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
+        *fixture.shared.look.lock().unwrap() = Box::new(move |number, query| match (number, query) {
             (2, _) => None,
-            (number, Look::Status) => {
-                Some(Ok(Seen::Status(Box::new(status(number as u64 + 1, addresses[number])))))
-            }
-            _ => Some(Ok(Seen::Cluster(Box::new(view_without(addresses[2]))))),
+            (_, Query::Status) => Some(Ok(Report::Status(Box::default()))),
+            _ => Some(Ok(Report::Cluster(Box::new(view_without(addresses[2]))))),
         });
         // The test hangs unless this timeout is cut short.
         let targets: Vec<_> = at.iter().map(|address| (*address, Duration::from_hours(1))).collect();
-        let answers = observer.status_of_each(&targets).await;
+        let answers = observer.report_of_each(&targets).await;
         assert_eq!(answers.iter().map(|(address, _)| *address).collect::<Vec<_>>(), at);
         assert_eq!(answers.iter().map(|(_, answer)| answer.is_ok()).collect::<Vec<_>>(), [true, true, false]);
     }

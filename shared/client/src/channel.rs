@@ -3,12 +3,17 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_transport::{Credentials, Endpoint, Identity, Pool};
-use serde::Serialize;
+use bytes::Bytes;
+use dynamo_transport::{Connection, Credentials, Endpoint, Identity, Pool};
+use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
+use shared::compat;
 use shared::error::Failure;
-use shared::wire::Plane;
-use shared::wire::protocol::{decode_from, encode_for};
+use shared::wire::admin::Done;
+use shared::wire::control::{Command, FromReport, Query};
+use shared::wire::protocol::{TooOld, decode_from, encode_for};
+use shared::wire::{Plane, Protocol};
+use tokio::time::Instant;
 
 use crate::address::resolve_within;
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
@@ -35,9 +40,12 @@ pub(crate) struct ChannelError {
 }
 
 impl ChannelError {
-    /// An unexpected response to a read-only request.
-    pub(crate) fn unexpected_response(attempt: Attempt) -> Self {
-        Self { attempt, maybe_applied: false, reached: true }
+    fn new(address: SocketAddr, trouble: Trouble, maybe_applied: bool) -> Self {
+        Self { attempt: Attempt { node: address.to_string(), trouble }, maybe_applied, reached: true }
+    }
+
+    pub(crate) fn mismatched_response(address: SocketAddr) -> Self {
+        Self::new(address, Trouble::Strange("the response does not match the request".to_owned()), false)
     }
 
     /// The error that the node returned, if any.
@@ -97,32 +105,63 @@ impl Channel {
         Some(connection.identity().clone())
     }
 
-    /// Sends a request to one node. Fails on a connection error or if the node rejects the request.
-    pub(crate) async fn ask<Q: Serialize, A: DeserializeOwned>(
+    pub(crate) async fn query<T: FromReport>(
         &self,
         address: SocketAddr,
-        request: &Q,
-        timeout: Duration,
-    ) -> Result<A, ChannelError> {
-        let deadline = deadline_after(timeout);
-        let failed = |trouble, maybe_applied, reached| ChannelError {
-            attempt: Attempt { node: address.to_string(), trouble },
-            maybe_applied,
-            reached,
+        query: &Query,
+    ) -> Result<T, ChannelError> {
+        let call = self.connect(address).await?;
+        let send = |query| call.send(move |protocol| compat::encode_query(protocol, query));
+        let split = compat::split_query(call.connection.protocol(), query);
+        let report = match &split {
+            None => send(query).await?,
+            Some((base, rest)) => {
+                let base = call.send(|protocol| encode_for(protocol, base));
+                let (base, rest) = join(base, OptionFuture::from(rest.as_ref().map(send))).await;
+                compat::join_reports(query, base?, rest.transpose()?)
+            }
         };
-        let connection = self
-            .pool
-            .connection(address, self.plane, deadline)
-            .await
-            .map_err(|error| failed(Trouble::Link(error), false, false))?;
-        let protocol = connection.protocol();
-        let request = encode_for(protocol, request).map_err(|error| failed(too_old(error), false, true))?;
-        let answer = connection.ask(request, deadline).await.map_err(|error| {
+        T::from_report(report).ok_or_else(|| ChannelError::mismatched_response(address))
+    }
+
+    pub(crate) async fn command(&self, address: SocketAddr, command: &Command) -> Result<Done, ChannelError> {
+        self.connect(address).await?.send(|protocol| compat::encode_command(protocol, command)).await
+    }
+
+    pub(crate) async fn connect(&self, address: SocketAddr) -> Result<Call, ChannelError> {
+        let deadline = deadline_after(self.timeout);
+        match self.pool.connection(address, self.plane, deadline).await {
+            Ok(connection) => Ok(Call { address, connection, deadline }),
+            Err(error) => Err(ChannelError {
+                reached: false,
+                ..ChannelError::new(address, Trouble::Link(error), false)
+            }),
+        }
+    }
+}
+
+/// A connection, and the deadline of the request that it was opened for.
+pub(crate) struct Call {
+    address: SocketAddr,
+    connection: Connection,
+    deadline: Instant,
+}
+
+impl Call {
+    /// Fails on a connection error or if the node rejects the request.
+    pub(crate) async fn send<A: DeserializeOwned>(
+        &self,
+        encode: impl FnOnce(Protocol) -> Result<Bytes, TooOld>,
+    ) -> Result<A, ChannelError> {
+        let failed = |trouble, maybe_applied| ChannelError::new(self.address, trouble, maybe_applied);
+        let protocol = self.connection.protocol();
+        let request = encode(protocol).map_err(|error| failed(too_old(error), false))?;
+        let response = self.connection.ask(request, self.deadline).await.map_err(|error| {
             let maybe_applied = !is_known_unapplied(&error);
-            failed(Trouble::Link(error), maybe_applied, true)
+            failed(Trouble::Link(error), maybe_applied)
         })?;
-        let answer: Result<A, Failure> = decode_from(protocol, "answer", &answer)
-            .map_err(|error| failed(Trouble::Strange(error.to_string()), true, true))?;
-        answer.map_err(|failure| failed(Trouble::Failure(failure), false, true))
+        let result: Result<A, Failure> = decode_from(protocol, "answer", &response)
+            .map_err(|error| failed(Trouble::Strange(error.to_string()), true))?;
+        result.map_err(|failure| failed(Trouble::Failure(failure), false))
     }
 }

@@ -26,6 +26,7 @@ use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
 use crate::request::distance::Ranks;
 use crate::request::route::{self, Candidate};
+use crate::request::throttle::Slot;
 use crate::settings::Settings;
 
 /// The delay before also dialling the next seed, while fetching the first cluster map.
@@ -88,7 +89,7 @@ impl Client {
         let map = RwLock::new(map);
         let refreshing = tokio::sync::Mutex::default();
         let client = Self { inner: Arc::new(Inner { dispatcher, seeds, map, newest_version, refreshing }) };
-        if let Some(zone) = zone_from_environment()?
+        if let Some(zone) = zone_from_environment().map_err(failed)?
             && !client.prefer_zone(&zone)
         {
             tracing::warn!(%zone, "no member is in the preferred zone; using the nearest zone");
@@ -300,11 +301,7 @@ impl Client {
     ) -> Result<Completed, ClientError> {
         let (dispatcher, partition) = (&self.inner.dispatcher, map.partitions.of(token));
         let rounds_max = dispatcher.settings.rounds_max;
-        let _slot = dispatcher
-            .throttle
-            .slot(self.queue_timeout(deadline))
-            .await
-            .map_err(|node| failed(Failure::Busy { node }))?;
+        let _slot = self.slot(deadline).await?;
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
         if let Some(latencies) = dispatcher.latencies(&call.verb) {
@@ -335,28 +332,15 @@ impl Client {
     }
 
     /// How long a request may queue under overload. Half of the time is left for the request itself.
-    pub(crate) fn queue_timeout(&self, deadline: Instant) -> Duration {
+    fn queue_timeout(&self, deadline: Instant) -> Duration {
         let half = (deadline - Instant::now()) / 2;
         if self.dispatcher().settings.rounds_max > 1 { half } else { half.min(NO_RETRY_QUEUE_TIMEOUT) }
     }
 
-    /// Tries the candidates sequentially. Moves on only if a node is unreachable or reports that it changed
-    /// nothing.
-    pub(crate) async fn ask_sequentially(
-        &self,
-        map: &ClusterMap,
-        token: Token,
-        call: &Call,
-        deadline: Instant,
-    ) -> Result<Completed, ClientError> {
-        let mut last = None;
-        for candidate in self.candidates(map, map.partitions.of(token)) {
-            match self.run(call.clone(), vec![candidate], deadline).await {
-                Err(error) if can_fail_over(&error) && Instant::now() < deadline => last = Some(error),
-                ended => return ended,
-            }
-        }
-        Err(last.unwrap_or(ClientError::NoAddress))
+    /// Waits until the throttle admits another request.
+    pub(crate) async fn slot(&self, deadline: Instant) -> Result<Slot<'_>, ClientError> {
+        let slot = self.dispatcher().throttle.slot(self.queue_timeout(deadline)).await;
+        slot.map_err(|node| failed(Failure::Busy { node }))
     }
 
     /// Asks these nodes, each at most once, until one succeeds.
@@ -446,10 +430,8 @@ async fn fetch_map(
     candidates: Vec<Candidate>,
     deadline: Instant,
 ) -> Result<Option<Arc<ClusterMap>>, ClientError> {
-    match dispatcher
-        .run(&Call { options, ..call(Verb::Map { known_version })? }, candidates, deadline)
-        .await?
-    {
+    let call = Call { options, ..call(Verb::Map { known_version })? };
+    match dispatcher.run(&call, candidates, deadline).await? {
         Completed { answer: Answer::Map(map), .. } => Ok(map),
         other => Err(unexpected_response(&other)),
     }

@@ -12,7 +12,7 @@ use shared::id::BucketId;
 use shared::key::Key;
 use shared::token::Token;
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage};
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::Query;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -61,7 +61,6 @@ struct Node {
     address: SocketAddr,
     pages: mpsc::Receiver<Result<ConflictsPage, ClientError>>,
     page: VecDeque<(Token, Conflict)>,
-    is_over: bool,
     uncompared: Result<u32, ClientError>,
 }
 
@@ -70,8 +69,8 @@ impl Observer {
     ///
     /// Every node starts at `query.after`, and `query.limit` is the page size.
     pub fn conflicts_of_all(&self, nodes: &[SocketAddr], query: &ConflictsAsked) -> ConflictStream {
-        let observer = |address: &SocketAddr| (*address, self.clone());
-        conflicts(nodes.iter().map(observer), query)
+        let nodes: Vec<_> = nodes.iter().map(|&address| (address, self.channel.timeout)).collect();
+        self.conflicts_of_each(&nodes, query)
     }
 
     /// Like [`Self::conflicts_of_all`], with a per-node timeout for each page.
@@ -80,25 +79,20 @@ impl Observer {
         nodes: &[(SocketAddr, Duration)],
         query: &ConflictsAsked,
     ) -> ConflictStream {
-        let observer =
-            |(address, within): &(SocketAddr, Duration)| (*address, self.clone().with_timeout(*within));
-        conflicts(nodes.iter().map(observer), query)
+        let mut tasks = JoinSet::new();
+        let limit = query.limit.clamp(1, CONFLICTS_PAGE_MAX);
+        let nodes = nodes
+            .iter()
+            .map(|&(address, timeout)| {
+                // Prefetch one page.
+                let (sender, pages) = mpsc::channel(1);
+                let query = ConflictsAsked { limit, ..query.clone() };
+                tasks.spawn(fetch_pages(self.clone().with_timeout(timeout), address, query, sender));
+                Node { address, pages, page: VecDeque::new(), uncompared: Ok(0) }
+            })
+            .collect();
+        ConflictStream { nodes, _tasks: tasks }
     }
-}
-
-fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Observer)>, query: &ConflictsAsked) -> ConflictStream {
-    let mut tasks = JoinSet::new();
-    let limit = query.limit.clamp(1, CONFLICTS_PAGE_MAX);
-    let nodes = nodes
-        .map(|(address, observer)| {
-            // Prefetch one page.
-            let (sender, pages) = mpsc::channel(1);
-            let query = ConflictsAsked { limit, ..query.clone() };
-            tasks.spawn(fetch_pages(observer, address, query, sender));
-            Node { address, pages, page: VecDeque::new(), is_over: false, uncompared: Ok(0) }
-        })
-        .collect();
-    ConflictStream { nodes, _tasks: tasks }
 }
 
 async fn fetch_pages(
@@ -108,14 +102,7 @@ async fn fetch_pages(
     pages: mpsc::Sender<Result<ConflictsPage, ClientError>>,
 ) {
     loop {
-        let page = match observer.ask(address, Look::Conflicts(query.clone())).await {
-            Ok(Seen::Conflicts(page)) => Ok(*page),
-            Ok(_) => Err(ClientError::Strange {
-                address,
-                reason: "the response does not match the request".to_owned(),
-            }),
-            Err(error) => Err(error),
-        };
+        let page = observer.fetch::<ConflictsPage>(address, &Query::Conflicts(query.clone())).await;
         // Stop if the cursor does not advance, or this would loop forever.
         let next = page.as_ref().ok().and_then(|page| page.next.clone());
         let next = next.filter(|next| has_advanced(next, query.after.as_ref()));
@@ -173,19 +160,18 @@ fn sort_key((token, conflict): &(Token, Conflict)) -> (Token, BucketId, &Key) {
 impl Node {
     /// Waits for a non-empty page or the end of the node's listing.
     async fn fill(&mut self) {
-        while self.page.is_empty() && !self.is_over {
-            match self.pages.recv().await {
-                None => self.is_over = true,
-                Some(Ok(page)) => {
+        while self.page.is_empty()
+            && let Some(page) = self.pages.recv().await
+        {
+            match page {
+                Ok(page) => {
                     self.uncompared = Ok(page.uncompared);
                     let with_token =
                         |conflict: Conflict| (Token::of(conflict.bucket, &conflict.key), conflict);
                     self.page = page.conflicts.into_iter().map(with_token).collect();
                 }
-                Some(Err(error)) => {
-                    self.uncompared = Err(error);
-                    self.is_over = true;
-                }
+                // An error is the last item of the channel.
+                Err(error) => self.uncompared = Err(error),
             }
         }
     }
@@ -196,6 +182,7 @@ mod tests {
     use dynamo_transport::Subject;
     use shared::error::Failure;
     use shared::wire::conflict::Cause;
+    use shared::wire::control::Report;
 
     use super::*;
     use crate::fixture::{Fixture, key, test_settings};
@@ -257,7 +244,7 @@ mod tests {
             keys.iter().map(|key| (key.clone(), 3)).collect(),
         ];
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match look {
-            Look::Conflicts(query) => Some(Ok(Seen::Conflicts(Box::new(page(&held[number], &query))))),
+            Query::Conflicts(query) => Some(Ok(Report::Conflicts(Box::new(page(&held[number], &query))))),
             _ => None,
         });
         let observer = observer(&fixture).await;
@@ -279,10 +266,10 @@ mod tests {
         let held: Vec<(Key, u32)> = keys.iter().map(|key| (key.clone(), 2)).collect();
         let first = Some((BUCKET, keys[0].clone()));
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
-            (0, Look::Conflicts(_)) => Some(Err(Failure::Waiting { node: "n1".into() })),
-            (_, Look::Conflicts(query)) => {
+            (0, Query::Conflicts(_)) => Some(Err(Failure::Waiting { node: "n1".into() })),
+            (_, Query::Conflicts(query)) => {
                 let page = ConflictsPage { next: first.clone(), uncompared: 4, ..page(&held, &query) };
-                Some(Ok(Seen::Conflicts(Box::new(page))))
+                Some(Ok(Report::Conflicts(Box::new(page))))
             }
             _ => None,
         });

@@ -11,7 +11,7 @@ use dynamo_transport::{By, Distrust, LinkError};
 use shared::error::{Failure, Outcome};
 use shared::id::Name;
 
-use crate::address::is_written_well;
+use crate::host_port::is_written_well;
 use crate::near::near;
 use crate::profile::ProfileError;
 

@@ -8,14 +8,14 @@ use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Responder, Subject, Window,
 };
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use shared::compat::{decode_command, decode_query};
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
 use shared::key::Key;
 use shared::map::ClusterMap;
 use shared::token::Token;
-use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::look::{Look, LookResult};
+use shared::wire::admin::AdminResult;
+use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::protocol::{decode_from, encode_for};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{Plane, Protocol};
@@ -53,8 +53,8 @@ pub(crate) struct Shared {
     received: Mutex<Vec<(usize, Request)>>,
     held: Mutex<Vec<(Answer, Responder)>>,
     unanswered: Mutex<Vec<Responder>>,
-    pub(crate) look: Handler<Look, LookResult>,
-    pub(crate) admin: Handler<Admin, AdminResult>,
+    pub(crate) look: Handler<Query, QueryResult>,
+    pub(crate) admin: Handler<Command, AdminResult>,
 }
 
 pub(crate) struct Fixture {
@@ -192,28 +192,27 @@ async fn serve(endpoint: Endpoint, number: usize, shared: Arc<Shared>) {
 async fn serve_connection(connection: Connection, number: usize, shared: Arc<Shared>) {
     while let Some(incoming) = connection.next_incoming().await {
         let Incoming::Ask { payload, responder } = incoming else { continue };
+        let protocol = connection.protocol();
         match connection.plane() {
             Plane::Client => {
-                if shared.request(number, &decode_request(connection.protocol(), &payload), responder) {
+                if shared.request(number, &decode_from(protocol, "request", &payload).unwrap(), responder) {
                     connection.close("the test says so");
                 }
             }
             Plane::Look => {
-                let answer =
-                    (shared.look.lock().unwrap())(number, decode_request(connection.protocol(), &payload));
-                shared.send(answer, responder);
+                let (query, format) = decode_query(protocol, &payload).unwrap();
+                match (shared.look.lock().unwrap())(number, query) {
+                    Some(result) => responder.answer(format.encode(protocol, result).unwrap()),
+                    None => shared.unanswered.lock().unwrap().push(responder),
+                }
             }
             _ => {
                 let answer =
-                    (shared.admin.lock().unwrap())(number, decode_request(connection.protocol(), &payload));
+                    (shared.admin.lock().unwrap())(number, decode_command(protocol, &payload).unwrap());
                 shared.send(answer, responder);
             }
         }
     }
-}
-
-fn decode_request<T: DeserializeOwned>(protocol: Protocol, payload: &[u8]) -> T {
-    decode_from(protocol, "question", payload).unwrap()
 }
 
 impl Shared {

@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::cluster::PartitionView;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 /// A node's availability for reads and writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

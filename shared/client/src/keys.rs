@@ -1,6 +1,5 @@
 //! Listing keys and records. A node merges each page from at least R owners of every partition in it.
 
-mod legacy;
 mod page;
 mod records;
 
@@ -21,7 +20,7 @@ use crate::client::Client;
 use crate::error::ClientError;
 use crate::options::KeysOptions;
 use crate::request::call::failed;
-pub(crate) use page::ScanCache;
+pub(crate) use page::is_transient;
 pub use records::{Record, RecordCursor};
 
 /// The first page is short, for callers who want only a few keys.

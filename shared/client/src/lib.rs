@@ -59,6 +59,11 @@
 //! | Diagnose | [`health`], [`findings`], [`zones`], [`trace`] |
 //! | Change the cluster | [`admin`] |
 //! | Build command-line tools | [`near`] (name suggestions), [`shell`] (quoting) |
+//!
+//! # Stability
+//!
+//! Items marked `#[doc(hidden)]`, here and in the re-exported [`shared`] and [`transport`], are not public API. They
+//! exist for Dynamo's own programs, and any release may change or remove them.
 
 #![warn(missing_docs)]
 
@@ -72,6 +77,7 @@ mod channel;
 pub mod client;
 pub mod clients;
 mod clock;
+mod compat;
 pub mod conditional;
 pub mod conflicts;
 pub mod error;
@@ -79,10 +85,13 @@ pub mod findings;
 #[cfg(test)]
 mod fixture;
 pub mod health;
+mod host_port;
 pub mod keys;
 pub mod largest;
 pub mod look;
 pub mod near;
+#[doc(hidden)]
+pub mod observe;
 pub mod options;
 pub mod profile;
 mod request;

@@ -7,24 +7,27 @@ use std::time::Duration;
 
 use dynamo_transport::{Credentials, Identity};
 use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
-use shared::wire::control::{Extension, Query, Report};
-use shared::wire::look::{Liveness, Look, NodeStatus, Seen, Whoami};
+use shared::wire::control::{FromReport, Query, Report};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
 use shared::wire::repair::{QuarantinePage, RepairStatus};
 use shared::wire::replication::{PlanQuery, ReplicationReport};
+use shared::wire::status::{Liveness, Whoami};
 use shared::wire::telemetry::{Page, Since};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{timeout, timeout_at};
 
 use crate::channel::{Channel, ChannelError};
-use crate::error::{Attempt, ClientError, Trouble};
+#[expect(deprecated, reason = "its released path")]
+pub use crate::compat::requests::Looker;
+use crate::error::ClientError;
 use crate::profile::Profile;
+use crate::request::call::deadline_after;
 use crate::settings::Settings;
 
 /// How long to wait after the first response, in case a slower node has newer metadata.
@@ -33,18 +36,11 @@ const GRACE: Duration = Duration::from_millis(250);
 /// How long to wait for a node before also querying the next. The first request stays open.
 const FAILOVER_DELAY: Duration = Duration::from_secs(1);
 
-/// The name of [`Observer`] in release 0.1.
-#[deprecated(note = "renamed to `Observer`")]
-pub type Looker = Observer;
-
 /// A read-only client for node and cluster status. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Observer {
-    channel: Channel,
+    pub(crate) channel: Channel,
 }
-
-/// Extracts the expected variant from a response.
-type Read<T> = fn((SocketAddr, Result<Seen, ChannelError>)) -> Result<T, ChannelError>;
 
 /// The result from each of several nodes, in input order.
 pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
@@ -83,22 +79,17 @@ impl Observer {
 
     /// A node's identity. Works before the node has joined a cluster.
     pub async fn whoami(&self, address: SocketAddr) -> Result<Whoami, ClientError> {
-        whoami(self.look(address, Look::Whoami).await).map_err(|failed| failed.into_error(false))
+        self.fetch(address, &Query::Whoami).await
     }
 
     /// A node's copy of the cluster metadata.
     pub async fn map(&self, address: SocketAddr) -> Result<ClusterMap, ClientError> {
-        map(self.look(address, Look::Map).await).map_err(|failed| failed.into_error(false))
-    }
-
-    /// A node's view of itself and of the others.
-    pub async fn status(&self, address: SocketAddr) -> Result<NodeStatus, ClientError> {
-        status(self.look(address, Look::Status).await).map_err(|failed| failed.into_error(false))
+        self.fetch(address, &Query::Map).await
     }
 
     /// A page of a node's per-second metrics, with a cursor for the next.
     pub async fn telemetry(&self, address: SocketAddr, since: Since) -> Result<Page, ClientError> {
-        telemetry(self.look(address, Look::Telemetry(since)).await).map_err(|failed| failed.into_error(false))
+        self.fetch(address, &Query::Telemetry(since)).await
     }
 
     /// The expiry of a node's certificate, in Unix seconds. Connects if necessary.
@@ -111,35 +102,19 @@ impl Observer {
         self.channel.identity(address).await
     }
 
-    /// Sends a status request to one node.
-    pub async fn ask(&self, address: SocketAddr, look: Look) -> Result<Seen, ClientError> {
-        self.look(address, look).await.1.map_err(|failed| failed.into_error(false))
-    }
-
-    /// Sends a [`Query`] to one node. Fails without sending it if the node is older than release 0.3.
+    /// Sends a [`Query`] to one node. Fails without sending it if the node's release has no such query.
     pub async fn query(&self, address: SocketAddr, query: &Query) -> Result<Report, ClientError> {
-        let answer = self.channel.ask(address, &Extension::new(query), self.channel.timeout).await;
-        answer.map_err(|failed| failed.into_error(false))
-    }
-
-    /// Sends a status request to these nodes in parallel.
-    pub async fn ask_all(&self, addresses: &[SocketAddr], look: &Look) -> Answers<Seen> {
-        into_client_errors(self.query_all(addresses, look, |(_, seen)| seen).await)
+        self.fetch(address, query).await
     }
 
     /// The identities of these nodes, queried in parallel.
     pub async fn whoami_of_all(&self, addresses: &[SocketAddr]) -> Answers<Whoami> {
-        into_client_errors(self.query_all(addresses, &Look::Whoami, whoami).await)
-    }
-
-    /// The status of these nodes, queried in parallel.
-    pub async fn status_of_all(&self, addresses: &[SocketAddr]) -> Answers<NodeStatus> {
-        into_client_errors(self.query_all(addresses, &Look::Status, status).await)
+        self.fetch_all(addresses, &Query::Whoami).await
     }
 
     /// The cluster metadata of these nodes, queried in parallel.
     pub async fn map_of_all(&self, addresses: &[SocketAddr]) -> Answers<ClusterMap> {
-        into_client_errors(self.query_all(addresses, &Look::Map, map).await)
+        self.fetch_all(addresses, &Query::Map).await
     }
 
     /// The cluster metadata from the first seed to return it. Seeds are queried in parallel.
@@ -147,17 +122,14 @@ impl Observer {
     /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable seed has not joined a
     /// cluster.
     pub async fn find_map(&self) -> Result<ClusterMap, ClientError> {
-        let mut asked = JoinSet::new();
-        for address in self.channel.seeds.clone() {
-            let observer = self.clone();
-            asked.spawn(async move { map(observer.look(address, Look::Map).await) });
-        }
+        let query = Query::Map;
+        let mut requests: FuturesUnordered<_> =
+            self.addresses().iter().map(|&address| self.channel.query(address, &query)).collect();
         let mut failures = Vec::new();
-        while let Some(answer) = asked.join_next().await {
-            match answer {
-                Ok(Ok(map)) => return Ok(map),
-                Ok(Err(failed)) => failures.push(failed),
-                Err(error) => tracing::debug!(%error, "request task failed"),
+        while let Some(response) = requests.next().await {
+            match response {
+                Ok(map) => return Ok(map),
+                Err(failed) => failures.push(failed),
             }
         }
         Err(ChannelError::all_into_error(failures))
@@ -172,37 +144,24 @@ impl Observer {
         &self,
         addresses: &[SocketAddr],
     ) -> Result<(ClusterView, Vec<SocketAddr>), ClientError> {
-        let mut asked = JoinSet::new();
-        for address in addresses.iter().copied() {
-            let observer = self.clone();
-            asked.spawn(async move { (address, cluster(observer.look(address, Look::Cluster).await)) });
-        }
-        let (mut views, mut failures) = (Vec::new(), Vec::new());
-        let mut silent: Vec<SocketAddr> = addresses.to_vec();
-        let mut until: Option<Instant> = None;
-        loop {
-            let next = match until {
-                None => asked.join_next().await,
-                Some(until) => timeout_at(until, asked.join_next()).await.unwrap_or(None),
-            };
-            match next {
-                None => break,
-                Some(Ok((address, answer))) => {
-                    silent.retain(|silent| *silent != address);
-                    match answer {
-                        Ok(view) => views.push((address, view)),
-                        Err(failed) => failures.push(failed),
-                    }
-                    let is_down =
-                        |silent: &SocketAddr| views.iter().any(|(_, view)| sees_down(view, *silent));
-                    if !views.is_empty() && silent.iter().all(is_down) {
-                        break;
-                    }
-                    if !views.is_empty() {
-                        until.get_or_insert_with(|| Instant::now() + GRACE);
-                    }
+        let request = |address| async move {
+            (address, self.channel.query::<ClusterView>(address, &Query::Cluster).await)
+        };
+        let mut requests: FuturesUnordered<_> = addresses.iter().copied().map(request).collect();
+        let (mut views, mut failures, mut silent) = (Vec::new(), Vec::new(), addresses.to_vec());
+        // Each request has its own timeout, so there is no deadline until the first view arrives.
+        let mut until = deadline_after(Duration::MAX);
+        while let Ok(Some((address, response))) = timeout_at(until, requests.next()).await {
+            silent.retain(|silent| *silent != address);
+            match response {
+                Ok(view) => {
+                    views.push((address, view));
+                    until = until.min(deadline_after(GRACE));
                 }
-                Some(Err(error)) => tracing::debug!(%error, "request task failed"),
+                Err(failed) => failures.push(failed),
+            }
+            if silent.iter().all(|&silent| views.iter().any(|(_, view)| sees_down(view, silent))) {
+                break;
             }
         }
         // Only a member that has heard of a waiting node can admit it.
@@ -215,12 +174,12 @@ impl Observer {
 
     /// The cluster metadata, from the first of these nodes that responds.
     pub async fn map_of_any(&self, addresses: &[SocketAddr]) -> Result<ClusterMap, ClientError> {
-        self.first_of(addresses, &Look::Map, map).await
+        self.fetch_any(addresses, &Query::Map).await
     }
 
     /// The ring, from the first of these nodes that responds.
     pub async fn ring_of_any(&self, addresses: &[SocketAddr]) -> Result<RingView, ClientError> {
-        self.first_of(addresses, &Look::Ring, ring).await
+        self.fetch_any(addresses, &Query::Ring).await
     }
 
     /// Previews a plan of the staged changes plus these, on the first node that responds. A rejection is
@@ -230,7 +189,7 @@ impl Observer {
         addresses: &[SocketAddr],
         changes: Vec<Change>,
     ) -> Result<Plan, ClientError> {
-        self.first_of(addresses, &Look::Plan { changes }, plan).await
+        self.fetch_any(addresses, &Query::Plan(PlanQuery::new(changes, None))).await
     }
 
     /// Like [`Self::plan_of_any`], but can override the staged replication factor, which requires protocol 3.
@@ -239,11 +198,7 @@ impl Observer {
         addresses: &[SocketAddr],
         query: PlanQuery,
     ) -> Result<Plan, ClientError> {
-        if query.replicas.is_none() {
-            return self.plan_of_any(addresses, query.changes).await;
-        }
-        let read = |report| if let Report::Plan(plan) = report { Some(*plan) } else { None };
-        self.first_report(addresses, &Query::Plan(query), read).await
+        self.fetch_any(addresses, &Query::Plan(query)).await
     }
 
     /// The replication factor and its changes, from the first node that responds. Needs release 0.3 or later.
@@ -251,8 +206,7 @@ impl Observer {
         &self,
         addresses: &[SocketAddr],
     ) -> Result<ReplicationReport, ClientError> {
-        let read = |report| if let Report::Replication(report) = report { Some(report) } else { None };
-        self.first_report(addresses, &Query::Replication, read).await
+        self.fetch_any(addresses, &Query::Replication).await
     }
 
     /// Rebalancing proposals that move at most `moves_max` replicas, from the first node that responds.
@@ -262,17 +216,17 @@ impl Observer {
         objective: Objective,
         moves_max: Option<u32>,
     ) -> Result<Vec<Proposal>, ClientError> {
-        self.first_of(addresses, &Look::Propose { objective, moves_max }, proposals).await
+        self.fetch_any(addresses, &Query::Propose { objective, moves_max }).await
     }
 
     /// The partition transfers of these nodes, queried in parallel.
     pub async fn transfers_of_all(&self, addresses: &[SocketAddr]) -> Answers<Vec<Transfer>> {
-        into_client_errors(self.query_all(addresses, &Look::Transfers, transfers).await)
+        self.fetch_all(addresses, &Query::Transfers).await
     }
 
     /// The repair status of these nodes, queried in parallel.
     pub async fn repair_of_all(&self, addresses: &[SocketAddr]) -> Answers<RepairStatus> {
-        into_client_errors(self.query_all(addresses, &Look::Repair, repair).await)
+        self.fetch_all(addresses, &Query::Repair).await
     }
 
     /// A page of a node's quarantined records.
@@ -282,78 +236,56 @@ impl Observer {
         after: Option<(BucketId, Key)>,
         limit: u32,
     ) -> Result<QuarantinePage, ClientError> {
-        let answer = self.look(address, Look::Quarantine { after, limit }).await;
-        quarantine(answer).map_err(|failed| failed.into_error(false))
-    }
-
-    async fn first_of<T: Send + 'static>(
-        &self,
-        addresses: &[SocketAddr],
-        look: &Look,
-        read: Read<T>,
-    ) -> Result<T, ClientError> {
-        first_answer(addresses, |address| {
-            let (observer, look) = (self.clone(), look.clone());
-            async move { read(observer.look(address, look).await) }
-        })
-        .await
-    }
-
-    async fn first_report<T: Send + 'static>(
-        &self,
-        addresses: &[SocketAddr],
-        query: &Query,
-        read: fn(Report) -> Option<T>,
-    ) -> Result<T, ClientError> {
-        first_answer(addresses, |address| {
-            let (channel, query) = (self.channel.clone(), query.clone());
-            async move {
-                let report = channel.ask(address, &Extension::new(&query), channel.timeout).await?;
-                read(report).ok_or_else(|| mismatched_response(address))
-            }
-        })
-        .await
-    }
-
-    async fn look(&self, address: SocketAddr, look: Look) -> (SocketAddr, Result<Seen, ChannelError>) {
-        (address, self.channel.ask(address, &look, self.channel.timeout).await)
-    }
-
-    async fn query_all<T: Send + 'static>(
-        &self,
-        addresses: &[SocketAddr],
-        look: &Look,
-        read: Read<T>,
-    ) -> Vec<(SocketAddr, Result<T, ChannelError>)> {
-        join_all(
-            addresses
-                .iter()
-                .map(|&address| async move { (address, read(self.look(address, look.clone()).await)) }),
-        )
-        .await
+        self.fetch(address, &Query::Quarantine { after, limit }).await
     }
 }
 
-/// Queries the nodes in order, moving on when one fails or is slow. Returns the first success or permanent
-/// error.
-async fn first_answer<T, F>(addresses: &[SocketAddr], ask: impl Fn(SocketAddr) -> F) -> Result<T, ClientError>
-where
-    T: Send + 'static,
-    F: Future<Output = Result<T, ChannelError>> + Send + 'static,
-{
-    let (mut asked, mut left, mut failures) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
-    loop {
-        if let Some(address) = left.next() {
-            asked.spawn(ask(address));
-        } else if asked.is_empty() {
-            return Err(ChannelError::all_into_error(failures));
-        }
-        match timeout(FAILOVER_DELAY, asked.join_next()).await {
-            Ok(Some(Ok(Ok(answer)))) => return Ok(answer),
-            Ok(Some(Ok(Err(failed)))) if is_final(&failed) => return Err(failed.into_error(false)),
-            Ok(Some(Ok(Err(failed)))) => failures.push(failed),
-            Ok(Some(Err(error))) => tracing::debug!(%error, "request task failed"),
-            Ok(None) | Err(_) => {}
+/// Queries that return the contents of the expected [`Report`].
+#[doc(hidden)]
+impl Observer {
+    pub async fn fetch<T: FromReport>(&self, address: SocketAddr, query: &Query) -> Result<T, ClientError> {
+        self.channel.query(address, query).await.map_err(|failed| failed.into_error(false))
+    }
+
+    /// Queries the nodes in parallel.
+    pub async fn fetch_all<T: FromReport>(&self, addresses: &[SocketAddr], query: &Query) -> Answers<T> {
+        join_all(addresses.iter().map(|&address| async move { (address, self.fetch(address, query).await) }))
+            .await
+    }
+
+    /// Queries the nodes in parallel, each with its own timeout.
+    pub async fn fetch_each<T: FromReport>(
+        &self,
+        targets: &[(SocketAddr, Duration)],
+        query: &Query,
+    ) -> Answers<T> {
+        let fetch = |&(address, timeout)| async move {
+            (address, self.clone().with_timeout(timeout).fetch(address, query).await)
+        };
+        join_all(targets.iter().map(fetch)).await
+    }
+
+    /// Queries the nodes in order, moving on when one fails or is slow. Returns the first success or permanent
+    /// error.
+    pub async fn fetch_any<T: FromReport>(
+        &self,
+        addresses: &[SocketAddr],
+        query: &Query,
+    ) -> Result<T, ClientError> {
+        let (mut requests, mut failures) = (FuturesUnordered::new(), Vec::new());
+        let mut untried = addresses.iter();
+        loop {
+            if let Some(&address) = untried.next() {
+                requests.push(self.channel.query(address, query));
+            } else if requests.is_empty() {
+                return Err(ChannelError::all_into_error(failures));
+            }
+            match timeout(FAILOVER_DELAY, requests.next()).await {
+                Ok(Some(Ok(report))) => return Ok(report),
+                Ok(Some(Err(failed))) if is_final(&failed) => return Err(failed.into_error(false)),
+                Ok(Some(Err(failed))) => failures.push(failed),
+                Ok(None) | Err(_) => {}
+            }
         }
     }
 }
@@ -373,104 +305,9 @@ fn sees_down(view: &ClusterView, address: SocketAddr) -> bool {
     at.is_some_and(|node| node.liveness == Some(Liveness::Down))
 }
 
-fn into_client_errors<T>(answers: Vec<(SocketAddr, Result<T, ChannelError>)>) -> Answers<T> {
-    answers
-        .into_iter()
-        .map(|(address, answer)| (address, answer.map_err(|failed| failed.into_error(false))))
-        .collect()
-}
-
-fn whoami((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Whoami, ChannelError> {
-    match seen? {
-        Seen::Whoami(whoami) => Ok(whoami),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn map((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<ClusterMap, ChannelError> {
-    match seen? {
-        Seen::Map(map) => Ok(*map),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn status((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<NodeStatus, ChannelError> {
-    match seen? {
-        Seen::Status(status) => Ok(*status),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn telemetry((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Page, ChannelError> {
-    match seen? {
-        Seen::Telemetry(page) => Ok(*page),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn cluster((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<ClusterView, ChannelError> {
-    match seen? {
-        Seen::Cluster(cluster) => Ok(*cluster),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn ring((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<RingView, ChannelError> {
-    match seen? {
-        Seen::Ring(ring) => Ok(*ring),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn plan((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Plan, ChannelError> {
-    match seen? {
-        Seen::Plan(plan) => Ok(*plan),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn proposals(
-    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
-) -> Result<Vec<Proposal>, ChannelError> {
-    match seen? {
-        Seen::Proposals(proposals) => Ok(proposals),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn transfers(
-    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
-) -> Result<Vec<Transfer>, ChannelError> {
-    match seen? {
-        Seen::Transfers(transfers) => Ok(transfers),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn repair((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<RepairStatus, ChannelError> {
-    match seen? {
-        Seen::Repair(repair) => Ok(*repair),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
-fn quarantine(
-    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
-) -> Result<QuarantinePage, ChannelError> {
-    match seen? {
-        Seen::Quarantine(page) => Ok(*page),
-        _ => Err(mismatched_response(address)),
-    }
-}
-
 /// Whether a node returned an error that any other node would return too.
 fn is_final(failed: &ChannelError) -> bool {
     failed.failure().is_some_and(|failure| !failure.is_worth_retrying())
-}
-
-fn mismatched_response(address: SocketAddr) -> ChannelError {
-    let trouble = Trouble::Strange("the response does not match the request".to_owned());
-    ChannelError::unexpected_response(Attempt { node: address.to_string(), trouble })
 }
 
 #[cfg(test)]
@@ -513,11 +350,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn queries_of_several_nodes_can_be_spawned() {
+        let fixture = Fixture::of(2);
+        *fixture.shared.look.lock().unwrap() =
+            Box::new(|_, _| Some(Err(Failure::Waiting { node: "n1".into() })));
+        let observer = observer(&fixture).await;
+        let errors = tokio::spawn(async move {
+            let nodes = observer.addresses();
+            [
+                observer.find_map().await.err(),
+                observer.newest_cluster(nodes).await.err(),
+                observer.ring_of_any(nodes).await.err(),
+                observer.status_of_all(nodes).await.remove(0).1.err(),
+                observer.ask_all(nodes, &shared::wire::look::Look::Map).await.remove(0).1.err(),
+            ]
+        });
+        assert_eq!(errors.await.unwrap().map(|error| error.unwrap().code()), ["waiting"; 5]);
+    }
+
+    #[tokio::test]
     async fn returns_newest_view_without_waiting_for_unresponsive_nodes() {
         let fixture = Fixture::of(3);
         *fixture.shared.look.lock().unwrap() = Box::new(|number, _| match number {
-            0 => Some(Ok(Seen::Cluster(Box::new(view(4))))),
-            1 => Some(Ok(Seen::Cluster(Box::new(view(5))))),
+            0 => Some(Ok(Report::Cluster(Box::new(view(4))))),
+            1 => Some(Ok(Report::Cluster(Box::new(view(5))))),
             _ => None,
         });
         let observer = observer(&fixture).await;

@@ -19,6 +19,7 @@
 
 mod edit;
 mod entry;
+mod viewpoint;
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -34,9 +35,7 @@ use shared::id::Name;
 use shared::wire::Plane;
 
 use self::entry::Entry;
-use crate::error::ClientError;
 use crate::findings::Adjustments;
-use crate::request::call::failed;
 
 /// The environment variable that overrides the path of the profiles file.
 pub const CONFIG_VARIABLE: &str = "DYNAMO_CONFIG";
@@ -48,10 +47,10 @@ pub const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
 pub const ZONE_VARIABLE: &str = "DYNAMO_ZONE";
 
 /// The zone that [`ZONE_VARIABLE`] names, unless it is unset or empty.
-pub(crate) fn zone_from_environment() -> Result<Option<Name>, ClientError> {
+pub(crate) fn zone_from_environment() -> Result<Option<Name>, Failure> {
     let zone = std::env::var_os(ZONE_VARIABLE).filter(|zone| !zone.is_empty());
-    zone.map(|zone| zone.to_string_lossy().parse()).transpose().map_err(|error| {
-        failed(Failure::Refused { reason: format!("{ZONE_VARIABLE}: {error}; correct or unset it") })
+    zone.map(|zone| zone.to_string_lossy().parse()).transpose().map_err(|error| Failure::Refused {
+        reason: format!("{ZONE_VARIABLE}: {error}; correct or unset it"),
     })
 }
 

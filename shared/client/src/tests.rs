@@ -23,11 +23,12 @@ use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::Protocol;
-use shared::wire::admin::{Admin, Done, Init};
+use shared::wire::admin::{Done, Init};
 use shared::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
 use shared::wire::conflict::Circumstances;
-use shared::wire::look::{Look, Seen, Whoami};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::rpc::{Answer, Request, Verb};
+use shared::wire::status::Whoami;
 
 use crate::error::ClientError;
 use crate::fixture::{Fixture, Reply, default_bucket, fast_failover, key, test_settings};
@@ -476,9 +477,9 @@ fn whoami(number: usize) -> Whoami {
 #[tokio::test]
 async fn observer_returns_responses_and_timeouts_in_order() {
     let fixture = Fixture::of(3);
-    *fixture.shared.look.lock().unwrap() = Box::new(|number, look| match look {
-        Look::Whoami if number == 1 => None,
-        Look::Whoami => Some(Ok(Seen::Whoami(whoami(number)))),
+    *fixture.shared.look.lock().unwrap() = Box::new(|number, query| match query {
+        Query::Whoami if number == 1 => None,
+        Query::Whoami => Some(Ok(Report::Whoami(whoami(number)))),
         _ => Some(Err(Failure::Waiting { node: format!("n{}", number + 1) })),
     });
     let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
@@ -527,7 +528,7 @@ async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
 #[tokio::test]
 async fn old_node_is_sent_only_supported_requests() {
     let fixture = Fixture::with_protocol(Protocol::FIRST, 1);
-    *fixture.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Seen::Whoami(whoami(number)))));
+    *fixture.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Report::Whoami(whoami(number)))));
     *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
     let address = fixture.addresses()[0].parse().unwrap();
     let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
@@ -536,8 +537,11 @@ async fn old_node_is_sent_only_supported_requests() {
     assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
 
     let admin = Administrator::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
-    assert_eq!(admin.ask(address, &Admin::Pause { pause: true }).await.unwrap(), Done::Set { version: 2 });
-    let error = admin.ask(address, &Admin::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
+    assert_eq!(
+        admin.command(&[address], &Command::Pause { pause: true }).await.unwrap(),
+        Done::Set { version: 2 }
+    );
+    let error = admin.command(&[address], &Command::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
     assert!(error.to_string().contains("the peer's release is too old"), "{error}");
 }

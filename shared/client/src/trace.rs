@@ -8,7 +8,7 @@ use shared::wire::rpc::{Answer, Options, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
-use crate::client::{Client, call, unexpected_response};
+use crate::client::{Client, call, can_fail_over, unexpected_response};
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
@@ -71,10 +71,16 @@ impl Client {
         deadline: Instant,
     ) -> Result<Trace, ClientError> {
         let call = Call { options, ..call(Verb::Trace(traced))? };
-        match self.ask_sequentially(map, token, &call, deadline).await? {
-            Completed { answer: Answer::Traced(trace), .. } => Ok(*trace),
-            other => Err(unexpected_response(&other)),
+        let mut last_error = ClientError::NoAddress;
+        for candidate in self.candidates(map, map.partitions.of(token)) {
+            match self.run(call.clone(), vec![candidate], deadline).await {
+                Ok(Completed { answer: Answer::Traced(trace), .. }) => return Ok(*trace),
+                Ok(other) => return Err(unexpected_response(&other)),
+                Err(error) if can_fail_over(&error) && Instant::now() < deadline => last_error = error,
+                Err(error) => return Err(error),
+            }
         }
+        Err(last_error)
     }
 }
 

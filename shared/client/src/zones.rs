@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use shared::id::{Name, NodeId};
-use shared::wire::look::Liveness;
 use shared::wire::node::PeerLink;
 use shared::wire::repair::ComparisonPurpose;
 use shared::wire::rpc::FAR_RTT_US;
+use shared::wire::status::Liveness;
 use shared::wire::telemetry::{Histogram, StateSample};
 
 /// One member's input to a [`Topology`].

@@ -2,8 +2,6 @@
 //!
 //! The caller supplies dynamic values. Shell-specific code is in [`crate::script`].
 
-use std::ffi::OsStr;
-
 use clap::{Arg, Command, ValueHint};
 
 /// A completion candidate.
@@ -33,7 +31,7 @@ pub enum Answer {
 
 /// The argument value being completed, and its context.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted<'a> {
+pub struct CompletionContext<'a> {
     /// The subcommand path without the program name, such as `["node", "join"]`.
     pub path: Vec<&'a str>,
     /// The argument's id.
@@ -43,12 +41,12 @@ pub struct Wanted<'a> {
     /// The preceding options and their values.
     pub given: Vec<(&'a str, &'a str)>,
     /// The part of the value typed so far.
-    pub begun: &'a str,
+    pub partial: &'a str,
     /// The preceding positional arguments or, for a list option, the preceding list items.
     pub before: Vec<&'a str>,
 }
 
-impl Wanted<'_> {
+impl CompletionContext<'_> {
     /// The last value given for an option.
     pub fn given(&self, argument: &str) -> Option<&str> {
         self.given.iter().rev().find(|(known, _)| *known == argument).map(|(_, value)| *value)
@@ -56,10 +54,10 @@ impl Wanted<'_> {
 }
 
 /// Supplies dynamic candidates. Returns `None` for arguments that it does not handle.
-pub type Knows<'k> = &'k mut dyn FnMut(&Wanted<'_>) -> Option<Vec<Candidate>>;
+pub type CandidateSource<'k> = &'k mut dyn FnMut(&CompletionContext<'_>) -> Option<Vec<Candidate>>;
 
 /// The parser state after the words typed so far.
-struct Reading<'a> {
+struct ParseState<'a> {
     command: &'a Command,
     path: Vec<&'a str>,
     given: Vec<(&'a str, &'a str)>,
@@ -69,9 +67,9 @@ struct Reading<'a> {
     only_positionals: bool,
 }
 
-/// Completes the partial word `begun`. `words` are the preceding words, starting with the program name.
-pub fn answer(tree: &Command, words: &[String], begun: &str, knows: Knows<'_>) -> Answer {
-    let mut reading = Reading {
+/// Completes the partial word `partial`. `words` are the preceding words, starting with the program name.
+pub fn answer(tree: &Command, words: &[String], partial: &str, source: CandidateSource<'_>) -> Answer {
+    let mut state = ParseState {
         command: tree,
         path: Vec::new(),
         given: Vec::new(),
@@ -80,16 +78,16 @@ pub fn answer(tree: &Command, words: &[String], begun: &str, knows: Knows<'_>) -
         only_positionals: false,
     };
     for word in words.iter().skip(1) {
-        reading.read(word);
+        state.read(word);
     }
-    let mut answer = reading.answer(begun, knows);
+    let mut answer = state.answer(partial, source);
     if let Answer::Words(words) = &mut answer {
-        words.retain(|candidate| candidate.word.starts_with(begun));
+        words.retain(|candidate| candidate.word.starts_with(partial));
     }
     answer
 }
 
-impl<'a> Reading<'a> {
+impl<'a> ParseState<'a> {
     fn read(&mut self, word: &'a str) {
         if let Some(option) = self.pending.take().filter(|option| accepts(option, word)) {
             self.given.push((option.get_id().as_str(), word));
@@ -101,9 +99,9 @@ impl<'a> Reading<'a> {
             self.read_long(long);
         } else if word.len() > 1 && word.starts_with('-') {
             self.read_shorts(word);
-        } else if let Some(below) = self.command.find_subcommand(word) {
-            self.command = below;
-            self.path.push(below.get_name());
+        } else if let Some(child) = self.command.find_subcommand(word) {
+            self.command = child;
+            self.path.push(child.get_name());
             self.before.clear();
         } else {
             self.before.push(word);
@@ -112,10 +110,10 @@ impl<'a> Reading<'a> {
 
     fn read_long(&mut self, long: &'a str) {
         let (name, value) = long.split_once('=').map_or((long, None), |(name, value)| (name, Some(value)));
-        let option = self.option(|option| long_names(option).any(|long| long == name));
+        let option = self.option(|option| is_named(option, name));
         match (option, value) {
             (Some(option), Some(value)) => self.given.push((option.get_id().as_str(), value)),
-            (Some(option), None) if wants_a_word(option) => self.pending = Some(option),
+            (Some(option), None) if takes_next_word(option) => self.pending = Some(option),
             _ => {}
         }
     }
@@ -136,59 +134,59 @@ impl<'a> Reading<'a> {
         word.char_indices().skip(1).find_map(|(at, short)| {
             let option = self.option(|option| option.get_short() == Some(short))?;
             let behind = word.get(at + short.len_utf8()..).unwrap_or_default();
-            wants_a_word(option).then_some((option, behind))
+            takes_next_word(option).then_some((option, behind))
         })
     }
 
-    fn option(&self, is_it: impl Fn(&Arg) -> bool) -> Option<&'a Arg> {
-        self.command.get_arguments().find(|option| is_it(option))
+    fn option(&self, predicate: impl Fn(&Arg) -> bool) -> Option<&'a Arg> {
+        self.command.get_arguments().find(|option| predicate(option))
     }
 
-    fn answer(&self, begun: &str, knows: Knows<'_>) -> Answer {
-        if let Some(option) = self.pending.filter(|option| accepts(option, begun)) {
-            return self.values(option, "", begun, knows);
+    fn answer(&self, partial: &str, source: CandidateSource<'_>) -> Answer {
+        if let Some(option) = self.pending.filter(|option| accepts(option, partial)) {
+            return self.values(option, "", partial, source);
         }
         if self.only_positionals {
-            return self.positional(begun, knows).unwrap_or(Answer::Words(Vec::new()));
+            return self.positional(partial, source).unwrap_or(Answer::Words(Vec::new()));
         }
-        if let Some((name, value)) = begun.strip_prefix("--").and_then(|long| long.split_once('=')) {
-            return match self.option(|option| long_names(option).any(|long| long == name)) {
-                Some(option) => self.values(option, &format!("--{name}="), value, knows),
+        if let Some((name, value)) = partial.strip_prefix("--").and_then(|long| long.split_once('=')) {
+            return match self.option(|option| is_named(option, name)) {
+                Some(option) => self.values(option, &format!("--{name}="), value, source),
                 None => Answer::Words(Vec::new()),
             };
         }
-        if begun.starts_with('-') && begun != "-" {
-            let shorts = Some(begun).filter(|begun| !begun.starts_with("--"));
+        if partial.starts_with('-') && partial != "-" {
+            let shorts = Some(partial).filter(|partial| !partial.starts_with("--"));
             let given = shorts.and_then(|shorts| self.short_with_value(shorts));
             if let Some((option, value)) = given.filter(|(_, value)| !value.is_empty()) {
-                let prefix = begun.strip_suffix(value).unwrap_or_default();
-                return self.values(option, prefix, value, knows);
+                let prefix = partial.strip_suffix(value).unwrap_or_default();
+                return self.values(option, prefix, value, source);
             }
-            return Answer::Words(self.options(begun));
+            return Answer::Words(self.options(partial));
         }
         if self.command.has_subcommands() && self.before.is_empty() {
-            return Answer::Words(self.commands(begun));
+            return Answer::Words(self.commands(partial));
         }
-        match self.positional(begun, knows) {
+        match self.positional(partial, source) {
             Some(answer) => answer,
-            None if begun.is_empty() => Answer::Words(self.options("--")),
+            None if partial.is_empty() => Answer::Words(self.options("--")),
             None => Answer::Words(Vec::new()),
         }
     }
 
     /// Aliases are offered only if no name matches, so that `ls` does not make `l` ambiguous.
-    fn commands(&self, begun: &str) -> Vec<Candidate> {
-        let shown = || self.command.get_subcommands().filter(|below| !below.is_hide_set());
-        let with_aliases = !shown().any(|below| below.get_name().starts_with(begun));
-        let candidates = shown().flat_map(|below| {
-            let aliases = below.get_visible_aliases().filter(|_| with_aliases);
-            aliases.chain([below.get_name()]).map(|name| Candidate::new(name, summary(below.get_about())))
+    fn commands(&self, partial: &str) -> Vec<Candidate> {
+        let shown = || self.command.get_subcommands().filter(|child| !child.is_hide_set());
+        let with_aliases = !shown().any(|child| child.get_name().starts_with(partial));
+        let candidates = shown().flat_map(|child| {
+            let aliases = child.get_visible_aliases().filter(|_| with_aliases);
+            aliases.chain([child.get_name()]).map(|name| Candidate::new(name, summary(child.get_about())))
         });
         candidates.collect()
     }
 
     /// Options that were not given yet, and those that may be given again.
-    fn options(&self, begun: &str) -> Vec<Candidate> {
+    fn options(&self, partial: &str) -> Vec<Candidate> {
         let is_left = |option: &&Arg| {
             let is_given = self.given.iter().any(|(given, _)| *given == option.get_id().as_str());
             !option.is_hide_set() && !option.is_positional() && (!is_given || may_be_repeated(option))
@@ -198,49 +196,50 @@ impl<'a> Reading<'a> {
             options().flat_map(|option| long_names(option).map(move |long| (format!("--{long}"), option)));
         let short = options().filter_map(|option| Some((format!("-{}", option.get_short()?), option)));
         let wanted =
-            if begun.starts_with("--") { long.collect::<Vec<_>>() } else { long.chain(short).collect() };
+            if partial.starts_with("--") { long.collect::<Vec<_>>() } else { long.chain(short).collect() };
         wanted.into_iter().map(|(word, option)| Candidate::new(word, summary(option.get_help()))).collect()
     }
 
     /// Completes the next positional argument. Returns `None` if the command takes no more.
-    fn positional(&self, begun: &str, knows: Knows<'_>) -> Option<Answer> {
+    fn positional(&self, partial: &str, source: CandidateSource<'_>) -> Option<Answer> {
         let positionals: Vec<&Arg> = self.command.get_positionals().collect();
         let here = positionals.get(self.before.len());
         let last = positionals.last().filter(|last| may_be_repeated(last));
-        here.or(last).map(|argument| self.values(argument, "", begun, knows))
+        here.or(last).map(|argument| self.values(argument, "", partial, source))
     }
 
     /// Completes an argument's value. A value name such as `NODE,...` marks a list, whose last item is
     /// completed. One such as `NODE|all` adds the literal `all`.
-    fn values(&self, argument: &Arg, prefix: &str, begun: &str, knows: Knows<'_>) -> Answer {
-        let called = argument.get_value_names().unwrap_or_default();
-        let called = called.first().map_or("", |name| name.as_str());
-        let (called, is_list) = called.strip_suffix(",...").map_or((called, false), |one| (one, true));
-        let comma = begun.rfind(',').filter(|_| is_list);
-        let (listed, begun) = begun.split_at(comma.map_or(0, |comma| comma + 1));
+    fn values(&self, argument: &Arg, prefix: &str, partial: &str, source: CandidateSource<'_>) -> Answer {
+        let value_name = argument.get_value_names().unwrap_or_default();
+        let value_name = value_name.first().map_or("", |name| name.as_str());
+        let (value_name, is_list) =
+            value_name.strip_suffix(",...").map_or((value_name, false), |one| (one, true));
+        let comma = partial.rfind(',').filter(|_| is_list);
+        let (listed, partial) = partial.split_at(comma.map_or(0, |comma| comma + 1));
         let prefix = format!("{prefix}{listed}");
-        let mut called = called.split('|');
+        let mut value_name = value_name.split('|');
         let possible = argument.get_possible_values();
         let words = if possible.is_empty() {
-            let wanted = Wanted {
+            let wanted = CompletionContext {
                 path: self.path.clone(),
                 argument: argument.get_id().as_str(),
-                value: called.next().unwrap_or_default(),
+                value: value_name.next().unwrap_or_default(),
                 given: self.given.clone(),
-                begun,
+                partial,
                 before: if argument.is_positional() {
                     self.before.clone()
                 } else {
                     listed.split_terminator(',').collect()
                 },
             };
-            let mut words = match (knows(&wanted), argument.get_value_hint()) {
+            let mut words = match (source(&wanted), argument.get_value_hint()) {
                 (Some(words), _) => words,
                 (None, _) if wanted.value == "DIR" => return Answer::Folder(prefix.len()),
                 (None, ValueHint::AnyPath | ValueHint::FilePath) => return Answer::File(prefix.len()),
                 (None, _) => Vec::new(),
             };
-            words.extend(called.map(|word| Candidate::new(word, "")));
+            words.extend(value_name.map(|word| Candidate::new(word, "")));
             words
         } else {
             let shown = possible.iter().filter(|value| !value.is_hide_set());
@@ -256,8 +255,13 @@ fn long_names(option: &Arg) -> impl Iterator<Item = &str> {
     option.get_long_and_visible_aliases().into_iter().flatten()
 }
 
+/// Hidden aliases are recognised, although they are not offered.
+fn is_named(option: &Arg, name: &str) -> bool {
+    option.get_long() == Some(name) || option.get_all_aliases().is_some_and(|all| all.contains(&name))
+}
+
 /// Whether an option takes the next word as its value. An option that requires `=` does not.
-fn wants_a_word(option: &Arg) -> bool {
+fn takes_next_word(option: &Arg) -> bool {
     option.get_action().takes_values() && !option.is_require_equals_set()
 }
 
@@ -275,11 +279,6 @@ fn may_be_repeated(argument: &Arg) -> bool {
 fn summary(help: Option<&clap::builder::StyledStr>) -> String {
     let help = help.map(ToString::to_string).unwrap_or_default();
     help.lines().next().unwrap_or_default().to_owned()
-}
-
-/// Whether a command line is a completion request: `dynamo-ctl __complete ...`.
-pub fn is_asked_for(arguments: &[impl AsRef<OsStr>]) -> bool {
-    arguments.get(1).is_some_and(|argument| argument.as_ref() == crate::script::VERB)
 }
 
 #[cfg(test)]
@@ -304,11 +303,11 @@ mod tests {
             .about("Let in")
             .args([many, null, watch, from, lost]);
         let file = Arg::new("file").value_name("FILE").value_parser(value_parser!(PathBuf));
-        let folder = Arg::new("into").long("into").value_name("DIR").value_parser(value_parser!(PathBuf));
+        let dir = Arg::new("into").long("into").value_name("DIR").value_parser(value_parser!(PathBuf));
         let demo = Arg::new("demo").long("demo").num_args(0..=1).value_parser(["tour"]);
         let hidden = Command::new("secret").hide(true);
         let node = Command::new("node").about("Nodes").subcommand(join);
-        let write = Command::new("write").about("Write\n\nand more").args([file, folder, demo]);
+        let write = Command::new("write").about("Write\n\nand more").args([file, dir, demo]);
         let mut tree = Command::new("tool").args([profile, output]).subcommands([node, write, hidden]);
         tree.build();
         tree
@@ -317,8 +316,8 @@ mod tests {
     /// Completes the end of `line`.
     fn at(line: &str) -> Answer {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let (begun, before) = words.split_last().unwrap();
-        let mut knows = |wanted: &Wanted<'_>| match wanted.value {
+        let (partial, before) = words.split_last().unwrap();
+        let mut source = |wanted: &CompletionContext<'_>| match wanted.value {
             "NODE" => {
                 let of = wanted.given("profile").unwrap_or("here");
                 let taken = wanted.before.len();
@@ -327,7 +326,7 @@ mod tests {
             "NAME" => Some(vec![Candidate::new("prod", ""), Candidate::new("test", "")]),
             _ => None,
         };
-        answer(&tree(), before, begun, &mut knows)
+        answer(&tree(), before, partial, &mut source)
     }
 
     fn words(line: &str) -> Vec<String> {
@@ -338,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_come_with_what_they_are() {
+    fn completes_subcommands_with_descriptions() {
         let write = Candidate::new("write", "Write");
         assert_eq!(at("tool w"), Answer::Words(vec![write]));
         assert_eq!(words("tool "), ["node", "write", "help"][..words("tool ").len()]);
@@ -367,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn options_come_where_they_are_begun_and_once() {
+    fn options_complete_by_prefix_and_only_once() {
         assert_eq!(words("tool node join --pro"), ["--profile"]);
         assert!(words("tool node join --profile x --pro").is_empty());
         assert_eq!(words("tool node join -"), ["n0-here"; 0]);
@@ -375,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_those_of_the_option_or_of_the_place() {
+    fn completes_option_and_positional_values() {
         for line in ["tool -o ", "tool node join x --output "] {
             assert_eq!(words(line), ["json", "csv"], "{line}");
         }
@@ -397,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_go_on_behind_their_last_comma_and_other_words_stand_beside_names() {
+    fn completes_list_items_and_literal_alternatives() {
         assert_eq!(words("tool node join --lost "), ["n0-here"]);
         assert_eq!(words("tool node join --lost a,b,n"), ["a,b,n2-here"]);
         assert_eq!(words("tool node join --lost=a,"), ["--lost=a,n1-here"]);

@@ -27,25 +27,25 @@ pub fn matches(command: impl Fn() -> Command, arguments: &[OsString]) -> Result<
         Err(error) => return Err(error),
     };
     let given = given(&alone);
-    let counts = |id: &str, name: &OsStr| {
+    let is_enabled = |id: &str, name: &OsStr| {
         !given.contains(id) && std::env::var_os(name).is_some_and(|value| !value.is_empty())
     };
-    let mut both = with_variables(command(), &counts);
+    let mut both = with_variables(command(), &is_enabled);
     let matches = both.try_get_matches_from_mut(arguments);
-    matches.map_err(|error| named(&mut both, &error).unwrap_or(error))
+    matches.map_err(|error| blame_variable(&mut both, &error).unwrap_or(error))
 }
 
 /// Whether to use colour. A nonempty `NO_COLOR` disables it. Otherwise `CLICOLOR_FORCE` enables it unless it
 /// is empty or 0. By default, only colour terminals get it.
 pub fn has_colour(is_terminal: bool, variable: impl Fn(&str) -> Option<String>) -> bool {
-    let said = |name: &str| variable(name).filter(|value| !value.is_empty());
-    if said("NO_COLOR").is_some() {
+    let nonempty = |name: &str| variable(name).filter(|value| !value.is_empty());
+    if nonempty("NO_COLOR").is_some() {
         return false;
     }
     let is_plain =
         |terminal: &str| matches!(terminal, "dumb" | "vt100" | "vt220") || terminal.ends_with("-mono");
-    said("CLICOLOR_FORCE").is_some_and(|value| value != "0")
-        || is_terminal && said("TERM").is_some_and(|terminal| !is_plain(&terminal))
+    nonempty("CLICOLOR_FORCE").is_some_and(|value| value != "0")
+        || is_terminal && nonempty("TERM").is_some_and(|terminal| !is_plain(&terminal))
 }
 
 /// The environment variables of all arguments in the command tree.
@@ -55,39 +55,40 @@ fn variables(command: &Command) -> BTreeSet<OsString> {
 }
 
 /// Removes the environment variables that the predicate rejects from the command tree.
-fn with_variables(command: Command, counts: &dyn Fn(&str, &OsStr) -> bool) -> Command {
+fn with_variables(command: Command, is_enabled: &dyn Fn(&str, &OsStr) -> bool) -> Command {
     let command = command.mut_args(|arg| {
-        let is_idle = arg.get_env().is_some_and(|name| !counts(arg.get_id().as_str(), name));
-        if is_idle { arg.env(None::<&'static str>) } else { arg }
+        let is_ignored = arg.get_env().is_some_and(|name| !is_enabled(arg.get_id().as_str(), name));
+        if is_ignored { arg.env(None::<&'static str>) } else { arg }
     });
-    command.mut_subcommands(|subcommand| with_variables(subcommand, counts))
+    command.mut_subcommands(|subcommand| with_variables(subcommand, is_enabled))
 }
 
 /// The ids of the arguments given on the command line, before or after any subcommand.
 fn given(matches: &ArgMatches) -> BTreeSet<String> {
     let is_typed = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
     let own = matches.ids().map(clap::Id::as_str).filter(|id| is_typed(id)).map(str::to_owned);
-    let below = matches.subcommand().map(|(_, below)| given(below)).unwrap_or_default();
-    own.chain(below).collect()
+    let child = matches.subcommand().map(|(_, child)| given(child)).unwrap_or_default();
+    own.chain(child).collect()
 }
 
 /// Rewrites an error to name the environment variable instead of its flag.
-fn named(command: &mut Command, error: &clap::Error) -> Option<clap::Error> {
+fn blame_variable(command: &mut Command, error: &clap::Error) -> Option<clap::Error> {
     let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg) else { return None };
     // Arguments can be displayed only after the command is built.
     command.build();
     let variable = variable_of(command, flag)?;
     let rendered = error.render().to_string();
-    let told = rendered.split("\n\nUsage:").next()?.split("\n\nFor more information").next()?;
-    let told =
-        told.trim_start_matches("error: ").replace(&format!("'{flag}'"), &format!("the variable {variable}"));
-    Some(command.error(error.kind(), told.trim_end()))
+    let message = rendered.split("\n\nUsage:").next()?.split("\n\nFor more information").next()?;
+    let message = message
+        .trim_start_matches("error: ")
+        .replace(&format!("'{flag}'"), &format!("the variable {variable}"));
+    Some(command.error(error.kind(), message.trim_end()))
 }
 
 fn variable_of(command: &Command, flag: &str) -> Option<String> {
     let own = command.get_arguments().find(|arg| arg.to_string() == flag).and_then(|arg| arg.get_env());
     own.map(|name| name.to_string_lossy().into_owned())
-        .or_else(|| command.get_subcommands().find_map(|below| variable_of(below, flag)))
+        .or_else(|| command.get_subcommands().find_map(|child| variable_of(child, flag)))
 }
 
 #[cfg(test)]
@@ -95,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn colour_is_decided_by_what_variables_say_and_not_by_their_being_there() {
+    fn colour_depends_on_variable_values() {
         let decided = |is_terminal, variables: &[(&str, &str)]| {
             has_colour(is_terminal, |name| {
                 variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())

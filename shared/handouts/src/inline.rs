@@ -3,7 +3,7 @@
 use roff::{Inline, bold, roman};
 
 /// Sets text between backticks in bold.
-pub(crate) fn of_help(text: &str) -> Vec<Inline> {
+pub(crate) fn render_help(text: &str) -> Vec<Inline> {
     let pieces = text.split('`').enumerate();
     let is_closed = text.matches('`').count().is_multiple_of(2);
     if !is_closed {
@@ -20,9 +20,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn literals_are_bold_and_emphasis_is_not_looked_for_in_help() {
-        assert_eq!(of_help("see `plan show` now"), [roman("see "), bold("plan show"), roman(" now")]);
-        assert_eq!(of_help("2 * 3 * 4"), [roman("2 * 3 * 4")]);
-        assert_eq!(of_help("a ` alone"), [roman("a ` alone")]);
+    fn help_renders_code_in_bold_and_ignores_emphasis() {
+        assert_eq!(render_help("see `plan show` now"), [roman("see "), bold("plan show"), roman(" now")]);
+        assert_eq!(render_help("2 * 3 * 4"), [roman("2 * 3 * 4")]);
+        assert_eq!(render_help("a ` alone"), [roman("a ` alone")]);
     }
 }

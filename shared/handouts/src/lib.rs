@@ -19,7 +19,7 @@ pub mod page;
 pub mod prose;
 pub mod script;
 
-pub use complete::{Answer, Candidate, Wanted};
+pub use complete::{Answer, Candidate, CompletionContext};
 pub use manual::{Manual, Section};
 pub use page::Page;
 pub use script::Shell;

@@ -25,6 +25,8 @@ pub enum Section {
     Terms(&'static str, &'static [(&'static str, &'static str)]),
     /// Like `Terms`, for entries computed at run time.
     List(&'static str, Vec<(String, String)>),
+    /// Headings within the list of commands, each with the name of its first command.
+    CommandGroups(Vec<(&'static str, &'static str)>),
     /// References such as `dynamo-node.toml(5)`. The section defaults to 1.
     SeeAlso(&'static [&'static str]),
 }
@@ -39,15 +41,15 @@ impl Manual<'_> {
         pages
     }
 
-    fn pages_of(&self, command: &Command, above: Option<&str>, pages: &mut Vec<Page>) {
+    fn pages_of(&self, command: &Command, parent: Option<&str>, pages: &mut Vec<Page>) {
         let name = name_of(command);
-        pages.push(self.page(command, &name, above));
-        for below in command.get_subcommands().filter(|below| !below.is_hide_set()) {
-            self.pages_of(below, Some(&name), pages);
+        pages.push(self.page(command, &name, parent));
+        for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
+            self.pages_of(child, Some(&name), pages);
         }
     }
 
-    fn page(&self, command: &Command, name: &str, above: Option<&str>) -> Page {
+    fn page(&self, command: &Command, name: &str, parent: Option<&str>) -> Page {
         let mut roff = Roff::new();
         heading(&mut roff, "NAME");
         let about = command.get_about().map(ToString::to_string).unwrap_or_default();
@@ -67,11 +69,11 @@ impl Manual<'_> {
         if explained.is_empty() {
             examples(&mut roff, command);
         }
-        explained.into_iter().for_each(|section| section.write(&mut roff, above));
-        options(&mut roff, command, above);
-        commands(&mut roff, command);
+        explained.into_iter().for_each(|section| section.write(&mut roff, parent));
+        options(&mut roff, command, parent);
+        commands(&mut roff, command, &sections);
         for section in sections {
-            section.write(&mut roff, above);
+            section.write(&mut roff, parent);
         }
         Page::of_manual(name, "1", roff)
     }
@@ -92,7 +94,7 @@ fn paragraphs(roff: &mut Roff, text: &str) {
         if at > 0 {
             roff.control("PP", []);
         }
-        roff.text(inline::of_help(paragraph.trim()));
+        roff.text(inline::render_help(paragraph.trim()));
     }
 }
 
@@ -119,7 +121,7 @@ fn synopsis(command: &Command) -> Vec<Inline> {
     let mut line = vec![bold(name)];
     for option in shown(command).filter(|argument| !argument.is_positional() && argument.is_required_set()) {
         line.push(roman(" "));
-        line.extend(spelled(option, "|"));
+        line.extend(option_syntax(option, "|"));
     }
     line.extend([roman(" ["), italic("OPTION"), roman("]...")]);
     for positional in command.get_positionals().filter(|argument| !argument.is_hide_set()) {
@@ -148,16 +150,11 @@ fn value_of(argument: &Arg) -> String {
 }
 
 /// For example `-b, --bucket NAME`.
-fn spelled(option: &Arg, between: &str) -> Vec<Inline> {
+fn option_syntax(option: &Arg, between: &str) -> Vec<Inline> {
     let short = option.get_short().map(|short| format!("-{short}"));
     let long = option.get_long_and_visible_aliases().into_iter().flatten().map(|long| format!("--{long}"));
-    let mut inlines = Vec::new();
-    for (at, name) in short.into_iter().chain(long).enumerate() {
-        if at > 0 {
-            inlines.push(roman(between));
-        }
-        inlines.push(bold(name));
-    }
+    let mut inlines: Vec<Inline> =
+        short.into_iter().chain(long).flat_map(|name| [roman(between), bold(name)]).skip(1).collect();
     if option.get_action().takes_values() {
         let is_optional = option.get_num_args().is_some_and(|range| range.min_values() == 0);
         inlines.push(roman(if is_optional { "[=" } else { " " }));
@@ -167,7 +164,7 @@ fn spelled(option: &Arg, between: &str) -> Vec<Inline> {
     inlines
 }
 
-fn options(roff: &mut Roff, command: &Command, above: Option<&str>) {
+fn options(roff: &mut Roff, command: &Command, parent: Option<&str>) {
     let own: Vec<&Arg> = shown(command).filter(|argument| !is_global(argument)).collect();
     if !own.is_empty() {
         heading(roff, "OPTIONS");
@@ -180,7 +177,7 @@ fn options(roff: &mut Roff, command: &Command, above: Option<&str>) {
     let global: Vec<&Arg> = shown(command).filter(|argument| is_global(argument)).collect();
     if !global.is_empty() {
         heading(roff, "GLOBAL OPTIONS");
-        if above.is_none() {
+        if parent.is_none() {
             return global.into_iter().for_each(|argument| option(roff, argument));
         }
         let program = command.get_bin_name().and_then(|name| name.split(' ').next()).unwrap_or_default();
@@ -195,7 +192,7 @@ fn option(roff: &mut Roff, argument: &Arg) {
     if argument.is_positional() {
         roff.text([italic(value_of(argument))]);
     } else {
-        roff.text(spelled(argument, ", "));
+        roff.text(option_syntax(argument, ", "));
     }
     let long = argument.get_long_help();
     let help = long.or(argument.get_help()).map(ToString::to_string).unwrap_or_default();
@@ -203,7 +200,7 @@ fn option(roff: &mut Roff, argument: &Arg) {
         if at > 0 {
             roff.control("IP", []);
         }
-        let mut line = inline::of_help(paragraph.trim());
+        let mut line = inline::render_help(paragraph.trim());
         if at == 0 {
             line.extend(default_and_variable(argument));
         }
@@ -234,20 +231,27 @@ fn values(roff: &mut Roff, argument: &Arg) {
     roff.control("RS", []);
     for value in shown {
         let help = value.get_help().map(ToString::to_string).unwrap_or_default();
-        roff.control("TP", []).text([bold(value.get_name())]).text(inline::of_help(&help));
+        roff.control("TP", []).text([bold(value.get_name())]).text(inline::render_help(&help));
     }
     roff.control("RE", []);
 }
 
-fn commands(roff: &mut Roff, command: &Command) {
+fn commands(roff: &mut Roff, command: &Command, sections: &[Section]) {
     if !command.has_subcommands() {
         return;
     }
     heading(roff, "COMMANDS");
-    for below in command.get_subcommands().filter(|below| !below.is_hide_set()) {
+    for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
+        for section in sections {
+            if let Section::CommandGroups(groups) = section
+                && let Some((title, _)) = groups.iter().find(|(_, first)| *first == child.get_name())
+            {
+                roff.control("SS", [*title]);
+            }
+        }
         roff.control("TP", []);
-        roff.text([bold(name_of(below)), roman("(1)")]);
-        roff.text(inline::of_help(&below.get_about().map(ToString::to_string).unwrap_or_default()));
+        roff.text([bold(name_of(child)), roman("(1)")]);
+        roff.text(inline::render_help(&child.get_about().map(ToString::to_string).unwrap_or_default()));
     }
 }
 
@@ -267,7 +271,7 @@ fn examples(roff: &mut Roff, command: &Command) {
 }
 
 impl Section {
-    fn write(self, roff: &mut Roff, above: Option<&str>) {
+    fn write(self, roff: &mut Roff, parent: Option<&str>) {
         match self {
             Self::Examples(examples) => {
                 heading(roff, "EXAMPLES");
@@ -275,41 +279,34 @@ impl Section {
                     if at > 0 {
                         roff.control("PP", []);
                     }
-                    roff.text(inline::of_help(purpose));
+                    roff.text(inline::render_help(purpose));
                     roff.control("PP", []);
                     verbatim(roff, lines);
                 }
             }
-            Self::Terms(title, terms) => {
-                let owned = |(term, meaning): &(&str, &str)| ((*term).to_owned(), (*meaning).to_owned());
-                list(roff, title, &terms.iter().map(owned).collect::<Vec<_>>());
-            }
+            Self::Terms(title, terms) => list(roff, title, terms),
             Self::List(title, terms) => list(roff, title, &terms),
-            Self::SeeAlso(pages) => see_also(roff, pages, above),
+            Self::CommandGroups(_) => {}
+            Self::SeeAlso(pages) => see_also(roff, pages, parent),
         }
     }
 }
 
-fn list(roff: &mut Roff, title: &str, terms: &[(String, String)]) {
+fn list<T: AsRef<str>>(roff: &mut Roff, title: &str, terms: &[(T, T)]) {
     heading(roff, title);
     for (term, meaning) in terms {
-        roff.control("TP", []).text([bold(term)]).text(inline::of_help(meaning));
+        roff.control("TP", []).text([bold(term.as_ref())]).text(inline::render_help(meaning.as_ref()));
     }
 }
 
-fn see_also(roff: &mut Roff, pages: &[&str], above: Option<&str>) {
+fn see_also(roff: &mut Roff, pages: &[&str], parent: Option<&str>) {
     heading(roff, "SEE ALSO");
-    let others = pages.iter().copied().filter(|page| Some(*page) != above);
-    let all: Vec<&str> = above.into_iter().chain(others).collect();
-    let mut line = Vec::new();
-    for (at, page) in all.iter().enumerate() {
+    let others = pages.iter().copied().filter(|page| Some(*page) != parent);
+    let references = parent.into_iter().chain(others).map(|page| {
         let (name, section) = page.trim_end_matches(')').split_once('(').unwrap_or((page, "1"));
-        line.extend([bold(name), roman(format!("({section})"))]);
-        if at + 1 < all.len() {
-            line.push(roman(", "));
-        }
-    }
-    roff.text(line);
+        [bold(name), roman(format!("({section})"))]
+    });
+    roff.text(references.collect::<Vec<_>>().join(&roman(", ")));
 }
 
 #[cfg(test)]
@@ -349,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_has_a_page_with_all_that_its_command_line_says() {
+    fn man_page_covers_the_command_definition() {
         let page = page("tool-join.1");
         for wanted in [
             ".TH TOOL-JOIN 1 ",

@@ -6,19 +6,22 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::Command;
+use clap::{Command, ValueEnum};
 
-use crate::complete::{Answer, Candidate, Knows, answer, is_asked_for};
+use crate::complete::{Answer, Candidate, CandidateSource, answer};
 use crate::page::Page;
 
 /// The hidden subcommand that the scripts call.
-pub const VERB: &str = "__complete";
+pub const COMPLETE_SUBCOMMAND: &str = "__complete";
 
 /// A supported shell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Shell {
+    /// GNU bash.
     Bash,
+    /// zsh.
     Zsh,
+    /// fish.
     Fish,
 }
 
@@ -33,10 +36,6 @@ impl Shell {
         }
     }
 
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|shell| shell.as_str() == name)
-    }
-
     /// The file name under which the shell looks for a program's completions.
     pub fn file_name(self, program: &str) -> String {
         match self {
@@ -46,7 +45,7 @@ impl Shell {
         }
     }
 
-    /// The script for a program that understands [`VERB`].
+    /// The script for a program that understands [`COMPLETE_SUBCOMMAND`].
     pub fn script(self, program: &str) -> Page {
         let template = match self {
             Self::Bash => include_str!("script/bash"),
@@ -54,17 +53,19 @@ impl Shell {
             Self::Fish => include_str!("script/fish"),
         };
         let function = program.replace('-', "_");
-        let contents =
-            template.replace("@PROGRAM@", program).replace("@FUNCTION@", &function).replace("@VERB@", VERB);
+        let contents = template
+            .replace("@PROGRAM@", program)
+            .replace("@FUNCTION@", &function)
+            .replace("@VERB@", COMPLETE_SUBCOMMAND);
         Page { name: self.file_name(program), contents }
     }
 }
 
 /// A completion request from a script.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Question {
+struct CompletionRequest {
     words: Vec<String>,
-    begun: String,
+    partial: String,
     /// The leading bytes of the partial word that the shell treats as a separate word, and so does not
     /// replace.
     kept_bytes: usize,
@@ -74,53 +75,62 @@ struct Question {
 
 /// Handles a completion request and prints the response, or returns `None` for any other command line.
 /// Programs call this first, since the response bypasses their normal output.
-pub fn serve(arguments: &[OsString], tree: impl FnOnce() -> Command, knows: Knows<'_>) -> Option<ExitCode> {
-    if !is_asked_for(arguments) {
+pub fn serve(
+    arguments: &[OsString],
+    tree: impl FnOnce() -> Command,
+    source: CandidateSource<'_>,
+) -> Option<ExitCode> {
+    if arguments.get(1)? != COMPLETE_SUBCOMMAND {
         return None;
     }
     let rest = arguments.iter().skip(2);
     let rest: Vec<String> = rest.map(|argument| argument.to_string_lossy().into_owned()).collect();
     let mut tree = tree();
     tree.build();
-    let Some(answer) = respond(&tree, &rest, knows) else { return Some(ExitCode::from(2)) };
+    let Some(answer) = respond(&tree, &rest, source) else { return Some(ExitCode::from(2)) };
     // If the shell has closed the pipe, fail silently.
     let written = std::io::stdout().write_all(answer.as_bytes());
     Some(if written.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Builds the response to a script. `arguments` are those after [`VERB`]. Returns `None` if they are
+/// Builds the response to a script. `arguments` are those after [`COMPLETE_SUBCOMMAND`]. Returns `None` if they are
 /// malformed.
-pub fn respond(tree: &Command, arguments: &[String], knows: Knows<'_>) -> Option<String> {
+pub fn respond(tree: &Command, arguments: &[String], source: CandidateSource<'_>) -> Option<String> {
     let (shell, rest) = arguments.split_first()?;
-    let shell = Shell::from_name(shell)?;
-    let question = match shell {
+    let shell = Shell::from_str(shell, false).ok()?;
+    let request = match shell {
         Shell::Bash => {
             let [breaks, line] = rest else { return None };
-            of_line(line, breaks, tree.get_name())
+            parse_bash_line(line, breaks, tree.get_name())
         }
         Shell::Zsh | Shell::Fish => {
-            let (begun, words) = rest.split_last()?;
-            Question { words: words.to_vec(), begun: begun.clone(), kept_bytes: 0, is_quoted: false }
+            let (partial, words) = rest.split_last()?;
+            CompletionRequest {
+                words: words.to_vec(),
+                partial: partial.clone(),
+                kept_bytes: 0,
+                is_quoted: false,
+            }
         }
     };
-    Some(match answer(tree, &question.words, &question.begun, knows) {
-        Answer::File(behind) => format!("file {behind}\n"),
-        Answer::Folder(behind) => format!("folder {behind}\n"),
+    Some(match answer(tree, &request.words, &request.partial, source) {
+        Answer::File(offset) => format!("file {offset}\n"),
+        Answer::Folder(offset) => format!("folder {offset}\n"),
         Answer::Words(words) => {
-            let lines = words.iter().map(|candidate| line_for(shell, candidate, &question));
+            let lines = words.iter().map(|candidate| line_for(shell, candidate, &request));
             ["words\n".to_owned()].into_iter().chain(lines).collect()
         }
     })
 }
 
-fn line_for(shell: Shell, candidate: &Candidate, question: &Question) -> String {
+fn line_for(shell: Shell, candidate: &Candidate, request: &CompletionRequest) -> String {
     let Candidate { word, about } = candidate;
     // Newlines and tabs are delimiters in the response.
     let (word, about) = (word.replace(['\n', '\t'], " "), about.replace(['\n', '\t'], " "));
     match shell {
         Shell::Bash => {
-            let word = word.get(question.kept_bytes..).unwrap_or_default();
-            if question.is_quoted { format!("{word}\n") } else { format!("{}\n", escaped(word)) }
+            let word = word.get(request.kept_bytes..).unwrap_or_default();
+            if request.is_quoted { format!("{word}\n") } else { format!("{}\n", escaped(word)) }
         }
         Shell::Zsh => format!("{}:{about}\n", word.replace('\\', "\\\\").replace(':', "\\:")),
         Shell::Fish => format!("{word}\t{about}\n"),
@@ -134,7 +144,7 @@ fn escaped(word: &str) -> String {
 }
 
 /// Splits the line up to the cursor into words, approximating bash's rules.
-fn of_line(line: &str, breaks: &str, program: &str) -> Question {
+fn parse_bash_line(line: &str, breaks: &str, program: &str) -> CompletionRequest {
     let (mut words, mut word, mut kept_bytes, mut quote) = (Vec::new(), None::<String>, 0, None);
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
@@ -168,9 +178,9 @@ fn of_line(line: &str, breaks: &str, program: &str) -> Question {
     if let Some(at) = words.iter().position(is_program) {
         words.drain(..at);
     }
-    let begun = word.unwrap_or_default();
-    let kept_bytes = kept_bytes.min(begun.len());
-    Question { words, begun, kept_bytes, is_quoted: quote.is_some() }
+    let partial = word.unwrap_or_default();
+    let kept_bytes = kept_bytes.min(partial.len());
+    CompletionRequest { words, partial, kept_bytes, is_quoted: quote.is_some() }
 }
 
 #[cfg(test)]
@@ -179,29 +189,29 @@ mod tests {
 
     const BREAKS: &str = " \t\n\"'@><=;|&(:";
 
-    fn question(line: &str) -> (Vec<String>, String, usize) {
-        let Question { words, begun, kept_bytes, .. } = of_line(line, BREAKS, "tool");
-        (words, begun, kept_bytes)
+    fn request(line: &str) -> (Vec<String>, String, usize) {
+        let CompletionRequest { words, partial, kept_bytes, .. } = parse_bash_line(line, BREAKS, "tool");
+        (words, partial, kept_bytes)
     }
 
     #[test]
-    fn a_line_is_read_as_bash_reads_it() {
-        let read = |words: &[&str], begun: &str, kept| {
-            (words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>(), begun.to_owned(), kept)
+    fn splits_words_like_bash() {
+        let read = |words: &[&str], partial: &str, kept| {
+            (words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>(), partial.to_owned(), kept)
         };
-        assert_eq!(question("tool get "), read(&["tool", "get"], "", 0));
-        assert_eq!(question("tool get car"), read(&["tool", "get"], "car", 0));
-        assert_eq!(question("tool get cart:4"), read(&["tool", "get"], "cart:4", 5));
-        assert_eq!(question("tool --output=j"), read(&["tool"], "--output=j", 9));
+        assert_eq!(request("tool get "), read(&["tool", "get"], "", 0));
+        assert_eq!(request("tool get car"), read(&["tool", "get"], "car", 0));
+        assert_eq!(request("tool get cart:4"), read(&["tool", "get"], "cart:4", 5));
+        assert_eq!(request("tool --output=j"), read(&["tool"], "--output=j", 9));
         assert_eq!(
-            question("ls | X=1 /usr/bin/tool get 'a b' c\\ d"),
+            request("ls | X=1 /usr/bin/tool get 'a b' c\\ d"),
             read(&["/usr/bin/tool", "get", "a b"], "c d", 0)
         );
-        assert_eq!(question("tool get 'cart:4"), read(&["tool", "get"], "cart:4", 0));
+        assert_eq!(request("tool get 'cart:4"), read(&["tool", "get"], "cart:4", 0));
     }
 
     #[test]
-    fn an_answer_is_in_the_words_of_the_shell() {
+    fn response_uses_the_format_of_each_shell() {
         let tree = Command::new("tool").subcommand(Command::new("get").about("Read: a key"));
         let ask = |arguments: &[&str]| {
             let arguments: Vec<String> = arguments.iter().map(|word| (*word).to_owned()).collect();
@@ -216,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_bash_would_read_otherwise_is_escaped() {
+    fn escapes_bash_metacharacters() {
         assert_eq!(escaped("cart:42"), "cart:42");
         assert_eq!(escaped("a b$c"), "a\\ b\\$c");
     }

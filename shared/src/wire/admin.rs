@@ -1,119 +1,17 @@
-//! The admin plane: requests that change the cluster.
+//! The arguments and results of a [`Command`](super::control::Command).
 
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::admin::Admin;
+pub use crate::compat::settings::BucketPatch;
 use crate::error::Failure;
 use crate::id::{BucketId, Name, NodeId, OperationId, PlanId};
-use crate::key::Key;
 use crate::level::Durability;
-use crate::map::{ClusterSettings, ConflictPolicy};
 use crate::quorum::Quorum;
 use crate::token::Partitions;
-use crate::wire::access::{Grant, SecretHash};
 use crate::wire::plan::Change;
-use crate::wire::protocol::{MessageSince, Protocol};
-use crate::wire::repair::Scope;
-
-/// An administrative request. The sender is identified by its certificate.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Admin {
-    /// Bootstraps a cluster from uninitialised nodes with empty stores.
-    Init(Init),
-    /// Stages ring changes, all or none.
-    Stage {
-        /// The changes, in order.
-        changes: Vec<Change>,
-    },
-    /// Discards the staged changes with these numbers, or all of them if the list is empty.
-    Clear {
-        /// [`crate::wire::plan::Staged::number`].
-        numbers: Vec<u64>,
-    },
-    /// Commits the plan of the staged changes, and starts moving partitions.
-    Commit(Commit),
-    /// Cancels a running operation. Partitions that were not handed over stay with their old owners.
-    Cancel {
-        /// The operation to cancel.
-        operation: OperationId,
-    },
-    /// Changes the transfer limits with immediate effect. `None` keeps a limit unchanged.
-    Limit {
-        /// The maximum rate at which each node receives data. Zero is unlimited.
-        bytes_per_second: Option<u64>,
-        /// Maximum number of partitions that move concurrently in the cluster. At least 1.
-        partitions_at_once: Option<u32>,
-    },
-    /// Pauses or resumes transfers.
-    Pause {
-        /// `false` resumes them.
-        pause: bool,
-    },
-    /// Creates a bucket, or changes its settings.
-    SetBucket {
-        /// The bucket name.
-        name: Name,
-        /// Whether the bucket must be new (or else a conflict), must exist (or else not found), or may be
-        /// either.
-        expects: BucketExpects,
-        /// The settings to change.
-        patch: Box<BucketPatch>,
-    },
-    /// Deletes a bucket and its data. Its id is never reused, even by a new bucket of the same name.
-    DeleteBucket {
-        /// An id rather than a name, so that a concurrently recreated bucket is not deleted.
-        bucket: BucketId,
-    },
-    /// Starts an anti-entropy repair between the receiving node and the other owners of its partitions.
-    Repair(Scope),
-    /// Makes the receiving node read and verify its stored records.
-    Verify(Scope),
-    /// Deletes quarantined records on the receiving node.
-    DropQuarantined {
-        /// The records to delete.
-        keys: Vec<(BucketId, Key)>,
-    },
-    /// Starts hinted handoff on the receiving node now. Owners that are down are skipped.
-    SendHints {
-        /// Only hints for this owner.
-        owner: Option<NodeId>,
-    },
-    /// Drops the receiving node's hints for an unavailable owner.
-    DropHints {
-        /// The target of the hints.
-        owner: NodeId,
-        /// If `false`, W other owners must first acknowledge each record. If `true`, hints are deleted
-        /// unconditionally, which loses any acknowledged write that has no other copy.
-        accepts_loss: bool,
-    },
-    /// Drains the receiving node: other nodes take over its work where they can, so that it can stop without
-    /// affecting clients. A restart ends the drain.
-    Drain {
-        /// `false` returns the node to service.
-        drain: bool,
-    },
-    /// Changes the cluster-wide defaults.
-    SetCluster {
-        /// The expected current settings. A mismatch is a conflict.
-        before: ClusterSettings,
-        /// The expected metadata version. A mismatch is a conflict; `None` accepts any version.
-        version: Option<u64>,
-        /// The new settings.
-        after: ClusterSettings,
-    },
-    /// Revokes certificates permanently.
-    Revoke {
-        /// The certificates to revoke.
-        certificates: Vec<RevokedCertificate>,
-    },
-    /// Finishes an upgrade. Every member must then support this protocol, so rolling back is impossible.
-    FinishUpgrade(#[serde(with = "MessageSince::<2>")] Protocol),
-    /// Issues an access token with this secret hash and these permissions.
-    IssueToken(#[serde(with = "MessageSince::<2>")] (SecretHash, Grant)),
-    /// Revokes the access token with this name.
-    RevokeToken(#[serde(with = "MessageSince::<2>")] Name),
-}
 
 /// A certificate to revoke.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,27 +31,6 @@ pub enum BucketExpects {
     Present,
     /// No precondition.
     Either,
-}
-
-/// Changes to a bucket's settings. `None` keeps a setting, and `Some(None)` resets it to the default.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct BucketPatch {
-    /// [`crate::map::Bucket::r`].
-    pub r: Option<Option<u8>>,
-    /// [`crate::map::Bucket::w`].
-    pub w: Option<Option<u8>>,
-    /// [`crate::map::Bucket::strict`].
-    pub strict: Option<Option<bool>>,
-    /// [`crate::map::Bucket::durability`].
-    pub durability: Option<Option<Durability>>,
-    /// [`crate::map::Bucket::conflict_policy`].
-    pub conflict_policy: Option<ConflictPolicy>,
-    /// [`crate::map::Bucket::value_bytes_max`].
-    pub value_bytes_max: Option<Option<u64>>,
-    /// [`crate::map::Bucket::time_to_live_ms`].
-    pub time_to_live_ms: Option<Option<u64>>,
-    /// [`crate::map::Bucket::siblings_max`].
-    pub siblings_max: Option<Option<u32>>,
 }
 
 /// A request to commit a plan.
@@ -192,7 +69,7 @@ pub struct Init {
     pub members: Vec<InitMember>,
 }
 
-/// An initial member, from its [`crate::wire::look::Whoami`] response.
+/// An initial member, from its [`crate::wire::status::Whoami`] response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InitMember {
     /// The node id.
@@ -269,5 +146,5 @@ pub enum Done {
     },
 }
 
-/// The response to an [`Admin`] request.
+/// The response to a [`Command`](super::control::Command) request.
 pub type AdminResult = Result<Done, Failure>;

@@ -16,6 +16,7 @@ use crate::key::Key;
 /// A deletion of many keys that a tool reports. Nodes see only its single deletes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct MassDeletion {
     /// The bucket.
     pub bucket: Name,
@@ -25,6 +26,7 @@ pub struct MassDeletion {
     pub keys: u64,
 }
 
+#[doc(hidden)]
 impl MassDeletion {
     /// Describes a deletion.
     pub fn new(bucket: Name, prefix: Option<Key>, keys: u64) -> Self {

@@ -3,58 +3,16 @@
 //! These types are released and do not change. Nodes and clients wrap them in the envelopes of
 //! [`rpc`](super::rpc).
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::rpc::{Answer, Request, Response, Verb};
 use crate::context::Context;
-use crate::error::Failure;
-use crate::id::{BucketId, NodeId, RequestId};
+use crate::id::{BucketId, NodeId};
 use crate::key::{Key, Value};
 use crate::level::Durability;
-use crate::map::{ClusterMap, ConflictPolicy};
+use crate::map::ConflictPolicy;
 use crate::token::PartitionId;
 use crate::wire::conflict::Circumstances;
-use crate::wire::protocol::{InfoSince, MessageSince};
-use crate::wire::trace::{Trace, Traced};
-
-/// A request of protocols 1 and 2, kept for programs written against them. See [`rpc::Request`](super::rpc::Request).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Request {
-    /// The request id, which retries reuse (rule P3).
-    pub id: RequestId,
-    /// The client's wall clock at the first attempt, in Unix milliseconds. It becomes the write's timestamp,
-    /// clamped to be near the coordinator's clock (rule P5).
-    pub sent_ms: u64,
-    /// The client's remaining timeout, in milliseconds. Nodes abandon the request after it.
-    pub timeout_ms: u32,
-    /// The operation.
-    pub verb: Verb,
-    /// Earlier puts that succeeded on this node at their only attempt
-    /// ([`SentOnce`](crate::sent_once::SentOnce)).
-    #[serde(with = "InfoSince::<2>")]
-    pub sent_once: Vec<RequestId>,
-}
-
-/// The operations of protocols 1 and 2.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verb {
-    /// Reads all concurrent versions of a key (Dynamo §4.5).
-    Get(Get),
-    /// Writes a value or a tombstone.
-    Put(Put),
-    /// Lists a page of one partition's keys, in token order.
-    Keys(Keys),
-    /// Fetches the [`ClusterMap`] if it is newer than the client's.
-    Map {
-        /// The version that the client has; 0 for none.
-        known_version: u64,
-    },
-    /// Traces a get or a put.
-    Trace(Traced),
-    /// Lists a page of the keys of several partitions, skipping those that the receiving node does not own.
-    Listing(#[serde(with = "MessageSince::<2>")] Listing),
-}
 
 /// Reads one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,37 +79,6 @@ pub const LISTING_PARTITIONS_MAX: u32 = 4096;
 
 /// Maximum number of keys in a response to [`Keys`].
 pub const KEYS_PAGE_MAX: u32 = 4096;
-
-/// The response to a [`Request`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Response {
-    /// The node's metadata version, so that a client notices a stale map.
-    pub state_version: u64,
-    /// Whether the node is draining, so that clients should prefer other nodes.
-    pub is_draining: bool,
-    /// The outcome.
-    pub result: Result<Answer, Failure>,
-    /// If the node is overloaded, the delay before a retry, in milliseconds.
-    #[serde(with = "InfoSince::<2>")]
-    pub retry_after_ms: Option<u64>,
-}
-
-/// The result of a successful request.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
-    /// The response to [`Verb::Get`].
-    Got(Got),
-    /// The response to [`Verb::Put`].
-    Written(Written),
-    /// The response to [`Verb::Keys`].
-    Keys(KeysPage),
-    /// The response to [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
-    Map(Option<Arc<ClusterMap>>),
-    /// The response to [`Verb::Trace`].
-    Traced(Box<Trace>),
-    /// The response to [`Verb::Listing`].
-    Listed(#[serde(with = "MessageSince::<2>")] Listed),
-}
 
 /// The result of a get.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

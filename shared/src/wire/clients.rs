@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::telemetry::Histogram;
+pub use crate::compat::error::code;
 use crate::id::Name;
 
 /// The protocol that a client uses.
@@ -171,24 +172,6 @@ impl ClientStats {
         self.latency.absorb(&other.latency);
         self.last_ms = self.last_ms.max(other.last_ms);
     }
-}
-
-/// Error codes that are not those of a [`Failure`](crate::error::Failure).
-pub mod code {
-    /// No valid credential. `not-authorised` is a valid one without the permission.
-    pub const UNAUTHENTICATED: &str = "unauthenticated";
-    /// The token is over its rate limit.
-    pub const RATE_LIMITED: &str = "rate-limited";
-    /// The bucket is over its quota.
-    pub const OVER_QUOTA: &str = "over-quota";
-    /// The port is at its connection limit, or the node is out of file descriptors.
-    pub const CONNECTION_LIMIT: &str = "connection-limit";
-    /// A Redis command or option that is not supported.
-    pub const REFUSED_COMMAND: &str = "refused-command";
-    /// A Redis command that returns one value has found several.
-    pub const SIBLINGS: &str = "siblings";
-    /// Any other error, and the sum of those that are not tracked individually.
-    pub const OTHER: &str = "other";
 }
 
 /// How often a client got one error.

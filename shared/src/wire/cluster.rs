@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use crate::id::{Boot, ClusterId, Name, NodeId, OperationId};
 use crate::quorum::Quorum;
 use crate::token::PartitionId;
-use crate::wire::look::Liveness;
 use crate::wire::operation::Operation;
 use crate::wire::plan::{Change, Staged};
 use crate::wire::protocol::{InfoSince, Protocol};
+use crate::wire::status::Liveness;
 
 /// A node's membership status, which only administrative changes affect (Dynamo §4.8.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

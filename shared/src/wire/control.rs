@@ -1,88 +1,55 @@
-//! The extensible requests of the look and admin planes, from protocol 3 on.
+//! Status and admin requests: a [`Query`] returns a [`Report`], and a [`Command`] changes the cluster or a node.
 //!
-//! [`Look`](super::look::Look) and [`Admin`] are released and cannot grow. A new request is a variant of [`Query`] or [`Command`], sent
-//! as an [`Extension`] on the same connection, with the same authorisation and audit. Its first byte is a variant index that the
-//! released enums never use, so they keep their encoding.
+//! Variants are encoded by position, so new ones go last. The client translates requests for nodes of older releases.
 
 use std::collections::BTreeMap;
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::NotAMessage;
-use super::access::{Grant, SecretHash};
-use super::admin::{Admin, BucketExpects, BucketPatch};
-use super::audit::MassDeletion;
-use super::background::{BackgroundSettings, BackgroundStatus};
+use super::access::{AccessToken, Grant, SecretHash};
+use super::admin::{BucketExpects, Commit, Init, RevokedCertificate};
+use super::audit::{AuditLine, MassDeletion};
+use super::background::BackgroundStatus;
 use super::clients::ClientsReport;
+use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
+use super::conflict::{ConflictsAsked, ConflictsPage};
+use super::hint::HintsView;
 use super::node::{BackupRecord, ConfigurationReport, NodeReport};
-use super::options::{BucketOptions, BucketOptionsPatch, TokenOptions};
-use super::plan::{Change, Plan};
-use super::protocol::{MessageSince, Protocol, decode_from};
+use super::operation::Transfer;
+use super::options::TokenOptions;
+use super::plan::{Change, Objective, Plan, Proposal};
+use super::protocol::{MessageSince, Protocol, UnitSince};
+use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
+use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
 use super::slowlog::{SlowLogPage, SlowLogQuery};
+use super::status::Whoami;
+use super::telemetry::{Page, Since};
 use super::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage, UsageReport};
+pub use crate::compat::envelope::{AdminRequest, Extension, Received};
+pub use crate::compat::settings::Tuning;
+use crate::compat::settings::{BucketOptions, BucketOptionsPatch, BucketPatch, ClusterSettings};
 use crate::error::Failure;
-use crate::id::{BucketId, Name};
-use crate::map::ClusterSettings;
+use crate::id::{BucketId, Name, NodeId, OperationId};
+use crate::key::Key;
+use crate::map::ClusterMap;
 use crate::token::PartitionId;
 
-/// The first byte of an [`Extension`].
-const MARKER: u8 = 0x7f;
-
-/// A [`Query`] or [`Command`] as it is sent.
-#[derive(Debug, Serialize)]
-pub struct Extension<T: Serialize>(u8, #[serde(with = "MessageSince::<3>")] T);
-
-impl<T: Serialize> Extension<T> {
-    /// Wraps a request.
-    pub fn new(request: T) -> Self {
-        Self(MARKER, request)
-    }
-}
-
-/// A request as it is received.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Received<B, E> {
-    /// A variant of the released enum.
-    Base(B),
-    /// An [`Extension`].
-    Extension(E),
-}
-
-impl<B: DeserializeOwned, E: DeserializeOwned> Received<B, E> {
-    /// Decodes either form.
-    pub fn decode(protocol: Protocol, what: &'static str, bytes: &[u8]) -> Result<Self, NotAMessage> {
-        match bytes {
-            [MARKER, rest @ ..] if protocol.number() >= 3 => {
-                decode_from(protocol, what, rest).map(Self::Extension)
-            }
-            _ => decode_from(protocol, what, bytes).map(Self::Base),
-        }
-    }
-}
-
-/// Any request of the admin plane.
-pub type AdminRequest = Received<Admin, Command>;
-
-impl From<Admin> for AdminRequest {
-    fn from(admin: Admin) -> Self {
-        Self::Base(admin)
-    }
-}
-
-/// A read-only request. The response is a [`QueryResult`].
+/// A status request. The response is a [`QueryResult`].
+///
+/// No query changes data or settings. Two record an event, because they come from clients, which may not send a
+/// [`Command`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
-    /// The cluster-wide settings that [`ClusterSettings`] lacks.
+    /// Superseded by [`Query::Settings`].
     Tuning,
     /// The node's background work.
     Background,
-    /// The options of the buckets that have any.
+    /// Superseded by [`Query::Buckets`].
     BucketOptions,
-    /// The options of the tokens that have any.
+    /// Superseded by [`Query::Tokens`].
     TokenOptions,
     /// Keys and bytes per bucket, for the whole cluster.
     BucketUsage,
@@ -92,7 +59,7 @@ pub enum Query {
     LargestKeys(LargestKeysQuery),
     /// Statistics of the conditional operations that the node coordinates.
     Conditional,
-    /// The node's resources and its links to peers.
+    /// Only the measurements in a [`NodeReport`]. A node responds even if it is not a member.
     Node,
     /// The node's effective configuration.
     Configuration,
@@ -104,10 +71,73 @@ pub enum Query {
     SlowLog(SlowLogQuery),
     /// The replication factor and its changes.
     Replication,
-    /// [`Look::Plan`](super::look::Look::Plan) with a replication factor that is not staged.
+    /// Previews the plan of the staged changes and these.
     Plan(PlanQuery),
     /// Adds a deletion that is about to start to the audit log. Client certificates may send it.
+    #[doc(hidden)]
     DeletionStarting(#[serde(with = "MessageSince::<4>")] MassDeletion),
+    /// The node's identity. Available before the node has joined a cluster.
+    #[serde(with = "UnitSince::<4>")]
+    Whoami,
+    /// The cluster map.
+    #[serde(with = "UnitSince::<4>")]
+    Map,
+    /// The complete [`NodeReport`] of a member.
+    #[serde(with = "UnitSince::<4>")]
+    Status,
+    /// Members, waiting nodes, staged changes, operations and limits, as this node knows them.
+    #[serde(with = "UnitSince::<4>")]
+    Cluster,
+    /// Which nodes hold each partition, and in which phase it is.
+    #[serde(with = "UnitSince::<4>")]
+    Ring,
+    /// Alternative plans for rebalancing the ring.
+    Propose {
+        /// The goal to optimise for.
+        #[serde(with = "MessageSince::<4>")]
+        objective: Objective,
+        /// Maximum number of replicas to move. `None` is unlimited.
+        moves_max: Option<u32>,
+    },
+    /// The node's current incoming and outgoing partition transfers.
+    #[serde(with = "UnitSince::<4>")]
+    Transfers,
+    /// The node's per-second metrics. Available before the node has joined a cluster.
+    Telemetry(#[serde(with = "MessageSince::<4>")] Since),
+    /// The node's audit log of administrative changes and rejections. Available before the node has joined a
+    /// cluster.
+    Audit {
+        /// Only lines after this sequence number. Zero starts at the oldest retained line.
+        #[serde(with = "MessageSince::<4>")]
+        after: u64,
+        /// Maximum number of lines. Fewer are returned if they are long.
+        limit: u32,
+    },
+    /// The keys with siblings that this node holds.
+    Conflicts(#[serde(with = "MessageSince::<4>")] ConflictsAsked),
+    /// The status of the node's repairs and tombstone collection.
+    #[serde(with = "UnitSince::<4>")]
+    Repair,
+    /// The node's quarantined records.
+    Quarantine {
+        /// Only keys after this one in token order.
+        #[serde(with = "MessageSince::<4>")]
+        after: Option<(BucketId, Key)>,
+        /// The page size.
+        limit: u32,
+    },
+    /// The hints that the node holds for unavailable owners.
+    #[serde(with = "UnitSince::<4>")]
+    Hints,
+    /// The valid access tokens.
+    #[serde(with = "UnitSince::<4>")]
+    Tokens,
+    /// The cluster-wide settings.
+    #[serde(with = "UnitSince::<4>")]
+    Settings,
+    /// The settings of all buckets.
+    #[serde(with = "UnitSince::<4>")]
+    Buckets,
 }
 
 /// The result of a [`Query`].
@@ -134,7 +164,7 @@ pub enum Report {
     Node(Box<NodeReport>),
     /// The response to [`Query::Configuration`].
     Configuration(ConfigurationReport),
-    /// The response to [`Query::BackupCompleted`] and [`Query::DeletionStarting`].
+    /// The response to a query that records an event.
     Recorded,
     /// The response to [`Query::Clients`].
     Clients(ClientsReport),
@@ -144,16 +174,85 @@ pub enum Report {
     Replication(ReplicationReport),
     /// The response to [`Query::Plan`].
     Plan(Box<Plan>),
+    /// The response to [`Query::Whoami`].
+    Whoami(#[serde(with = "MessageSince::<4>")] Whoami),
+    /// The response to [`Query::Map`].
+    Map(#[serde(with = "MessageSince::<4>")] Box<ClusterMap>),
+    /// The response to [`Query::Status`].
+    Status(#[serde(with = "MessageSince::<4>")] Box<NodeReport>),
+    /// The response to [`Query::Cluster`].
+    Cluster(#[serde(with = "MessageSince::<4>")] Box<ClusterView>),
+    /// The response to [`Query::Ring`].
+    Ring(#[serde(with = "MessageSince::<4>")] Box<RingView>),
+    /// The response to [`Query::Propose`]: at least two proposals.
+    Proposals(#[serde(with = "MessageSince::<4>")] Vec<Proposal>),
+    /// The response to [`Query::Transfers`], by partition.
+    Transfers(#[serde(with = "MessageSince::<4>")] Vec<Transfer>),
+    /// The response to [`Query::Telemetry`].
+    Telemetry(#[serde(with = "MessageSince::<4>")] Box<Page>),
+    /// The response to [`Query::Audit`], in order. Empty at the end of the log.
+    Audit(#[serde(with = "MessageSince::<4>")] Vec<AuditLine>),
+    /// The response to [`Query::Conflicts`].
+    Conflicts(#[serde(with = "MessageSince::<4>")] Box<ConflictsPage>),
+    /// The response to [`Query::Repair`].
+    Repair(#[serde(with = "MessageSince::<4>")] Box<RepairStatus>),
+    /// The response to [`Query::Quarantine`].
+    Quarantine(#[serde(with = "MessageSince::<4>")] Box<QuarantinePage>),
+    /// The response to [`Query::Hints`].
+    Hints(#[serde(with = "MessageSince::<4>")] Box<HintsView>),
+    /// The response to [`Query::Tokens`].
+    Tokens(#[serde(with = "MessageSince::<4>")] Vec<(AccessToken, TokenOptions)>),
+    /// The response to [`Query::Settings`].
+    Settings(#[serde(with = "MessageSince::<4>")] ClusterConfig),
+    /// The response to [`Query::Buckets`].
+    Buckets(#[serde(with = "MessageSince::<4>")] BTreeMap<BucketId, BucketConfig>),
 }
 
 /// The response to a [`Query`].
 pub type QueryResult = Result<Report, Failure>;
 
+/// The contents of one kind of [`Report`].
+#[doc(hidden)]
+pub trait FromReport: Sized + Send + 'static {
+    /// `None` if the report is of another kind.
+    fn from_report(report: Report) -> Option<Self>;
+}
+
+macro_rules! from_report {
+    (|$contents:ident| $value:expr; $($($variant:ident)|+: $type:ty),* $(,)?) => {
+        $(impl FromReport for $type {
+            fn from_report(report: Report) -> Option<Self> {
+                if let $(Report::$variant($contents))|+ = report { Some($value) } else { None }
+            }
+        })*
+    };
+}
+
+from_report! { |contents| contents;
+    Background: BackgroundStatus, BucketUsage: UsageReport, PartitionUsage: PartitionUsage, Whoami: Whoami,
+    LargestKeys: LargestKeysPage, Conditional: ConditionalReport, Configuration: ConfigurationReport,
+    Clients: ClientsReport, SlowLog: SlowLogPage, Replication: ReplicationReport, Proposals: Vec<Proposal>,
+    Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
+    Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>,
+}
+
+from_report! { |boxed| *boxed;
+    Node | Status: NodeReport, Plan: Plan, Map: ClusterMap, Cluster: ClusterView, Ring: RingView,
+    Telemetry: Page, Conflicts: ConflictsPage, Repair: RepairStatus, Quarantine: QuarantinePage,
+    Hints: HintsView,
+}
+
+impl FromReport for Report {
+    fn from_report(report: Report) -> Option<Self> {
+        Some(report)
+    }
+}
+
 /// A change. The response is an [`AdminResult`](super::admin::AdminResult).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Command {
-    /// Changes cluster-wide settings, all or none.
+    /// Superseded by [`Command::SetCluster`].
     Configure {
         /// A conflict unless the cluster metadata has this version. `None`: any.
         version: Option<u64>,
@@ -162,7 +261,7 @@ pub enum Command {
         /// The new settings.
         after: (ClusterSettings, Tuning),
     },
-    /// [`Admin::SetBucket`] and a change of the bucket's options, atomically.
+    /// Superseded by [`Command::ConfigureBucket`].
     SetBucket {
         /// The bucket.
         name: Name,
@@ -182,8 +281,7 @@ pub enum Command {
     },
     /// Makes the node reload its configuration file.
     Reload,
-    /// [`Admin::Stage`] and a new replication factor, atomically. It takes the place of a staged one, and has
-    /// the last of the returned numbers.
+    /// Superseded by [`Command::Stage`].
     StageReplicas {
         /// Changes of members; may be empty.
         changes: Vec<Change>,
@@ -191,37 +289,115 @@ pub enum Command {
         replicas: u8,
     },
     /// Makes the node stop reporting its [`UnrecoveredLoss`](super::node::UnrecoveredLoss).
-    AcknowledgeLoss(#[serde(with = "MessageSince::<4>")] ()),
-    /// [`Admin::IssueToken`] and the token's options, atomically.
+    #[serde(with = "UnitSince::<4>")]
+    AcknowledgeLoss,
+    /// Issues an access token whose secret has this hash.
     IssueToken(#[serde(with = "MessageSince::<4>")] (SecretHash, Grant, TokenOptions)),
-}
-
-/// The cluster-wide settings added since [`ClusterSettings`] was released. Part of the cluster metadata.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Tuning {
-    /// The pacing of background work.
-    pub background: BackgroundSettings,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::look::Look;
-    use super::super::protocol::encode_for;
-    use super::*;
-
-    #[test]
-    fn extensions_share_a_plane_with_released_requests_from_protocol_3_on() {
-        let decode = |protocol, bytes: &[u8]| Received::<Look, Query>::decode(protocol, "look", bytes);
-        for protocol in Protocol::all() {
-            let status = encode_for(protocol, &Look::Status).unwrap();
-            assert_eq!(decode(protocol, &status), Ok(Received::Base(Look::Status)));
-        }
-        let (query, old) = (Extension::new(Query::Background), Protocol::numbered(2));
-        let bytes = encode_for(Protocol::NEWEST, &query).unwrap();
-        assert_eq!(decode(Protocol::NEWEST, &bytes), Ok(Received::Extension(Query::Background)));
-        assert!(encode_for(old, &query).is_err());
-        assert!(decode(old, &bytes).is_err());
-        assert!(decode(Protocol::NEWEST, &[MARKER]).is_err());
-    }
+    /// Bootstraps a cluster from uninitialised nodes with empty stores.
+    Init(#[serde(with = "MessageSince::<4>")] Init),
+    /// Stages ring changes, all or none.
+    Stage {
+        /// The changes, in order.
+        #[serde(with = "MessageSince::<4>")]
+        changes: Vec<Change>,
+        /// A new replication factor. It replaces a staged one, and gets the last of the returned numbers.
+        replicas: Option<u8>,
+    },
+    /// Discards the staged changes with these numbers, or all of them if the list is empty.
+    Clear {
+        /// [`crate::wire::plan::Staged::number`].
+        #[serde(with = "MessageSince::<4>")]
+        numbers: Vec<u64>,
+    },
+    /// Commits the plan of the staged changes, and starts moving partitions.
+    Commit(#[serde(with = "MessageSince::<4>")] Commit),
+    /// Cancels a running operation. Partitions that were not handed over stay with their old owners.
+    Cancel {
+        /// The operation to cancel.
+        #[serde(with = "MessageSince::<4>")]
+        operation: OperationId,
+    },
+    /// Changes the transfer limits with immediate effect. `None` keeps a limit unchanged.
+    Limit {
+        /// The maximum rate at which each node receives data. Zero is unlimited.
+        #[serde(with = "MessageSince::<4>")]
+        bytes_per_second: Option<u64>,
+        /// Maximum number of partitions that move concurrently in the cluster. At least 1.
+        partitions_at_once: Option<u32>,
+    },
+    /// Pauses or resumes transfers.
+    Pause {
+        /// `false` resumes them.
+        #[serde(with = "MessageSince::<4>")]
+        pause: bool,
+    },
+    /// Creates a bucket, or changes its settings.
+    ConfigureBucket {
+        /// The bucket name.
+        #[serde(with = "MessageSince::<4>")]
+        name: Name,
+        /// Whether the bucket must be new (or else a conflict), must exist (or else not found), or may be
+        /// either.
+        expects: BucketExpects,
+        /// The settings to change.
+        patch: Box<BucketConfigPatch>,
+    },
+    /// Deletes a bucket and its data. Its id is never reused, even by a new bucket of the same name.
+    DeleteBucket {
+        /// An id rather than a name, so that a concurrently recreated bucket is not deleted.
+        #[serde(with = "MessageSince::<4>")]
+        bucket: BucketId,
+    },
+    /// Starts an anti-entropy repair between the receiving node and the other owners of its partitions.
+    Repair(#[serde(with = "MessageSince::<4>")] Scope),
+    /// Makes the receiving node read and verify its stored records.
+    Verify(#[serde(with = "MessageSince::<4>")] Scope),
+    /// Deletes quarantined records on the receiving node.
+    DropQuarantined {
+        /// The records to delete.
+        #[serde(with = "MessageSince::<4>")]
+        keys: Vec<(BucketId, Key)>,
+    },
+    /// Starts hinted handoff on the receiving node now. Owners that are down are skipped.
+    SendHints {
+        /// Only hints for this owner.
+        #[serde(with = "MessageSince::<4>")]
+        owner: Option<NodeId>,
+    },
+    /// Drops the receiving node's hints for an unavailable owner.
+    DropHints {
+        /// The target of the hints.
+        #[serde(with = "MessageSince::<4>")]
+        owner: NodeId,
+        /// If `false`, W other owners must first acknowledge each record. If `true`, hints are deleted
+        /// unconditionally, which loses any acknowledged write that has no other copy.
+        accepts_loss: bool,
+    },
+    /// Drains the receiving node: other nodes take over its work where they can, so that it can stop without
+    /// affecting clients. A restart ends the drain.
+    Drain {
+        /// `false` returns the node to service.
+        #[serde(with = "MessageSince::<4>")]
+        drain: bool,
+    },
+    /// Changes the cluster-wide defaults.
+    SetCluster {
+        /// The expected current settings. A mismatch is a conflict.
+        #[serde(with = "MessageSince::<4>")]
+        before: ClusterConfig,
+        /// The expected metadata version. A mismatch is a conflict; `None` accepts any version.
+        version: Option<u64>,
+        /// The new settings.
+        after: ClusterConfig,
+    },
+    /// Revokes certificates permanently.
+    Revoke {
+        /// The certificates to revoke.
+        #[serde(with = "MessageSince::<4>")]
+        certificates: Vec<RevokedCertificate>,
+    },
+    /// Finishes an upgrade. Every member must then support this protocol, so rolling back is impossible.
+    FinishUpgrade(#[serde(with = "MessageSince::<4>")] Protocol),
+    /// Revokes the access token with this name.
+    RevokeToken(#[serde(with = "MessageSince::<4>")] Name),
 }

@@ -13,10 +13,11 @@ pub mod cluster;
 pub mod conditional;
 pub mod conflict;
 pub mod control;
+#[doc(hidden)]
+mod feature;
 pub mod frame;
 pub mod hint;
 pub mod inspect;
-pub mod look;
 pub mod node;
 pub mod operation;
 pub mod options;
@@ -26,7 +27,9 @@ pub mod repair;
 pub mod replication;
 pub mod rpc;
 pub mod scan;
+pub mod settings;
 pub mod slowlog;
+pub mod status;
 pub mod telemetry;
 pub mod trace;
 pub mod types;
@@ -40,7 +43,16 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+#[doc(hidden)]
+pub use feature::Feature;
 pub use protocol::Protocol;
+
+/// The released path of [`status`], and of the requests that [`control`] supersedes.
+pub mod look {
+    pub use super::status::*;
+    pub use crate::compat::look::{Look, LookResult, Seen};
+    pub use crate::compat::status::{NodeStatus, PeerStatus};
+}
 
 /// A class of traffic with its own connections. A certificate's role determines which planes it may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,15 +1,22 @@
-//! A node's resources, links, backups and configuration.
+//! A node's status, resources, links, backups and configuration.
 //!
 //! Times are milliseconds since 1970, by the clock of the node that reports them.
 
+use std::net::SocketAddr;
+
 use serde::{Deserialize, Serialize};
 
-use super::look::CompactionStatus;
 use super::protocol::InfoSince;
+use super::repair::{Comparison, Reaping};
+use super::status::{CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami};
+use super::vitals::Vitals;
 use crate::id::NodeId;
 use crate::token::PartitionId;
 
-/// A node's resources and links. It is at most a second old.
+/// A node's status.
+///
+/// The fields up to `integrity`, and the traffic of each link, are *measurements*. They are at most a second old.
+/// [`Query::Node`](super::control::Query::Node) returns only these, and leaves the others at their defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NodeReport {
@@ -44,6 +51,48 @@ pub struct NodeReport {
     /// Missing files, corruption and data loss.
     #[serde(with = "InfoSince::<4>")]
     pub integrity: StoreIntegrity,
+    /// The node's identity.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub whoami: Whoami,
+    /// The number of partitions that the node replicates.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub partitions_owned: u32,
+    /// The number of those that have caught up, so that a "not found" counts towards R (rule P7).
+    #[serde(default, with = "InfoSince::<4>")]
+    pub partitions_compared: u32,
+    /// The backlog and blockers of tombstone collection.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub reaping: Reaping,
+    /// Storage usage and capacity.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub store: StoreStatus,
+    /// Event counts since the node started.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub counters: Counters,
+    /// Drain progress, if the node is draining.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub drain: Option<DrainStatus>,
+    /// Running anti-entropy exchanges, oldest first.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub comparisons: Vec<Comparison>,
+    /// Partitions that lost data and have not been rebuilt yet. The node's responses for them do not count
+    /// (rule P7).
+    #[serde(default, with = "InfoSince::<4>")]
+    pub lacking: Vec<PartitionId>,
+    /// The percentage of the store's time available to background work, which adapts to the request load.
+    /// `None` for older releases.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub background_percent: Option<u8>,
+    /// Host details and recent events. `None` for older releases.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub vitals: Option<Box<Vitals>>,
+}
+
+impl NodeReport {
+    /// Whether the report has measurements. Nodes before release 0.3 take none.
+    pub fn is_measured(&self) -> bool {
+        self.wall_ms != 0
+    }
 }
 
 /// Problems with a node's stored data. The default value has none.
@@ -101,6 +150,35 @@ pub struct PeerLink {
     pub sent_bytes: u64,
     /// The send rate over the last few seconds.
     pub sent_bytes_per_second: u64,
+    /// The peer's liveness.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub liveness: Liveness,
+    /// The time since `liveness` last changed, in milliseconds.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub since_ms: u64,
+    /// The number of hints held for the peer.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub hints: u64,
+    /// The peer's last known metadata version.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub state_version: Option<u64>,
+    /// The advertised addresses of two hosts that alternately use this identity, which indicates a cloned
+    /// node.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub machines: Option<[SocketAddr; 2]>,
+    /// Set if the peer's absence held up the last round of tombstone collection.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub purge_blocker: Option<PurgeBlocker>,
+}
+
+/// How a peer's absence held up tombstone collection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum PurgeBlocker {
+    /// It was not up when the round began.
+    Unreachable,
+    /// It did not respond during the round.
+    NoResponse,
 }
 
 impl PeerLink {
@@ -120,6 +198,12 @@ impl PeerLink {
             base_rtt_us: None,
             sent_bytes: 0,
             sent_bytes_per_second: 0,
+            liveness: Liveness::Up,
+            since_ms: 0,
+            hints: 0,
+            state_version: None,
+            machines: None,
+            purge_blocker: None,
         }
     }
 

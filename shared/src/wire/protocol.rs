@@ -19,9 +19,9 @@
 //!   cluster's protocol allows it.
 //!
 //! # Changing a message
-//! Never remove, reorder or retype a released field. Append new fields and variants, and annotate them with
-//! the protocol that introduced them. There are three annotations, depending on how an older reader is
-//! affected:
+//! Never remove, reorder or retype a released field. A public type of this crate may grow only if it is
+//! `#[non_exhaustive]`; the core's types always may. Append new fields and variants, and annotate them with the
+//! protocol that introduced them. There are three annotations, depending on how an older reader is affected:
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
@@ -56,10 +56,11 @@
 //! ```
 //!
 //! A newer protocol may also encode a field more compactly. Such a field selects its format with
-//! [`Protocol::spoken`].
+//! [`Protocol::spoken`]. Code never compares version numbers: it names a `Feature` and calls
+//! `Protocol::supports`.
 //!
 //! Annotate with the number of [`Protocol::NEWEST`], after incrementing it if that version has been released.
-//! `dynamo-core/tests/formats` records every released format, and explains what to do when it fails.
+//! `dynamo-node/core/tests/formats` records every released format, and explains what to do when it fails.
 
 use std::cell::Cell;
 
@@ -352,6 +353,20 @@ impl<const SINCE: u16> MessageSince<SINCE> {
             return T::deserialize(from);
         }
         Err(D::Error::custom(format_args!("a message of protocol {SINCE}")))
+    }
+}
+
+/// [`MessageSince`] for a variant without fields.
+#[derive(Debug)]
+pub(crate) struct UnitSince<const SINCE: u16>;
+
+impl<const SINCE: u16> UnitSince<SINCE> {
+    pub(crate) fn serialize<S: Serializer>(to: S) -> Result<S::Ok, S::Error> {
+        MessageSince::<SINCE>::serialize(&(), to)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<(), D::Error> {
+        MessageSince::<SINCE>::deserialize(from)
     }
 }
 

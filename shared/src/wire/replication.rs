@@ -35,7 +35,8 @@ impl ReplicationReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StagedReplicas {
-    /// Its number among all staged changes, by which [`Admin::Clear`](super::admin::Admin::Clear) removes it.
+    /// Its number among all staged changes, by which
+    /// [`Command::Clear`](super::control::Command::Clear) removes it.
     pub number: u64,
     /// The new N.
     pub replicas: u8,

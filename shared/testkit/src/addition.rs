@@ -18,10 +18,10 @@ const FREE_PORTS: std::ops::Range<u16> = 10_240..32_000;
 static SEARCHES: AtomicUsize = AtomicUsize::new(0);
 
 /// The distance between the starting ports of consecutive searches.
-const BETWEEN_SEARCHES: usize = 32;
+const SEARCH_STRIDE: usize = 32;
 
 /// The settings of an extra node.
-pub(crate) struct Addition<'a> {
+pub(crate) struct ExtraNode<'a> {
     /// The name in its certificate.
     pub(crate) name: &'a str,
     pub(crate) seeds: &'a [SocketAddr],
@@ -29,17 +29,17 @@ pub(crate) struct Addition<'a> {
     pub(crate) zone: Option<&'a str>,
 }
 
-impl Addition<'_> {
+impl ExtraNode<'_> {
     /// Issues a certificate from the cluster's CA and writes the configuration. Returns the listen address.
-    pub(crate) fn prepare(&self, home: &Home, directory: &Path, folder: &Path) -> SocketAddr {
+    pub(crate) fn prepare(&self, home: &Home, directory: &Path, dir: &Path) -> SocketAddr {
         let mut ctl = home.command("dynamo-ctl");
         ctl.args(["cert", "issue", "--role", "node", "--name", self.name, "--dir"])
             .arg(directory.join("certificates"))
             .arg("--out")
-            .arg(folder);
+            .arg(dir);
         run(ctl, b"").expect_code(0);
         let listen = free_address(self.seeds);
-        fs::write(folder.join("node.toml"), self.file(listen)).expect("the folder was just made");
+        fs::write(dir.join("node.toml"), self.file(listen)).expect("the folder was just made");
         listen
     }
 
@@ -63,7 +63,7 @@ pub(crate) fn free_address(taken: &[SocketAddr]) -> SocketAddr {
 /// by call, so that concurrent tests do not pick the same port.
 fn free_port(taken: &[SocketAddr]) -> u16 {
     let begin = usize::try_from(std::process::id()).unwrap_or(0).wrapping_mul(97);
-    let begin = begin.wrapping_add(SEARCHES.fetch_add(1, Relaxed).wrapping_mul(BETWEEN_SEARCHES));
+    let begin = begin.wrapping_add(SEARCHES.fetch_add(1, Relaxed).wrapping_mul(SEARCH_STRIDE));
     let is_free = |port: &u16| {
         taken.iter().all(|address| address.port() != *port)
             && UdpSocket::bind(("127.0.0.1", *port)).is_ok()
@@ -91,9 +91,9 @@ mod tests {
     }
 
     #[test]
-    fn the_file_names_what_lies_beside_it() {
+    fn config_has_zone_seeds_and_relative_paths() {
         let seeds = [SocketAddr::from(([127, 0, 0, 1], 7700)), SocketAddr::from(([127, 0, 0, 1], 7701))];
-        let file = Addition { name: "node-4", seeds: &seeds, zone: Some("b") }.file(seeds[0]);
+        let file = ExtraNode { name: "node-4", seeds: &seeds, zone: Some("b") }.file(seeds[0]);
         for line in
             ["zone = \"b\"", "seeds = [\"127.0.0.1:7700\", \"127.0.0.1:7701\"]", "key = \"node-4.key\""]
         {

@@ -24,12 +24,12 @@ static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// The path of an up-to-date workspace binary, which is named after its package.
 pub(crate) fn path(name: &str) -> PathBuf {
-    let folder = folder();
-    let program = folder.join(name);
+    let dir = folder();
+    let program = dir.join(name);
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if !known.contains(name) {
         if env::var_os("DYNAMO_PROGRAMS_ARE_BUILT").is_none() && !is_fresh(&program) {
-            build(name, &folder);
+            build(name, &dir);
         }
         assert!(program.is_file(), "cargo built {name}, but {} is not there", program.display());
         known.insert(name.to_owned());
@@ -61,12 +61,12 @@ fn workspace_sources() -> Vec<PathBuf> {
     let testkit = Path::new(env!("CARGO_MANIFEST_DIR"));
     let root = testkit.ancestors().nth(2).expect("the testkit lies two folders deep");
     let mut sources = Vec::new();
-    let mut folders = vec![(root.to_owned(), false)];
-    while let Some((folder, is_source)) = folders.pop() {
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+    let mut dirs = vec![(root.to_owned(), false)];
+    while let Some((dir, is_source)) = dirs.pop() {
+        for entry in fs::read_dir(&dir).into_iter().flatten().flatten() {
             let (path, name) = (entry.path(), entry.file_name());
             if path.is_dir() && name != "target" && !name.to_string_lossy().starts_with('.') {
-                folders.push((path, is_source || name == "src"));
+                dirs.push((path, is_source || name == "src"));
             } else if is_source && path.extension().is_some_and(|extension| extension == "rs") {
                 sources.push(path);
             }
@@ -88,8 +88,8 @@ fn sources(list: &str) -> Vec<PathBuf> {
         .collect()
 }
 
-fn build(name: &str, folder: &Path) {
-    let profile = match folder.file_name().and_then(|profile| profile.to_str()) {
+fn build(name: &str, dir: &Path) {
+    let profile = match dir.file_name().and_then(|profile| profile.to_str()) {
         None | Some("debug") => "dev",
         Some(other) => other,
     };
@@ -115,22 +115,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sources_are_read_with_their_blanks() {
+    fn parses_dep_info_with_escaped_spaces() {
         let list = "/t/debug/dynamo-node: /s/a.rs /s/with\\ blank/b.rs\n\n/s/a.rs:\n";
         assert_eq!(sources(list), [Path::new("/s/a.rs"), Path::new("/s/with blank/b.rs")]);
         assert_eq!(sources(""), Vec::<PathBuf>::new());
     }
 
     #[test]
-    fn a_program_is_old_when_a_source_is_newer_or_gone() {
-        let folder = tempfile::tempdir().unwrap();
-        let [source, program] = ["a.rs", "program"].map(|name| folder.path().join(name));
+    fn binary_is_stale_if_a_source_is_newer_or_missing() {
+        let dir = tempfile::tempdir().unwrap();
+        let [source, program] = ["a.rs", "program"].map(|name| dir.path().join(name));
         fs::write(&source, "").unwrap();
         fs::write(&program, "").unwrap();
         assert!(is_fresh(&program), "without a list it is as new as the whole workspace");
         fs::File::open(&program).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
         assert!(!is_fresh(&program), "and here it is older");
-        fs::write(folder.path().join("program.d"), format!("{}: {}\n", program.display(), source.display()))
+        fs::write(dir.path().join("program.d"), format!("{}: {}\n", program.display(), source.display()))
             .unwrap();
         let built = modified(&program).unwrap();
         let set = |at: SystemTime| fs::File::open(&source).unwrap().set_modified(at).unwrap();

@@ -10,14 +10,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::addition::{Addition, free_address};
+use crate::addition::{ExtraNode, free_address};
 use crate::lab::Home;
-use crate::output::{Output, code, end_of, run};
-use crate::patience::{PATIENCE, await_until};
+use crate::output::{Output, await_exit, code, run};
 use crate::process::{self, Signal};
+use crate::wait::{TIMEOUT, await_until};
 
 /// The time allowed for startup: generating keys, opening stores, bootstrap and the first anti-entropy round.
-const UNTIL_READY: Duration = Duration::from_mins(2);
+const READY_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// A cluster of `dynamo-node dev`. Its nodes are numbered from 1.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub struct Cluster {
     dev: Child,
     directory: PathBuf,
     ready: Ready,
-    said: Arc<Mutex<Vec<String>>>,
+    stdout_lines: Arc<Mutex<Vec<String>>>,
     errors: PathBuf,
     /// Restarted nodes. They are direct children, which must be waited for.
     restarted: Vec<Child>,
@@ -56,10 +56,18 @@ impl Cluster {
             .stderr(errors.0)
             .spawn()
             .expect("dynamo-node can be started");
-        let said = Arc::new(Mutex::new(Vec::new()));
-        let lines = listen(dev.stdout.take().expect("it was asked for"), Arc::clone(&said));
+        let stdout_lines = Arc::new(Mutex::new(Vec::new()));
+        let lines = listen(dev.stdout.take().expect("it was asked for"), Arc::clone(&stdout_lines));
         let ready = await_ready(&mut dev, &lines, &errors.1);
-        Self { home: Arc::clone(home), dev, directory, ready, said, errors: errors.1, restarted: Vec::new() }
+        Self {
+            home: Arc::clone(home),
+            dev,
+            directory,
+            ready,
+            stdout_lines,
+            errors: errors.1,
+            restarted: Vec::new(),
+        }
     }
 
     /// The name of the cluster's profile.
@@ -100,12 +108,12 @@ impl Cluster {
     }
 
     /// The lines that `dev` has written to standard output so far.
-    pub fn said(&self) -> Vec<String> {
-        self.said.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub fn stdout_lines(&self) -> Vec<String> {
+        self.stdout_lines.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// The text that `dev` has written to standard error so far.
-    pub fn complaints(&self) -> String {
+    pub fn stderr_text(&self) -> String {
         fs::read_to_string(&self.errors).unwrap_or_default()
     }
 
@@ -118,14 +126,14 @@ impl Cluster {
     pub fn kill9(&mut self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::KILL), "node-{n} has no process {pid}");
-        assert!(await_until(PATIENCE, || self.is_gone(pid)), "node-{n} (process {pid}) survived its kill");
+        assert!(await_until(TIMEOUT, || self.is_gone(pid)), "node-{n} (process {pid}) survived its kill");
     }
 
     /// Sends SIGTERM to a node and waits for it to exit.
     pub fn terminate(&mut self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::TERM), "node-{n} has no process {pid}");
-        assert!(await_until(PATIENCE, || self.is_gone(pid)), "node-{n} (process {pid}) did not end");
+        assert!(await_until(TIMEOUT, || self.is_gone(pid)), "node-{n} (process {pid}) did not end");
     }
 
     /// Sends SIGHUP, which reloads a node's configuration, certificate, key and CA.
@@ -138,14 +146,14 @@ impl Cluster {
     pub fn freeze(&self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::STOP), "node-{n} has no process {pid}");
-        assert!(await_until(PATIENCE, || process::state(pid) == Some('T')), "node-{n} did not freeze");
+        assert!(await_until(TIMEOUT, || process::state(pid) == Some('T')), "node-{n} did not freeze");
     }
 
     /// Resumes a frozen node.
     pub fn thaw(&self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::CONT), "node-{n} has no process {pid}");
-        assert!(await_until(PATIENCE, || process::state(pid) != Some('T')), "node-{n} stayed frozen");
+        assert!(await_until(TIMEOUT, || process::state(pid) != Some('T')), "node-{n} stayed frozen");
     }
 
     /// Starts a stopped node with its existing configuration and data, as `dev` instructs users to. Waits for
@@ -156,16 +164,16 @@ impl Cluster {
 
     /// Like [`Self::restart`], with extra environment variables.
     pub fn restart_with(&mut self, n: usize, environment: &[(&str, &str)]) {
-        let folder = self.node(n);
+        let dir = self.node(n);
         let log = || -> File {
-            let log = OpenOptions::new().append(true).create(true).open(folder.join("log"));
+            let log = OpenOptions::new().append(true).create(true).open(dir.join("log"));
             log.expect("the log can be written to")
         };
         let mut node = self
             .home
             .command("dynamo-node")
             .args(["run", "--config"])
-            .arg(folder.join("node.toml"))
+            .arg(dir.join("node.toml"))
             .envs(environment.iter().copied())
             .stdin(Stdio::null())
             .stdout(log())
@@ -174,7 +182,7 @@ impl Cluster {
             .expect("dynamo-node can be started");
         let pid = i32::try_from(node.id()).expect("process ids are small");
         let mut ended = None;
-        await_until(PATIENCE, || {
+        await_until(TIMEOUT, || {
             ended = node.try_wait().ok().flatten();
             ended.is_some() || self.pid_by_file(n) == Some(pid)
         });
@@ -184,6 +192,16 @@ impl Cluster {
             self.log(n)
         );
         self.restarted.push(node);
+    }
+
+    /// Replaces text in a running node's `node.toml`, and restarts it.
+    pub fn reconfigure(&mut self, n: usize, old: &str, new: &str) {
+        let file = self.node(n).join("node.toml");
+        let config = fs::read_to_string(&file).expect("every node has a configuration file");
+        assert!(config.contains(old), "{old:?} is not in {config}");
+        fs::write(file, config.replace(old, new)).expect("the file is writable");
+        self.terminate(n);
+        self.restart(n);
     }
 
     /// Gives a stopped node a new port and these seeds. Returns its new address.
@@ -214,7 +232,7 @@ impl Cluster {
     pub fn add_as(&mut self, name: &str, zone: Option<&str>) -> usize {
         self.assert_no_zones();
         let n = self.ready.addresses.len() + 1;
-        let addition = Addition { name, seeds: &self.ready.addresses, zone };
+        let addition = ExtraNode { name, seeds: &self.ready.addresses, zone };
         let address = addition.prepare(&self.home, &self.directory, &self.node(n));
         self.ready.addresses.push(address);
         self.restart(n);
@@ -260,18 +278,22 @@ impl Cluster {
     /// Stops `dev` gracefully, and returns its output and exit status.
     pub fn stop(mut self) -> Output {
         assert!(process::signal(self.dev_pid(), Signal::TERM), "dev ended before it was asked to");
-        let status = end_of(&mut self.dev);
+        let status = await_exit(&mut self.dev);
         for node in &mut self.restarted {
             // `dev` stops its own nodes, but not added ones.
             if let Ok(pid) = i32::try_from(node.id()) {
                 let _ = process::signal(pid, Signal::TERM);
             }
-            let _ = end_of(node);
+            let _ = await_exit(node);
         }
         let Some(status) = status else {
-            panic!("dev did not stop when it was asked to; it said:\n{}", self.complaints())
+            panic!("dev did not stop when it was asked to; it said:\n{}", self.stderr_text())
         };
-        Output { code: code(status), stdout: self.said().join("\n").into_bytes(), stderr: self.complaints() }
+        Output {
+            code: code(status),
+            stdout: self.stdout_lines().join("\n").into_bytes(),
+            stderr: self.stderr_text(),
+        }
     }
 
     fn pid_by_file(&self, n: usize) -> Option<i32> {
@@ -320,11 +342,11 @@ fn directory(state_home: &Path, current: &Path, arguments: &[&str]) -> PathBuf {
 }
 
 /// Records a program's output lines and forwards them to a channel.
-fn listen(stdout: ChildStdout, said: Arc<Mutex<Vec<String>>>) -> Receiver<String> {
+fn listen(stdout: ChildStdout, stdout_lines: Arc<Mutex<Vec<String>>>) -> Receiver<String> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
         for line in BufReader::new(stdout).lines().map_while(Result::ok) {
-            said.lock().unwrap_or_else(PoisonError::into_inner).push(line.clone());
+            stdout_lines.lock().unwrap_or_else(PoisonError::into_inner).push(line.clone());
             // The receiver is dropped once the cluster is ready, but recording continues.
             let _ = sender.send(line);
         }
@@ -333,15 +355,17 @@ fn listen(stdout: ChildStdout, said: Arc<Mutex<Vec<String>>>) -> Receiver<String
 }
 
 fn await_ready(dev: &mut Child, lines: &Receiver<String>, errors: &Path) -> Ready {
-    let end = Instant::now() + UNTIL_READY;
+    let end = Instant::now() + READY_TIMEOUT;
     loop {
         let failed = match lines.recv_timeout(end.saturating_duration_since(Instant::now())) {
             Ok(line) => match ready(&line) {
                 Some(ready) => return ready,
                 None => continue,
             },
-            Err(RecvTimeoutError::Timeout) => format!("was not ready within {} s", UNTIL_READY.as_secs()),
-            Err(RecvTimeoutError::Disconnected) => format!("ended before it was ready: {:?}", end_of(dev)),
+            Err(RecvTimeoutError::Timeout) => format!("was not ready within {} s", READY_TIMEOUT.as_secs()),
+            Err(RecvTimeoutError::Disconnected) => {
+                format!("ended before it was ready: {:?}", await_exit(dev))
+            }
         };
         let _ = dev.kill();
         let _ = dev.wait();

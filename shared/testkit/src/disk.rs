@@ -13,12 +13,12 @@ use fjall::{Database, KeyspaceCreateOptions, PersistMode};
 /// # Panics
 ///
 /// If a file cannot be read or written.
-pub fn copy_folder(from: &Path, to: &Path) {
+pub fn copy_dir(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("a folder to copy to");
     for entry in fs::read_dir(from).expect("a folder to copy").map(|entry| entry.expect("an entry of it")) {
         let target = to.join(entry.file_name());
         if entry.path().is_dir() {
-            copy_folder(&entry.path(), &target);
+            copy_dir(&entry.path(), &target);
         } else {
             fs::copy(entry.path(), target).expect("a file that can be copied");
         }
@@ -43,10 +43,10 @@ pub fn flip(path: &Path) {
 /// # Panics
 ///
 /// If the file cannot be written.
-pub fn spoil_behind(path: &Path, from: u64) {
+pub fn overwrite_from(path: &Path, from: u64) {
     let file = File::options().write(true).open(path).expect("a file");
-    let spoilt = file.metadata().expect("its length").len().saturating_sub(from);
-    let bytes = vec![0x5a; usize::try_from(spoilt).expect("a length that fits into memory")];
+    let garbage_bytes = file.metadata().expect("its length").len().saturating_sub(from);
+    let bytes = vec![0x5a; usize::try_from(garbage_bytes).expect("a length that fits into memory")];
     file.write_all_at(&bytes, from).expect("room for bytes that were there");
 }
 
@@ -55,7 +55,7 @@ pub fn spoil_behind(path: &Path, from: u64) {
 /// # Panics
 ///
 /// If the node is running, or its store cannot be opened.
-pub fn damage_records(data: &Path, count: usize) {
+pub fn corrupt_records(data: &Path, count: usize) {
     let database = Database::builder(data.join("db")).open().expect("a store that nobody has open");
     let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
     let objects = database.keyspace("objects", options).expect("the records");
@@ -74,13 +74,13 @@ pub fn damage_records(data: &Path, count: usize) {
 #[must_use]
 pub fn tables(data: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    let mut folders = vec![data.join("db")];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+    let mut dirs = vec![data.join("db")];
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(&dir).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.is_dir() {
-                folders.push(path);
-            } else if folder.ends_with("tables") {
+                dirs.push(path);
+            } else if dir.ends_with("tables") {
                 found.push((entry.metadata().map_or(0, |metadata| metadata.len()), path));
             }
         }

@@ -52,38 +52,38 @@ impl Handouts {
 /// Lints man pages with mandoc, and checks the syntax of the bash, zsh and fish scripts, given in that order.
 /// Missing tools are reported as skipped.
 pub fn check(manual: &[Page], completions: &[Page]) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let understood = |reader: &str, arguments: &[&str], pages: &[Page]| {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let check_syntax = |reader: &str, arguments: &[&str], pages: &[Page]| {
         let paths = pages.iter().map(|page| {
-            let path = folder.path().join(&page.name);
+            let path = dir.path().join(&page.name);
             fs::write(&path, &page.contents).expect("the folder is ours");
             path
         });
         match Process::new(reader).args(arguments).args(paths).output() {
             Ok(read) => {
-                let said = [read.stdout, read.stderr].concat();
-                assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&said));
+                let text = [read.stdout, read.stderr].concat();
+                assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&text));
             }
             Err(error) => skip(&format!("{reader} cannot be run: {error}")),
         }
     };
-    understood("mandoc", &["-T", "lint", "-W", "error"], manual);
+    check_syntax("mandoc", &["-T", "lint", "-W", "error"], manual);
     for (page, shell) in completions.iter().zip(Shell::ALL) {
-        understood(shell.as_str(), &["-n"], std::slice::from_ref(page));
+        check_syntax(shell.as_str(), &["-n"], std::slice::from_ref(page));
     }
 }
 
 /// Compares each page with its file, and detects obsolete files whose names start with one of `programs`.
-pub fn compare(folder: &Path, programs: &[&str], pages: &[Page]) {
+pub fn compare(dir: &Path, programs: &[&str], pages: &[Page]) {
     let wanted: BTreeSet<&str> = pages.iter().map(|page| page.name.as_str()).collect();
-    let stale: Vec<PathBuf> = files_of(folder, programs)
+    let stale: Vec<PathBuf> = files_of(dir, programs)
         .into_iter()
         .filter(|path| path.file_name().is_none_or(|name| !wanted.contains(&*name.to_string_lossy())))
         .collect();
     if std::env::var_os("UPDATE").is_some() {
         stale.iter().for_each(|path| fs::remove_file(path).expect("it was just there"));
         for page in pages {
-            let path = folder.join(&page.name);
+            let path = dir.join(&page.name);
             // Leave current files untouched, so that programs which embed them are not rebuilt.
             if fs::read_to_string(&path).ok().as_deref() != Some(&page.contents) {
                 fs::write(path, &page.contents).expect("the repository can be written to");
@@ -93,17 +93,17 @@ pub fn compare(folder: &Path, programs: &[&str], pages: &[Page]) {
     }
     assert!(stale.is_empty(), "nothing makes {stale:?} any more; UPDATE=1 removes them");
     for page in pages {
-        let there = fs::read_to_string(folder.join(&page.name)).unwrap_or_default();
+        let there = fs::read_to_string(dir.join(&page.name)).unwrap_or_default();
         assert!(there == page.contents, "{} is old; run the tests with UPDATE=1", page.name);
     }
 }
 
-fn files_of(folder: &Path, programs: &[&str]) -> Vec<PathBuf> {
+fn files_of(dir: &Path, programs: &[&str]) -> Vec<PathBuf> {
     let is_theirs = |path: &PathBuf| {
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         programs.iter().any(|program| name.trim_start_matches('_').starts_with(program))
     };
-    let entries = fs::read_dir(folder).expect("the folder is in the repository");
+    let entries = fs::read_dir(dir).expect("the folder is in the repository");
     entries.flatten().map(|entry| entry.path()).filter(is_theirs).collect()
 }
 
@@ -113,9 +113,9 @@ mod tests {
     use clap::Arg;
 
     fn handouts() -> Handouts {
-        let below = Command::new("walk").about("Walks.").arg(Arg::new("far").long("far").help("How far"));
+        let child = Command::new("walk").about("Walks.").arg(Arg::new("far").long("far").help("How far"));
         Handouts {
-            command: Command::new("tool").version("1.2").about("Does things.").subcommand(below),
+            command: Command::new("tool").version("1.2").about("Does things.").subcommand(child),
             sections: |name| match name {
                 "tool-walk" => vec![
                     Section::Examples(&[("Walk far:", "tool walk --far .5\ntool walk 'it'")]),
@@ -133,18 +133,18 @@ mod tests {
     }
 
     #[test]
-    fn pages_and_scripts_are_understood() {
+    fn generated_files_pass_syntax_checks() {
         handouts().check();
     }
 
     #[test]
-    fn an_old_page_and_a_stale_one_are_found() {
+    fn detects_outdated_and_obsolete_pages() {
         let top = tempfile::tempdir().unwrap();
         let package = top.path().join("tool");
-        for (folder, pages) in [("completions", handouts().completions()), ("man", handouts().manual())] {
-            fs::create_dir(top.path().join(folder)).unwrap();
+        for (dir, pages) in [("completions", handouts().completions()), ("man", handouts().manual())] {
+            fs::create_dir(top.path().join(dir)).unwrap();
             for page in pages {
-                fs::write(top.path().join(folder).join(&page.name), &page.contents).unwrap();
+                fs::write(top.path().join(dir).join(&page.name), &page.contents).unwrap();
             }
         }
         fs::write(top.path().join("man/other.1"), "").unwrap();

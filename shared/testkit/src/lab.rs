@@ -15,9 +15,9 @@ use crate::binaries;
 use crate::cluster::Cluster;
 use crate::optional_tools::{OptionalTools, programs_in};
 use crate::output::{Output, run};
-use crate::patience::{PATIENCE, await_until};
 use crate::prerequisite::skip;
 use crate::process::{self, MARK, Signal};
+use crate::wait::{TIMEOUT, await_until};
 
 /// Each node reserves some disk space, and several clusters run concurrently.
 const MEMORY_FREE_BYTES_MIN: u64 = 8 << 30;
@@ -67,8 +67,8 @@ impl Lab {
     }
 
     /// Runs binaries from another release's directory from now on. `None` switches back to the workspace's.
-    pub fn install(&self, folder: Option<&Path>) {
-        *self.home.installed.lock().unwrap_or_else(PoisonError::into_inner) = folder.map(Path::to_owned);
+    pub fn install(&self, dir: Option<&Path>) {
+        *self.home.installed.lock().unwrap_or_else(PoisonError::into_inner) = dir.map(Path::to_owned);
     }
 
     /// A command that runs a workspace binary in this home.
@@ -98,6 +98,31 @@ impl Lab {
         self.run_with_stdin("dynamo-ctl", arguments, stdin)
     }
 
+    /// Waits until the cluster of the current profile is healthy.
+    #[track_caller]
+    pub fn await_health(&self) {
+        self.ctl(&["status", "--until", ".health == \"healthy\"", "--watch=200ms"]).expect_code(0);
+    }
+
+    /// Commits the staged changes. Retries if a node is briefly unreachable, which happens on a busy machine.
+    #[track_caller]
+    pub fn commit_plan(&self, arguments: &[&str]) -> Output {
+        let line = [&["plan", "commit", "--yes"], arguments].concat();
+        let mut output = None;
+        await_until(TIMEOUT, || {
+            let attempt = output.insert(self.ctl(&line));
+            attempt.code != 9 || !attempt.stderr.contains("cause: unreachable")
+        });
+        output.expect("there is at least one attempt").expect_code(0)
+    }
+
+    /// Builds `clock.c`, which shifts a node's clock and slows down its syncs. Returns a path for `LD_PRELOAD`.
+    pub fn clock_library(&self) -> String {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/clock.c");
+        self.shell(&format!("cc -shared -fPIC -O1 -o clock.so '{source}'")).expect_code(0);
+        self.path().join("clock.so").display().to_string()
+    }
+
     /// Runs a line with `sh -c` in this home.
     pub fn shell(&self, line: &str) -> Output {
         let mut command = self.home.prepared(Command::new("sh"));
@@ -107,7 +132,7 @@ impl Lab {
 
     /// Runs a line with bash in the given directory, with the workspace's binaries in `PATH` and extra
     /// environment variables.
-    pub fn shell_in(&self, folder: &Path, line: &str, settings: &[(&str, &str)]) -> Output {
+    pub fn shell_in(&self, dir: &Path, line: &str, settings: &[(&str, &str)]) -> Output {
         let programs: Vec<PathBuf> = ["dynamo-ctl", "dynamo-node", "dynamo-top"]
             .iter()
             .filter_map(|name| binaries::path(name).parent().map(Path::to_owned))
@@ -116,7 +141,7 @@ impl Lab {
         let path =
             joined([vec![self.path().join("bin")], programs, self.home.tools.search_path("PATH")].concat());
         let mut command = self.home.prepared(Command::new("bash"));
-        command.args(["-c", line]).current_dir(folder).env("PATH", path).envs(settings.iter().copied());
+        command.args(["-c", line]).current_dir(dir).env("PATH", path).envs(settings.iter().copied());
         run(command, b"")
     }
 
@@ -180,11 +205,11 @@ impl Home {
     }
 
     fn within(parent: &Path) -> Self {
-        let folder =
+        let dir =
             tempfile::Builder::new().prefix("dynamo-lab-").tempdir_in(parent).expect("a temporary folder");
-        let path = fs::canonicalize(folder.path()).expect("it was just made");
+        let path = fs::canonicalize(dir.path()).expect("it was just made");
         let home =
-            Self { path, installed: Mutex::default(), tools: OptionalTools::hide(parent), _folder: folder };
+            Self { path, installed: Mutex::default(), tools: OptionalTools::hide(parent), _folder: dir };
         for place in ["config", "state", "cache", "data"] {
             fs::create_dir(home.place(place)).expect("the folder is empty");
         }
@@ -203,9 +228,7 @@ impl Home {
     /// A command that uses this home and inherits none of the user's settings.
     pub(crate) fn command(&self, name: &str) -> Command {
         let installed = self.installed.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        self.prepared(Command::new(
-            installed.map_or_else(|| binaries::path(name), |folder| folder.join(name)),
-        ))
+        self.prepared(Command::new(installed.map_or_else(|| binaries::path(name), |dir| dir.join(name))))
     }
 
     fn prepared(&self, mut command: Command) -> Command {
@@ -228,7 +251,7 @@ impl Home {
 impl Drop for Home {
     fn drop(&mut self) {
         // Repeat until none remain, because a process may have spawned another since the last scan.
-        await_until(PATIENCE, || {
+        await_until(TIMEOUT, || {
             let left = process::marked(&self.path);
             for pid in &left {
                 process::signal(*pid, Signal::KILL);
@@ -255,7 +278,7 @@ mod tests {
     use std::process::Stdio;
 
     #[test]
-    fn what_was_started_in_a_home_ends_with_it() {
+    fn dropping_a_home_kills_its_processes() {
         let home = Home::new();
         let mut child = Command::new("sh")
             .args(["-c", "sleep 600 & wait"])
@@ -263,7 +286,7 @@ mod tests {
             .stdin(Stdio::null())
             .spawn()
             .unwrap();
-        assert!(await_until(PATIENCE, || process::marked(&home.path).len() == 2), "the shell and its child");
+        assert!(await_until(TIMEOUT, || process::marked(&home.path).len() == 2), "the shell and its child");
         let left = process::marked(&home.path);
         drop(home);
         child.wait().unwrap();
@@ -271,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_goes_with_its_lab() {
+    fn dropping_a_lab_removes_its_directory() {
         let lab = Lab::new();
         let path = lab.path().to_owned();
         assert!(lab.config_home().is_dir() && lab.state_home().is_dir());
@@ -280,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_of_whoever_runs_the_tests_do_not_count() {
+    fn user_settings_are_not_inherited() {
         for setting in ["DYNAMO_PROFILE", "XDG_CONFIG_HOME", "NO_COLOR"] {
             assert!(is_a_setting(OsStr::new(setting)), "{setting}");
         }

@@ -5,17 +5,17 @@
 //! | [`lab`] | an isolated home directory for a test, which no process outlives |
 //! | [`cluster`] | runs `dynamo-node dev` and injects node failures |
 //! | [`disk`] | copies and corrupts a stopped node's data |
-//! | [`damage`] | the ways to corrupt a single file |
+//! | [`corruption`] | the ways to corrupt a single file |
 //! | [`relay`] | packet loss between the nodes of a cluster |
 //! | [`output`] | a finished program's exit status and output |
 //! | [`handout`] | checks man pages and completions against the command definitions |
 //! | [`transcript`] | extracts commands from Markdown |
 //! | [`prerequisite`] | reports a check that this machine cannot run |
-//! | [`patience`] | waits for a condition; the only module that sleeps |
+//! | [`wait`] | waits for a condition; the only module that sleeps |
 //!
 //! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds and rebuilds the
-//! programs), `optional_tools` (hides tools that a test has not declared) and `process` (signals and `/proc`,
-//! so the tests require Linux).
+//! programs), `network` (loopback addresses), `optional_tools` (hides tools that a test has not declared) and
+//! `process` (signals and `/proc`, so the tests require Linux).
 //!
 //! The crate deliberately knows nothing about the protocol. It depends only on the programs' command lines,
 //! the `ready` line and documented files of `dev`, and where a store keeps its records.
@@ -25,20 +25,22 @@
 mod addition;
 mod binaries;
 pub mod cluster;
-pub mod damage;
+pub mod corruption;
 pub mod disk;
 pub mod handout;
 pub mod lab;
+mod network;
 mod optional_tools;
 pub mod output;
-pub mod patience;
 pub mod prerequisite;
 mod process;
 pub mod relay;
 pub mod transcript;
+pub mod wait;
 
 pub use cluster::Cluster;
 pub use lab::Lab;
+pub use network::own_network;
 pub use output::Output;
-pub use patience::await_until;
 pub use process::is_alive;
+pub use wait::await_until;

@@ -6,7 +6,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use crate::patience::{PATIENCE, await_until};
+use crate::wait::{TIMEOUT, await_until};
 
 /// A script may run thousands of commands on a loaded machine.
 const RUN_TIMEOUT: Duration = Duration::from_mins(4);
@@ -67,7 +67,7 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     let bytes = stdin.to_vec();
     // A program need not read all its input.
     let writer = thread::spawn(move || input.write_all(&bytes).is_ok());
-    let status = end_within(&mut child, RUN_TIMEOUT);
+    let status = await_exit_within(&mut child, RUN_TIMEOUT);
     if status.is_none() {
         let _ = child.kill();
         let _ = child.wait();
@@ -88,11 +88,11 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
 }
 
 /// Waits for a child to exit. Returns `None` on timeout.
-pub(crate) fn end_of(child: &mut Child) -> Option<ExitStatus> {
-    end_within(child, PATIENCE)
+pub(crate) fn await_exit(child: &mut Child) -> Option<ExitStatus> {
+    await_exit_within(child, TIMEOUT)
 }
 
-fn end_within(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
+fn await_exit_within(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
     let mut status = None;
     await_until(timeout, || {
         status = child.try_wait().ok().flatten();

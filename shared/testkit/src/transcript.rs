@@ -33,7 +33,7 @@ pub fn steps(text: &str) -> Vec<Step> {
 fn read(lines: &str, steps: &mut Vec<Step>) {
     let mut lines = lines.lines();
     while let Some(line) = lines.next() {
-        let Some((machine, command)) = prompted(line) else {
+        let Some((machine, command)) = split_prompt(line) else {
             if let Some(last) = steps.last_mut() {
                 last.output.push(line.to_owned());
             }
@@ -59,14 +59,14 @@ fn read(lines: &str, steps: &mut Vec<Step>) {
 }
 
 /// Splits a line at its prompt: an optional machine name, `$` and a space.
-fn prompted(line: &str) -> Option<(&str, &str)> {
+fn split_prompt(line: &str) -> Option<(&str, &str)> {
     let (machine, command) = line.split_once("$ ")?;
     machine.chars().all(char::is_alphanumeric).then_some((machine, command))
 }
 
 fn code(command: &str) -> i32 {
-    let said = command.rsplit_once("exits ").filter(|(before, _)| before.contains('#'));
-    said.and_then(|(_, code)| code.trim().parse().ok()).unwrap_or(0)
+    let text = command.rsplit_once("exits ").filter(|(before, _)| before.contains('#'));
+    text.and_then(|(_, code)| code.trim().parse().ok()).unwrap_or(0)
 }
 
 #[cfg(test)]

@@ -29,9 +29,13 @@ pub use endpoint::{Accepted, Endpoint};
 pub use error::{By, Distrust, LinkError};
 pub use identity::{Identity, NotAnIdentity, Role};
 pub use incoming::{Incoming, Responder};
-pub use link::batch::Tells;
+pub use link::batch::MessageBatch;
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
 pub use pool::Pool;
 pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
 pub use turned_away::TurnedAway;
+
+// The released name, kept for compatibility.
+#[doc(hidden)]
+pub use link::batch::MessageBatch as Tells;

@@ -126,21 +126,21 @@ const DATAGRAM_BYTES_MAX: u16 = 6_400;
 
 /// An ACK is sent after this many packets or 5 ms. With the default of two, half of all datagrams carry only
 /// an ACK.
-const PACKETS_CONFIRMED_AT_ONCE: u32 = 8;
+const PACKETS_PER_ACK: u32 = 8;
 
 /// A QUIC configuration that favours fewer, larger packets, because per-packet overhead costs about as much
 /// as a kilobyte of payload.
 pub fn economical_transport() -> TransportConfig {
     let mut acknowledgements = AckFrequencyConfig::default();
     acknowledgements
-        .ack_eliciting_threshold(VarInt::from_u32(PACKETS_CONFIRMED_AT_ONCE - 1))
+        .ack_eliciting_threshold(VarInt::from_u32(PACKETS_PER_ACK - 1))
         .max_ack_delay(Some(Duration::from_millis(5)));
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(DATAGRAM_BYTES_MAX);
     // Make the initial window larger than the ACK threshold, so that a new connection does not wait for a
     // delayed ACK.
     let mut congestion = CubicConfig::default();
-    congestion.initial_window(u64::from(PACKETS_CONFIRMED_AT_ONCE + 1) * u64::from(DATAGRAM_BYTES_MAX));
+    congestion.initial_window(u64::from(PACKETS_PER_ACK + 1) * u64::from(DATAGRAM_BYTES_MAX));
     let mut transport = TransportConfig::default();
     transport
         .ack_frequency_config(Some(acknowledgements))
@@ -161,8 +161,8 @@ pub fn taking_long_datagrams(mut endpoint: EndpointConfig) -> EndpointConfig {
 impl Settings {
     /// The ALPN identifiers of a plane for each enabled protocol version, newest first.
     pub(crate) fn alpns(&self, plane: Plane) -> impl Iterator<Item = Vec<u8>> {
-        let spoken = Protocol::all().filter(|protocol| *protocol <= self.protocol_max);
-        spoken.map(move |protocol| plane.alpn(protocol))
+        let enabled = Protocol::all().filter(|protocol| *protocol <= self.protocol_max);
+        enabled.map(move |protocol| plane.alpn(protocol))
     }
 
     pub(crate) fn transport(&self) -> TransportConfig {

@@ -2,7 +2,6 @@
 
 use shared::wire::Plane;
 use shared::wire::audit::MassDeletion;
-use shared::wire::control::Query;
 
 use crate::prelude::*;
 

@@ -6,19 +6,19 @@ use shared::wire::audit::{AuditEntry, AuditLine};
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{preview, variant_name};
-use crate::units::moment;
+use crate::units::format_timestamp;
 
 /// Maximum length of the preview of a corrupt line.
-const DAMAGED_CHARACTERS_MAX: usize = 60;
+const CORRUPT_PREVIEW_MAX: usize = 60;
 
 /// One audit entry. All fields are always serialized.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub(super) struct AuditRow {
     pub(super) node: String,
     pub(super) sequence: u64,
     pub(super) at: Option<String>,
     pub(super) at_ms: Option<u64>,
-    /// `asked`, `answered`, `refused`, `note`, or `damaged`.
+    /// `asked`, `answered`, `refused`, `note`, or `corrupt`.
     pub(super) event: String,
     pub(super) who: Option<String>,
     pub(super) serial: Option<String>,
@@ -36,7 +36,7 @@ pub(super) struct AuditRow {
 impl AuditRow {
     pub(super) fn new(node: &str, line: &AuditLine, entry: Option<AuditEntry<Value>>) -> Self {
         let Some(AuditEntry { sequence, at, at_ms, event, .. }) = entry else {
-            return Self::damaged(node, line);
+            return Self::corrupt(node, line);
         };
         Self {
             node: node.to_owned(),
@@ -58,28 +58,17 @@ impl AuditRow {
         }
     }
 
-    fn damaged(node: &str, line: &AuditLine) -> Self {
+    fn corrupt(node: &str, line: &AuditLine) -> Self {
         Self {
             node: node.to_owned(),
             sequence: line.sequence,
-            at: None,
-            at_ms: None,
             event: "damaged".to_owned(),
-            who: None,
-            serial: None,
-            from: None,
-            what: preview(line.text.as_bytes(), DAMAGED_CHARACTERS_MAX),
-            request: None,
-            of: None,
-            state_before: None,
-            state_after: None,
-            outcome: None,
-            detail: None,
-            times: None,
+            what: preview(line.text.as_bytes(), CORRUPT_PREVIEW_MAX),
+            ..Self::default()
         }
     }
 
-    fn outcome_for_people(&self) -> Cell {
+    fn outcome_cell(&self) -> Cell {
         match (self.event.as_str(), self.outcome.as_deref()) {
             (_, Some("done")) => cell("done").good(),
             (_, Some(failure)) => cell(failure).warning(),
@@ -89,7 +78,7 @@ impl AuditRow {
         }
     }
 
-    fn what_for_people(&self) -> String {
+    fn description(&self) -> String {
         match self.times {
             Some(times) => format!("{} ({times} more times)", self.what),
             None => self.what.clone(),
@@ -100,12 +89,12 @@ impl AuditRow {
 impl Item for AuditRow {
     const KIND: &str = "audit-line";
     const COLUMNS: &[Column<Self>] = &[
-        Column::new("WHEN", |row| or_dash(row.at_ms.map(moment))),
+        Column::new("WHEN", |row| or_dash(row.at_ms.map(format_timestamp))),
         Column::new("NODE", |row| cell(&row.node)),
         Column::new("WHO", |row| or_dash(row.who.as_ref())),
         Column::new("FROM", |row| or_dash(row.from.as_ref())),
-        Column::new("WHAT", |row| cell(row.what_for_people())),
-        Column::new("OUTCOME", Self::outcome_for_people),
+        Column::new("WHAT", |row| cell(row.description())),
+        Column::new("OUTCOME", Self::outcome_cell),
         Column::wide("DETAIL", |row| or_dash(row.detail.as_ref())),
         Column::wide("METADATA", |row: &Self| {
             cell(format!("{} > {}", or_dash(row.state_before).text, or_dash(row.state_after).text))

@@ -8,7 +8,7 @@ use crate::prelude::*;
 use crate::units::since;
 
 /// The default of --limit.
-const LINES: usize = 50;
+const DEFAULT_LIMIT: usize = 50;
 
 /// List administrative changes, mass deletions and refused requests.
 ///
@@ -24,7 +24,7 @@ pub(super) struct AuditList {
     #[arg(long, value_name = "NAME")]
     node: Option<Name>,
     /// Show the newest N entries; 0 for all.
-    #[arg(short = 'n', long, value_name = "N", default_value_t = LINES)]
+    #[arg(short = 'n', long, value_name = "N", default_value_t = DEFAULT_LIMIT)]
     limit: usize,
     /// Only entries whose caller (role and name) contains this text.
     #[arg(long, value_name = "TEXT")]
@@ -54,8 +54,9 @@ struct AuditHead {
     left_out: usize,
 }
 
-impl Verb for AuditList {
+impl Subcommand for AuditList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused, Exit::Degraded]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl audit list",
         "dynamo-ctl audit list --node node-1 --limit 0 -o wide",
@@ -69,14 +70,14 @@ impl Verb for AuditList {
         let mut audits = read::all(&observer, self.node.as_ref()).await?;
         if let (Some(name), true) = (&self.node, audits.is_empty()) {
             let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{name}` not found"));
-            return Err(unknown.try_this("run `dynamo-ctl status` to list the members").into());
+            return Err(unknown.with_hint("run `dynamo-ctl status` to list the members").into());
         }
         if audits.iter().all(|audit| audit.read.is_err())
             && let Some(Audit { read: Err(problem), .. }) = audits.pop()
         {
             return Err(problem.into());
         }
-        let exit = self.judge(&audits);
+        let exit = self.exit_status(&audits);
         let document = self.document(audits);
         app.output.document(&document)?;
         if document.head.left_out > 0 {
@@ -88,8 +89,8 @@ impl Verb for AuditList {
 }
 
 impl AuditList {
-    fn judge(&self, audits: &[Audit]) -> Exit {
-        let is_broken = |audit: &Audit| audit.read.as_ref().is_ok_and(|whole| !whole.breaks.is_empty());
+    fn exit_status(&self, audits: &[Audit]) -> Exit {
+        let is_broken = |audit: &Audit| audit.read.as_ref().is_ok_and(|log| !log.breaks.is_empty());
         if self.verify && audits.iter().any(is_broken) {
             Exit::Degraded
         } else if audits.iter().any(|audit| audit.read.is_err()) {
@@ -101,18 +102,17 @@ impl AuditList {
 
     fn document(&self, audits: Vec<Audit>) -> Document<AuditHead, AuditRow> {
         let nodes: Vec<Summary> = audits.iter().map(Audit::summary).collect();
-        let holds = |audits: &[Audit]| {
-            audits.iter().flat_map(|audit| &audit.read).all(|whole| whole.breaks.is_empty())
-        };
+        let holds =
+            |audits: &[Audit]| audits.iter().flat_map(|audit| &audit.read).all(|log| log.breaks.is_empty());
         let holds = self.verify.then(|| holds(&audits));
-        let words = audits.iter().filter_map(|audit| self.words(audit)).collect();
+        let notes = audits.iter().filter_map(|audit| self.node_note(audit)).collect();
         let mut items: Vec<AuditRow> = audits.into_iter().flat_map(|audit| self.lines(audit)).collect();
-        items.retain(|line| self.is_wanted(line));
+        items.retain(|line| self.matches_filters(line));
         // A corrupt line has inherited its predecessor's timestamp, so the stable sort keeps it in place.
         items.sort_by_key(|line| line.at_ms);
         let left_out = if self.limit == 0 { 0 } else { items.len().saturating_sub(self.limit) };
         items.drain(..left_out);
-        Document { kind: "audit", head: AuditHead { holds, nodes, left_out }, lines: words, items }
+        Document { kind: "audit", head: AuditHead { holds, nodes, left_out }, lines: notes, items }
     }
 
     fn lines(&self, audit: Audit) -> Vec<AuditRow> {
@@ -134,28 +134,28 @@ impl AuditList {
 
     /// Whether a line matches the filters. A corrupt line is filtered only by time, since its content is
     /// unknown.
-    fn is_wanted(&self, line: &AuditRow) -> bool {
+    fn matches_filters(&self, line: &AuditRow) -> bool {
         let has = |text: Option<&str>, part: &Option<String>| {
             let part = part.as_ref().map(|part| part.to_lowercase());
             part.is_none_or(|part| text.is_some_and(|text| text.to_lowercase().contains(&part)))
         };
         let is_late_enough = self.since.is_none_or(|since| line.at_ms.is_none_or(|at_ms| at_ms >= since));
-        let is_damaged = line.event == "damaged";
-        let is_of_them = has(line.who.as_deref(), &self.who) && has(Some(&line.what), &self.what);
-        is_late_enough && (is_damaged || (is_of_them && (!self.refused || line.event == "refused")))
+        let is_corrupt = line.event == "damaged";
+        let matches_text = has(line.who.as_deref(), &self.who) && has(Some(&line.what), &self.what);
+        is_late_enough && (is_corrupt || (matches_text && (!self.refused || line.event == "refused")))
     }
 
     /// The read error or verification result to print for one node, if any.
-    fn words(&self, audit: &Audit) -> Option<String> {
+    fn node_note(&self, audit: &Audit) -> Option<String> {
         let name = &audit.node;
         match &audit.read {
             Err(problem) => Some(format!("! cannot read the audit log of {name}: {}", problem.why())),
             Ok(_) if !self.verify => None,
-            Ok(whole) if whole.breaks.is_empty() => {
-                let (lines, hash) = (count(whole.lines.len() as u64, "line"), whole.chain.hash());
+            Ok(log) if log.breaks.is_empty() => {
+                let (lines, hash) = (count(log.lines.len() as u64, "line"), log.chain.hash());
                 Some(format!("{name}: hash chain intact ({lines}); last hash {hash}"))
             }
-            Ok(whole) => Some(format!("! {name}: hash chain broken: {}", whole.breaks.join("; "))),
+            Ok(log) => Some(format!("! {name}: hash chain broken: {}", log.breaks.join("; "))),
         }
     }
 }
@@ -170,16 +170,16 @@ mod tests {
     /// Builds a node's audit log from `(second, event)` pairs.
     fn audit(node: &str, events: &[(u64, &str)]) -> Audit {
         let mut chain = Chain::default();
-        let mut whole = AuditLog::default();
+        let mut log = AuditLog::default();
         for (second, event) in events {
             let (sequence, previous) = (chain.sequence() + 1, chain.hash());
             let text = format!(
                 "{{\"sequence\":{sequence},\"previous\":\"{previous}\",\"at\":\"\",\"at_ms\":{second}000,{event}}}"
             );
             chain.follow(text.as_bytes()).unwrap();
-            whole.take(AuditLine { sequence, text });
+            log.take(AuditLine { sequence, text });
         }
-        Audit { node: node.into(), address: ([127, 0, 0, 1], 1).into(), read: Ok(whole) }
+        Audit { node: node.into(), address: ([127, 0, 0, 1], 1).into(), read: Ok(log) }
     }
 
     fn listing(limit: usize, all: bool, verify: bool) -> AuditList {
@@ -192,7 +192,7 @@ mod tests {
     const NOTE: &str = r#""kind":"note","what":"x""#;
 
     #[test]
-    fn lines_of_all_nodes_stand_in_the_order_of_time_and_answered_requests_once() {
+    fn entries_are_merged_by_time_without_answered_requests() {
         let audits = || {
             vec![audit("n1", &[(1, ASKED), (3, ANSWERED), (5, ASKED)]), audit("n2", &[(2, NOTE), (4, NOTE)])]
         };
@@ -204,11 +204,11 @@ mod tests {
         let document = listing(2, false, false).document(audits());
         assert_eq!(document.head.left_out, 2);
         assert_eq!(document.items[1].cells(false)[5].text, "no response");
-        assert_eq!(listing(0, false, false).judge(&audits()), Exit::Ok);
+        assert_eq!(listing(0, false, false).exit_status(&audits()), Exit::Ok);
     }
 
     #[test]
-    fn lines_are_chosen_by_who_what_and_when() {
+    fn entries_are_filtered_by_caller_action_and_time() {
         const REFUSED: &str = r#""kind":"refused","what":"Drop the bucket","who":"client b""#;
         let audits = || vec![audit("n1", &[(1, ASKED), (3, NOTE), (5, REFUSED)])];
         let names = |change: fn(&mut AuditList)| -> Vec<String> {
@@ -226,13 +226,13 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_that_does_not_hold_is_said_when_asked() {
-        let whole = audit("n1", &[(1, NOTE), (2, NOTE), (3, NOTE)]);
-        let Ok(AuditLog { lines, .. }) = whole.read else { unreachable!() };
-        let mut damaged = AuditLog::default();
+    fn verify_reports_a_broken_hash_chain() {
+        let log = audit("n1", &[(1, NOTE), (2, NOTE), (3, NOTE)]);
+        let Ok(AuditLog { lines, .. }) = log.read else { unreachable!() };
+        let mut corrupt = AuditLog::default();
         for (number, (line, _)) in lines.into_iter().enumerate() {
             let text = if number == 1 { "garbage".to_owned() } else { line.text };
-            damaged.take(AuditLine { text, ..line });
+            corrupt.take(AuditLine { text, ..line });
         }
         let audits = || {
             vec![
@@ -246,9 +246,9 @@ mod tests {
         };
         let list = listing(0, false, true);
         let mut broken = audits();
-        broken[0].read = Ok(damaged);
-        assert_eq!(list.judge(&broken), Exit::Degraded);
-        assert_eq!(listing(0, false, false).judge(&broken), Exit::Ok);
+        broken[0].read = Ok(corrupt);
+        assert_eq!(list.exit_status(&broken), Exit::Degraded);
+        assert_eq!(listing(0, false, false).exit_status(&broken), Exit::Ok);
         let document = list.document(broken);
         assert_eq!(document.head.holds, Some(false));
         assert!(document.lines[0].contains("! n1: hash chain broken: line 2 is not a valid"));

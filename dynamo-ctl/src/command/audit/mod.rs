@@ -6,6 +6,7 @@ mod list;
 mod read;
 
 pub(super) use self::deletion::record_deletion;
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
-pub(super) const GROUP: Entry = group("audit", "Inspect the audit log", &[verb::<list::AuditList>("list")]);
+pub(super) const GROUP: Entry =
+    group("audit", "Inspect the audit log", &[subcommand::<list::AuditList>("list")]);

@@ -8,9 +8,7 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use shared::error::Failure;
 use shared::wire::audit::{AuditEntry, AuditLine, Chain};
-use shared::wire::look::{Look, Seen};
 
-use crate::members::not_done_by;
 use crate::pages::Pages;
 use crate::prelude::*;
 
@@ -50,16 +48,16 @@ pub(super) struct Summary {
 impl Audit {
     pub(super) fn summary(&self) -> Summary {
         let empty = AuditLog::default();
-        let whole = self.read.as_ref().unwrap_or(&empty);
-        let first = whole.lines.first().map(|(line, _)| line.sequence);
+        let log = self.read.as_ref().unwrap_or(&empty);
+        let first = log.lines.first().map(|(line, _)| line.sequence);
         Summary {
             node: self.node.clone(),
             address: self.address.to_string(),
-            lines: whole.lines.len(),
+            lines: log.lines.len(),
             first,
-            last: first.map(|_| whole.chain.sequence()),
-            last_hash: first.map(|_| whole.chain.hash().to_owned()),
-            breaks: whole.breaks.clone(),
+            last: first.map(|_| log.chain.sequence()),
+            last_hash: first.map(|_| log.chain.hash().to_owned()),
+            breaks: log.breaks.clone(),
             error: self.read.as_ref().err().map(|problem| problem.error.clone()),
         }
     }
@@ -72,11 +70,11 @@ pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<
     if let Some(only) = only.map(Name::as_str) {
         nodes.retain(|_, (name, id)| only == name || id.is_some_and(|id| id.to_string() == only));
     }
-    let asked = nodes.into_iter().map(async |(address, (node, _))| {
-        let read = whole(observer, address).await.map_err(|error| not_done_by(&node, error));
+    let requests = nodes.into_iter().map(async |(address, (node, _))| {
+        let read = read_log(observer, address).await.map_err(|error| node_error(&node, error));
         Audit { node, address, read }
     });
-    let mut audits = join_all(asked).await;
+    let mut audits = join_all(requests).await;
     audits.sort_by(|one, other| (&one.node, one.address).cmp(&(&other.node, other.address)));
     Ok(audits)
 }
@@ -88,8 +86,8 @@ async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Opti
         Err(error) if matches!(error.failure(), Some(Failure::Waiting { .. })) => BTreeMap::new(),
         Err(error) => return Err(error.into()),
     };
-    let called = members.iter().map(|(id, member)| (member.address, (member.name.to_string(), Some(*id))));
-    let mut nodes: BTreeMap<SocketAddr, (String, Option<NodeId>)> = called.collect();
+    let named = members.iter().map(|(id, member)| (member.address, (member.name.to_string(), Some(*id))));
+    let mut nodes: BTreeMap<SocketAddr, (String, Option<NodeId>)> = named.collect();
     let others: Vec<SocketAddr> =
         observer.addresses().iter().copied().filter(|address| !nodes.contains_key(address)).collect();
     let mut known: Vec<NodeId> = members.into_keys().collect();
@@ -109,26 +107,19 @@ async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Opti
     Ok(nodes)
 }
 
-async fn whole(observer: &Observer, address: SocketAddr) -> Result<AuditLog, ClientError> {
-    let mut whole = AuditLog::default();
+async fn read_log(observer: &Observer, address: SocketAddr) -> Result<AuditLog, ClientError> {
+    let mut log = AuditLog::default();
     let mut pages = Pages::new(0);
     while let Some(after) = pages.cursor() {
-        let page = page(observer, address, after).await?;
+        let page: Vec<AuditLine> =
+            observer.fetch(address, &Query::Audit { after, limit: PAGE_LINES }).await?;
         let next = page.last().map(|last| last.sequence).filter(|last| *last > after);
         if next.is_some() {
-            page.into_iter().for_each(|line| whole.take(line));
+            page.into_iter().for_each(|line| log.take(line));
         }
         pages.advance(next);
     }
-    Ok(whole)
-}
-
-async fn page(observer: &Observer, address: SocketAddr, after: u64) -> Result<Vec<AuditLine>, ClientError> {
-    match observer.ask(address, Look::Audit { after, limit: PAGE_LINES }).await? {
-        Seen::Audit(lines) => Ok(lines),
-        // Nodes send no other response to this request; treating one as an empty page is harmless.
-        _ => Ok(Vec::new()),
-    }
+    Ok(log)
 }
 
 impl AuditLog {

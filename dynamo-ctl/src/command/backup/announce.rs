@@ -3,8 +3,6 @@
 use dynamo_client::census::patience;
 use futures_util::future::join_all;
 use shared::wire::Plane;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::Query;
 use shared::wire::node::BackupRecord;
 
 use super::folder::Manifest;
@@ -22,13 +20,14 @@ pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manife
     // Only a certificate that can read the data may report a backup of it.
     let addresses: Vec<String> = members.order().iter().map(ToString::to_string).collect();
     let observer = app.observer_as(Plane::Client, &addresses).await;
-    let tell = async |node: &NodeView| {
+    let notify = async |node: &NodeView| {
         let Ok(observer) = &observer else { return false };
         let observer = observer.clone().with_timeout(patience(node.liveness, TIMEOUT));
         observer.query(node.address, &Query::BackupCompleted(record)).await.is_ok()
     };
+    let is_recorded = join_all(members.members().map(notify)).await.contains(&true);
     // Older releases keep no record.
-    if !join_all(members.members().map(tell)).await.contains(&true) && members.view.protocol.number() >= 3 {
+    if !is_recorded && members.supports(Feature::ControlRequests) {
         app.output
             .note("the backup is complete, but no node recorded it; monitoring may report it as missing");
     }

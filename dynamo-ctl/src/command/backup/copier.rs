@@ -8,13 +8,12 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::sync::Arc;
 
-use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::scan::Digest;
 use tokio::sync::Semaphore;
 
 use super::delta::{Delta, Unchanged};
-use super::folder::{Folder, Roots, Slice};
+use super::folder::{BackupDir, Roots, Slice};
 use super::source::Source;
 use super::throttle::Throttle;
 use crate::prelude::*;
@@ -42,7 +41,7 @@ pub(super) struct Copied {
 }
 
 pub(super) struct Copier<'a> {
-    pub(super) folder: Arc<Folder>,
+    pub(super) folder: Arc<BackupDir>,
     pub(super) source: Source<'a>,
     /// Only the partitions that this node owns.
     pub(super) node: Option<NodeId>,
@@ -103,12 +102,12 @@ impl Copier<'_> {
     ) -> Result<Deltas, Stop> {
         let base_of = |id: BucketId| self.base.get(&id.to_string())?.get(index).cloned();
         let buckets: Vec<_> = buckets.iter().map(|(id, name)| (*id, name.clone(), base_of(*id))).collect();
-        let folder = Arc::clone(&self.folder);
+        let dir = Arc::clone(&self.folder);
         let open = move || {
             let (mut deltas, mut problems) = (Deltas::new(), Vec::new());
             for (id, name, base) in buckets {
-                let mut delta = Delta::new(&folder, name);
-                problems.extend(base.and_then(|base| delta.build_on(&folder, id, &base, &unchanged).err()));
+                let mut delta = Delta::new(&dir, name);
+                problems.extend(base.and_then(|base| delta.build_on(&dir, id, &base, &unchanged).err()));
                 deltas.insert(id, delta);
             }
             Ok((deltas, problems))
@@ -154,7 +153,7 @@ impl Copier<'_> {
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> Result<T, Problem> {
         let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(error.into()));
-        done.map_err(|error| self.folder.unwritten(&error))
+        done.map_err(|error| self.folder.write_error(&error))
     }
 }
 

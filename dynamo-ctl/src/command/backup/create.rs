@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
-use shared::id::BucketId;
 use shared::token::PartitionId;
-use shared::wire::options::BucketOptions;
+use shared::wire::settings::BucketConfig;
 use tokio::sync::Semaphore;
 
 use super::announce::announce;
+use super::compat::bucket_config;
 use super::copier::{Copied, Copier, Task};
-use super::folder::{FORMAT, FORMAT_WITH_COLLECTIONS, Folder, Manifest, Roots, SavedBucket, Scope};
+use super::differences::cluster_defaults;
+use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
 use super::lock::Locking;
 use super::source::Source;
@@ -64,8 +65,9 @@ pub(super) struct BackupCreate {
     limits: Limits,
 }
 
-impl Verb for BackupCreate {
+impl Subcommand for BackupCreate {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Conflict, Exit::Quorum, Exit::Refused]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl backup create backups",
@@ -78,23 +80,23 @@ impl Verb for BackupCreate {
         if let Some(name) = self.bucket.iter().find(|name| map.bucket_named(name).is_none()) {
             return Err(unknown_bucket(&map, name).into());
         }
-        let folder = Arc::new(Folder::open_to_write(&self.folder, &self.locking)?);
-        if self.no_resume && folder.unfinished().is_some() {
-            folder.remove("unfinished.json")?;
+        let dir = Arc::new(BackupDir::open_to_write(&self.folder, &self.locking)?);
+        if self.no_resume && dir.unfinished().is_some() {
+            dir.remove("unfinished.json")?;
         }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
-        let mut manifest = begin(
-            &folder,
+        let mut manifest = resume_or_start(
+            &dir,
             &map,
-            &members.bucket_options().await?,
+            &members.buckets().await?,
             Scope { lineage, node: node.map(|node| node.name.clone()), buckets },
             &mut app.output,
         )?;
-        let last = folder
+        let last = dir
             .ids()?
             .iter()
             .rev()
-            .filter_map(|id| folder.manifest(id).ok())
+            .filter_map(|id| dir.manifest(id).ok())
             .find(|last| last.scope == manifest.scope);
         let (base, mut base_roots, base_ended_ms) =
             last.map(|last| (last.buckets, last.roots, last.ended_ms)).unwrap_or_default();
@@ -111,7 +113,7 @@ impl Verb for BackupCreate {
         let window = self.limits.read_window(round_trip);
         let stages = if round_trip.is_zero() { 1 } else { STAGES };
         let copier = Copier {
-            folder: Arc::clone(&folder),
+            folder: Arc::clone(&dir),
             source: Source { client: &client, map: &map, page_keys: window.keys, retry_for: self.retry_for },
             node: node.map(|node| node.node),
             base: base.into_iter().map(|bucket| (bucket.id, bucket.slices)).collect(),
@@ -132,7 +134,7 @@ impl Verb for BackupCreate {
             append(&mut manifest, result?);
             if now_ms().abs_diff(manifest.ended_ms) > 1_000 {
                 manifest.ended_ms = now_ms();
-                folder.save(&manifest, false)?;
+                dir.save(&manifest, false)?;
             }
         }
         drop(results);
@@ -140,7 +142,7 @@ impl Verb for BackupCreate {
         drop(copier);
         app.output.detail(&format!("read {read} from the cluster"));
         manifest.ended_ms = now_ms();
-        folder.save(&manifest, true)?;
+        dir.save(&manifest, true)?;
         app.if_interrupted = None;
         announce(app, &members, &manifest).await;
         app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
@@ -202,10 +204,10 @@ fn append(manifest: &mut Manifest, mut copied: Copied) {
 }
 
 /// Returns the manifest of the interrupted backup if it is resumable, or else a new one.
-fn begin(
-    folder: &Folder,
+fn resume_or_start(
+    dir: &BackupDir,
     map: &ClusterMap,
-    options: &BTreeMap<BucketId, BucketOptions>,
+    reported: &BTreeMap<BucketId, BucketConfig>,
     scope: Scope,
     output: &mut Output,
 ) -> Result<Manifest, Problem> {
@@ -216,28 +218,31 @@ fn begin(
     let buckets: Vec<_> = wanted
         .map(|(id, bucket)| SavedBucket {
             id: id.to_string(),
-            settings: bucket.clone(),
-            options: options.get(id).copied().unwrap_or_default(),
+            settings: bucket_config(bucket, reported.get(id)),
             slices: Vec::new(),
         })
         .collect();
-    let ids = folder.ids()?;
-    let goes_on = |left: &Manifest| {
+    let ids = dir.ids()?;
+    let is_resumable = |left: &Manifest| {
         left.scope == scope
             && now_ms().abs_diff(left.ended_ms) < RESUME_WITHIN_MS
             && !ids.contains(&left.id)
             && left.buckets.iter().map(|bucket| &bucket.id).eq(buckets.iter().map(|bucket| &bucket.id))
-            && left.layers().all(|layer| folder.recheck(layer).is_ok())
+            && left.layers().all(|layer| dir.recheck(layer).is_ok())
     };
-    if let Some(left) = folder.unfinished().filter(goes_on) {
+    if let Some(left) = dir.unfinished().filter(is_resumable) {
         output.note(&format!(
             "resuming the backup started at {}; use --no-resume to start over",
-            moment(left.began_ms)
+            format_timestamp(left.began_ms)
         ));
         return Ok(left);
     }
     let began_ms = now_ms();
-    let id = format!("{}.{:03}Z", moment(began_ms).replace(':', "").trim_end_matches('Z'), began_ms % 1000);
+    let id = format!(
+        "{}.{:03}Z",
+        format_timestamp(began_ms).replace(':', "").trim_end_matches('Z'),
+        began_ms % 1000
+    );
     Ok(Manifest {
         format: FORMAT,
         id,
@@ -246,7 +251,7 @@ fn begin(
         began_ms,
         ended_ms: began_ms,
         added_bytes: 0,
-        settings: map.settings(),
+        settings: cluster_defaults(map),
         buckets,
         roots: Roots::new(),
     })

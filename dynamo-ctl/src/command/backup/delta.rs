@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::client::Got;
 use shared::wire::types::DataType;
 
-use super::folder::{Folder, LayerWriter, Slice};
+use super::folder::{BackupDir, LayerWriter, Slice};
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
 use crate::prelude::*;
@@ -38,11 +37,11 @@ pub(super) struct Delta {
 
 impl Delta {
     /// A slice without a base.
-    pub(super) fn new(folder: &Folder, name: Name) -> Self {
+    pub(super) fn new(dir: &BackupDir, name: Name) -> Self {
         Self {
             name,
             slice: Slice::default(),
-            layer: folder.new_layer(),
+            layer: dir.new_layer(),
             known: BTreeMap::new(),
             skips_unchanged: false,
         }
@@ -52,7 +51,7 @@ impl Delta {
     /// corrupt.
     pub(super) fn build_on(
         &mut self,
-        folder: &Folder,
+        dir: &BackupDir,
         bucket: BucketId,
         base: &Slice,
         unchanged: &Unchanged,
@@ -65,7 +64,7 @@ impl Delta {
         if !is_same && !is_compact {
             return Ok(());
         }
-        let layers = base.layers.iter().map(|layer| folder.recheck(layer)).collect::<Result<_, _>>()?;
+        let layers = base.layers.iter().map(|layer| dir.recheck(layer)).collect::<Result<_, _>>()?;
         let mut slice = Slice {
             keys: base.keys,
             layers,
@@ -74,8 +73,8 @@ impl Delta {
         };
         let mut known = BTreeMap::new();
         if !is_same {
-            let (records, damage) = folder.records(&slice);
-            damage.map_or(Ok(()), Err)?;
+            let (records, corruption) = dir.records(&slice);
+            corruption.map_or(Ok(()), Err)?;
             slice.keys = 0;
             for record in records {
                 let (key, line) = record?;
@@ -95,7 +94,7 @@ impl Delta {
         if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Ok(0);
         }
-        let siblings = got.siblings.iter().map(SiblingOut::unsigned).collect();
+        let siblings = got.siblings.iter().map(SiblingOut::without_writer).collect();
         let line =
             line::record(&RecordOut { bucket: self.name.clone(), key: key.as_bytes().into(), siblings });
         if self.known.remove(key).is_none_or(|saved| saved != blake3::hash(line.trim_ascii_end())) {

@@ -3,8 +3,8 @@
 
 use std::fmt::Display;
 
-use shared::map::{Bucket, ClusterSettings, ConflictPolicy};
-use shared::wire::options::{BucketOptions, Quota};
+use shared::map::ConflictPolicy;
+use shared::wire::settings::{BucketConfig, ClusterConfig};
 
 use crate::prelude::*;
 
@@ -17,9 +17,9 @@ pub(super) enum Guarantee {
 }
 
 impl Guarantee {
-    pub(super) fn of(bucket: &Bucket, options: BucketOptions) -> Self {
+    pub(super) fn of(bucket: &BucketConfig) -> Self {
         match bucket.conflict_policy {
-            _ if options.linearizable => Self::Linearizable,
+            _ if bucket.linearizable => Self::Linearizable,
             ConflictPolicy::Lww => Self::LastWriterWins,
             ConflictPolicy::Siblings => Self::Siblings,
         }
@@ -37,10 +37,10 @@ impl Guarantee {
                 Some([set("--conflicts lww"), set("--linearizable")].join(" && "))
             }
         };
-        (format!("bucket {name} {}, but in the backup it {}", self.in_words(), saved.in_words()), command)
+        (format!("bucket {name} {}, but in the backup it {}", self.describe(), saved.describe()), command)
     }
 
-    fn in_words(self) -> &'static str {
+    fn describe(self) -> &'static str {
         match self {
             Self::LastWriterWins => "is last-writer-wins",
             Self::Siblings => "keeps siblings",
@@ -49,9 +49,18 @@ impl Guarantee {
     }
 }
 
+/// The cluster-wide settings that a backup covers: those in the routing map.
+pub(super) fn cluster_defaults(map: &ClusterMap) -> ClusterConfig {
+    let mut config = ClusterConfig::default();
+    (config.r, config.w) = (map.quorum.r(), map.quorum.w());
+    (config.strict, config.durability) = (map.strict, map.durability);
+    (config.value_bytes_max, config.siblings_max) = (map.value_bytes_max, map.siblings_max);
+    config
+}
+
 /// The flags of `cluster set` that apply the saved settings, if they differ.
-pub(super) fn cluster_flags(n: u8, current: ClusterSettings, saved: ClusterSettings) -> Option<String> {
-    let flags = |ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max }| {
+pub(super) fn cluster_flags(n: u8, current: ClusterConfig, saved: ClusterConfig) -> Option<String> {
+    let flags = |ClusterConfig { r, w, strict, durability, value_bytes_max, siblings_max, .. }| {
         [
             format!("--r {}", n.min(r)),
             format!("--w {}", n.min(w)),
@@ -65,8 +74,8 @@ pub(super) fn cluster_flags(n: u8, current: ClusterSettings, saved: ClusterSetti
 }
 
 /// The flags of `bucket set` that apply the saved settings, apart from the [`Guarantee`].
-pub(super) fn bucket_flags(current: (&Bucket, Quota), saved: (&Bucket, Quota)) -> Option<String> {
-    let flags = |(bucket, quota): (&Bucket, Quota)| {
+pub(super) fn bucket_flags(current: &BucketConfig, saved: &BucketConfig) -> Option<String> {
+    let flags = |bucket @ BucketConfig { quota, .. }: &BucketConfig| {
         [
             flag("r", bucket.r, "default"),
             flag("w", bucket.w, "default"),

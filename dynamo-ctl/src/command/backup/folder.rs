@@ -22,12 +22,12 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::Deserialize;
-use shared::map::{Bucket, ClusterSettings};
-use shared::wire::options::BucketOptions;
+use shared::wire::settings::{BucketConfig, ClusterConfig};
 use tempfile::NamedTempFile;
 
+use super::compat;
 use super::lock::Locking;
-use crate::dump::sibling::Spelled;
+use crate::dump::sibling::InputBytes;
 use crate::prelude::*;
 
 pub(super) const FORMAT: u32 = 1;
@@ -50,7 +50,8 @@ pub(super) struct Manifest {
     pub(super) ended_ms: u64,
     /// Total size of the layers that this backup wrote.
     pub(super) added_bytes: u64,
-    pub(super) settings: ClusterSettings,
+    #[serde(serialize_with = "compat::write_cluster")]
+    pub(super) settings: ClusterConfig,
     pub(super) buckets: Vec<SavedBucket>,
     #[serde(default)]
     pub(super) roots: Roots,
@@ -69,9 +70,8 @@ pub(super) struct Scope {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct SavedBucket {
     pub(super) id: String,
-    pub(super) settings: Bucket,
-    #[serde(default)]
-    pub(super) options: BucketOptions,
+    #[serde(flatten, serialize_with = "compat::write_bucket", deserialize_with = "compat::read_bucket")]
+    pub(super) settings: BucketConfig,
     pub(super) slices: Vec<Slice>,
 }
 
@@ -107,22 +107,22 @@ impl Manifest {
     }
 }
 
-fn damaged(path: &Path, why: impl std::fmt::Display) -> Problem {
+fn corrupt(path: &Path, why: impl std::fmt::Display) -> Problem {
     Problem::new(Exit::Other, "backup-damaged", format!("{} is corrupt or missing", path.display()))
         .because(why.to_string())
-        .try_this(
+        .with_hint(
             "recover the file from another copy of the directory; `dynamo-ctl backup verify` shows which \
              backups are intact",
         )
 }
 
 /// A backup directory. Opening it for writing locks out other writers.
-pub(super) struct Folder {
+pub(super) struct BackupDir {
     path: PathBuf,
     _lock: Option<File>,
 }
 
-impl Folder {
+impl BackupDir {
     pub(super) fn open(path: &Path) -> Result<Self, Problem> {
         if !path.join("backups").is_dir() {
             let problem = Problem::new(
@@ -130,27 +130,27 @@ impl Folder {
                 "unknown-backup",
                 format!("no backups found in {}", path.display()),
             );
-            return Err(problem.try_this("create one with `dynamo-ctl backup create`"));
+            return Err(problem.with_hint("create one with `dynamo-ctl backup create`"));
         }
         Ok(Self { path: path.to_owned(), _lock: None })
     }
 
     /// Opens and locks the directory, creating it with owner-only permissions if it is missing.
     pub(super) fn open_to_write(path: &Path, locking: &Locking) -> Result<Self, Problem> {
-        let made = ["backups", "layers"]
+        let created = ["backups", "layers"]
             .iter()
-            .try_for_each(|below| DirBuilder::new().recursive(true).mode(0o700).create(path.join(below)));
-        made.map_err(|error| Problem::file("write", path, &error))?;
+            .try_for_each(|subdir| DirBuilder::new().recursive(true).mode(0o700).create(path.join(subdir)));
+        created.map_err(|error| Problem::file("write", path, &error))?;
         Ok(Self { path: path.to_owned(), _lock: locking.lock(path)? })
     }
 
     /// Lists the file names in a subdirectory.
-    pub(super) fn names(&self, below: &str) -> Result<BTreeSet<String>, Problem> {
-        let path = self.path.join(below);
+    pub(super) fn names(&self, subdir: &str) -> Result<BTreeSet<String>, Problem> {
+        let path = self.path.join(subdir);
         let names = fs::read_dir(&path).and_then(|entries| {
             entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
         });
-        names.map_err(|error| Problem::file("read", &path, &error))
+        names.map_err(|error| Problem::unreadable(&path, &error))
     }
 
     /// Lists the backup ids, oldest first.
@@ -169,7 +169,7 @@ impl Folder {
         self.ids()?.into_iter().rfind(|id| id.starts_with(start.unwrap_or_default())).ok_or_else(|| {
             let error = format!("{} has no backup {}", self.path.display(), start.unwrap_or("yet"));
             Problem::new(Exit::NotFound, "unknown-backup", error)
-                .try_this("run `dynamo-ctl backup list` to see the available backups")
+                .with_hint("run `dynamo-ctl backup list` to see the available backups")
         })
     }
 
@@ -198,7 +198,7 @@ impl Folder {
             }
             Ok(())
         };
-        save().map_err(|error| self.unwritten(&error))
+        save().map_err(|error| self.write_error(&error))
     }
 
     pub(super) fn sync(&self) -> io::Result<()> {
@@ -206,10 +206,10 @@ impl Folder {
         sync_directory(&self.path)
     }
 
-    pub(super) fn unwritten(&self, error: &io::Error) -> Problem {
+    pub(super) fn write_error(&self, error: &io::Error) -> Problem {
         let problem = Problem::file("write", &self.path, error);
         if error.kind() == io::ErrorKind::Unsupported {
-            return problem.try_this(
+            return problem.with_hint(
                 "the file system must support renaming; back up to a local directory and copy that",
             );
         }
@@ -232,7 +232,7 @@ impl Folder {
     /// Checks a layer, without unpacking it if the file still has its checksum. Returns it with the current checksum.
     pub(super) fn recheck(&self, layer: &Layer) -> Result<Layer, Problem> {
         let path = self.path_of(layer);
-        let checksum = Some(checksum(&path).map_err(|error| damaged(&path, error))?);
+        let checksum = Some(checksum(&path).map_err(|error| corrupt(&path, error))?);
         if checksum != layer.checksum {
             self.check(layer)?;
         }
@@ -241,18 +241,18 @@ impl Folder {
 
     fn unpacked(&self, layer: &Layer) -> Result<(PathBuf, BufReader<GzDecoder<File>>), Problem> {
         let path = self.path_of(layer);
-        let file = File::open(&path).map_err(|error| damaged(&path, error))?;
+        let file = File::open(&path).map_err(|error| corrupt(&path, error))?;
         Ok((path, BufReader::new(GzDecoder::new(file))))
     }
 
     /// Reads a layer, and compares it with its hash.
     pub(super) fn check(&self, layer: &Layer) -> Result<(), Problem> {
         let ((path, text), mut hasher) = (self.unpacked(layer)?, blake3::Hasher::new());
-        hasher.update_reader(text).map_err(|error| damaged(&path, error))?;
+        hasher.update_reader(text).map_err(|error| corrupt(&path, error))?;
         if hasher.finalize().to_string() == layer.hash {
             Ok(())
         } else {
-            Err(damaged(&path, "checksum mismatch"))
+            Err(corrupt(&path, "checksum mismatch"))
         }
     }
 
@@ -267,8 +267,8 @@ impl Folder {
     ) -> (impl Iterator<Item = Result<KeyLine, Problem>> + use<>, Option<Problem>) {
         #[derive(Deserialize)]
         struct Named {
-            key: Option<Spelled>,
-            gone: Option<Spelled>,
+            key: Option<InputBytes>,
+            gone: Option<InputBytes>,
         }
         let named = |line: io::Result<Vec<u8>>| -> Result<_, Box<dyn std::error::Error>> {
             let line = line?;
@@ -278,17 +278,17 @@ impl Folder {
         };
         let layers =
             slice.layers.iter().rev().map(|layer| self.recheck(layer).and_then(|_| self.unpacked(layer)));
-        let mut damage = None;
+        let mut corruption = None;
         let intact: Vec<_> =
-            layers.map_while(|layer| layer.map_err(|problem| damage = Some(problem)).ok()).collect();
+            layers.map_while(|layer| layer.map_err(|problem| corruption = Some(problem)).ok()).collect();
         let lines = intact.into_iter().flat_map(move |(path, text)| {
-            text.split(b'\n').map(move |line| named(line).map_err(|error| damaged(&path, error)))
+            text.split(b'\n').map(move |line| named(line).map_err(|error| corrupt(&path, error)))
         });
         let mut seen = HashSet::new();
         let records = lines.filter_map(move |line| {
             line.map(|(key, line)| seen.insert(key.clone()).then_some(key).zip(line)).transpose()
         });
-        (records, damage)
+        (records, corruption)
     }
 }
 
@@ -297,21 +297,17 @@ fn checksum(path: &Path) -> io::Result<String> {
 }
 
 fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
-    let text = fs::read_to_string(path).map_err(|error| damaged(path, error))?;
+    let text = fs::read_to_string(path).map_err(|error| corrupt(path, error))?;
     let mut lines = text.lines();
     let whole =
         lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
     let value: serde_json::Value =
-        serde_json::from_str(whole.ok_or_else(|| damaged(path, "checksum mismatch"))?).unwrap_or_default();
+        serde_json::from_str(whole.ok_or_else(|| corrupt(path, "checksum mismatch"))?).unwrap_or_default();
     if ![FORMAT, FORMAT_WITH_COLLECTIONS].iter().any(|format| value.get("format") == Some(&(*format).into()))
     {
-        return Err(Problem::new(
-            Exit::Refused,
-            "refused",
-            format!("{} was written by a newer dynamo-ctl", path.display()),
-        ));
+        return Err(Problem::refused(format!("{} was written by a newer dynamo-ctl", path.display())));
     }
-    serde_json::from_value(value).map_err(|error| damaged(path, error))
+    serde_json::from_value(value).map_err(|error| corrupt(path, error))
 }
 
 /// A writer that hashes the bytes written through it.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 
-use super::folder::{Folder, Layer, Manifest};
+use super::folder::{BackupDir, Layer, Manifest};
 use super::salvage::Reader;
 use super::selection::Selection;
 use crate::prelude::*;
@@ -50,30 +50,30 @@ impl Item for BackupRow {
         })
         .formerly("OF"),
         Column::new("KEYS", |row| cell(row.keys)),
-        Column::new("SIZE", |row| cell(bytes_for_people(row.bytes))),
-        Column::new("ADDED", |row| cell(bytes_for_people(row.added_bytes))),
+        Column::new("SIZE", |row| cell(format_bytes(row.bytes))),
+        Column::new("ADDED", |row| cell(format_bytes(row.added_bytes))),
         Column::new("STATE", |row| cell(row.state).bad_if(row.state == "damaged")),
-        Column::new("BUCKETS", |row| cell(few(&row.buckets, 3))),
+        Column::new("BUCKETS", |row| cell(join_truncated(&row.buckets, 3))),
         Column::<Self>::wide("DURATION", |row| {
-            cell(duration_for_people(row.ended_ms.saturating_sub(row.began_ms)))
+            cell(format_duration(row.ended_ms.saturating_sub(row.began_ms)))
         })
         .formerly("TOOK"),
     ];
 }
 
 /// Prints a row for each backup, and fails if one is corrupt. With `verifies`, each layer is read once.
-fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> Result<Exit, Stop> {
+fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> Result<Exit, Stop> {
     let (mut checked, mut problems, mut items) = (BTreeMap::new(), Vec::new(), Vec::new());
     for id in ids {
-        match folder.manifest(&id) {
+        match dir.manifest(&id) {
             Ok(manifest) if verifies => {
-                let mut is_whole = |layer: &Layer| {
-                    *checked.entry(layer.hash.clone()).or_insert_with(|| {
-                        folder.check(layer).map_err(|problem| problems.push(problem)).is_ok()
-                    })
+                let mut is_intact = |layer: &Layer| {
+                    *checked
+                        .entry(layer.hash.clone())
+                        .or_insert_with(|| dir.check(layer).map_err(|problem| problems.push(problem)).is_ok())
                 };
-                let damaged = manifest.layers().filter(|layer| !is_whole(layer)).count();
-                items.push(BackupRow::new(&manifest, if damaged == 0 { "whole" } else { "damaged" }));
+                let corrupt_layers = manifest.layers().filter(|layer| !is_intact(layer)).count();
+                items.push(BackupRow::new(&manifest, if corrupt_layers == 0 { "whole" } else { "damaged" }));
             }
             Ok(manifest) => items.push(BackupRow::new(&manifest, "taken")),
             Err(problem) => {
@@ -99,14 +99,15 @@ pub(super) struct BackupList {
     folder: PathBuf,
 }
 
-impl Verb for BackupList {
+impl Subcommand for BackupList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[&[Exit::NotFound, Exit::Refused]];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl backup list backups", "dynamo-ctl backup list backups --jq '.items[-1].ended_ms'"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let folder = Folder::open(&self.folder)?;
-        report(app, &folder, folder.ids()?, false)
+        let dir = BackupDir::open(&self.folder)?;
+        report(app, &dir, dir.ids()?, false)
     }
 }
 
@@ -127,21 +128,22 @@ pub(super) struct BackupVerify {
     max_age: Option<Duration>,
 }
 
-impl Verb for BackupVerify {
+impl Subcommand for BackupVerify {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[&[Exit::NotFound, Exit::Refused, Exit::Degraded]];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl backup verify backups", "dynamo-ctl backup verify backups --max-age 26h -o json"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let folder = Folder::open(&self.folder)?;
-        let newest = folder.find(self.backup.as_deref())?;
-        report(app, &folder, if self.backup.is_some() { vec![newest.clone()] } else { folder.ids()? }, true)?;
-        let age_ms = now_ms().saturating_sub(folder.manifest(&newest)?.began_ms);
+        let dir = BackupDir::open(&self.folder)?;
+        let newest = dir.find(self.backup.as_deref())?;
+        report(app, &dir, if self.backup.is_some() { vec![newest.clone()] } else { dir.ids()? }, true)?;
+        let age_ms = now_ms().saturating_sub(dir.manifest(&newest)?.began_ms);
         if self.max_age.is_some_and(|max_age| age_ms > in_ms(max_age)) {
             let error =
-                format!("backup {newest} is {} old, which exceeds --max-age", duration_for_people(age_ms));
+                format!("backup {newest} is {} old, which exceeds --max-age", format_duration(age_ms));
             return Err(Problem::new(Exit::Degraded, "backup-too-old", error)
-                .try_this("check the job that runs `dynamo-ctl backup create`")
+                .with_hint("check the job that runs `dynamo-ctl backup create`")
                 .into());
         }
         Ok(Exit::Ok)
@@ -158,16 +160,17 @@ pub(super) struct BackupCat {
     selection: Selection,
 }
 
-impl Verb for BackupCat {
+impl Subcommand for BackupCat {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[&[Exit::Partly, Exit::NotFound, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl backup cat backups --bucket carts --key cart:42",
         "dynamo-ctl backup cat backups --prefix cart: | jq -r .key.utf8",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (folder, manifest) = self.selection.open(&mut app.output)?;
-        let mut reader = Reader::new(folder, &self.selection);
+        let (dir, manifest) = self.selection.open(&mut app.output)?;
+        let mut reader = Reader::new(dir, &self.selection);
         let mut out = BufWriter::new(io::stdout());
         for bucket in &manifest.buckets {
             for slice in &bucket.slices {
@@ -175,7 +178,7 @@ impl Verb for BackupCat {
                     let (_, line) = record?;
                     let line = String::from_utf8_lossy(&line);
                     if app.output.is_terminal {
-                        writeln!(out, "{}", crate::text::json_for_a_terminal(&line))?;
+                        writeln!(out, "{}", crate::text::escape_json_controls(&line))?;
                     } else {
                         writeln!(out, "{line}")?;
                     }

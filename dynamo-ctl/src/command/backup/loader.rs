@@ -9,9 +9,9 @@ use super::settings::Destination;
 use super::source::read_quorum;
 use super::throttle::Throttle;
 use super::value_limit::ValueLimit;
-use crate::command::import::apply::{ImportOptions, LineResult, Work};
+use crate::command::import::apply::{ImportLine, ImportOptions, LineResult};
 use crate::command::import::batches::Batches;
-use crate::command::import::policy::{Absent, Fate, Policy};
+use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::dump::line::{self, Line};
 use crate::prelude::*;
 
@@ -26,7 +26,7 @@ type BatchResults = Vec<(LineResult, (Name, Key))>;
 /// The restore of one bucket.
 pub(super) struct Job<'a> {
     pub(super) destination: Destination<'a>,
-    pub(super) how: ImportOptions,
+    pub(super) import_options: ImportOptions,
     pub(super) row: RestoreRow,
     /// Why the bucket was abandoned. Its remaining keys count as failed.
     pub(super) problem: Option<Problem>,
@@ -34,18 +34,18 @@ pub(super) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    pub(super) fn new(destination: Destination<'a>, how: ImportOptions) -> Self {
+    pub(super) fn new(destination: Destination<'a>, import_options: ImportOptions) -> Self {
         let row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
-        Self { destination, how, row, problem: None, outages: 0 }
+        Self { destination, import_options, row, problem: None, outages: 0 }
     }
 
     /// Without --deleted or --overwrite, a restore into the original cluster only compares.
     pub(super) fn only_compares(&self) -> bool {
-        self.how.absent == Absent::Left && self.how.policy != Policy::Update
+        self.import_options.absent == Absent::Left && self.import_options.policy != Policy::Update
     }
 
     pub(super) fn may_write(&self) -> bool {
-        !self.how.dry_run && !self.only_compares()
+        !self.import_options.dry_run && !self.only_compares()
     }
 
     pub(super) fn abandon(&mut self, stop: Stop, output: &mut Output) {
@@ -64,12 +64,12 @@ impl<'a> Job<'a> {
 
     fn count(&mut self, result: LineResult, output: &mut Output) {
         self.row.count(&result);
-        if result.result != Fate::Failed {
+        if result.result != LineOutcome::Failed {
             return;
         }
         self.outages += u64::from(!matches!(result.exit, Exit::Usage | Exit::Conflict | Exit::Refused));
         let failure =
-            format!("bucket {}, {}", self.row.bucket, LineResult { noun: "key", ..result }.in_words());
+            format!("bucket {}, {}", self.row.bucket, LineResult { noun: "key", ..result }.describe());
         if self.row.failed <= FAILURES_SHOWN_MAX {
             output.note(&failure);
         } else {
@@ -81,8 +81,8 @@ impl<'a> Job<'a> {
         if self.outages >= OUTAGES_MAX && self.problem.is_none() {
             let problem =
                 Problem::new(Exit::Partly, "keys-failed", "too many keys failed; the rest were skipped")
-                    .after_a_change()
-                    .try_this("restored keys were kept; fix the cause, then run the same command to resume");
+                    .after_change()
+                    .with_hint("restored keys were kept; fix the cause, then run the same command to resume");
             self.abandon(problem.into(), output);
         }
     }
@@ -98,7 +98,7 @@ pub(super) struct Loader<'a> {
 
 impl Loader<'_> {
     pub(super) async fn load(&mut self, app: &mut App, job: &mut Job<'_>) {
-        let mut batches = Batches::new(self.client.clone(), job.how.clone(), self.concurrency);
+        let mut batches = Batches::new(self.client.clone(), job.import_options.clone(), self.concurrency);
         let failed_before = self.throttle.level.failed;
         if let Err(stop) = self.send(app, job, &mut batches).await {
             job.abandon(stop, &mut app.output);
@@ -119,8 +119,8 @@ impl Loader<'_> {
     }
 
     async fn send(&mut self, app: &mut App, job: &mut Job<'_>, batches: &mut Batches) -> Result<(), Stop> {
-        let is_not_made =
-            job.destination.id().is_none() && (job.how.dry_run || job.how.absent == Absent::Left);
+        let is_bucket_missing = job.destination.id().is_none()
+            && (job.import_options.dry_run || job.import_options.absent == Absent::Left);
         let (saved, failed_before) = (job.destination.saved, self.throttle.level.failed);
         for slice in &saved.slices {
             for record in self.reader.records(slice) {
@@ -146,10 +146,12 @@ impl Loader<'_> {
                 // The replication factor may change during a restore.
                 let map = self.client.map();
                 batches.read_with(map.bucket_named(&bucket).map(|(_, settings)| read_quorum(&map, settings)));
-                match (is_not_made, job.how.absent) {
+                match (is_bucket_missing, job.import_options.absent) {
                     (true, Absent::Left) => job.row.deleted_since += 1,
                     (true, _) => job.row.restored += 1,
-                    (false, _) => batches.push(Work { line, bucket, key, siblings: record.siblings, bytes }),
+                    (false, _) => {
+                        batches.push(ImportLine { line, bucket, key, siblings: record.siblings, bytes });
+                    }
                 }
                 while let Some(batch) = if batches.is_full() {
                     batches.next().await
@@ -169,5 +171,5 @@ impl Loader<'_> {
 pub(super) fn still_lifted(stop: Stop) -> Stop {
     let Stop::Problem(problem) = stop else { return stop };
     let error = format!("limits may still be lifted: {}", problem.error);
-    Problem { error, ..*problem }.after_a_change().try_this("run the same command again to reset them").into()
+    Problem { error, ..*problem }.after_change().with_hint("run the same command again to reset them").into()
 }

@@ -14,20 +14,19 @@ pub(super) struct Locking {
 
 impl Locking {
     /// Locks the directory against other writers until the returned file is dropped.
-    pub(super) fn lock(&self, folder: &Path) -> Result<Option<File>, Problem> {
+    pub(super) fn lock(&self, dir: &Path) -> Result<Option<File>, Problem> {
         if self.no_lock {
             return Ok(None);
         }
-        let file =
-            File::create(folder.join("lock")).map_err(|error| Problem::file("write", folder, &error))?;
+        let file = File::create(dir.join("lock")).map_err(|error| Problem::file("write", dir, &error))?;
         match file.try_lock() {
             Ok(()) => Ok(Some(file)),
             Err(TryLockError::WouldBlock) => {
-                let error = format!("another command is writing to {}", folder.display());
+                let error = format!("another command is writing to {}", dir.display());
                 Err(Problem::new(Exit::Conflict, "file-taken", error)
-                    .try_this("try again when it has finished"))
+                    .with_hint("try again when it has finished"))
             }
-            Err(TryLockError::Error(error)) => Err(Problem::file("lock", folder, &error).try_this(
+            Err(TryLockError::Error(error)) => Err(Problem::file("lock", dir, &error).with_hint(
                 "enable locks on that file system, or give --no-lock if no other command writes there",
             )),
         }

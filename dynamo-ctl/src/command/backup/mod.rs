@@ -1,6 +1,7 @@
 //! The `backup` commands and `restore`. `folder` describes the format.
 
 mod announce;
+mod compat;
 mod copier;
 mod create;
 mod delta;
@@ -18,16 +19,16 @@ mod source;
 pub(super) mod throttle;
 mod value_limit;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "backup",
     "Create, verify and prune backups",
     &[
-        verb::<create::BackupCreate>("create"),
-        verb::<inspect::BackupList>("list"),
-        verb::<inspect::BackupVerify>("verify"),
-        verb::<inspect::BackupCat>("cat"),
-        verb::<prune::BackupPrune>("prune"),
+        subcommand::<create::BackupCreate>("create"),
+        subcommand::<inspect::BackupList>("list"),
+        subcommand::<inspect::BackupVerify>("verify"),
+        subcommand::<inspect::BackupCat>("cat"),
+        subcommand::<prune::BackupPrune>("prune"),
     ],
 );

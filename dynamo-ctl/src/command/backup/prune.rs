@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::folder::{Folder, Manifest};
+use super::folder::{BackupDir, Manifest};
 use super::inspect::BackupRow;
 use super::lock::Locking;
-use crate::consent::agreed;
+use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
 
 /// Remove old backups according to a retention policy.
@@ -63,43 +63,46 @@ impl Rules {
             .chain(last_of_each(self.daily, |at_ms| (at_ms / DAY_MS).to_string()))
             // 1970 began on a Thursday.
             .chain(last_of_each(self.weekly, |at_ms| ((at_ms / DAY_MS + 3) / 7).to_string()))
-            .chain(last_of_each(self.monthly, |at_ms| moment(at_ms).chars().take("2026-12".len()).collect()))
+            .chain(last_of_each(self.monthly, |at_ms| {
+                format_timestamp(at_ms).chars().take("2026-12".len()).collect()
+            }))
             .collect()
     }
 }
 
-impl Verb for BackupPrune {
+impl Subcommand for BackupPrune {
     const EFFECT: Effect = Effect::changes::<BackupRow>();
+    const EXITS: Exits = &[&[Exit::NotFound, Exit::Conflict, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl backup prune backups --keep-last 3 --dry-run",
         "dynamo-ctl backup prune backups --keep-daily 7 --keep-weekly 4 --keep-monthly 12 --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        Folder::open(&self.folder)?;
-        let folder = Folder::open_to_write(&self.folder, &self.locking)?;
-        let ids = folder.ids()?;
-        let all = ids.iter().map(|id| manifest(&folder, id)).collect::<Result<Vec<_>, _>>()?;
+        BackupDir::open(&self.folder)?;
+        let dir = BackupDir::open_to_write(&self.folder, &self.locking)?;
+        let ids = dir.ids()?;
+        let all = ids.iter().map(|id| manifest(&dir, id)).collect::<Result<Vec<_>, _>>()?;
         let mut kept: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
         all.iter().for_each(|backup| _ = kept.entry(&backup.scope).or_default().insert(backup.began_ms));
         kept.values_mut().for_each(|series| *series = self.rules.kept(series));
-        let stays =
+        let is_retained =
             |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
-        let (staying, going): (Vec<_>, Vec<_>) = all.iter().partition(stays);
+        let (retained, pruned): (Vec<_>, Vec<_>) = all.iter().partition(is_retained);
         // Select the files before prompting, so that files that arrive in the meantime are kept.
-        let unfinished = folder.unfinished();
-        let files = unused(folder.names("layers")?, staying.iter().copied().chain(&unfinished));
-        let unlisted = unused(files.clone(), going.iter().copied());
+        let unfinished = dir.unfinished();
+        let files = unused(dir.names("layers")?, retained.iter().copied().chain(&unfinished));
+        let unlisted = unused(files.clone(), pruned.iter().copied());
         let layers = count(files.len() as u64, "layer file");
         if all.is_empty() && !files.is_empty() {
             let error = format!("{} has {layers} but no backup; nothing was removed", self.folder.display());
-            let problem = Problem::new(Exit::Refused, "refused", error);
+            let problem = Problem::refused(error);
             return Err(problem
-                .try_this("if this is a copy, wait until the manifests in backups/ have arrived")
+                .with_hint("if this is a copy, wait until the manifests in backups/ have arrived")
                 .into());
         }
-        let is_idle = going.is_empty() && files.is_empty();
-        let backups = count(going.len() as u64, "backup");
+        let is_idle = pruned.is_empty() && files.is_empty();
+        let backups = count(pruned.len() as u64, "backup");
         let what = match unlisted.len() {
             0 => format!("{backups} and {layers}"),
             unlisted => format!("{backups} and {layers} ({unlisted} not listed by any backup)"),
@@ -109,30 +112,30 @@ impl Verb for BackupPrune {
             unlisted.iter().for_each(|name| app.output.detail(&format!("no backup lists layers/{name}")));
         }
         if !self.dry_run {
-            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).collect();
-            needed.iter().try_for_each(|layer| folder.check(layer))?;
-            let question = format!("remove {what}, and keep {}?", count(staying.len() as u64, "backup"));
-            agreed(&mut app.output, self.yes || is_idle, &question).await?;
+            let needed: BTreeSet<_> = retained.iter().flat_map(|backup| backup.layers()).collect();
+            needed.iter().try_for_each(|layer| dir.check(layer))?;
+            let question = format!("remove {what}, and keep {}?", count(retained.len() as u64, "backup"));
+            confirm_or_prompt(&mut app.output, self.yes || is_idle, &question).await?;
             // External tools that copy into the directory do not take the lock.
-            if folder.ids()? != ids {
+            if dir.ids()? != ids {
                 let problem = Problem::new(
                     Exit::Conflict,
                     "file-taken",
                     "the list of backups has changed; nothing was removed",
                 );
                 return Err(problem
-                    .try_this("retry when no other process is writing to the directory")
+                    .with_hint("retry when no other process is writing to the directory")
                     .into());
             }
             // Remove manifests first, so that an interruption leaves every listed backup intact.
-            going.iter().try_for_each(|backup| folder.remove(&format!("backups/{}.json", backup.id)))?;
-            folder.sync().map_err(|error| folder.unwritten(&error))?;
-            files.iter().try_for_each(|name| folder.remove(&format!("layers/{name}")))?;
+            pruned.iter().try_for_each(|backup| dir.remove(&format!("backups/{}.json", backup.id)))?;
+            dir.sync().map_err(|error| dir.write_error(&error))?;
+            files.iter().try_for_each(|name| dir.remove(&format!("layers/{name}")))?;
         }
         let gone = if self.dry_run { "would go" } else { "removed" };
         let items = all
             .iter()
-            .map(|backup| BackupRow::new(backup, if stays(&backup) { "kept" } else { gone }))
+            .map(|backup| BackupRow::new(backup, if is_retained(&backup) { "kept" } else { gone }))
             .collect();
         app.output.list("backups", (), items)?;
         Ok(Exit::Ok)
@@ -140,9 +143,9 @@ impl Verb for BackupPrune {
 }
 
 /// An unreadable manifest stops the prune, because any layer might belong to it.
-fn manifest(folder: &Folder, id: &str) -> Result<Manifest, Problem> {
-    folder.manifest(id).map_err(|problem| match problem.code {
-        "backup-damaged" => problem.try_this(
+fn manifest(dir: &BackupDir, id: &str) -> Result<Manifest, Problem> {
+    dir.manifest(id).map_err(|problem| match problem.code {
+        "backup-damaged" => problem.with_hint(
             "nothing was removed; fetch that file from another copy, or delete it to discard that \
              backup (no other depends on it)",
         ),
@@ -169,7 +172,11 @@ mod tests {
         // Twice a day until Wednesday, 2026-11-25.
         let series = (0..100).map(|back| 1_795_608_000_000 - back * 43_200_000).collect();
         let kept = |rules: Rules| {
-            rules.kept(&series).into_iter().map(|at_ms| moment(at_ms)[5..13].to_owned()).collect::<Vec<_>>()
+            rules
+                .kept(&series)
+                .into_iter()
+                .map(|at_ms| format_timestamp(at_ms)[5..13].to_owned())
+                .collect::<Vec<_>>()
         };
         assert_eq!(kept(Rules { last: Some(0), daily: None, weekly: None, monthly: None }), ["11-25T12"]);
         let two = Some(2);

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_client::{GetOptions, PutOptions};
-use shared::map::{ClusterSettings, ConflictPolicy};
+use shared::map::ConflictPolicy;
 
-use super::differences::{Guarantee, cluster_flags};
+use super::differences::{Guarantee, cluster_defaults, cluster_flags};
 use super::folder::{Manifest, SavedBucket};
 use super::loader::{Job, Loader, still_lifted};
 use super::salvage::Reader;
@@ -15,9 +15,9 @@ use super::settings::Destination;
 use super::throttle::{Limits, Throttle};
 use super::value_limit::ValueLimit;
 use crate::command::import::apply::{ImportOptions, LineResult};
-use crate::command::import::policy::{Absent, Fate, Policy};
+use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::command::import::writes::Purpose;
-use crate::consent::agreed;
+use crate::consent::confirm_or_prompt;
 use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
@@ -105,18 +105,21 @@ impl Item for RestoreRow {
 impl RestoreRow {
     pub(super) fn count(&mut self, result: &LineResult) {
         *match result.result {
-            Fate::Written | Fate::Completed | Fate::Replaced | Fate::Added => &mut self.restored,
-            Fate::Unchanged => &mut self.unchanged,
-            Fate::Kept if result.code.is_some() => &mut self.deleted_since,
-            Fate::Kept => &mut self.changed_since,
-            Fate::Expired => &mut self.expired,
-            Fate::Failed => &mut self.failed,
+            LineOutcome::Written | LineOutcome::Completed | LineOutcome::Replaced | LineOutcome::Added => {
+                &mut self.restored
+            }
+            LineOutcome::Unchanged => &mut self.unchanged,
+            LineOutcome::Kept if result.code.is_some() => &mut self.deleted_since,
+            LineOutcome::Kept => &mut self.changed_since,
+            LineOutcome::Expired => &mut self.expired,
+            LineOutcome::Failed => &mut self.failed,
         } += 1;
     }
 }
 
-impl Verb for Restore {
+impl Subcommand for Restore {
     const EFFECT: Effect = Effect::changes::<RestoreRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::Partly]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl restore backups --dry-run",
@@ -125,32 +128,33 @@ impl Verb for Restore {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (folder, manifest) = self.selection.open(&mut app.output)?;
+        let (dir, manifest) = self.selection.open(&mut app.output)?;
         let members = Members::find(app).await?;
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let map = client.map();
         let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
         let is_origin =
             members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
         let value_limit = ValueLimit::new(&members, &client, manifest.settings.value_bytes_max);
-        let (options, mut jobs) = (members.bucket_options().await?, Vec::new());
+        let (buckets, mut jobs) = (members.buckets().await?, Vec::new());
         for saved in &manifest.buckets {
             let name = self.into.as_ref().unwrap_or(&saved.settings.name);
             let mut destination = Destination::new(&members, &client, name, saved, value_limit.normal);
-            destination.observe(&options);
-            let how = self.options(&destination, is_origin);
-            jobs.push(Job::new(destination, how));
+            destination.observe(&buckets);
+            let import_options = self.options(&destination, is_origin);
+            jobs.push(Job::new(destination, import_options));
         }
         self.check_guarantees(&jobs)?;
         if self.overwrite && !self.dry_run {
-            agreed(
+            confirm_or_prompt(
                 &mut app.output,
                 self.yes,
                 &format!("overwrite values written to {} since {}?", map.name, manifest.id),
             )
             .await?;
         }
-        let settings = ClusterSettings { value_bytes_max: value_limit.normal, ..map.settings() };
+        let mut settings = cluster_defaults(&map);
+        settings.value_bytes_max = value_limit.normal;
         if let Some(flags) = cluster_flags(map.quorum.n(), settings, manifest.settings) {
             app.output.note(&format!(
                 "the cluster's settings differ from the backup's; to apply those, run `dynamo-ctl cluster set {flags}`"
@@ -163,16 +167,16 @@ impl Verb for Restore {
         // Applications create Redis databases as last-writer-wins, so all buckets are created before any data is written.
         for job in &mut jobs {
             if job.may_write()
-                && job.how.absent != Absent::Left
+                && job.import_options.absent != Absent::Left
                 && job.destination.id().is_none()
                 && let Err(stop) = job.destination.create(app).await
             {
                 job.abandon(stop, &mut app.output);
             }
         }
-        self.check_guarantees(&jobs).map_err(Problem::after_a_change)?;
+        self.check_guarantees(&jobs).map_err(Problem::after_change)?;
         let mut loader = Loader {
-            reader: Reader::new(folder, &self.selection),
+            reader: Reader::new(dir, &self.selection),
             client: &client,
             value_limit,
             throttle: Throttle::new("restore", &self.limits, &app.output),
@@ -196,7 +200,7 @@ impl Verb for Restore {
         reset.map_err(still_lifted)?;
         match abandoned.or(read.err()) {
             Some(problem) if has_written => {
-                Err(Problem { exit: Exit::Partly, ..problem }.after_a_change().into())
+                Err(Problem { exit: Exit::Partly, ..problem }.after_change().into())
             }
             Some(problem) => Err(problem.into()),
             None => Ok(if has_failures { Exit::Partly } else { Exit::Ok }),
@@ -223,9 +227,9 @@ impl Restore {
         }
         let commands = commands.into_iter().flatten().collect::<Vec<_>>().join(" && ");
         let error = "the restore would weaken the handling of concurrent writes; no key was restored";
-        Err(Problem::new(Exit::Refused, "refused", error)
+        Err(Problem::refused(error)
             .because(differences.join("; "))
-            .try_this(format!("run `{commands}` first, or pass --force to accept the current settings")))
+            .with_hint(format!("run `{commands}` first, or pass --force to accept the current settings")))
     }
 
     fn report(&self, app: &mut App, manifest: &Manifest, items: Vec<RestoreRow>) -> std::io::Result<()> {

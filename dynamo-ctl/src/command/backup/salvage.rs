@@ -1,42 +1,42 @@
 //! Reads the selected keys from the intact parts of a backup, and accounts for the rest.
 
-use super::folder::{Folder, KeyLine, Slice};
+use super::folder::{BackupDir, KeyLine, Slice};
 use super::selection::Selection;
 use crate::prelude::*;
 
 /// Reads a backup bucket by bucket.
 pub(super) struct Reader<'a> {
-    folder: Folder,
+    folder: BackupDir,
     selection: &'a Selection,
     /// The corrupt slices of the current bucket, each with its number of unread keys.
-    damage: Vec<(Problem, u64)>,
+    corruption: Vec<(Problem, u64)>,
     found_in_bucket: u64,
     found: u64,
     unreadable: u64,
-    is_damaged: bool,
+    is_corrupt: bool,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(folder: Folder, selection: &'a Selection) -> Self {
+    pub(super) fn new(dir: BackupDir, selection: &'a Selection) -> Self {
         Self {
-            folder,
+            folder: dir,
             selection,
-            damage: Vec::new(),
+            corruption: Vec::new(),
             found_in_bucket: 0,
             found: 0,
             unreadable: 0,
-            is_damaged: false,
+            is_corrupt: false,
         }
     }
 
     /// Returns the selected keys and their lines from the intact layers of a slice.
     pub(super) fn records(&mut self, slice: &Slice) -> impl Iterator<Item = Result<KeyLine, Problem>> {
-        let (records, damage) = self.folder.records(slice);
-        let is_damaged = damage.is_some();
-        self.damage.extend(damage.map(|problem| (problem, slice.keys)));
+        let (records, corruption) = self.folder.records(slice);
+        let is_corrupt = corruption.is_some();
+        self.corruption.extend(corruption.map(|problem| (problem, slice.keys)));
         records.filter(move |record| {
             let Ok((key, _)) = record else { return true };
-            if is_damaged && let Some((_, unread)) = self.damage.last_mut() {
+            if is_corrupt && let Some((_, unread)) = self.corruption.last_mut() {
                 *unread = unread.saturating_sub(1);
             }
             let is_wanted = self.selection.wants(key);
@@ -48,9 +48,10 @@ impl<'a> Reader<'a> {
     /// Reports corruption in the bucket just read. Returns the number of unreadable keys, or 0 if every key
     /// named by --key was found.
     pub(super) fn end_bucket(&mut self, bucket: &Name, output: &mut Output) -> u64 {
-        let (found, damage) = (std::mem::take(&mut self.found_in_bucket), std::mem::take(&mut self.damage));
+        let (found, corruption) =
+            (std::mem::take(&mut self.found_in_bucket), std::mem::take(&mut self.corruption));
         self.found += found;
-        for (problem, keys) in &damage {
+        for (problem, keys) in &corruption {
             output.note(&format!(
                 "cannot read {} in bucket {bucket}: {} ({})",
                 count(*keys, "key"),
@@ -61,28 +62,28 @@ impl<'a> Reader<'a> {
         if found > 0 && found == self.selection.named_keys() {
             return 0;
         }
-        let unreadable = damage.iter().map(|(_, keys)| keys).sum();
+        let unreadable = corruption.iter().map(|(_, keys)| keys).sum();
         self.unreadable += unreadable;
-        self.is_damaged |= !damage.is_empty();
+        self.is_corrupt |= !corruption.is_empty();
         unreadable
     }
 
     /// Fails if corruption may affect selected keys, or if keys were named and none was found.
     pub(super) fn finish(&self) -> Result<(), Problem> {
-        if self.is_damaged {
+        if self.is_corrupt {
             let exit = if self.found > 0 { Exit::Partly } else { Exit::Other };
             let error = format!(
                 "the backup is corrupt: {} read, {} unreadable",
                 count(self.found, "key"),
                 self.unreadable
             );
-            return Err(Problem::new(exit, "backup-damaged", error).try_this(
+            return Err(Problem::new(exit, "backup-damaged", error).with_hint(
                 "fetch the files named above from another copy and run this again; `dynamo-ctl backup verify` shows which backups are intact",
             ));
         }
         if self.found == 0 && self.selection.named_keys() > 0 {
             return Err(Problem::new(Exit::NotFound, "not-found", "key not found in the backup")
-                .try_this("use --backup to select an older backup"));
+                .with_hint("use --backup to select an older backup"));
         }
         Ok(())
     }

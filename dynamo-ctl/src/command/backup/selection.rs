@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
 
-use super::folder::{Folder, Manifest};
+use super::folder::{BackupDir, Manifest};
 use crate::prelude::*;
 
 // Selects a backup and a subset of its keys.
@@ -29,9 +29,9 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Opens the directory and the chosen manifest, restricted to the selected bucket.
-    pub(super) fn open(&self, output: &mut Output) -> Result<(Folder, Manifest), Problem> {
-        let folder = Folder::open(&self.folder)?;
-        let mut manifest = self.choose(&folder, output)?;
+    pub(super) fn open(&self, output: &mut Output) -> Result<(BackupDir, Manifest), Problem> {
+        let dir = BackupDir::open(&self.folder)?;
+        let mut manifest = self.choose(&dir, output)?;
         if let Some(name) = &self.bucket {
             manifest.buckets.retain(|bucket| bucket.settings.name == *name);
             if manifest.buckets.is_empty() {
@@ -42,7 +42,7 @@ impl Selection {
                 ));
             }
         }
-        Ok((folder, manifest))
+        Ok((dir, manifest))
     }
 
     pub(super) fn wants(&self, key: &Key) -> bool {
@@ -57,13 +57,13 @@ impl Selection {
 
     /// The newest matching backup, if all matches belong to one series. Across series, the newest may be that of an empty
     /// replacement cluster or of a single bucket.
-    fn choose(&self, folder: &Folder, output: &mut Output) -> Result<Manifest, Problem> {
-        let newest = folder.manifest(&folder.find(self.backup.as_deref())?).map_err(|problem| {
-            problem.try_this("fetch the file from another copy, or choose another backup from `dynamo-ctl backup list` with --backup")
+    fn choose(&self, dir: &BackupDir, output: &mut Output) -> Result<Manifest, Problem> {
+        let newest = dir.manifest(&dir.find(self.backup.as_deref())?).map_err(|problem| {
+            problem.with_hint("fetch the file from another copy, or choose another backup from `dynamo-ctl backup list` with --backup")
         })?;
         let (mut series, start) = (BTreeMap::new(), self.backup.as_deref().unwrap_or_default());
-        for id in folder.ids()?.iter().filter(|id| id.starts_with(start)) {
-            match folder.manifest(id) {
+        for id in dir.ids()?.iter().filter(|id| id.starts_with(start)) {
+            match dir.manifest(id) {
                 Ok(manifest) => {
                     let mut scope = manifest.scope.clone();
                     if let Some(bucket) = &self.bucket {
@@ -84,7 +84,7 @@ impl Selection {
                 format!("{} has {} series of backups to choose from", self.folder.display(), series.len());
             return Err(Problem::new(Exit::Usage, "ambiguous-backup", error)
                 .because(format!("the newest of each: {}", Vec::from_iter(choices).join("; ")))
-                .try_this("choose one with --backup ID; `dynamo-ctl backup list` shows all"));
+                .with_hint("choose one with --backup ID; `dynamo-ctl backup list` shows all"));
         }
         Ok(series.into_values().next().unwrap_or(newest))
     }
@@ -96,7 +96,7 @@ fn describe(manifest: &Manifest) -> String {
         vec![count(manifest.slices().map(|slice| slice.keys).sum(), "key"), format!("cluster {cluster}")];
     parts.extend(scope.node.iter().map(|node| format!("node {node}")));
     if !scope.buckets.is_empty() {
-        parts.push(format!("only {}", few(&Vec::from_iter(&scope.buckets), 3)));
+        parts.push(format!("only {}", join_truncated(&Vec::from_iter(&scope.buckets), 3)));
     }
     format!("{id} ({})", parts.join(", "))
 }

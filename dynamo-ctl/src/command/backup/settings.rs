@@ -8,22 +8,23 @@ use std::collections::BTreeMap;
 
 use dynamo_client::Client;
 use dynamo_client::conditional::{Expiry, Operation};
-use shared::id::BucketId;
-use shared::map::{Bucket, SIBLINGS_MAX_MOST};
-use shared::wire::admin::{BucketExpects, BucketPatch, Done};
-use shared::wire::options::{BucketOptions, BucketOptionsPatch, Quota};
+use shared::map::SIBLINGS_MAX_MOST;
+use shared::wire::admin::BucketExpects;
+use shared::wire::options::Quota;
+use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
+use super::compat::bucket_config;
 use super::differences::{Guarantee, bucket_flags};
 use super::folder::SavedBucket;
 use super::value_limit::ValueLimit;
-use crate::dump::sibling::Wanted;
-use crate::members::{strange, until_known};
+use crate::command::bucket::set::configure;
+use crate::dump::sibling::ImportSibling;
 use crate::prelude::*;
 
 /// A bucket's own limits on the size of a value and the number of siblings.
 type Limits = (Option<u64>, Option<u32>);
 
-fn limits_of(bucket: &Bucket) -> Limits {
+fn limits_of(bucket: &BucketConfig) -> Limits {
     (bucket.value_bytes_max, bucket.siblings_max)
 }
 
@@ -34,14 +35,14 @@ fn lifted_quota() -> Quota {
     quota
 }
 
-fn quota_patch(quota: Quota) -> BucketOptionsPatch {
-    let mut patch = BucketOptionsPatch::default();
+fn quota_patch(quota: Quota) -> BucketConfigPatch {
+    let mut patch = BucketConfigPatch::default();
     (patch.quota_bytes, patch.quota_keys) = (Some(quota.bytes), Some(quota.keys));
     patch
 }
 
 /// The size that nodes compare with the value limit.
-fn request_bytes(version: &Wanted) -> u64 {
+fn request_bytes(version: &ImportSibling) -> u64 {
     match &version.collection {
         Some(collection) => Operation::Replace(collection.clone(), Expiry::Never).value_bytes() as u64,
         None => version.bytes(),
@@ -54,9 +55,9 @@ pub(super) struct Destination<'a> {
     client: &'a Client,
     pub(super) saved: &'a SavedBucket,
     /// The backup's settings, clamped to this cluster's limits.
-    wanted: Bucket,
-    /// The bucket's last known options in the cluster.
-    options: BucketOptions,
+    wanted: BucketConfig,
+    /// The last known settings in the cluster, for those that the routing map lacks.
+    observed: BucketConfig,
     cluster_value_bytes_max: u64,
     /// The limits before this run tried to lift them, and the value limit that it asked for.
     lift: Option<(Limits, u64)>,
@@ -71,21 +72,16 @@ impl<'a> Destination<'a> {
         saved: &'a SavedBucket,
         cluster_value_bytes_max: u64,
     ) -> Self {
-        let (settings, n) = (&saved.settings, client.map().quorum.n());
-        let wanted = Bucket {
-            name: name.clone(),
-            r: settings.r.min(Some(n)),
-            w: settings.w.min(Some(n)),
-            value_bytes_max: settings.value_bytes_max.min(Some(cluster_value_bytes_max)),
-            ..settings.clone()
-        };
-        let options = BucketOptions::default();
+        let (mut wanted, n) = (saved.settings.clone(), client.map().quorum.n());
+        wanted.name = name.clone();
+        (wanted.r, wanted.w) = (wanted.r.min(Some(n)), wanted.w.min(Some(n)));
+        wanted.value_bytes_max = wanted.value_bytes_max.min(Some(cluster_value_bytes_max));
         Self {
             members,
             client,
             saved,
             wanted,
-            options,
+            observed: BucketConfig::new(name.clone()),
             cluster_value_bytes_max,
             lift: None,
             has_tried_to_lift_quota: false,
@@ -100,42 +96,40 @@ impl<'a> Destination<'a> {
         self.client.map().bucket_named(self.name()).map(|(id, _)| id)
     }
 
-    fn current(&self) -> Option<Bucket> {
-        self.client.map().bucket_named(self.name()).map(|(_, bucket)| bucket.clone())
+    fn current(&self) -> Option<BucketConfig> {
+        Some(bucket_config(self.client.map().bucket_named(self.name())?.1, Some(&self.observed)))
     }
 
-    /// Picks this bucket's options from those of all buckets.
-    pub(super) fn observe(&mut self, options: &BTreeMap<BucketId, BucketOptions>) {
-        self.options = self.id().and_then(|id| options.get(&id).copied()).unwrap_or_default();
+    /// Picks this bucket's settings from those of all buckets.
+    pub(super) fn observe(&mut self, buckets: &BTreeMap<BucketId, BucketConfig>) {
+        let found = self.id().and_then(|id| buckets.get(&id).cloned());
+        self.observed = found.unwrap_or_else(|| BucketConfig::new(self.name().clone()));
     }
 
     /// The bucket's current and saved guarantees; `None` if it does not exist.
     pub(super) fn guarantees(&self) -> Option<(Guarantee, Guarantee)> {
-        Some((Guarantee::of(&self.current()?, self.options), Guarantee::of(&self.wanted, self.saved.options)))
+        Some((Guarantee::of(&self.current()?), Guarantee::of(&self.wanted)))
     }
 
     pub(super) async fn create(&mut self, app: &mut App) -> Result<(), Stop> {
         let wanted = &self.wanted;
-        let patch = BucketPatch {
-            r: Some(wanted.r),
-            w: Some(wanted.w),
-            strict: Some(wanted.strict),
-            durability: Some(wanted.durability),
-            conflict_policy: Some(wanted.conflict_policy),
-            value_bytes_max: Some(wanted.value_bytes_max),
-            time_to_live_ms: Some(wanted.time_to_live_ms),
-            siblings_max: Some(wanted.siblings_max),
-        };
-        let saved = self.saved.options;
-        let has_quota = saved.quota.is_set() && self.members.supports_tuning();
-        let mut options = if has_quota { quota_patch(saved.quota) } else { BucketOptionsPatch::default() };
-        options.linearizable = saved.linearizable.then_some(true);
-        if let Err(stop) = self.change(app, BucketExpects::Absent, patch, options).await {
+        let has_quota = wanted.quota.is_set() && self.members.supports(Feature::ControlRequests);
+        let mut patch = if has_quota { quota_patch(wanted.quota) } else { BucketConfigPatch::default() };
+        patch.r = Some(wanted.r);
+        patch.w = Some(wanted.w);
+        patch.strict = Some(wanted.strict);
+        patch.durability = Some(wanted.durability);
+        patch.conflict_policy = Some(wanted.conflict_policy);
+        patch.value_bytes_max = Some(wanted.value_bytes_max);
+        patch.time_to_live_ms = Some(wanted.time_to_live_ms);
+        patch.siblings_max = Some(wanted.siblings_max);
+        patch.linearizable = wanted.linearizable.then_some(true);
+        if let Err(stop) = self.change(app, BucketExpects::Absent, patch).await {
             // An application's first write to a Redis database may have created it meanwhile.
             if self.client.refresh().await?.bucket_named(self.name()).is_none() {
                 return Err(stop);
             }
-            self.observe(&self.members.bucket_options().await?);
+            self.observe(&self.members.buckets().await?);
         }
         Ok(())
     }
@@ -148,9 +142,9 @@ impl<'a> Destination<'a> {
             let advice = command.map(|command| format!("; to change that, run `{command}`"));
             output.note(&(difference + &advice.unwrap_or_default()));
         }
-        let saved = Bucket { value_bytes_max: self.saved.settings.value_bytes_max, ..self.wanted.clone() };
-        if let Some(flags) = bucket_flags((&current, self.options.quota), (&saved, self.saved.options.quota))
-        {
+        let mut saved = self.wanted.clone();
+        saved.value_bytes_max = self.saved.settings.value_bytes_max;
+        if let Some(flags) = bucket_flags(&current, &saved) {
             output.note(&format!(
                 "the settings of bucket {name} differ from the backup's; to apply those, run `dynamo-ctl bucket set {name} {flags}`"
             ));
@@ -159,7 +153,12 @@ impl<'a> Destination<'a> {
 
     /// Lifts the limits that would reject these siblings. If lifting fails, this key fails, but others can
     /// still be restored.
-    pub(super) async fn admit(&mut self, app: &mut App, cluster: &mut ValueLimit<'_>, siblings: &[Wanted]) {
+    pub(super) async fn admit(
+        &mut self,
+        app: &mut App,
+        cluster: &mut ValueLimit<'_>,
+        siblings: &[ImportSibling],
+    ) {
         for lifted in [self.lift_quota(app).await, self.lift_limits(app, cluster, siblings).await] {
             if let Err(Stop::Problem(problem)) = lifted {
                 app.output.note(&format!(
@@ -172,8 +171,8 @@ impl<'a> Destination<'a> {
     }
 
     async fn lift_quota(&mut self, app: &mut App) -> Result<(), Stop> {
-        let quota = self.options.quota;
-        if self.has_tried_to_lift_quota || !quota.is_set() || quota != self.saved.options.quota {
+        let quota = self.observed.quota;
+        if self.has_tried_to_lift_quota || !quota.is_set() || quota != self.wanted.quota {
             return Ok(());
         }
         self.has_tried_to_lift_quota = true;
@@ -185,7 +184,7 @@ impl<'a> Destination<'a> {
         &mut self,
         app: &mut App,
         cluster: &mut ValueLimit<'_>,
-        siblings: &[Wanted],
+        siblings: &[ImportSibling],
     ) -> Result<(), Stop> {
         let Some(limits) = self.limits() else { return Ok(()) };
         let normal = if self.is_lifted() { self.normal_limits() } else { limits };
@@ -219,21 +218,24 @@ impl<'a> Destination<'a> {
             app.output.note(&format!("the limits of bucket {} were reset", self.name()));
         }
         if self.has_tried_to_lift_quota {
-            let was_lifted = self.options.quota == lifted_quota();
-            self.observe(&self.members.bucket_options().await?);
+            let was_lifted = self.observed.quota == lifted_quota();
+            self.observe(&self.members.buckets().await?);
             // The responding node may not have applied the change yet.
-            if was_lifted && self.options.quota == self.saved.options.quota {
-                self.options.quota = lifted_quota();
+            if was_lifted && self.observed.quota == self.wanted.quota {
+                self.observed.quota = lifted_quota();
             }
         }
-        if self.options.quota == lifted_quota() {
-            self.set_quota(app, self.saved.options.quota).await?;
+        if self.observed.quota == lifted_quota() {
+            self.set_quota(app, self.wanted.quota).await?;
         }
         Ok(())
     }
 
     fn limits(&self) -> Option<Limits> {
-        self.client.map().bucket_named(self.name()).map(|(_, bucket)| limits_of(bucket))
+        self.client
+            .map()
+            .bucket_named(self.name())
+            .map(|(_, bucket)| (bucket.value_bytes_max, bucket.siblings_max))
     }
 
     fn normal_limits(&self) -> Limits {
@@ -249,31 +251,24 @@ impl<'a> Destination<'a> {
     }
 
     async fn set_limits(&mut self, app: &mut App, (bytes, siblings): Limits) -> Result<(), Stop> {
-        let patch = BucketPatch {
-            value_bytes_max: Some(bytes),
-            siblings_max: Some(siblings),
-            ..BucketPatch::default()
-        };
-        self.change(app, BucketExpects::Present, patch, BucketOptionsPatch::default()).await
+        let mut patch = BucketConfigPatch::default();
+        patch.value_bytes_max = Some(bytes);
+        patch.siblings_max = Some(siblings);
+        self.change(app, BucketExpects::Present, patch).await
     }
 
     async fn set_quota(&mut self, app: &mut App, quota: Quota) -> Result<(), Stop> {
-        self.change(app, BucketExpects::Present, BucketPatch::default(), quota_patch(quota)).await
+        self.change(app, BucketExpects::Present, quota_patch(quota)).await
     }
 
     async fn change(
         &mut self,
         app: &mut App,
         expects: BucketExpects,
-        patch: BucketPatch,
-        options: BucketOptionsPatch,
+        patch: BucketConfigPatch,
     ) -> Result<(), Stop> {
-        let done = self.members.set_bucket(app, self.name(), expects, patch, options).await?;
-        let Done::BucketSet { version, .. } = done else {
-            return Err(strange().into());
-        };
-        self.options = options.apply(self.options);
-        until_known(app, self.members, version).await;
+        configure(app, self.members, self.name(), expects, patch.clone()).await?;
+        self.observed = patch.apply(&self.observed);
         self.client.refresh().await?;
         Ok(())
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use dynamo_client::keys::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
-use shared::id::BucketId;
 use shared::map::Bucket;
 use shared::token::PartitionId;
 use shared::wire::client::Got;
@@ -122,6 +121,8 @@ impl Pages<'_> {
         let replicas = count(quorums.max().unwrap_or(map.quorum.r()).into(), "replica");
         Problem { error: format!("cannot read partition {partition} from {replicas}"), ..problem }
             .because(cause)
-            .try_this("no backup was created; check `dynamo-ctl health`, then run the same command to resume")
+            .with_hint(
+                "no backup was created; check `dynamo-ctl health`, then run the same command to resume",
+            )
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use crate::dump::flow::{Level, Meter};
-use crate::dump::pace::{self, Pace};
+use crate::dump::flow::{ThroughputMeter, Totals};
+use crate::dump::pace::{self, RateLimiter};
 use crate::dump::window::Window;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
@@ -15,7 +15,7 @@ pub(crate) struct Limits {
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
     /// Maximum bytes per second, such as 10MiB/s.
-    #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
+    #[arg(long, value_name = "RATE", value_parser = pace::byte_rate)]
     rate_bytes: Option<f64>,
     /// Maximum keys in flight [default: 128; for a backup, up to 2048 across distant zones].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
@@ -35,27 +35,27 @@ impl Limits {
 }
 
 pub(crate) struct Throttle {
-    pub(crate) level: Level,
+    pub(crate) level: Totals,
     name: &'static str,
     began: Instant,
     shown: Duration,
-    keys: Pace,
-    bytes: Pace,
-    meter: Meter,
+    keys: RateLimiter,
+    bytes: RateLimiter,
+    meter: ThroughputMeter,
     display: Display,
 }
 
 impl Throttle {
     pub(crate) fn new(name: &'static str, limits: &Limits, output: &Output) -> Self {
         Self {
-            level: Level::default(),
+            level: Totals::default(),
             name,
             began: Instant::now(),
             shown: Duration::ZERO,
-            keys: Pace::new(limits.rate),
-            bytes: Pace::new(limits.rate_bytes),
-            meter: Meter::default(),
-            display: Display::new(limits.progress.quiet_off_a_terminal(), output),
+            keys: RateLimiter::new(limits.rate),
+            bytes: RateLimiter::new(limits.rate_bytes),
+            meter: ThroughputMeter::default(),
+            display: Display::new(limits.progress.quiet_unless_terminal(), output),
         }
     }
 
@@ -75,10 +75,10 @@ impl Throttle {
             self.shown = now;
             self.display.show(&self.meter.read(self.name, now, self.level, false), output)?;
         }
-        let early = self.keys.next().max(self.bytes.next()).checked_sub(now);
+        let delay = self.keys.next().max(self.bytes.next()).checked_sub(now);
         Ok(async move {
-            if let Some(early) = early {
-                tokio::time::sleep(early).await;
+            if let Some(delay) = delay {
+                tokio::time::sleep(delay).await;
             }
         })
     }

@@ -2,10 +2,8 @@
 
 use dynamo_client::Client;
 use shared::key::{VALUE_BYTES_MAX, VALUE_BYTES_MAX_DEFAULT};
-use shared::map::ClusterSettings;
-use shared::wire::admin::{Admin, Done};
 
-use crate::members::{strange, until_known};
+use super::differences::cluster_defaults;
 use crate::prelude::*;
 
 /// An odd size that no operator chooses, so that a later run recognises an interrupted restore.
@@ -50,7 +48,7 @@ impl<'a> ValueLimit<'a> {
         self.lifted = Some(wanted);
         app.output.note(&format!(
             "the backup has values over the cluster's --value-max of {}: lifting it during the restore",
-            bytes_for_people(self.normal)
+            format_bytes(self.normal)
         ));
         if let Err(Stop::Problem(problem)) = self.set(app, wanted).await {
             app.output.note(&format!("cannot lift the limit: {}", problem.error));
@@ -61,18 +59,17 @@ impl<'a> ValueLimit<'a> {
     pub(super) async fn reset(&self, app: &mut App) -> Result<(), Stop> {
         if self.lifted.is_some() && self.client.refresh().await?.value_bytes_max >= LIFTED {
             self.set(app, self.normal).await?;
-            app.output
-                .note(&format!("the cluster's --value-max was reset to {}", bytes_for_people(self.normal)));
+            app.output.note(&format!("the cluster's --value-max was reset to {}", format_bytes(self.normal)));
         }
         Ok(())
     }
 
     async fn set(&self, app: &mut App, value_bytes_max: u64) -> Result<(), Stop> {
-        let before = self.client.refresh().await?.settings();
-        let after = ClusterSettings { value_bytes_max, ..before };
-        let done = self.members.change(app, &Admin::SetCluster { before, version: None, after }).await?;
-        let Done::Set { version } = done else { return Err(strange().into()) };
-        until_known(app, self.members, version).await;
+        let before = cluster_defaults(&*self.client.refresh().await?);
+        let mut after = before;
+        after.value_bytes_max = value_bytes_max;
+        let command = Command::SetCluster { before, version: None, after };
+        self.members.apply(app, &command, &["cluster show"]).await?;
         self.client.refresh().await?;
         Ok(())
     }

@@ -5,11 +5,10 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::Duration;
 
 use serde::Serialize;
 
-use super::measure::Measured;
+use super::measure::Measurements;
 use crate::units::duration;
 
 /// A threshold that the results must meet.
@@ -80,37 +79,30 @@ impl FromStr for Gate {
         let bare: String = text.chars().filter(|character| !character.is_whitespace()).collect();
         let at = bare.find(['<', '>']).ok_or("expected a metric, < or >, and a limit, such as p99<5ms")?;
         let (left, right) = bare.split_at(at);
-        let (relation, right) = [
-            ("<=", Relation::AtMost),
-            (">=", Relation::AtLeast),
-            ("<", Relation::Below),
-            (">", Relation::Above),
-        ]
-        .into_iter()
-        .find_map(|(sign, relation)| right.strip_prefix(sign).map(|right| (relation, right)))
-        .ok_or("expected < or >")?;
+        let (relation, sign_bytes) = match right.as_bytes() {
+            [b'<', b'=', ..] => (Relation::AtMost, 2),
+            [b'>', b'=', ..] => (Relation::AtLeast, 2),
+            [b'<', ..] => (Relation::Below, 1),
+            _ => (Relation::Above, 1),
+        };
         let (kind, name) = match left.split_once('.') {
             Some(("read", name)) => (Kind::Read, name),
             Some(("write", name)) => (Kind::Write, name),
             _ => (Kind::All, left),
         };
         let metric = metric(name)?;
-        let limit = limit(metric, right)?;
+        let limit = limit(metric, right.split_at(sign_bytes).1)?;
         Ok(Self { text: bare, kind, metric, relation, limit })
     }
 }
 
 fn metric(name: &str) -> Result<Metric, String> {
-    match name {
-        "mean" => return Ok(Metric::Mean),
-        "max" => return Ok(Metric::Max),
-        "throughput" => return Ok(Metric::Throughput),
-        "errors" => return Ok(Metric::Errors),
-        _ => {}
-    }
-    let percentile = name.strip_prefix('p').and_then(|digits| digits.parse::<f64>().ok());
-    match percentile {
-        Some(percentile) if (0.0..=100.0).contains(&percentile) => Ok(Metric::Percentile(percentile)),
+    match (name, name.strip_prefix('p').and_then(|digits| digits.parse::<f64>().ok())) {
+        ("mean", _) => Ok(Metric::Mean),
+        ("max", _) => Ok(Metric::Max),
+        ("throughput", _) => Ok(Metric::Throughput),
+        ("errors", _) => Ok(Metric::Errors),
+        (_, Some(percentile)) if (0.0..=100.0).contains(&percentile) => Ok(Metric::Percentile(percentile)),
         _ => Err(format!(
             "unknown metric `{name}`: expected p50, p99, p99.9, mean, max, throughput or errors, \
              with an optional `read.` or `write.` prefix"
@@ -130,18 +122,14 @@ fn limit(metric: Metric, text: &str) -> Result<Limit, String> {
         // Parse milliseconds here to allow fractions; other units go to the common duration parser.
         _ => match text.strip_suffix("ms").map(number) {
             Some(Ok(ms)) => Ok(Limit::Us(ms * 1000.0)),
-            _ => duration(text).map(|limit| Limit::Us(us(limit))),
+            _ => duration(text).map(|limit| Limit::Us(limit.as_secs_f64() * 1_000_000.0)),
         },
     }
 }
 
-fn us(duration: Duration) -> f64 {
-    duration.as_secs_f64() * 1_000_000.0
-}
-
 impl Gate {
     /// Evaluates the gate against the results.
-    pub(super) fn judge(&self, measured: &Measured) -> Verdict {
+    pub(super) fn evaluate(&self, measured: &Measurements) -> Verdict {
         let stats = match self.kind {
             Kind::All => &measured.all,
             Kind::Read => &measured.read,
@@ -149,10 +137,10 @@ impl Gate {
         };
         #[expect(clippy::cast_precision_loss, reason = "a gate is not exact beyond 2^53")]
         let found = match (self.metric, self.limit) {
-            (Metric::Percentile(percentile), _) => stats.us_at_of_all(percentile),
-            (Metric::Mean, _) => stats.mean_us_of_all(),
-            (Metric::Max, _) => stats.us_at_of_all(100.0),
-            (Metric::Throughput, _) => Some(stats.per_second(measured.took)),
+            (Metric::Percentile(percentile), _) => stats.percentile_us_with_failures(percentile),
+            (Metric::Mean, _) => stats.mean_us_with_failures(),
+            (Metric::Max, _) => stats.percentile_us_with_failures(100.0),
+            (Metric::Throughput, _) => Some(stats.per_second(measured.elapsed)),
             (Metric::Errors, Limit::Percent(_)) => stats.failed_percent(),
             (Metric::Errors, _) => Some(stats.failed as f64),
         };
@@ -167,7 +155,7 @@ impl Gate {
     }
 
     /// Formats a verdict as text.
-    pub(super) fn in_words(&self, verdict: &Verdict) -> String {
+    pub(super) fn describe(&self, verdict: &Verdict) -> String {
         let number = verdict.measured.map_or_else(
             || "nothing was measured".to_owned(),
             |found| match self.limit {
@@ -189,7 +177,7 @@ mod tests {
 
     fn verdict(gate: &str, latencies_us: &[u64], failed: u64) -> bool {
         let gate: Gate = gate.parse().unwrap();
-        gate.judge(&measured(latencies_us, failed)).is_met
+        gate.evaluate(&measured(latencies_us, failed)).is_met
     }
 
     /// Latencies of 1, 2, ... 100 ms.
@@ -198,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_held_against_the_limit() {
+    fn metrics_are_compared_with_the_limit() {
         for (gate, wanted) in [
             ("p99 < 100ms", true),
             ("p99<99ms", false),
@@ -238,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_gate_is_refused() {
+    fn invalid_gates_are_rejected() {
         for text in [
             "",
             "p99",
@@ -256,20 +244,20 @@ mod tests {
     }
 
     #[test]
-    fn people_read_the_number_in_the_units_of_the_gate() {
+    fn verdicts_use_the_unit_of_the_gate() {
         let gate: Gate = "p50<5ms".parse().unwrap();
-        let verdict = gate.judge(&measured(&[7000], 0));
+        let verdict = gate.evaluate(&measured(&[7000], 0));
         assert!(
-            gate.in_words(&verdict).starts_with("gate p50<5ms: missed, 7.0"),
+            gate.describe(&verdict).starts_with("gate p50<5ms: missed, 7.0"),
             "{}",
-            gate.in_words(&verdict)
+            gate.describe(&verdict)
         );
-        let verdict = gate.judge(&measured(&[7000], 2));
-        assert_eq!(gate.in_words(&verdict), "gate p50<5ms: missed, too many operations failed");
+        let verdict = gate.evaluate(&measured(&[7000], 2));
+        assert_eq!(gate.describe(&verdict), "gate p50<5ms: missed, too many operations failed");
         assert!(serde_json::to_value(&verdict).unwrap()["measured"].is_null());
         let gate: Gate = "read.max<5ms".parse().unwrap();
         assert_eq!(
-            gate.in_words(&gate.judge(&measured(&[], 0))),
+            gate.describe(&gate.evaluate(&measured(&[], 0))),
             "gate read.max<5ms: missed, nothing was measured"
         );
     }

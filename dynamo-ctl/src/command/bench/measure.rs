@@ -6,11 +6,11 @@ use std::time::SystemTime;
 
 use hdrhistogram::Histogram;
 
-use super::timeline::{Ended, Timeline};
+use super::timeline::{CompletedOperation, Timeline};
 use crate::prelude::*;
 
 /// The histogram's upper bound: one hour. Longer latencies saturate.
-const LONGEST_US: u64 = 3_600_000_000;
+const LATENCY_MAX_US: u64 = 3_600_000_000;
 
 /// Significant digits.
 const DIGITS: u8 = 3;
@@ -25,8 +25,7 @@ pub(super) struct Stats {
 impl Default for Stats {
     fn default() -> Self {
         // The arguments are constants, and a test covers them.
-        let histogram = Histogram::new_with_bounds(1, LONGEST_US, DIGITS)
-            .unwrap_or_else(|error| unreachable!("{error}: the bounds are good"));
+        let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_US, DIGITS).expect("the bounds are valid");
         Self { histogram, failed: 0 }
     }
 }
@@ -36,7 +35,7 @@ impl Stats {
         self.histogram.saturating_record(u64::try_from(latency.as_micros()).unwrap_or(u64::MAX));
     }
 
-    fn and(&self, other: &Self) -> Self {
+    fn merged(&self, other: &Self) -> Self {
         let mut both = self.clone();
         // Cannot fail, because both histograms have the same bounds.
         let _ = both.histogram.add(&other.histogram);
@@ -50,23 +49,23 @@ impl Stats {
     }
 
     /// The latency of successful operations at a percentile from 0 to 100.
-    pub(super) fn us_at(&self, percentile: f64) -> Option<u64> {
+    pub(super) fn percentile_us(&self, percentile: f64) -> Option<u64> {
         (!self.histogram.is_empty()).then(|| self.histogram.value_at_percentile(percentile))
     }
 
-    /// Like `us_at`, but counts failed operations as infinitely slow.
+    /// Like `percentile_us`, but counts failed operations as infinitely slow.
     #[expect(clippy::cast_precision_loss, reason = "a share is not exact")]
-    pub(super) fn us_at_of_all(&self, percentile: f64) -> Option<f64> {
+    pub(super) fn percentile_us_with_failures(&self, percentile: f64) -> Option<f64> {
         if self.failed == 0 {
-            return self.us_at(percentile).map(|us| us as f64);
+            return self.percentile_us(percentile).map(|us| us as f64);
         }
         let all = self.done() + self.failed;
         let of_done = percentile * all as f64 / self.done() as f64;
-        if of_done <= 100.0 { self.us_at(of_done).map(|us| us as f64) } else { Some(f64::INFINITY) }
+        if of_done <= 100.0 { self.percentile_us(of_done).map(|us| us as f64) } else { Some(f64::INFINITY) }
     }
 
     /// The mean latency, which is infinite if any operation failed.
-    pub(super) fn mean_us_of_all(&self) -> Option<f64> {
+    pub(super) fn mean_us_with_failures(&self) -> Option<f64> {
         if self.failed == 0 { self.mean_us() } else { Some(f64::INFINITY) }
     }
 
@@ -75,8 +74,8 @@ impl Stats {
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
-    pub(super) fn per_second(&self, took: Duration) -> f64 {
-        self.done() as f64 / took.as_secs_f64().max(f64::MIN_POSITIVE)
+    pub(super) fn per_second(&self, elapsed: Duration) -> f64 {
+        self.done() as f64 / elapsed.as_secs_f64().max(f64::MIN_POSITIVE)
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a share is not exact")]
@@ -88,18 +87,18 @@ impl Stats {
 
 /// A snapshot of the measurements.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Measured {
+pub(super) struct Measurements {
     pub(super) all: Stats,
     pub(super) read: Stats,
     pub(super) write: Stats,
-    pub(super) took: Duration,
-    pub(super) failures: Vec<Failed>,
+    pub(super) elapsed: Duration,
+    pub(super) failures: Vec<FailureCount>,
 }
 
 /// Operations that failed with the same error code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(super) struct Failed {
-    pub(super) code: String,
+pub(super) struct FailureCount {
+    pub(super) code: &'static str,
     pub(super) operations: u64,
     /// The message of the first failure.
     pub(super) error: String,
@@ -107,8 +106,8 @@ pub(super) struct Failed {
 
 /// Collects measurements from concurrent workers.
 #[derive(Debug)]
-pub(super) struct Measuring {
-    books: Mutex<Totals>,
+pub(super) struct Recorder {
+    totals: Mutex<Totals>,
     timeline: Mutex<Option<Timeline>>,
 }
 
@@ -116,23 +115,23 @@ pub(super) struct Measuring {
 struct Totals {
     read: Stats,
     write: Stats,
-    failures: BTreeMap<&'static str, (u64, String)>,
+    failures: BTreeMap<&'static str, FailureCount>,
     /// Operations not yet written to the timeline; `None` without --timeline.
-    unwritten: Option<Vec<Ended>>,
+    unwritten: Option<Vec<CompletedOperation>>,
 }
 
-impl Measuring {
+impl Recorder {
     pub(super) fn new(timeline: Option<Timeline>) -> Self {
-        let books = Totals { unwritten: timeline.is_some().then(Vec::new), ..Totals::default() };
-        Self { books: books.into(), timeline: timeline.into() }
+        let totals = Totals { unwritten: timeline.is_some().then(Vec::new), ..Totals::default() };
+        Self { totals: totals.into(), timeline: timeline.into() }
     }
 
     /// Writes the operations completed since the last call. Workers never block on the file.
     pub(super) fn write_timeline(&self) {
-        let ended =
-            self.books.lock().unwrap_or_else(PoisonError::into_inner).unwritten.as_mut().map(std::mem::take);
+        let pending =
+            self.totals.lock().unwrap_or_else(PoisonError::into_inner).unwritten.as_mut().map(std::mem::take);
         if let Some(timeline) = &mut *self.timeline.lock().unwrap_or_else(PoisonError::into_inner) {
-            timeline.add(&ended.unwrap_or_default());
+            timeline.add(&pending.unwrap_or_default());
         }
     }
 
@@ -143,36 +142,32 @@ impl Measuring {
     }
 
     /// Records a completed operation.
-    pub(super) fn note(&self, is_read: bool, latency: Duration, ended: Result<(), Problem>) {
-        let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
-        let failure = ended.err();
-        if let Some(unwritten) = &mut books.unwritten {
+    pub(super) fn record(&self, is_read: bool, latency: Duration, result: Result<(), Problem>) {
+        let mut totals = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
+        let failure = result.err();
+        if let Some(unwritten) = &mut totals.unwritten {
             let failure = failure.as_ref().map(|problem| problem.code);
-            unwritten.push(Ended { at: SystemTime::now(), latency, is_read, failure });
+            unwritten.push(CompletedOperation { at: SystemTime::now(), latency, is_read, failure });
         }
-        let stats = if is_read { &mut books.read } else { &mut books.write };
+        let stats = if is_read { &mut totals.read } else { &mut totals.write };
         match failure {
             None => stats.record(latency),
             Some(problem) => {
                 stats.failed += 1;
-                books.failures.entry(problem.code).or_insert_with(|| (0, problem.error)).0 += 1;
+                let first = || FailureCount { code: problem.code, operations: 0, error: problem.error };
+                totals.failures.entry(problem.code).or_insert_with(first).operations += 1;
             }
         }
     }
 
-    pub(super) fn so_far(&self, took: Duration) -> Measured {
-        let books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
-        let failures = books.failures.iter().map(|(code, (operations, error))| Failed {
-            code: (*code).to_owned(),
-            operations: *operations,
-            error: error.clone(),
-        });
-        Measured {
-            all: books.read.and(&books.write),
-            read: books.read.clone(),
-            write: books.write.clone(),
-            took,
-            failures: failures.collect(),
+    pub(super) fn snapshot(&self, elapsed: Duration) -> Measurements {
+        let totals = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
+        Measurements {
+            all: totals.read.merged(&totals.write),
+            read: totals.read.clone(),
+            write: totals.write.clone(),
+            elapsed,
+            failures: totals.failures.values().cloned().collect(),
         }
     }
 }
@@ -183,25 +178,31 @@ pub(super) mod tests {
     use crate::exit::Exit;
 
     /// Builds the results of a ten-second run with the given write latencies and number of failures.
-    pub(in crate::command::bench) fn measured(latencies_us: &[u64], failed: u64) -> Measured {
-        let measuring = Measuring::new(None);
+    pub(in crate::command::bench) fn measured(latencies_us: &[u64], failed: u64) -> Measurements {
+        let recorder = Recorder::new(None);
         for us in latencies_us {
-            measuring.note(false, Duration::from_micros(*us), Ok(()));
+            recorder.record(false, Duration::from_micros(*us), Ok(()));
         }
         for _ in 0..failed {
-            measuring.note(false, Duration::ZERO, Err(Problem::new(Exit::Quorum, "quorum-not-met", "no")));
+            recorder.record(false, Duration::ZERO, Err(Problem::new(Exit::Quorum, "quorum-not-met", "no")));
         }
-        measuring.so_far(Duration::from_secs(10))
+        recorder.snapshot(Duration::from_secs(10))
     }
 
     #[test]
-    fn latencies_are_told_to_three_digits_and_failures_by_their_code() {
+    fn records_percentiles_and_failures_by_code() {
         let latencies: Vec<u64> = (1..=1000).collect();
         let measured = measured(&latencies, 2);
         assert_eq!((measured.all.done(), measured.read.done(), measured.write.done()), (1000, 0, 1000));
-        assert_eq!((measured.all.us_at(50.0), measured.all.us_at(99.0)), (Some(500), Some(990)));
-        assert_eq!((measured.all.us_at(100.0), measured.read.us_at(50.0)), (Some(1000), None));
-        let failed = Failed { code: "quorum-not-met".into(), operations: 2, error: "no".into() };
+        assert_eq!(
+            (measured.all.percentile_us(50.0), measured.all.percentile_us(99.0)),
+            (Some(500), Some(990))
+        );
+        assert_eq!(
+            (measured.all.percentile_us(100.0), measured.read.percentile_us(50.0)),
+            (Some(1000), None)
+        );
+        let failed = FailureCount { code: "quorum-not-met", operations: 2, error: "no".into() };
         assert_eq!(measured.failures, [failed]);
     }
 }

@@ -23,17 +23,17 @@ use tokio::time::interval;
 
 use self::gate::{Gate, Verdict};
 use self::load::{Load, RunOutcome, Schedule};
-use self::measure::{Measured, Measuring};
-use self::random::{Chooser, Distribution, Sizes};
-use self::report::{BenchHead, BenchPlan, Live, rows};
+use self::measure::{FailureCount, Measurements, Recorder};
+use self::random::{Distribution, KeySampler, Sizes};
+use self::report::{BenchHead, BenchPlan, BenchProgress, rows};
 use self::timeline::Timeline;
 use crate::command::bench::report::BenchRow;
-use crate::command::place::{Place, WriteArgs, unknown_bucket};
+use crate::command::cert::authority::random;
+use crate::command::place::{Place, WriteArgs, known};
 use crate::dump::pace;
 use crate::prelude::*;
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
-use crate::text;
 
 /// The default of --concurrency in a closed loop.
 const CONCURRENCY_CLOSED: u32 = 64;
@@ -42,10 +42,10 @@ const CONCURRENCY_CLOSED: u32 = 64;
 const CONCURRENCY_OPEN: u32 = 1024;
 
 /// Concurrency of the check, preload and cleanup phases.
-const HANDS: usize = 64;
+const SETUP_CONCURRENCY: usize = 64;
 
 /// The default of --duration.
-const DURATION: Duration = Duration::from_secs(10);
+const DEFAULT_DURATION: Duration = Duration::from_secs(10);
 
 /// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(200);
@@ -138,7 +138,7 @@ pub(super) struct Bench {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Phase {
-    Look,
+    Check,
     Fill,
     Clean,
 }
@@ -148,8 +148,9 @@ fn exponent(text: &str) -> Result<f64, String> {
     number.ok_or_else(|| "must be between 0 and 10".to_owned())
 }
 
-impl Verb for Bench {
+impl Subcommand for Bench {
     const EFFECT: Effect = Effect::changes::<BenchRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::GateMissed]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl bench --cleanup",
@@ -159,11 +160,9 @@ impl Verb for Bench {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let map = client.map();
-        let Some((_, bucket)) = map.bucket_named(&self.place.bucket) else {
-            return Err(unknown_bucket(&map, &self.place.bucket).into());
-        };
+        let (_, bucket) = known(&map, &self.place.bucket)?;
         let max = bucket.value_bytes_max.unwrap_or(map.value_bytes_max);
         let longest = *self.value_size.0.end();
         if longest > max {
@@ -172,33 +171,33 @@ impl Verb for Bench {
         }
         let load = Arc::new(self.load(app, client)?);
         if self.dry_run {
-            return self.would(app, &load).await;
+            return self.print_dry_run(app, &load).await;
         }
         // Fail on unwritable output files before loading the cluster.
         if let Some(path) = &self.hdr {
             fs::write(path, "").map_err(|error| Problem::file("write", path, &error))?;
         }
-        let measuring = Arc::new(Measuring::new(self.timeline.as_deref().map(Timeline::begin).transpose()?));
+        let recorder = Arc::new(Recorder::new(self.timeline.as_deref().map(Timeline::begin).transpose()?));
         app.interrupt.handle();
-        let mut display = Display::new(self.progress.quiet_off_a_terminal(), &app.output);
+        let mut display = Display::new(self.progress.quiet_unless_terminal(), &app.output);
         let mut is_interrupted = false;
         if !self.no_fill {
-            if self.look(app, &mut display, &load).await? {
+            if self.check_ownership(app, &mut display, &load).await? {
                 app.output.interrupted("nothing was written yet");
                 return Ok(Exit::Interrupted);
             }
             let filled = self.each_key(app, &mut display, &load, Phase::Fill).await;
             if filled.is_err() {
                 display.clear();
-                self.tell_what_may_be_left(app, &load);
+                self.note_leftover_keys(app, &load);
             }
             is_interrupted = filled?;
         }
-        let mut went = RunOutcome::default();
+        let mut outcome = RunOutcome { is_interrupted, ..RunOutcome::default() };
         if !is_interrupted {
-            (went, is_interrupted) = self.measure(app, &mut display, &load, &measuring).await?;
+            outcome = self.measure(app, &mut display, &load, &recorder).await?;
         }
-        let timeline = measuring.end_timeline();
+        let timeline = recorder.end_timeline();
         let cleaned = if self.cleanup {
             self.each_key(app, &mut display, &load, Phase::Clean).await
         } else {
@@ -206,22 +205,22 @@ impl Verb for Bench {
         };
         display.clear();
         // Print the results before returning any later error, or they would be lost.
-        let measured = measuring.so_far(went.took);
-        let kept = self.keep_latencies(&measured).and(timeline);
-        let missed = self.tell(app, &load, &measured, went, is_interrupted)?;
+        let measured = recorder.snapshot(outcome.elapsed);
+        let kept = self.write_histogram(&measured).and(timeline);
+        let missed = self.print_results(app, &load, &measured, outcome)?;
         if cleaned.is_err() {
-            self.tell_what_may_be_left(app, &load);
+            self.note_leftover_keys(app, &load);
         }
         kept?;
         cleaned?;
-        if let Some((keys, first)) = load.taken() {
+        if let Some((keys, first)) = load.foreign_keys() {
             if self.writes() {
                 return Err(own::refused(&first.to_string(), keys).into());
             }
             let keys = count(keys as u64, "key");
             app.output.note(&format!("skipped {keys} with values not written by bench"));
         }
-        self.judge(app, &measured, went, is_interrupted, &missed)
+        self.exit_status(app, &measured, outcome, &missed)
     }
 }
 
@@ -233,27 +232,32 @@ impl Bench {
 
     /// Fails if the run would overwrite application data. A generated prefix needs no check. Returns whether
     /// it was interrupted.
-    async fn look(&self, app: &mut App, display: &mut Display, load: &Arc<Load>) -> Result<bool, Stop> {
+    async fn check_ownership(
+        &self,
+        app: &mut App,
+        display: &mut Display,
+        load: &Arc<Load>,
+    ) -> Result<bool, Stop> {
         if self.prefix.is_none() {
             return Ok(false);
         }
-        let looked = self.each_key(app, display, load, Phase::Look).await;
+        let checked = self.each_key(app, display, load, Phase::Check).await;
         display.clear();
-        match load.taken() {
+        match load.foreign_keys() {
             Some((keys, first)) if self.writes() => Err(own::refused(&first.to_string(), keys).into()),
-            _ => looked,
+            _ => checked,
         }
     }
 
     /// Checks the keys and prints the workload without running it.
-    async fn would(&self, app: &mut App, load: &Arc<Load>) -> Result<Exit, Stop> {
+    async fn print_dry_run(&self, app: &mut App, load: &Arc<Load>) -> Result<Exit, Stop> {
         app.interrupt.handle();
-        let mut display = Display::new(self.progress.quiet_off_a_terminal(), &app.output);
-        if self.look(app, &mut display, load).await? {
+        let mut display = Display::new(self.progress.quiet_unless_terminal(), &app.output);
+        if self.check_ownership(app, &mut display, load).await? {
             return Ok(Exit::Interrupted);
         }
-        let keys_taken = load.taken().map_or(0, |(keys, _)| keys);
-        let mut lines = vec![format!("would use {} in bucket {}", self.keys_in_words(load), load.bucket)];
+        let keys_taken = load.foreign_keys().map_or(0, |(keys, _)| keys);
+        let mut lines = vec![format!("would use {} in bucket {}", self.describe_keys(load), load.bucket)];
         if keys_taken > 0 {
             let keys = count(keys_taken as u64, "key");
             lines.push(format!("{keys} with values not written by bench would only be read"));
@@ -271,14 +275,14 @@ impl Bench {
         Ok(Exit::Ok)
     }
 
-    fn keep_latencies(&self, measured: &Measured) -> Result<(), Problem> {
+    fn write_histogram(&self, measured: &Measurements) -> Result<(), Problem> {
         let Some(path) = &self.hdr else { return Ok(()) };
         let text = percentiles::text(&measured.all.histogram);
         fs::write(path, text).map_err(|error| Problem::file("write", path, &error))
     }
 
-    fn tell_what_may_be_left(&self, app: &mut App, load: &Load) {
-        let keys = self.keys_in_words(load);
+    fn note_leftover_keys(&self, app: &mut App, load: &Load) {
+        let keys = self.describe_keys(load);
         app.output.note(&format!("some of {keys} may remain in bucket {}", load.bucket));
     }
 
@@ -286,16 +290,16 @@ impl Bench {
         let decode = |prefix: &OsString| self.place.key_encoding.decode(prefix);
         let prefix = match &self.prefix {
             Some(prefix) => {
-                decode(prefix).map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?
+                decode(prefix).map_err(|cause| Problem::usage("invalid prefix").because(cause))?
             }
-            None => Bytes::from(format!("bench:{:08x}:", random()?)),
+            None => Bytes::from(format!("bench:{:08x}:", u32::from_be_bytes(random()?))),
         };
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let load = Load {
             client,
             bucket: self.place.bucket.clone(),
             prefix,
-            chooser: Chooser::new(self.distribution, self.keys, self.zipf_exponent),
+            sampler: KeySampler::new(self.distribution, self.keys, self.zipf_exponent),
             sizes: self.value_size.clone(),
             reads_percent: self.reads,
             seed: self.seed,
@@ -307,24 +311,28 @@ impl Bench {
                 timeout,
                 ..PutOptions::default()
             },
-            seen: std::sync::Mutex::default(),
+            contexts: std::sync::Mutex::default(),
             siblings: AtomicU64::new(0),
             read_first: AtomicU64::new(0),
-            taken: std::sync::Mutex::default(),
+            foreign_keys: std::sync::Mutex::default(),
             is_over: std::sync::atomic::AtomicBool::new(false),
         };
         load.key(self.keys - 1)?;
         Ok(load)
     }
 
-    fn keys_in_words(&self, load: &Load) -> String {
-        let prefix = text::preview(&load.prefix, 80);
+    fn describe_keys(&self, load: &Load) -> String {
+        let prefix = preview(&load.prefix, 80);
         format!("keys {prefix}0 to {prefix}{}", self.keys - 1)
     }
 
     fn concurrency(&self) -> u32 {
         let usual = if self.rate.is_some() { CONCURRENCY_OPEN } else { CONCURRENCY_CLOSED };
         self.concurrency.unwrap_or(usual)
+    }
+
+    fn duration(&self) -> Option<Duration> {
+        self.duration.or_else(|| self.count.is_none().then_some(DEFAULT_DURATION))
     }
 
     /// Applies one phase to every key. Returns whether it was interrupted.
@@ -338,13 +346,13 @@ impl Bench {
         let interrupt = app.interrupt.clone();
         let (mut next, mut done, mut rate) = (0, 0, Rate::default());
         let (began, mut tick) = (Instant::now(), interval(TICK));
-        let mut under_way = JoinSet::new();
+        let mut in_flight = JoinSet::new();
         loop {
-            while next < self.keys && under_way.len() < HANDS {
+            while next < self.keys && in_flight.len() < SETUP_CONCURRENCY {
                 let (load, number) = (Arc::clone(load), next);
-                under_way.spawn(async move {
+                in_flight.spawn(async move {
                     match phase {
-                        Phase::Look => load.look(number).await,
+                        Phase::Check => load.check_ownership(number).await,
                         Phase::Fill => load.fill(number).await,
                         Phase::Clean => load.clean(number).await,
                     }
@@ -354,8 +362,8 @@ impl Bench {
             tokio::select! {
                 biased;
                 // Cleanup continues after the first Ctrl-C; a second one aborts it.
-                () = interrupt.told(), if phase != Phase::Clean => return Ok(true),
-                ended = under_way.join_next() => match ended {
+                () = interrupt.signalled(), if phase != Phase::Clean => return Ok(true),
+                result = in_flight.join_next() => match result {
                     None => return Ok(false),
                     Some(Ok(Ok(()))) => done += 1,
                     Some(Ok(Err(problem))) => return Err(problem.into()),
@@ -366,15 +374,10 @@ impl Bench {
                 },
                 _ = tick.tick() => {
                     rate.note(in_ms(began.elapsed()), done);
-                    let live = Live {
+                    let live = BenchProgress {
                         phase: variant_name(&phase),
                         done,
-                        failed: 0,
-                        per_second: rate.per_second(),
-                        p50_us: None,
-                        p99_us: None,
-                        permille: (done * 1000).checked_div(self.keys),
-                        is_over: false,
+                        per_second: rate.per_second(), permille: (done * 1000).checked_div(self.keys), ..BenchProgress::default()
                     };
                     display.show(&live, &mut app.output)?;
                 }
@@ -382,94 +385,84 @@ impl Bench {
         }
     }
 
-    /// Runs the load. Returns the outcome, and whether it was interrupted.
+    /// Runs the load, and shows its progress.
     async fn measure(
         &self,
         app: &mut App,
         display: &mut Display,
         load: &Arc<Load>,
-        measuring: &Arc<Measuring>,
-    ) -> Result<(RunOutcome, bool), Stop> {
-        let duration = self.duration.or_else(|| self.count.is_none().then_some(DURATION));
+        recorder: &Arc<Recorder>,
+    ) -> Result<RunOutcome, Stop> {
         let schedule = Schedule {
             concurrency: self.concurrency(),
             per_second: self.rate,
             warm_up: self.warm_up,
-            duration,
+            duration: self.duration(),
             count: self.count,
         };
-        let mut running = tokio::spawn(load::run(Arc::clone(load), schedule, Arc::clone(measuring)));
+        let mut running = tokio::spawn(load::run(Arc::clone(load), schedule, Arc::clone(recorder)));
         let interrupt = app.interrupt.clone();
         let (began, mut tick, mut rate) = (Instant::now(), interval(TICK), Rate::default());
         let mut is_interrupted = false;
         load.siblings.store(0, Relaxed);
         load.read_first.store(0, Relaxed);
-        let went = loop {
+        let outcome = loop {
             tokio::select! {
                 biased;
-                went = &mut running => break went,
-                () = interrupt.told(), if !is_interrupted => {
+                outcome = &mut running => break outcome,
+                () = interrupt.signalled(), if !is_interrupted => {
                     is_interrupted = true;
                     load.is_over.store(true, Relaxed);
                 }
                 _ = tick.tick() => {
-                    measuring.write_timeline();
-                    let passed = began.elapsed();
-                    let live = self.live(measuring, passed, duration, &mut rate);
-                    display.show(&live, &mut app.output)?;
+                    recorder.write_timeline();
+                    display.show(&self.live(recorder, began.elapsed(), &mut rate), &mut app.output)?;
                 }
             }
         };
-        let went = went.map_err(|error| {
+        let outcome = outcome.map_err(|error| {
             Problem::new(Exit::Other, "internal", "the load generator failed unexpectedly")
                 .because(error.to_string())
         })?;
-        Ok((went, is_interrupted))
+        Ok(RunOutcome { is_interrupted, ..outcome })
     }
 
-    fn live(
-        &self,
-        measuring: &Measuring,
-        passed: Duration,
-        duration: Option<Duration>,
-        rate: &mut Rate,
-    ) -> Live {
+    fn live(&self, recorder: &Recorder, passed: Duration, rate: &mut Rate) -> BenchProgress {
         let counted = passed.saturating_sub(self.warm_up);
-        let so_far = measuring.so_far(counted);
-        let done = so_far.all.done();
+        let snapshot = recorder.snapshot(counted);
+        let done = snapshot.all.done();
         rate.note(in_ms(passed), done);
-        let by_time = duration.map(|duration| in_ms(counted) * 1000 / in_ms(duration).max(1));
+        let by_time = self.duration().map(|duration| in_ms(counted) * 1000 / in_ms(duration).max(1));
         let by_count = self.count.map(|count| done * 1000 / count);
-        Live {
+        BenchProgress {
             phase: if passed < self.warm_up { "warm up" } else { "bench" }.to_owned(),
             done,
-            failed: so_far.all.failed,
+            failed: snapshot.all.failed,
             per_second: rate.per_second(),
-            p50_us: so_far.all.us_at(50.0),
-            p99_us: so_far.all.us_at(99.0),
+            p50_us: snapshot.all.percentile_us(50.0),
+            p99_us: snapshot.all.percentile_us(99.0),
             permille: by_time.max(by_count).map(|permille| permille.min(1000)),
             is_over: false,
         }
     }
 
     /// Prints the results. Returns descriptions of the missed gates.
-    fn tell(
+    fn print_results(
         &self,
         app: &mut App,
         load: &Load,
-        measured: &Measured,
-        went: RunOutcome,
-        is_interrupted: bool,
+        measured: &Measurements,
+        outcome: RunOutcome,
     ) -> Result<Vec<String>, Stop> {
-        let verdicts: Vec<Verdict> = self.gates.iter().map(|gate| gate.judge(measured)).collect();
-        let words: Vec<String> =
-            self.gates.iter().zip(&verdicts).map(|(gate, verdict)| gate.in_words(verdict)).collect();
-        let missed: Vec<String> = words
+        let verdicts: Vec<Verdict> = self.gates.iter().map(|gate| gate.evaluate(measured)).collect();
+        let describe = |(gate, verdict): (&Gate, &Verdict)| gate.describe(verdict);
+        let gates = self.gates.iter().zip(&verdicts);
+        let missed = gates.clone().filter(|(_, verdict)| !verdict.is_met).map(describe).collect();
+        let failures = measured
+            .failures
             .iter()
-            .zip(&verdicts)
-            .filter(|(_, verdict)| !verdict.is_met)
-            .map(|(words, _)| words.clone())
-            .collect();
+            .map(|FailureCount { code, operations, error }| format!("{operations} failed: {error} ({code})"));
+        let footer: Vec<String> = failures.chain(gates.map(describe)).collect();
         let head = BenchHead {
             bucket: load.bucket.clone(),
             prefix: load.prefix.as_ref().into(),
@@ -483,50 +476,45 @@ impl Bench {
             concurrency: self.concurrency(),
             seed: self.seed,
             warm_up_ms: in_ms(self.warm_up),
-            took_ms: in_ms(measured.took),
-            late_max_us: u64::try_from(went.late_max.as_micros()).unwrap_or(u64::MAX),
+            took_ms: in_ms(measured.elapsed),
+            late_max_us: outcome.late_max_us,
             siblings_made: load.siblings.load(Relaxed),
             reads_before_writes: load.read_first.load(Relaxed),
-            is_interrupted,
+            is_interrupted: outcome.is_interrupted,
             failures: measured.failures.clone(),
             gates: verdicts,
         };
-        let failures = measured.failures.iter();
-        let failures = failures
-            .map(|failed| format!("{} failed: {} ({})", failed.operations, failed.error, failed.code));
-        let after: Vec<String> = failures.chain(words).collect();
-        let lines = self.lines(load, &head);
-        app.output.document_then(&Document { kind: "bench", head, lines, items: rows(measured) }, &after)?;
+        let document =
+            Document { kind: "bench", lines: self.lines(load, &head), head, items: rows(measured) };
+        app.output.document_with_footer(&document, &footer)?;
         if !self.cleanup {
-            app.output.note(&format!(
-                "{} remain in bucket {}; use --cleanup to delete them",
-                self.keys_in_words(load),
-                load.bucket
-            ));
+            let (keys, bucket) = (self.describe_keys(load), &load.bucket);
+            app.output.note(&format!("{keys} remain in bucket {bucket}; use --cleanup to delete them"));
         }
         Ok(missed)
     }
 
     /// Determines the exit status, after the results have been printed.
-    fn judge(
+    fn exit_status(
         &self,
         app: &mut App,
-        measured: &Measured,
-        went: RunOutcome,
-        is_interrupted: bool,
+        measured: &Measurements,
+        outcome: RunOutcome,
         missed: &[String],
     ) -> Result<Exit, Stop> {
-        if is_interrupted {
+        if outcome.is_interrupted {
             app.output.interrupted("the benchmark stopped early; results are partial");
             return Ok(Exit::Interrupted);
         }
-        if went.is_too_much {
+        if outcome.is_overloaded {
             let error = "the cluster cannot sustain this rate: too many operations are queued";
             return Err(Problem::new(Exit::Unavailable, "too-much", error).into());
         }
         if !missed.is_empty() {
             let error = format!("{} of {} gates were missed", missed.len(), self.gates.len());
-            return Err(Problem::new(Exit::GateMissed, "gate-missed", error).because(few(missed, 4)).into());
+            return Err(Problem::new(Exit::GateMissed, "gate-missed", error)
+                .because(join_truncated(missed, 4))
+                .into());
         }
         if measured.all.done() == 0 {
             let first = measured.failures.first().map_or_else(String::new, |failed| failed.error.clone());
@@ -541,22 +529,7 @@ impl Bench {
             Some(rate) => format!("open loop, {rate}/s, concurrency up to {}", head.concurrency),
             None => format!("closed loop, concurrency {}", head.concurrency),
         };
-        let what = format!(
-            "{} in {}, {}, {}% reads",
-            self.keys_in_words(load),
-            load.bucket,
-            head.distribution,
-            head.reads_percent
-        );
-        vec![what, how]
+        let (keys, BenchHead { bucket, distribution, reads_percent, .. }) = (self.describe_keys(load), head);
+        vec![format!("{keys} in {bucket}, {distribution}, {reads_percent}% reads"), how]
     }
-}
-
-fn random() -> Result<u32, Problem> {
-    let mut bytes = [0; 4];
-    getrandom::fill(&mut bytes).map_err(|error| {
-        Problem::new(Exit::Other, "randomness", "cannot read the system's random number generator")
-            .because(error.to_string())
-    })?;
-    Ok(u32::from_be_bytes(bytes))
 }

@@ -8,20 +8,20 @@ use hdrhistogram::Histogram;
 const STEPS_PER_HALF: u32 = 5;
 
 /// Formats the histogram, one line per percentile step.
-#[expect(clippy::cast_precision_loss, reason = "it is a text for people and plotters")]
+#[expect(clippy::cast_precision_loss, reason = "the output is rounded")]
 pub(super) fn text(histogram: &Histogram<u64>) -> String {
     let ms = |us: f64| us / 1000.0;
     let mut text =
         format!("{:>12} {:>14} {:>10} {:>14}\n\n", "Value", "Percentile", "TotalCount", "1/(1-Percentile)");
-    let mut upto = 0;
+    let mut cumulative = 0;
     for step in histogram.iter_quantiles(STEPS_PER_HALF) {
-        upto += step.count_since_last_iteration();
+        cumulative += step.count_since_last_iteration();
         let (value, share) = (ms(step.value_iterated_to() as f64), step.quantile_iterated_to());
         // Writing to a `String` cannot fail.
         let _ = if share < 1.0 {
-            writeln!(text, "{value:12.3} {share:14.12} {upto:10} {:14.2}", 1.0 / (1.0 - share))
+            writeln!(text, "{value:12.3} {share:14.12} {cumulative:10} {:14.2}", 1.0 / (1.0 - share))
         } else {
-            writeln!(text, "{value:12.3} {share:14.12} {upto:10}")
+            writeln!(text, "{value:12.3} {share:14.12} {cumulative:10}")
         };
     }
     let (mean, deviation) = (ms(histogram.mean()), ms(histogram.stdev()));
@@ -37,7 +37,7 @@ mod tests {
     use crate::command::bench::measure::tests::measured;
 
     #[test]
-    fn a_plotter_finds_its_columns() {
+    fn output_has_the_hgrm_columns() {
         let latencies: Vec<u64> = (1..=1000).map(|number| number * 10).collect();
         let text = text(&measured(&latencies, 0).all.histogram);
         let lines: Vec<&str> = text.lines().collect();
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_measured_is_a_text_all_the_same() {
+    fn an_empty_histogram_is_formatted() {
         assert!(text(&measured(&[], 0).all.histogram).contains("Total count    =            0"));
     }
 }

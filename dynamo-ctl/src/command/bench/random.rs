@@ -49,12 +49,12 @@ pub(super) struct Rng(u64);
 impl Rng {
     /// An independent generator for one operation, so that the workload does not depend on execution order.
     pub(super) fn of(seed: u64, operation: u64) -> Self {
-        let mut dice = Self(seed ^ operation.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        dice.roll();
-        dice
+        let mut rng = Self(seed ^ operation.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        rng.next_u64();
+        rng
     }
 
-    pub(super) fn roll(&mut self) -> u64 {
+    pub(super) fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -64,14 +64,14 @@ impl Rng {
 
     /// A uniform integer in `0..end`.
     pub(super) fn below(&mut self, end: u64) -> u64 {
-        let scaled = (u128::from(self.roll()) * u128::from(end)) >> 64;
+        let scaled = (u128::from(self.next_u64()) * u128::from(end)) >> 64;
         u64::try_from(scaled).unwrap_or(0)
     }
 
     /// A uniform float in `0.0..1.0`.
     #[expect(clippy::cast_precision_loss, reason = "53 bits are kept")]
     fn share(&mut self) -> f64 {
-        (self.roll() >> 11) as f64 / (1_u64 << 53) as f64
+        (self.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
     /// A uniform length within `sizes`.
@@ -83,43 +83,43 @@ impl Rng {
 
 /// Samples key numbers from a distribution.
 #[derive(Debug)]
-pub(super) enum Chooser {
+pub(super) enum KeySampler {
     Uniform(u64),
     Sequential(u64),
     /// The cumulative probability of each key.
     Zipf(Vec<f64>),
 }
 
-impl Chooser {
+impl KeySampler {
     /// `exponent` applies only to the zipf distribution.
-    #[expect(clippy::cast_precision_loss, reason = "there are not so many keys")]
+    #[expect(clippy::cast_precision_loss, reason = "the count is far below 2^53")]
     pub(super) fn new(distribution: Distribution, keys: u64, exponent: f64) -> Self {
         match distribution {
             Distribution::Uniform => Self::Uniform(keys),
             Distribution::Sequential => Self::Sequential(keys),
             Distribution::Zipf => {
                 let mut whole = 0.0;
-                let mut upto: Vec<f64> = (1..=keys)
+                let mut cumulative: Vec<f64> = (1..=keys)
                     .map(|rank| {
                         whole += (rank as f64).powf(-exponent);
                         whole
                     })
                     .collect();
-                upto.iter_mut().for_each(|share| *share /= whole);
-                Self::Zipf(upto)
+                cumulative.iter_mut().for_each(|share| *share /= whole);
+                Self::Zipf(cumulative)
             }
         }
     }
 
     /// The zero-based key number for an operation.
-    pub(super) fn choose(&self, operation: u64, dice: &mut Rng) -> u64 {
+    pub(super) fn choose(&self, operation: u64, rng: &mut Rng) -> u64 {
         match self {
-            Self::Uniform(keys) => dice.below(*keys),
+            Self::Uniform(keys) => rng.below(*keys),
             Self::Sequential(keys) => operation % keys,
-            Self::Zipf(upto) => {
-                let share = dice.share();
-                let rank = upto.partition_point(|upto| *upto < share);
-                rank.min(upto.len() - 1) as u64
+            Self::Zipf(cumulative) => {
+                let share = rng.share();
+                let rank = cumulative.partition_point(|cumulative| *cumulative < share);
+                rank.min(cumulative.len() - 1) as u64
             }
         }
     }
@@ -130,17 +130,17 @@ mod tests {
     use super::*;
 
     fn counts(distribution: Distribution, keys: u64) -> Vec<u32> {
-        let chooser = Chooser::new(distribution, keys, 0.99);
+        let sampler = KeySampler::new(distribution, keys, 0.99);
         let mut counts = vec![0; usize::try_from(keys).unwrap()];
         for operation in 0..10_000 {
-            let mut dice = Rng::of(7, operation);
-            counts[usize::try_from(chooser.choose(operation, &mut dice)).unwrap()] += 1;
+            let mut rng = Rng::of(7, operation);
+            counts[usize::try_from(sampler.choose(operation, &mut rng)).unwrap()] += 1;
         }
         counts
     }
 
     #[test]
-    fn keys_come_as_often_as_was_asked_for() {
+    fn keys_follow_the_distribution() {
         assert!(counts(Distribution::Sequential, 10).iter().all(|count| *count == 1000));
         assert!(counts(Distribution::Uniform, 10).iter().all(|count| (800..1200).contains(count)));
         let zipf = counts(Distribution::Zipf, 1000);
@@ -151,21 +151,21 @@ mod tests {
     }
 
     #[test]
-    fn the_same_seed_is_the_same_again() {
-        let rolls = |seed| (0..4).map(|operation| Rng::of(seed, operation).roll()).collect::<Vec<_>>();
-        assert_eq!(rolls(1), rolls(1));
-        assert_ne!(rolls(1), rolls(2));
+    fn the_generator_is_deterministic() {
+        let outputs = |seed| (0..4).map(|operation| Rng::of(seed, operation).next_u64()).collect::<Vec<_>>();
+        assert_eq!(outputs(1), outputs(1));
+        assert_ne!(outputs(1), outputs(2));
     }
 
     #[test]
-    fn lengths_are_one_or_a_range() {
+    fn parses_a_size_or_a_range() {
         let sizes: Sizes = "10..12".parse().unwrap();
-        let mut dice = Rng::of(1, 1);
-        let lengths: std::collections::BTreeSet<u64> = (0..100).map(|_| dice.length(&sizes)).collect();
+        let mut rng = Rng::of(1, 1);
+        let lengths: std::collections::BTreeSet<u64> = (0..100).map(|_| rng.length(&sizes)).collect();
         assert_eq!(lengths.into_iter().collect::<Vec<_>>(), [10, 11, 12]);
         assert_eq!("1KiB".parse::<Sizes>(), Ok(Sizes(1024..=1024)));
-        for wrong in ["", "5..4", "x", "1..", "1parsec"] {
-            assert!(wrong.parse::<Sizes>().is_err(), "{wrong}");
+        for invalid in ["", "5..4", "x", "1..", "1parsec"] {
+            assert!(invalid.parse::<Sizes>().is_err(), "{invalid}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Benchmark progress and results.
 
 use super::gate::Verdict;
-use super::measure::{Failed, Measured, Stats};
+use super::measure::{FailureCount, Measurements, Stats};
 use crate::prelude::*;
 use crate::progress::{Gauge, Progress};
 use crate::units::millis_rounded;
@@ -27,7 +27,7 @@ pub(super) struct BenchHead {
     pub(super) siblings_made: u64,
     pub(super) reads_before_writes: u64,
     pub(super) is_interrupted: bool,
-    pub(super) failures: Vec<Failed>,
+    pub(super) failures: Vec<FailureCount>,
     pub(super) gates: Vec<Verdict>,
 }
 
@@ -63,13 +63,13 @@ pub(crate) struct BenchRow {
 }
 
 impl BenchRow {
-    fn new(operation: &'static str, stats: &Stats, took: Duration) -> Self {
-        let at = |percentile| stats.us_at(percentile);
+    fn new(operation: &'static str, stats: &Stats, elapsed: Duration) -> Self {
+        let at = |percentile| stats.percentile_us(percentile);
         Self {
             operation,
             done: stats.done(),
             failed: stats.failed,
-            per_second: (stats.per_second(took) * 10.0).round() / 10.0,
+            per_second: (stats.per_second(elapsed) * 10.0).round() / 10.0,
             min_us: at(0.0),
             mean_us: stats.mean_us().map(|mean| (mean * 10.0).round() / 10.0),
             p50_us: at(50.0),
@@ -84,9 +84,9 @@ impl BenchRow {
 }
 
 /// Rows for all operations, reads and writes.
-pub(super) fn rows(measured: &Measured) -> Vec<BenchRow> {
+pub(super) fn rows(measured: &Measurements) -> Vec<BenchRow> {
     let kinds = [("all", &measured.all), ("read", &measured.read), ("write", &measured.write)];
-    kinds.map(|(operation, stats)| BenchRow::new(operation, stats, measured.took)).to_vec()
+    kinds.map(|(operation, stats)| BenchRow::new(operation, stats, measured.elapsed)).to_vec()
 }
 
 impl Item for BenchRow {
@@ -108,8 +108,8 @@ impl Item for BenchRow {
 }
 
 /// Live progress of a run.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-pub(super) struct Live {
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+pub(super) struct BenchProgress {
     pub(super) phase: String,
     pub(super) done: u64,
     pub(super) failed: u64,
@@ -121,7 +121,7 @@ pub(super) struct Live {
     pub(super) is_over: bool,
 }
 
-impl Live {
+impl BenchProgress {
     fn text(&self) -> String {
         let mut parts = vec![format!("{} done", self.done)];
         parts.extend(self.per_second.map(|rate| format!("{rate}/s")));
@@ -135,7 +135,7 @@ impl Live {
     }
 }
 
-impl Progress for Live {
+impl Progress for BenchProgress {
     fn is_over(&self) -> bool {
         self.is_over
     }

@@ -11,7 +11,7 @@ use crate::prelude::*;
 const HEADER: &str = "began_us,latency_us,operation,result\n";
 
 #[derive(Debug)]
-pub(super) struct Ended {
+pub(super) struct CompletedOperation {
     pub(super) at: SystemTime,
     pub(super) latency: Duration,
     pub(super) is_read: bool,
@@ -36,9 +36,9 @@ impl Timeline {
     }
 
     /// Appends rows. A write error does not stop the run; [`Self::end`] reports it.
-    pub(super) fn add(&mut self, operations: &[Ended]) {
+    pub(super) fn add(&mut self, operations: &[CompletedOperation]) {
         let mut lines = String::new();
-        for Ended { at, latency, is_read, failure } in operations {
+        for CompletedOperation { at, latency, is_read, failure } in operations {
             let began = at.duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(*latency);
             let (operation, result) = (if *is_read { "read" } else { "write" }, failure.unwrap_or("ok"));
             _ = writeln!(lines, "{},{},{operation},{result}", began.as_micros(), latency.as_micros());

@@ -1,7 +1,7 @@
 //! The checks before an existing bucket becomes linearizable.
 
-use shared::id::BucketId;
-use shared::map::{Bucket, ConflictPolicy};
+use shared::map::ConflictPolicy;
+use shared::wire::settings::BucketConfig;
 
 use crate::command::conflict;
 use crate::prelude::*;
@@ -12,12 +12,12 @@ pub(super) async fn check(
     app: &mut App,
     members: &Members,
     id: BucketId,
-    bucket: &Bucket,
+    bucket: &BucketConfig,
 ) -> Result<(), Stop> {
     let name = &bucket.name;
     let (cause, advice) = if bucket.conflict_policy != ConflictPolicy::Lww {
         ("it keeps siblings".to_owned(), format!("run `dynamo-ctl bucket set {name} --conflicts lww` first"))
-    } else if members.view.protocol.number() < 4 {
+    } else if !members.supports(Feature::WriteOrder) {
         (
             "the upgrade to release 0.4 is not finished".to_owned(),
             "upgrade every node, then run `dynamo-ctl upgrade finish`".to_owned(),
@@ -33,7 +33,7 @@ pub(super) async fn check(
         return Ok(());
     };
     let error = format!("bucket {name} cannot become linearizable; nothing was changed");
-    Err(Problem::new(Exit::Refused, "refused", error).because(cause).try_this(advice).into())
+    Err(Problem::refused(error).because(cause).with_hint(advice).into())
 }
 
 /// Why the owners may lack acknowledged writes.

@@ -1,19 +1,17 @@
 //! `bucket delete`: deletes a bucket and its keys.
 
 use dynamo_client::KeysOptions;
-use shared::wire::admin::{Admin, Done};
 use tokio::time::timeout;
 
 use crate::command::place::known;
 use crate::consent::Confirm;
-use crate::members::{strange, until_known};
 use crate::prelude::*;
 
 /// Time limit for counting the bucket's keys.
-const COUNTING_MAX: Duration = Duration::from_secs(2);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counting stops here, since a lower bound is warning enough.
-const COUNTED_MAX: u64 = 10_000;
+const COUNT_LIMIT: u64 = 10_000;
 
 /// Delete a bucket and all its keys.
 ///
@@ -31,7 +29,7 @@ pub(super) struct BucketDelete {
     dry_run: bool,
 }
 
-impl Verb for BucketDelete {
+impl Subcommand for BucketDelete {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl bucket delete carts",
@@ -44,8 +42,8 @@ impl Verb for BucketDelete {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let (id, _) = known(&map, name)?;
-        let keys = counted(app, name).await;
-        let holds = in_words(keys);
+        let keys = count_keys(app, name).await;
+        let contents = describe(keys);
         let mut deleted = Deleted {
             dry_run: self.dry_run,
             bucket: name.to_string(),
@@ -54,21 +52,16 @@ impl Verb for BucketDelete {
             version: None,
         };
         if self.dry_run {
-            let lines = vec![format!("would delete bucket {name} ({id}), which contains {holds}")];
-            app.output.fact("bucket-deleted", deleted, lines, name.as_str())?;
+            let lines = vec![format!("would delete bucket {name} ({id}), which contains {contents}")];
+            app.output.summary("bucket-deleted", deleted, lines, name.as_str())?;
             return Ok(Exit::Ok);
         }
-        app.output.tell(&[format!("bucket {name} contains {holds}; deleting it cannot be undone.")]);
+        app.output.eprint(&[format!("bucket {name} contains {contents}; deleting it cannot be undone.")]);
         self.confirm.wait(&mut app.output, name).await?;
-        let Done::BucketDeleted { version } =
-            members.change(app, &Admin::DeleteBucket { bucket: id }).await?
-        else {
-            return Err(strange().into());
-        };
-        until_known(app, &members, version).await;
-        deleted.version = Some(version);
+        let command = Command::DeleteBucket { bucket: id };
+        deleted.version = Some(members.apply(app, &command, &["bucket list"]).await?);
         let lines = vec![format!("deleted bucket {name} ({id}); its keys will be removed in the background")];
-        app.output.fact("bucket-deleted", deleted, lines, name.as_str())?;
+        app.output.summary("bucket-deleted", deleted, lines, name.as_str())?;
         Ok(Exit::Ok)
     }
 }
@@ -86,29 +79,29 @@ struct Deleted {
 }
 
 /// Returns a key count and whether it is complete; `None` if no count is available in time.
-async fn counted(app: &mut App, bucket: &Name) -> Option<(u64, bool)> {
+async fn count_keys(app: &mut App, bucket: &Name) -> Option<(u64, bool)> {
     let client = app.client().await.ok()?;
-    let options = KeysOptions { timeout: Some(COUNTING_MAX), ..KeysOptions::default() };
-    let mut stream = timeout(COUNTING_MAX, client.keys(bucket, &options)).await.ok()?.ok()?;
-    let (mut keys, mut is_all) = (0, true);
+    let options = KeysOptions { timeout: Some(COUNT_TIMEOUT), ..KeysOptions::default() };
+    let mut stream = timeout(COUNT_TIMEOUT, client.keys(bucket, &options)).await.ok()?.ok()?;
+    let (mut keys, mut is_complete) = (0, true);
     let counting = async {
         while let Some(next) = stream.next().await {
             match next {
-                Ok(_) if keys >= COUNTED_MAX => {
-                    is_all = false;
+                Ok(_) if keys >= COUNT_LIMIT => {
+                    is_complete = false;
                     return;
                 }
                 Ok(_) => keys += 1,
-                Err(_) => is_all = false,
+                Err(_) => is_complete = false,
             }
         }
     };
-    let is_over = timeout(COUNTING_MAX, counting).await.is_ok();
-    let is_all = is_all && is_over;
-    (is_all || keys > 0).then_some((keys, is_all))
+    let is_over = timeout(COUNT_TIMEOUT, counting).await.is_ok();
+    let is_complete = is_complete && is_over;
+    (is_complete || keys > 0).then_some((keys, is_complete))
 }
 
-fn in_words(keys: Option<(u64, bool)>) -> String {
+fn describe(keys: Option<(u64, bool)>) -> String {
     match keys {
         None => "an unknown number of keys".to_owned(),
         Some((0, _)) => "no keys".to_owned(),
@@ -122,10 +115,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_at_stake_is_said_as_far_as_it_is_known() {
-        assert_eq!(in_words(Some((0, true))), "no keys");
-        assert_eq!(in_words(Some((1, true))), "1 key");
-        assert_eq!(in_words(Some((10_000, false))), "at least 10000 keys");
-        assert_eq!(in_words(None), "an unknown number of keys");
+    fn describes_exact_partial_and_unknown_counts() {
+        assert_eq!(describe(Some((0, true))), "no keys");
+        assert_eq!(describe(Some((1, true))), "1 key");
+        assert_eq!(describe(Some((10_000, false))), "at least 10000 keys");
+        assert_eq!(describe(None), "an unknown number of keys");
     }
 }

@@ -2,13 +2,12 @@
 
 use std::time::Instant;
 
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX};
 
 use crate::command::place::known;
 use crate::prelude::*;
 use crate::progress::{Display, Gauge, Mode, Progress};
-use crate::text::preview;
 
 /// Find the largest keys.
 ///
@@ -41,7 +40,7 @@ impl Item for KeyRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("KEY", |row| cell(preview(&row.key.bytes().unwrap_or_default(), usize::MAX))),
         Column::new("BUCKET", |row| cell(&row.bucket)),
-        Column::new("SIZE", |row| cell(bytes_for_people(row.bytes))),
+        Column::new("SIZE", |row| cell(format_bytes(row.bytes))),
         Column::new("SIBLINGS", |row| cell(row.siblings)),
     ];
 }
@@ -67,8 +66,9 @@ impl Progress for Coverage {
     }
 }
 
-impl Verb for BucketLargest {
+impl Subcommand for BucketLargest {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Quorum, Exit::Refused]];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl bucket largest", "dynamo-ctl bucket largest carts --limit 5 -o json"];
 
@@ -79,7 +79,7 @@ impl Verb for BucketLargest {
         let down = members.members().filter(|node| node.liveness == Some(Liveness::Down));
         let down = down.map(|node| node.address).collect();
         let mut coverage = Coverage { partitions: map.partitions.count(), partitions_read: 0 };
-        let mut display = Display::new(self.progress.quiet_off_a_terminal(), &app.output);
+        let mut display = Display::new(self.progress.quiet_unless_terminal(), &app.output);
         let mut shown = Instant::now();
         let progress = |partitions_read| {
             coverage.partitions_read = partitions_read;
@@ -107,6 +107,6 @@ impl Verb for BucketLargest {
         app.output.list("largest-keys", coverage, rows.collect())?;
         let Some(cause) = failure else { return Ok(Exit::Ok) };
         let problem = Problem::new(Exit::Partly, "partitions-missing", partly).because(cause.error);
-        Err(problem.try_this("run `dynamo-ctl status` to see which nodes are down").into())
+        Err(problem.with_hint("run `dynamo-ctl status` to see which nodes are down").into())
     }
 }

@@ -1,5 +1,8 @@
 //! `bucket list`: all buckets and their effective settings.
 
+use std::collections::BTreeMap;
+
+use shared::wire::settings::BucketConfig;
 use shared::wire::usage::UsageReport;
 
 use crate::form::bucket::BucketForm;
@@ -15,7 +18,7 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct BucketList {}
 
-impl Verb for BucketList {
+impl Subcommand for BucketList {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl bucket list",
@@ -26,8 +29,8 @@ impl Verb for BucketList {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let usage = members.bucket_usage(&mut app.output).await;
-        app.output.document(&document(&map, &usage))?;
+        let (buckets, usage) = (members.buckets().await?, usage(&members, &mut app.output).await);
+        app.output.document(&document(&map, &buckets, &usage))?;
         Ok(Exit::Ok)
     }
 }
@@ -38,9 +41,12 @@ struct BucketsHead {
     version: u64,
 }
 
-fn document(map: &ClusterMap, usage: &UsageReport) -> Document<BucketsHead, BucketForm> {
-    let mut items: Vec<BucketForm> = map
-        .buckets
+fn document(
+    map: &ClusterMap,
+    buckets: &BTreeMap<BucketId, BucketConfig>,
+    usage: &UsageReport,
+) -> Document<BucketsHead, BucketForm> {
+    let mut items: Vec<BucketForm> = buckets
         .iter()
         .map(|(id, bucket)| BucketForm::new(Some(*id), bucket, map).with_usage(*id, usage))
         .collect();
@@ -49,10 +55,24 @@ fn document(map: &ClusterMap, usage: &UsageReport) -> Document<BucketsHead, Buck
     Document { kind: "buckets", head, lines: Vec::new(), items }
 }
 
+/// Fetches bucket usage. If no member reports it, prints a note and returns an empty report.
+pub(super) async fn usage(members: &Members, output: &mut Output) -> UsageReport {
+    // During an upgrade, one member may refuse the query and the next answer it.
+    for &address in members.order() {
+        if let Ok(report) = members.observer().fetch::<UsageReport>(address, &Query::BucketUsage).await {
+            if report.is_estimate {
+                output.note("keys and sizes are estimates (~): replicas are unreachable, catching up or still counting");
+            }
+            return report;
+        }
+    }
+    output.note("keys, sizes and quotas are unknown: no node of release 0.3 or later reported them");
+    UsageReport::default()
+}
+
 #[cfg(test)]
 mod tests {
-    use shared::id::BucketId;
-    use shared::map::{Bucket, ConflictPolicy};
+    use shared::map::ConflictPolicy;
 
     use super::*;
     use crate::form::sample;
@@ -61,17 +81,14 @@ mod tests {
 
     #[test]
     fn what_a_bucket_has_of_its_own_is_marked() {
-        let mut map = sample::map();
-        let own = Bucket {
-            r: Some(1),
-            w: Some(1),
-            conflict_policy: ConflictPolicy::Lww,
-            siblings_max: Some(8),
-            ..Bucket::plain("carts".parse().unwrap())
-        };
-        map.buckets.insert(BucketId(0xca), own);
+        let map = sample::map();
+        let mut own = BucketConfig::new("carts".parse().unwrap());
+        (own.r, own.w, own.siblings_max) = (Some(1), Some(1), Some(8));
+        own.conflict_policy = ConflictPolicy::Lww;
+        let plain = map.buckets.iter().map(|(id, bucket)| (*id, BucketConfig::new(bucket.name.clone())));
+        let buckets = plain.chain([(BucketId(0xca), own)]).collect();
         let (mut output, out, _) = captured(Some(Format::Wide), false);
-        output.document(&document(&map, &UsageReport::default())).unwrap();
+        output.document(&document(&map, &buckets, &UsageReport::default())).unwrap();
         insta::assert_snapshot!(out.text());
     }
 }

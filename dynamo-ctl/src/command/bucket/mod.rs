@@ -4,21 +4,20 @@ mod convert;
 mod delete;
 mod largest;
 mod list;
-mod options;
-mod set;
-mod setting;
+pub(super) mod set;
+pub(super) mod setting;
 mod show;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "bucket",
     "Create, configure, measure and delete buckets",
     &[
-        verb::<list::BucketList>("list"),
-        verb::<show::BucketShow>("show"),
-        verb::<largest::BucketLargest>("largest"),
-        verb::<set::BucketSet>("set"),
-        verb::<delete::BucketDelete>("delete"),
+        subcommand::<list::BucketList>("list"),
+        subcommand::<show::BucketShow>("show"),
+        subcommand::<largest::BucketLargest>("largest"),
+        subcommand::<set::BucketSet>("set"),
+        subcommand::<delete::BucketDelete>("delete"),
     ],
 );

@@ -1,15 +1,13 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
-use shared::id::BucketId;
-use shared::map::{Bucket, ConflictPolicy};
-use shared::wire::admin::{BucketExpects, BucketPatch, Done};
-use shared::wire::options::{BucketOptions, BucketOptionsPatch};
+use shared::map::ConflictPolicy;
+use shared::wire::admin::BucketExpects;
+use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::command::bucket::convert;
-use crate::command::bucket::setting::{Settings, check, patched};
+use crate::command::bucket::setting::{Settings, check};
 use crate::command::place::unknown_bucket;
 use crate::form::bucket::BucketForm;
-use crate::members::{strange, until_known};
 use crate::prelude::*;
 
 /// Create a bucket, or change its settings.
@@ -35,7 +33,7 @@ pub(super) struct BucketSet {
     settings: Settings,
 }
 
-impl Verb for BucketSet {
+impl Subcommand for BucketSet {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl bucket set carts",
@@ -47,72 +45,50 @@ impl Verb for BucketSet {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (patch, options) = (self.settings.patch(), self.settings.options());
+        let patch = self.settings.patch();
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let before = map.bucket_named(&self.bucket);
+        let buckets = members.buckets().await?;
+        let before = buckets.iter().find(|(_, bucket)| bucket.name == self.bucket);
         if before.is_none() && self.no_create {
             return Err(unknown_bucket(&map, &self.bucket).into());
         }
         if before.is_some() && self.create {
             return Err(self.exists().into());
         }
-        if before.is_some() && patch == BucketPatch::default() && options == BucketOptionsPatch::default() {
+        if before.is_some() && patch == BucketConfigPatch::default() {
             let nothing = format!("no settings given for existing bucket {}", self.bucket);
-            return Err(Problem::usage(nothing).try_this("see `dynamo-ctl bucket set --help`").into());
+            return Err(Problem::usage(nothing).with_hint("see `dynamo-ctl bucket set --help`").into());
         }
         check(&patch, &map)?;
-        let was = before.map_or_else(|| Bucket::plain(self.bucket.clone()), |(_, bucket)| bucket.clone());
-        let is = patched(&was, &patch);
-        let old_options = self.current_options(&members, before.map(|(id, _)| id)).await?;
-        let new_options = options.apply(old_options);
-        if let Some((id, bucket)) = before.filter(|_| new_options.linearizable && !old_options.linearizable) {
-            convert::check(app, &members, id, bucket).await?;
+        require_support(&members, &patch)?;
+        let old = before.map_or_else(|| BucketConfig::new(self.bucket.clone()), |(_, bucket)| bucket.clone());
+        let (id, new) = (before.map(|(id, _)| *id), patch.apply(&old));
+        if let Some(id) = id.filter(|_| new.linearizable && !old.linearizable) {
+            convert::check(app, &members, id, &old).await?;
         }
         let mut change = BucketChange {
             dry_run: self.dry_run,
             created: before.is_none(),
-            changed: before.is_none() || was != is || old_options != new_options,
+            changed: before.is_none() || old != new,
             version: None,
-            before: before
-                .map(|(id, bucket)| BucketForm::new(Some(id), bucket, &map).with_options(old_options)),
-            after: BucketForm::new(before.map(|(id, _)| id), &is, &map).with_options(new_options),
+            before: id.map(|id| BucketForm::new(Some(id), &old, &map)),
+            after: BucketForm::new(id, &new, &map),
         };
         if change.changed && !self.dry_run {
-            let done = members.set_bucket(app, &self.bucket, self.expects(), patch, options).await?;
-            let Done::BucketSet { version, id, is_new } = done else {
-                return Err(strange().into());
-            };
+            let (version, id, is_new) = configure(app, &members, &self.bucket, self.expects(), patch).await?;
             change.version = Some(version);
             change.created = is_new;
             change.after.id = id.to_string();
-            until_known(app, &members, version).await;
         }
-        warn(&mut app.output, &was, &is, &change);
+        warn(&mut app.output, &old, &new, &change);
         let lines = change.lines();
-        app.output.fact("bucket-set", change, lines, self.bucket.as_str())?;
+        app.output.summary("bucket-set", change, lines, self.bucket.as_str())?;
         Ok(Exit::Ok)
     }
 }
 
 impl BucketSet {
-    /// The bucket's options, after checking that the cluster supports changing them.
-    async fn current_options(
-        &self,
-        members: &Members,
-        id: Option<BucketId>,
-    ) -> Result<BucketOptions, Problem> {
-        let patch = self.settings.options();
-        let all = if patch == BucketOptionsPatch::default() {
-            // The options are only displayed, so an error is not fatal.
-            members.bucket_options().await.unwrap_or_default()
-        } else {
-            members.require_bucket_options()?;
-            members.bucket_options().await?
-        };
-        Ok(id.and_then(|id| all.get(&id).copied()).unwrap_or_default())
-    }
-
     fn expects(&self) -> BucketExpects {
         match (self.create, self.no_create) {
             (true, _) => BucketExpects::Absent,
@@ -124,8 +100,35 @@ impl BucketSet {
     fn exists(&self) -> Problem {
         let error = format!("bucket {} already exists", self.bucket);
         Problem::new(Exit::Conflict, "bucket-exists", error)
-            .try_this(format!("run `dynamo-ctl bucket show {}` to see its settings", self.bucket))
+            .with_hint(format!("run `dynamo-ctl bucket show {}` to see its settings", self.bucket))
     }
+}
+
+/// Creates or changes a bucket, and waits for the change to propagate. Returns the metadata version, the bucket's
+/// id, and whether it is new.
+pub(crate) async fn configure(
+    app: &mut App,
+    members: &Members,
+    name: &Name,
+    expects: BucketExpects,
+    patch: BucketConfigPatch,
+) -> Result<(u64, BucketId, bool), Stop> {
+    require_support(members, &patch)?;
+    let command = Command::ConfigureBucket { name: name.clone(), expects, patch: Box::new(patch) };
+    let Done::BucketSet { version, id, is_new } = members.command(app, &command, &["bucket list"]).await?
+    else {
+        return Err(unexpected_response().into());
+    };
+    members.await_propagation(app, version).await;
+    Ok((version, id, is_new))
+}
+
+fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
+    if (patch.quota_bytes, patch.quota_keys, patch.linearizable) == (None, None, None) {
+        return Ok(());
+    }
+    let error = "quotas and linearizable buckets need a finished upgrade to release 0.3";
+    members.require(Feature::ControlRequests, error)
 }
 
 /// Machine-readable result of `bucket set`.
@@ -159,19 +162,19 @@ impl BucketChange {
 }
 
 /// Warns about consequences of the change that are easy to overlook.
-fn warn(output: &mut Output, was: &Bucket, is: &Bucket, change: &BucketChange) {
+fn warn(output: &mut Output, old: &BucketConfig, new: &BucketConfig, change: &BucketChange) {
     if let Some(warning) = change.after.warning() {
         output.note(&warning);
     }
-    if was.conflict_policy != is.conflict_policy && is.conflict_policy == ConflictPolicy::Lww {
+    if old.conflict_policy != new.conflict_policy && new.conflict_policy == ConflictPolicy::Lww {
         output.note(
             "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost",
         );
     }
-    let holds_later = was.conflict_policy != is.conflict_policy
-        || was.time_to_live_ms != is.time_to_live_ms
-        || was.value_bytes_max != is.value_bytes_max;
-    if holds_later && !change.created {
+    let affects_new_writes_only = old.conflict_policy != new.conflict_policy
+        || old.time_to_live_ms != new.time_to_live_ms
+        || old.value_bytes_max != new.value_bytes_max;
+    if affects_new_writes_only && !change.created {
         output.note("the change applies to new writes only; existing values are not affected");
     }
 }

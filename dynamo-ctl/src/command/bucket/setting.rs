@@ -3,13 +3,13 @@
 use clap::{Args, ValueEnum};
 use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
-use shared::wire::admin::BucketPatch;
-use shared::wire::options::BucketOptionsPatch;
+use shared::map::{ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
+use shared::quorum::NotAQuorum;
+use shared::wire::settings::BucketConfigPatch;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
-use crate::units::{bytes_for_people, duration, size};
+use crate::units::{duration, format_bytes, size};
 
 /// A bucket-level value, or `None` to remove the override.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,120 +72,112 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// The options to change.
-    pub(super) fn options(&self) -> BucketOptionsPatch {
-        let mut options = BucketOptionsPatch::default();
-        options.quota_bytes = self.quota_bytes.map(|own| own.0);
-        options.quota_keys = self.quota_keys.map(|own| own.0);
-        options.linearizable = self.linearizable.then_some(true);
-        options
-    }
-
     /// The settings to change.
-    pub(super) fn patch(&self) -> BucketPatch {
-        let own = |own: Override<u8>| own.0;
-        BucketPatch {
-            r: self.r.map(own),
-            w: self.w.map(own),
-            strict: if self.sloppy { Some(Some(false)) } else { self.strict.map(|own| own.0) },
-            durability: self.durability.map(|own| own.0),
-            conflict_policy: self.conflicts.map(|policy| match policy {
-                Policy::Siblings => ConflictPolicy::Siblings,
-                Policy::Lww => ConflictPolicy::Lww,
-            }),
-            value_bytes_max: self.value_max.map(|own| own.0),
-            time_to_live_ms: self.ttl.map(|own| own.0),
-            siblings_max: self.siblings_max.map(|own| own.0),
-        }
-    }
-}
-
-pub(super) fn patched(bucket: &Bucket, patch: &BucketPatch) -> Bucket {
-    Bucket {
-        name: bucket.name.clone(),
-        r: patch.r.unwrap_or(bucket.r),
-        w: patch.w.unwrap_or(bucket.w),
-        strict: patch.strict.unwrap_or(bucket.strict),
-        durability: patch.durability.unwrap_or(bucket.durability),
-        conflict_policy: patch.conflict_policy.unwrap_or(bucket.conflict_policy),
-        value_bytes_max: patch.value_bytes_max.unwrap_or(bucket.value_bytes_max),
-        time_to_live_ms: patch.time_to_live_ms.unwrap_or(bucket.time_to_live_ms),
-        siblings_max: patch.siblings_max.unwrap_or(bucket.siblings_max),
+    pub(super) fn patch(&self) -> BucketConfigPatch {
+        let mut patch = BucketConfigPatch::default();
+        patch.r = self.r.map(|setting| setting.0);
+        patch.w = self.w.map(|setting| setting.0);
+        patch.durability = self.durability.map(|setting| setting.0);
+        patch.value_bytes_max = self.value_max.map(|setting| setting.0);
+        patch.time_to_live_ms = self.ttl.map(|setting| setting.0);
+        patch.siblings_max = self.siblings_max.map(|setting| setting.0);
+        patch.quota_bytes = self.quota_bytes.map(|setting| setting.0);
+        patch.quota_keys = self.quota_keys.map(|setting| setting.0);
+        patch.strict = if self.sloppy { Some(Some(false)) } else { self.strict.map(|setting| setting.0) };
+        patch.conflict_policy = self.conflicts.map(|policy| match policy {
+            Policy::Siblings => ConflictPolicy::Siblings,
+            Policy::Lww => ConflictPolicy::Lww,
+        });
+        patch.linearizable = self.linearizable.then_some(true);
+        patch
     }
 }
 
 /// Validates the patch against the cluster's replication factor and value size limit.
-pub(super) fn check(patch: &BucketPatch, map: &ClusterMap) -> Result<(), Problem> {
-    let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
-    map.quorum.with(patch.r.flatten(), patch.w.flatten()).map_err(|error| {
-        let max = map.quorum.n();
-        wrong(format!("{0}={1} is out of range: {0} must be between 1 and N={max}", error.name, error.given))
-    })?;
+pub(super) fn check(patch: &BucketConfigPatch, map: &ClusterMap) -> Result<(), Problem> {
+    check_quorums(patch.r.flatten(), patch.w.flatten(), map)?;
     match patch.value_bytes_max.flatten() {
         Some(bytes) if bytes > map.value_bytes_max => {
-            Err(wrong(format!("--value-max {} exceeds the cluster's limit", bytes_for_people(bytes)))
-                .because(format!("the limit is {}", bytes_for_people(map.value_bytes_max))))
+            Err(bad_setting(format!("--value-max {} exceeds the cluster's limit", format_bytes(bytes)))
+                .because(format!("the limit is {}", format_bytes(map.value_bytes_max))))
         }
         _ => Ok(()),
     }
 }
 
-fn own<T>(text: &str, word: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Override<T>, String> {
+pub(crate) fn check_quorums(r: Option<u8>, w: Option<u8>, map: &ClusterMap) -> Result<(), Problem> {
+    let Err(NotAQuorum { name, given, .. }) = map.quorum.with(r, w) else { return Ok(()) };
+    let n = map.quorum.n();
+    Err(bad_setting(format!("{name}={given} is out of range: {name} must be between 1 and N={n}")))
+}
+
+pub(crate) fn bad_setting(error: impl Into<String>) -> Problem {
+    Problem::new(Exit::Usage, "bad-setting", error)
+}
+
+fn parse_override<T>(
+    text: &str,
+    word: &str,
+    parse: impl Fn(&str) -> Result<T, String>,
+) -> Result<Override<T>, String> {
     if text == word { Ok(Override(None)) } else { parse(text).map(|value| Override(Some(value))) }
 }
 
 fn replicas(text: &str) -> Result<Override<u8>, String> {
-    own(text, "default", |text| match text.parse() {
+    parse_override(text, "default", |text| match text.parse() {
         Ok(0) | Err(_) => Err("expected a number from 1 to N, or `default`".to_owned()),
         Ok(count) => Ok(count),
     })
 }
 
 fn strict(text: &str) -> Result<Override<bool>, String> {
-    own(text, "default", |text| text.parse().map_err(|_| "expected no value, or `default`".to_owned()))
-}
-
-fn durability(text: &str) -> Result<Override<Durability>, String> {
-    own(text, "default", |text| text.parse().map_err(|error| format!("{error}, or `default`")))
-}
-
-fn value_max(text: &str) -> Result<Override<u64>, String> {
-    own(text, "default", |text| match size(text)? {
-        0 => Err("must be greater than zero".to_owned()),
-        bytes if bytes > VALUE_BYTES_MAX as u64 => {
-            Err(format!("must be at most {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
-        }
-        bytes => Ok(bytes),
+    parse_override(text, "default", |text| {
+        text.parse().map_err(|_| "expected no value, or `default`".to_owned())
     })
 }
 
-fn time_to_live(text: &str) -> Result<Override<u64>, String> {
-    own(text, "none", |text| {
-        let ms = duration(text)?.as_millis();
-        match u64::try_from(ms) {
-            Ok(0) => Err("must be at least 1ms".to_owned()),
-            Ok(ms) => Ok(ms),
-            Err(_) => Err("too long; use `none` for no expiry".to_owned()),
+fn durability(text: &str) -> Result<Override<Durability>, String> {
+    parse_override(text, "default", |text| text.parse().map_err(|error| format!("{error}, or `default`")))
+}
+
+fn value_max(text: &str) -> Result<Override<u64>, String> {
+    parse_override(text, "default", value_limit)
+}
+
+pub(crate) fn value_limit(text: &str) -> Result<u64, String> {
+    match size(text)? {
+        0 => Err("must be greater than zero".to_owned()),
+        bytes if bytes > VALUE_BYTES_MAX as u64 => {
+            Err(format!("must be at most {}", format_bytes(VALUE_BYTES_MAX as u64)))
         }
+        bytes => Ok(bytes),
+    }
+}
+
+fn time_to_live(text: &str) -> Result<Override<u64>, String> {
+    parse_override(text, "none", |text| match u64::try_from(duration(text)?.as_millis()) {
+        Ok(0) => Err("must be at least 1ms".to_owned()),
+        Ok(ms) => Ok(ms),
+        Err(_) => Err("too long; use `none` for no expiry".to_owned()),
     })
 }
 
 fn quota_bytes(text: &str) -> Result<Override<u64>, String> {
-    own(text, "none", |text| match size(text)? {
+    parse_override(text, "none", |text| match size(text)? {
         0 => Err("must be greater than zero; use `none` for no quota".to_owned()),
         bytes => Ok(bytes),
     })
 }
 
 fn quota_keys(text: &str) -> Result<Override<u64>, String> {
-    own(text, "none", |text| match text.parse() {
+    parse_override(text, "none", |text| match text.parse() {
         Ok(0) | Err(_) => Err("expected a positive number, or `none`".to_owned()),
         Ok(keys) => Ok(keys),
     })
 }
 
 fn siblings(text: &str) -> Result<Override<u32>, String> {
-    own(text, "default", |text| match text.parse() {
+    parse_override(text, "default", |text| match text.parse() {
         Ok(count) if (1..=SIBLINGS_MAX_MOST).contains(&count) => Ok(count),
         _ => Err(format!("expected a number from 1 to {SIBLINGS_MAX_MOST}, or `default`")),
     })
@@ -204,28 +196,27 @@ mod tests {
         settings: Settings,
     }
 
-    fn patch(line: &str) -> Result<BucketPatch, clap::Error> {
+    fn patch(line: &str) -> Result<BucketConfigPatch, clap::Error> {
         let words = ["set"].into_iter().chain(line.split_whitespace());
         Ok(CommandLine::try_parse_from(words)?.settings.patch())
     }
 
     #[test]
-    fn a_setting_is_a_value_or_the_word_that_takes_it_back() {
-        assert_eq!(patch("").unwrap(), BucketPatch::default());
+    fn parses_values_and_reset_keywords() {
+        assert_eq!(patch("").unwrap(), BucketConfigPatch::default());
         let all = patch(
             "--r 1 --w default --strict --durability buffered --conflicts lww --value-max 64KiB --ttl 1h \
              --siblings-max 8",
         );
-        let wanted = BucketPatch {
-            r: Some(Some(1)),
-            w: Some(None),
-            strict: Some(Some(true)),
-            durability: Some(Some(Durability::Buffered)),
-            conflict_policy: Some(ConflictPolicy::Lww),
-            value_bytes_max: Some(Some(65_536)),
-            time_to_live_ms: Some(Some(3_600_000)),
-            siblings_max: Some(Some(8)),
-        };
+        let mut wanted = BucketConfigPatch::default();
+        wanted.r = Some(Some(1));
+        wanted.w = Some(None);
+        wanted.strict = Some(Some(true));
+        wanted.durability = Some(Some(Durability::Buffered));
+        wanted.conflict_policy = Some(ConflictPolicy::Lww);
+        wanted.value_bytes_max = Some(Some(65_536));
+        wanted.time_to_live_ms = Some(Some(3_600_000));
+        wanted.siblings_max = Some(Some(8));
         assert_eq!(all.unwrap(), wanted);
         let back = patch("--strict=default --ttl none --value-max default --siblings-max default").unwrap();
         assert_eq!((back.strict, back.time_to_live_ms), (Some(None), Some(None)));
@@ -234,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_settings_are_rejected() {
         for line in [
             "--r 0",
             "--r -1",
@@ -265,9 +256,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_stays() {
-        let before = Bucket { r: Some(1), w: Some(3), ..Bucket::plain("carts".parse().unwrap()) };
-        let after = patched(&before, &patch("--w default --siblings-max 2").unwrap());
-        assert_eq!(after, Bucket { w: None, siblings_max: Some(2), ..before });
+    fn omitted_settings_are_unchanged() {
+        let mut bucket = shared::wire::settings::BucketConfig::new("carts".parse().unwrap());
+        (bucket.r, bucket.w) = (Some(1), Some(3));
+        let after = patch("--w default --siblings-max 2").unwrap().apply(&bucket);
+        (bucket.w, bucket.siblings_max) = (None, Some(2));
+        assert_eq!(after, bucket);
     }
 }

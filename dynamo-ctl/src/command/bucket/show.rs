@@ -1,6 +1,7 @@
 //! `bucket show`: one bucket, with where each setting comes from.
 
-use crate::command::place::known;
+use super::list::usage;
+use crate::command::place::unknown_bucket;
 use crate::form::bucket::BucketForm;
 use crate::prelude::*;
 
@@ -12,7 +13,7 @@ pub(super) struct BucketShow {
     bucket: Name,
 }
 
-impl Verb for BucketShow {
+impl Subcommand for BucketShow {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl bucket show carts", "dynamo-ctl bucket show carts -o json | jq '{r, w, overlaps}'"];
@@ -20,11 +21,12 @@ impl Verb for BucketShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let (id, bucket) = known(&map, &self.bucket)?;
-        let form = BucketForm::new(Some(id), bucket, &map)
-            .with_usage(id, &members.bucket_usage(&mut app.output).await);
+        let found = members.buckets().await?.into_iter().find(|(_, bucket)| bucket.name == self.bucket);
+        let (id, bucket) = found.ok_or_else(|| unknown_bucket(&map, &self.bucket))?;
+        let form =
+            BucketForm::new(Some(id), &bucket, &map).with_usage(id, &usage(&members, &mut app.output).await);
         let lines = form.lines();
-        app.output.fact("bucket", form, lines, self.bucket.as_str())?;
+        app.output.summary("bucket", form, lines, self.bucket.as_str())?;
         Ok(Exit::Ok)
     }
 }

@@ -10,8 +10,12 @@ use crate::command::cert::sealed;
 use crate::prelude::*;
 
 /// The paths of the CA certificate and key in a directory.
-pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {
+pub(super) fn ca_paths(folder: &Path) -> (PathBuf, PathBuf) {
     (folder.join("ca.pem"), folder.join("ca.key"))
+}
+
+pub(super) fn read_pem(file: &Path) -> Result<String, Problem> {
+    files::read_pem(file).map_err(|error| Problem::unreadable(file, &error))
 }
 
 /// Loads the CA from a directory, decrypting its key if necessary.
@@ -20,17 +24,16 @@ pub(super) async fn authority(
     folder: &Path,
     passphrase: &PassphraseArgs,
 ) -> Result<Authority, Problem> {
-    let (certificate, key) = authority_in(folder);
-    let with_hint = |error| Problem::from(error).try_this("run `dynamo-ctl cert init` to create a CA");
+    let (certificate, key) = ca_paths(folder);
+    let with_hint = |error| Problem::from(error).with_hint("run `dynamo-ctl cert init` to create a CA");
     let sealed_pem = files::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
     let Some(sealed_pem) = sealed_pem else { return Authority::read(&certificate, &key).map_err(with_hint) };
-    let mode = fs::metadata(&key).map_err(|error| Problem::file("read", &key, &error))?.mode() & 0o7777;
+    let mode = fs::metadata(&key).map_err(|error| Problem::unreadable(&key, &error))?.mode() & 0o7777;
     if mode & 0o077 != 0 {
         return Err(AuthorityError::KeyExposed { path: key, mode }.into());
     }
-    let certificate_pem =
-        files::read_pem(&certificate).map_err(|error| Problem::file("read", &certificate, &error))?;
-    let passphrase = passphrase.known(output, &key).await?;
+    let certificate_pem = read_pem(&certificate)?;
+    let passphrase = passphrase.read_existing(output, &key).await?;
     Ok(Authority::from_pem(&certificate_pem, &sealed::open(&sealed_pem, &passphrase)?)?)
 }
 
@@ -45,12 +48,12 @@ pub(super) fn window(
     let (wanted, ends) = (Window::days_from(clock.now(), days), authority.window().not_after);
     if clock.now() >= ends {
         return Err(Problem::from(AuthorityError::Ended { not_after: ends })
-            .try_this("rotate the CA with `dynamo-ctl cert init --successor-of`; see dynamo-authority(7)"));
+            .with_hint("rotate the CA with `dynamo-ctl cert init --successor-of`; see dynamo-authority(7)"));
     }
     if wanted.not_after > ends {
         output.note(&format!(
             "the certificate expires with the CA on {}, before the requested {}; rotate the CA with `dynamo-ctl cert init --successor-of`",
-            moment(ends.saturating_mul(1000)),
+            format_timestamp(ends.saturating_mul(1000)),
             count(u64::from(days), "day"),
         ));
     }
@@ -61,7 +64,7 @@ pub(super) fn window(
 pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
     if path.exists() {
         return Err(Problem::new(Exit::Refused, "exists", format!("{} already exists", path.display()))
-            .try_this("choose another directory, or move the existing file"));
+            .with_hint("choose another directory, or move the existing file"));
     }
     Ok(())
 }

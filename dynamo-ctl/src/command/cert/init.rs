@@ -1,10 +1,10 @@
 //! `cert init`: creates the CA of a new cluster, or the successor of an existing CA.
 
-use dynamo_transport::{Authority, Clock, Window, files};
+use dynamo_transport::{Authority, Clock, Window};
 use shared::id::ClusterId;
 
-use crate::command::cert::authority::{authority_in, random, refuse_to_replace};
-use crate::command::cert::passphrase::{PassphraseArgs, wrong};
+use crate::command::cert::authority::{ca_paths, random, read_pem, refuse_to_replace};
+use crate::command::cert::passphrase::{PassphraseArgs, passphrase_error};
 use crate::command::cert::sealed;
 use crate::prelude::*;
 
@@ -44,8 +44,9 @@ struct Created {
     encrypted: bool,
 }
 
-impl Verb for CertInit {
+impl Subcommand for CertInit {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[&[Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert init --dir authority",
         "dynamo-ctl cert init --dir authority --passphrase-file secret",
@@ -54,19 +55,19 @@ impl Verb for CertInit {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (certificate, key) = authority_in(&self.dir);
+        let (certificate, key) = ca_paths(&self.dir);
         refuse_to_replace(&certificate)?;
         refuse_to_replace(&key)?;
-        let before = self.successor_of.as_deref().map(read).transpose()?;
+        let before = self.successor_of.as_deref().map(read_pem).transpose()?;
         if !self.no_passphrase && !self.passphrase.is_given() && !app.output.is_interactive {
-            return Err(wrong("cannot prompt for a passphrase without a terminal")
-                .try_this("use --passphrase-file FILE, or --no-passphrase to store the key unencrypted")
+            return Err(passphrase_error("cannot prompt for a passphrase without a terminal")
+                .with_hint("use --passphrase-file FILE, or --no-passphrase to store the key unencrypted")
                 .into());
         }
         let passphrase = if self.no_passphrase {
             None
         } else {
-            Some(self.passphrase.new_one(&mut app.output, &key).await?)
+            Some(self.passphrase.read_new(&mut app.output, &key).await?)
         };
         let clock = Clock::system();
         let window = Window::days_from(clock.now(), self.days);
@@ -75,15 +76,10 @@ impl Verb for CertInit {
             None => Authority::create(ClusterId(u128::from_be_bytes(random()?)), window)?,
         };
         let cluster = authority.cluster();
-        match &passphrase {
-            Some(passphrase) => {
-                authority.write_with_key(
-                    &certificate,
-                    &key,
-                    &sealed::seal(&authority.key_pem(), passphrase)?,
-                )?;
-            }
-            None => authority.write(&certificate, &key)?,
+        if let Some(passphrase) = &passphrase {
+            authority.write_with_key(&certificate, &key, &sealed::seal(&authority.key_pem(), passphrase)?)?;
+        } else {
+            authority.write(&certificate, &key)?;
         }
         let encrypted = passphrase.is_some();
         let head = Created { cluster: cluster.to_string(), certificate, key, encrypted };
@@ -106,8 +102,4 @@ impl Verb for CertInit {
         }
         Ok(Exit::Ok)
     }
-}
-
-fn read(file: &Path) -> Result<String, Problem> {
-    files::read_pem(file).map_err(|error| Problem::file("read", file, &error))
 }

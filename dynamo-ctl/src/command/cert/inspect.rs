@@ -1,11 +1,12 @@
 //! `cert inspect`: shows a certificate's identity and validity period.
 
-use dynamo_transport::authority::{Believed, describe, names_of};
-use dynamo_transport::{Clock, Identity, Window, files};
+use dynamo_transport::authority::{AuthorityInfo, describe, names_of};
+use dynamo_transport::{Clock, Identity, Window};
 use shared::id::ClusterId;
 
+use crate::command::cert::authority::read_pem;
 use crate::command::cert::expiry;
-use crate::command::cert::report::{CertificateForm, not_an_identity, show};
+use crate::command::cert::report::{CertificateOutput, not_an_identity};
 use crate::prelude::*;
 
 /// Show the identity in a certificate, and when it expires.
@@ -18,8 +19,9 @@ pub(super) struct CertInspect {
     file: PathBuf,
 }
 
-impl Verb for CertInspect {
+impl Subcommand for CertInspect {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert inspect n1/n1.pem",
         "dynamo-ctl cert inspect authority/ca.pem",
@@ -27,11 +29,11 @@ impl Verb for CertInspect {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pem = files::read_pem(&self.file).map_err(|error| Problem::file("read", &self.file, &error))?;
+        let pem = read_pem(&self.file)?;
         if let Ok((cluster, window)) = describe(&pem) {
-            of_an_authority(app, cluster, window)?;
-            for other in Believed::all_in(&pem)?.iter().skip(1) {
-                let until = moment(other.not_after.saturating_mul(1000));
+            print_authority(app, cluster, window)?;
+            for other in AuthorityInfo::all_in(&pem)?.iter().skip(1) {
+                let until = format_timestamp(other.not_after.saturating_mul(1000));
                 app.output
                     .note(&format!("the file contains another CA: {}, valid until {until}", other.name));
             }
@@ -42,21 +44,21 @@ impl Verb for CertInspect {
         }
         let identity = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
-        let head = CertificateForm::new(&identity, &Clock::system(), &names);
+        let head = CertificateOutput::new(&identity, &Clock::system(), &names);
         if !head.valid {
             app.output.note("the certificate is expired or not yet valid");
         } else if let Some(warning) = expiry::warning("the", identity.not_after, &Clock::system()) {
             app.output.note(&warning);
         }
         let lines = head.lines();
-        show(&mut app.output, head, lines, identity.name.as_str())?;
+        app.output.summary("certificate", head, lines, identity.name.as_str())?;
         Ok(Exit::Ok)
     }
 }
 
 /// Machine-readable description of a CA certificate.
 #[derive(Debug, Serialize)]
-struct AuthorityForm {
+struct AuthorityOutput {
     role: &'static str,
     cluster: String,
     not_before: String,
@@ -65,13 +67,13 @@ struct AuthorityForm {
     days_left: u64,
 }
 
-fn of_an_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<(), Stop> {
+fn print_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<(), Stop> {
     let now = Clock::system().now();
-    let head = AuthorityForm {
+    let head = AuthorityOutput {
         role: "authority",
         cluster: cluster.to_string(),
-        not_before: moment(window.not_before.saturating_mul(1000)),
-        not_after: moment(window.not_after.saturating_mul(1000)),
+        not_before: format_timestamp(window.not_before.saturating_mul(1000)),
+        not_after: format_timestamp(window.not_after.saturating_mul(1000)),
         valid: (window.not_before..=window.not_after).contains(&now),
         days_left: window.not_after.saturating_sub(now) / 86_400,
     };
@@ -82,6 +84,6 @@ fn of_an_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<
         format!("valid until {} ({} days left)", head.not_after, head.days_left),
     ];
     // A CA is named by its cluster id.
-    show(&mut app.output, head, lines, &cluster.to_string())?;
+    app.output.summary("certificate", head, lines, &cluster.to_string())?;
     Ok(())
 }

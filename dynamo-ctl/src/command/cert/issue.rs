@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 
 use clap::ValueEnum;
-use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
+use dynamo_transport::{Clock, Credentials, Issued, Subject};
 
-use crate::command::cert::authority::{authority, random, refuse_to_replace, window};
+use crate::command::cert::authority::{authority, random, read_pem, refuse_to_replace, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::report::{CertificateForm, show};
+use crate::command::cert::report::CertificateOutput;
 use crate::prelude::*;
 
 /// Issue a certificate.
@@ -34,7 +34,7 @@ pub(super) struct CertIssue {
     #[arg(long, value_name = "ID")]
     node_id: Option<NodeId>,
     /// Add a host name or IP address as a subject alternative name; repeatable.
-    #[arg(long = "san", value_name = "NAME", value_parser = machine)]
+    #[arg(long = "san", value_name = "NAME", value_parser = parse_san)]
     names: Vec<String>,
     #[command(flatten)]
     passphrase: PassphraseArgs,
@@ -63,11 +63,12 @@ struct NewCertificate {
     key: PathBuf,
     ca: PathBuf,
     #[serde(flatten)]
-    described: CertificateForm,
+    described: CertificateOutput,
 }
 
-impl Verb for CertIssue {
+impl Subcommand for CertIssue {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[&[Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert issue --dir authority --role node --name n1 --out n1",
         "dynamo-ctl cert issue --dir authority --role client --name shop --days 30 --out shop",
@@ -79,7 +80,7 @@ impl Verb for CertIssue {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.name.as_str() == "ca" {
             let error = "the name `ca` is reserved for the CA's files";
-            return Err(Problem::usage(error).try_this("choose another name").into());
+            return Err(Problem::usage(error).with_hint("choose another name").into());
         }
         let certificate = self.out.join(format!("{}.pem", self.name));
         let key = self.out.join(format!("{}.key", self.name));
@@ -90,18 +91,18 @@ impl Verb for CertIssue {
         let clock = Clock::system();
         let window = window(&mut app.output, &authority, self.days, &clock)?;
         let issued = authority.issue_for(&subject, window, &self.names)?;
-        let ca_beside = self.out.join("ca.pem");
-        let is_there = is_believed_beside(&issued, &ca_beside, &clock)?;
+        let ca_path = self.out.join("ca.pem");
+        let has_ca = check_existing_ca(&issued, &ca_path, &clock)?;
         issued.write(&certificate, &key)?;
-        if !is_there {
-            std::fs::write(&ca_beside, authority.certificate_pem())
-                .map_err(|error| Problem::file("write", &ca_beside, &error))?;
+        if !has_ca {
+            std::fs::write(&ca_path, authority.certificate_pem())
+                .map_err(|error| Problem::file("write", &ca_path, &error))?;
         }
-        let described = CertificateForm::new(&issued.identity, &clock, &self.names);
+        let described = CertificateOutput::new(&issued.identity, &clock, &self.names);
         let mut lines = described.lines();
         lines.push(format!("written to  {}, {}", certificate.display(), key.display()));
-        let head = NewCertificate { certificate, key, ca: ca_beside, described };
-        show(&mut app.output, head, lines, issued.identity.name.as_str())?;
+        let head = NewCertificate { certificate, key, ca: ca_path, described };
+        app.output.summary("certificate", head, lines, issued.identity.name.as_str())?;
         Ok(Exit::Ok)
     }
 }
@@ -109,43 +110,38 @@ impl Verb for CertIssue {
 impl CertIssue {
     fn subject(&self) -> Result<Subject, Problem> {
         let name = self.name.clone();
-        if self.node_id.is_some() && self.role != RoleName::Node {
-            return Err(Problem::usage("--node-id requires --role node"));
-        }
-        Ok(match self.role {
-            RoleName::Node => {
-                let node = self
-                    .node_id
-                    .map_or_else(|| random().map(|bytes| NodeId(u64::from_be_bytes(bytes))), Ok)?;
-                Subject::Node { node, name }
-            }
-            RoleName::Admin => Subject::Admin(name),
-            RoleName::Operator => Subject::Operator(name),
-            RoleName::Client => Subject::Client(name),
+        Ok(match (self.role, self.node_id) {
+            (RoleName::Node, Some(node)) => Subject::Node { node, name },
+            (RoleName::Node, None) => Subject::Node { node: NodeId(u64::from_be_bytes(random()?)), name },
+            (_, Some(_)) => return Err(Problem::usage("--node-id requires --role node")),
+            (RoleName::Admin, None) => Subject::Admin(name),
+            (RoleName::Operator, None) => Subject::Operator(name),
+            (RoleName::Client, None) => Subject::Client(name),
         })
     }
 }
 
 /// Returns whether the CA file already exists. Fails if it exists but does not validate the new certificate.
-fn is_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool, Problem> {
+fn check_existing_ca(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool, Problem> {
     if !ca.exists() {
         return Ok(false);
     }
-    let pem = files::read_pem(ca).map_err(|error| Problem::file("read", ca, &error))?;
+    let pem = read_pem(ca)?;
     let usable = Credentials::from_pem(&pem, &issued.certificate_pem, &issued.key_pem, clock);
     usable.map(|_| true).map_err(|_| {
         let error = format!("{} already exists and belongs to a different CA", ca.display());
         let refused = Problem::new(Exit::Refused, "exists", error).because("nothing was written");
-        refused.try_this("choose another directory, or move the existing file")
+        refused.with_hint("choose another directory, or move the existing file")
     })
 }
 
 /// Accepts only a host name or an IP address, so that a SAN cannot be mistaken for the certificate's
 /// identity.
-fn machine(text: &str) -> Result<String, String> {
+fn parse_san(text: &str) -> Result<String, String> {
     let is_address = text.parse::<IpAddr>().is_ok();
-    let is_fit = |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '*');
-    if is_address || (!text.is_empty() && text.len() <= 253 && text.chars().all(is_fit)) {
+    let is_allowed =
+        |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '*');
+    if is_address || (!text.is_empty() && text.len() <= 253 && text.chars().all(is_allowed)) {
         return Ok(text.to_owned());
     }
     Err("expected a host name or an IP address".to_owned())

@@ -12,18 +12,18 @@ mod retire;
 pub(crate) mod revoke;
 mod sealed;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "cert",
     "Manage the cluster's CA and certificates",
     &[
-        verb::<init::CertInit>("init"),
-        verb::<issue::CertIssue>("issue"),
-        verb::<renew::CertRenew>("renew"),
-        verb::<retire::CertRetire>("retire"),
-        verb::<inspect::CertInspect>("inspect"),
-        verb::<revoke::CertRevoke>("revoke"),
-        verb::<revoke::CertListRevoked>("list-revoked"),
+        subcommand::<init::CertInit>("init"),
+        subcommand::<issue::CertIssue>("issue"),
+        subcommand::<renew::CertRenew>("renew"),
+        subcommand::<retire::CertRetire>("retire"),
+        subcommand::<inspect::CertInspect>("inspect"),
+        subcommand::<revoke::CertRevoke>("revoke"),
+        subcommand::<revoke::CertListRevoked>("list-revoked"),
     ],
 );

@@ -34,10 +34,10 @@ impl Passphrase {
 
     /// The variants to try for decryption: trimmed, untrimmed, and with a leading byte order mark. Keys from
     /// older versions may be encrypted with either of the last two.
-    pub(super) fn spellings(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
-        let seen = self.line.trim();
-        let with_blanks = (seen != self.line).then(|| self.line.clone());
-        [Some(seen.to_owned()), with_blanks, Some(format!("\u{feff}{}", self.line))]
+    pub(super) fn variants(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
+        let trimmed = self.line.trim();
+        let untrimmed = (trimmed != self.line).then(|| self.line.clone());
+        [Some(trimmed.to_owned()), untrimmed, Some(format!("\u{feff}{}", self.line))]
             .into_iter()
             .flatten()
             .map(String::into_bytes)
@@ -45,7 +45,7 @@ impl Passphrase {
 
     pub(super) fn new(line: &str) -> Result<Self, Problem> {
         if line.trim().is_empty() {
-            return Err(wrong("the passphrase is empty"));
+            return Err(passphrase_error("the passphrase is empty"));
         }
         Ok(Self { line: line.to_owned() })
     }
@@ -58,53 +58,54 @@ impl PassphraseArgs {
     }
 
     /// Reads the passphrase of an existing key.
-    pub(super) async fn known(&self, output: &mut Output, of: &Path) -> Result<Passphrase, Problem> {
+    pub(super) async fn read_existing(
+        &self,
+        output: &mut Output,
+        key_path: &Path,
+    ) -> Result<Passphrase, Problem> {
         match &self.passphrase_file {
             Some(file) => from_file(file).await,
-            None => typed(output, &format!("passphrase for {}:", of.display())).await,
+            None => prompt(output, &format!("passphrase for {}:", key_path.display())).await,
         }
     }
 
     /// Reads the passphrase for a new key. Prompts twice, because the input is not echoed.
-    pub(super) async fn new_one(&self, output: &mut Output, of: &Path) -> Result<Passphrase, Problem> {
+    pub(super) async fn read_new(&self, output: &mut Output, key_path: &Path) -> Result<Passphrase, Problem> {
         if let Some(file) = &self.passphrase_file {
             return from_file(file).await;
         }
-        let first = typed(output, &format!("new passphrase for {}:", of.display())).await?;
-        let again = typed(output, "repeat the passphrase:").await?;
-        if first == again { Ok(first) } else { Err(wrong("the passphrases do not match")) }
+        let first = prompt(output, &format!("new passphrase for {}:", key_path.display())).await?;
+        let again = prompt(output, "repeat the passphrase:").await?;
+        if first == again { Ok(first) } else { Err(passphrase_error("the passphrases do not match")) }
     }
 }
 
-pub(super) fn wrong(error: &str) -> Problem {
+pub(super) fn passphrase_error(error: &str) -> Problem {
     Problem::new(Exit::Usage, "passphrase", error)
 }
 
 async fn from_file(file: &Path) -> Result<Passphrase, Problem> {
-    let is_a_file = fs::metadata(file).is_ok_and(|metadata| metadata.is_file());
-    if is_a_file {
-        let mode = fs::metadata(file).map_err(|error| Problem::file("read", file, &error))?.mode();
-        if mode & 0o077 != 0 {
-            let path = file.display();
-            return Err(wrong(&format!("{path} can be read by others (mode {:04o})", mode & 0o7777))
-                .try_this(format!("run `chmod 600 {path}`")));
-        }
+    let mode = fs::metadata(file).ok().filter(fs::Metadata::is_file).map(|metadata| metadata.mode() & 0o7777);
+    if let Some(mode) = mode.filter(|mode| mode & 0o077 != 0) {
+        let path = file.display();
+        let error = format!("{path} can be read by others (mode {mode:04o})");
+        return Err(passphrase_error(&error).with_hint(format!("run `chmod 600 {path}`")));
     }
     let text = stdio::text(file, BYTES_MAX).await?;
     Passphrase::new(text.lines().next().unwrap_or_default())
 }
 
-async fn typed(output: &mut Output, question: &str) -> Result<Passphrase, Problem> {
+async fn prompt(output: &mut Output, question: &str) -> Result<Passphrase, Problem> {
     if !output.is_interactive {
-        return Err(wrong("cannot prompt for the CA key's passphrase without a terminal")
-            .try_this("use --passphrase-file FILE, or `--passphrase-file -` for standard input"));
+        return Err(passphrase_error("cannot prompt for the CA key's passphrase without a terminal")
+            .with_hint("use --passphrase-file FILE, or `--passphrase-file -` for standard input"));
     }
     output.ask(question);
-    let unseen =
-        NoEcho::begin().map_err(|error| wrong("cannot turn off terminal echo").because(error.to_string()))?;
+    let no_echo = NoEcho::begin()
+        .map_err(|error| passphrase_error("cannot turn off terminal echo").because(error.to_string()))?;
     let line = stdio::line().await;
-    drop(unseen);
-    output.tell(&[String::new()]);
+    drop(no_echo);
+    output.eprint(&[String::new()]);
     Passphrase::new(&line?)
 }
 
@@ -114,9 +115,9 @@ struct NoEcho(Termios);
 impl NoEcho {
     fn begin() -> io::Result<Self> {
         let before = tcgetattr(io::stdin())?;
-        let mut unseen = before.clone();
-        unseen.local_modes.remove(LocalModes::ECHO);
-        tcsetattr(io::stdin(), OptionalActions::Flush, &unseen)?;
+        let mut no_echo = before.clone();
+        no_echo.local_modes.remove(LocalModes::ECHO);
+        tcsetattr(io::stdin(), OptionalActions::Flush, &no_echo)?;
         Ok(Self(before))
     }
 }

@@ -5,9 +5,9 @@ use std::fs;
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
-use crate::command::cert::authority::{authority, window};
+use crate::command::cert::authority::{authority, read_pem, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::report::{CertificateForm, not_an_identity, show};
+use crate::command::cert::report::{CertificateOutput, not_an_identity};
 use crate::prelude::*;
 
 /// Renew a certificate.
@@ -47,11 +47,12 @@ struct Renewed {
     old_not_after: String,
     dry_run: bool,
     #[serde(flatten)]
-    described: CertificateForm,
+    described: CertificateOutput,
 }
 
-impl Verb for CertRenew {
+impl Subcommand for CertRenew {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[&[Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert renew n1/n1.pem --dir authority",
         "dynamo-ctl cert renew n1/n1.pem --dir authority --days 90 --out n1-renewed",
@@ -59,33 +60,26 @@ impl Verb for CertRenew {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pem = files::read_pem(&self.file).map_err(|error| Problem::file("read", &self.file, &error))?;
+        let pem = read_pem(&self.file)?;
         let old = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
         if old.cluster != authority.cluster() {
-            let error = format!(
-                "{} and the CA in {} belong to different clusters",
-                self.file.display(),
-                self.dir.display()
-            );
-            return Err(Problem::new(Exit::Refused, "other-cluster", error)
-                .because(format!(
-                    "the certificate is for cluster {}, the CA for {}",
-                    old.cluster,
-                    authority.cluster()
-                ))
-                .into());
+            let (file, dir) = (self.file.display(), self.dir.display());
+            let error = format!("{file} and the CA in {dir} belong to different clusters");
+            let cause =
+                format!("the certificate is for cluster {}, the CA for {}", old.cluster, authority.cluster());
+            return Err(Problem::new(Exit::Refused, "other-cluster", error).because(cause).into());
         }
         let clock = Clock::system();
         let window = window(&mut app.output, &authority, self.days, &clock)?;
         let issued = authority.issue_for(&subject(&old)?, window, &names)?;
-        let (certificate, key) = self.places(&old);
+        let (certificate, key) = self.output_paths(&old);
         if !self.dry_run {
             write(&issued, &certificate, &key)?;
         }
         let ca = certificate.with_file_name("ca.pem");
-        if is_not_believed_beside(&issued, &ca, &clock) {
+        if is_rejected_by_ca(&issued, &ca, &clock) {
             let dir = self.dir.join("ca.pem");
             app.output.note(&format!(
                 "{} does not contain the issuing CA: first copy {} there and to every node",
@@ -93,21 +87,20 @@ impl Verb for CertRenew {
                 dir.display()
             ));
         }
-        let old_described = CertificateForm::new(&old, &clock, &names);
-        let described = CertificateForm::new(&issued.identity, &clock, &names);
+        let old_not_after = CertificateOutput::new(&old, &clock, &names).not_after;
+        let described = CertificateOutput::new(&issued.identity, &clock, &names);
         let mut lines = described.lines();
-        lines.push(format!("old expiry  {}", old_described.not_after));
+        lines.push(format!("old expiry  {old_not_after}"));
         let verb = if self.dry_run { "would write" } else { "written to " };
         lines.push(format!("{verb} {}, {}", certificate.display(), key.display()));
-        let old_not_after = old_described.not_after;
         let head = Renewed { certificate, key, old_not_after, dry_run: self.dry_run, described };
-        show(&mut app.output, head, lines, old.name.as_str())?;
+        app.output.summary("certificate", head, lines, old.name.as_str())?;
         Ok(Exit::Ok)
     }
 }
 
 impl CertRenew {
-    fn places(&self, old: &Identity) -> (PathBuf, PathBuf) {
+    fn output_paths(&self, old: &Identity) -> (PathBuf, PathBuf) {
         match &self.out {
             Some(folder) => {
                 (folder.join(format!("{}.pem", old.name)), folder.join(format!("{}.key", old.name)))
@@ -121,17 +114,16 @@ impl CertRenew {
 fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem> {
     for path in [certificate, key] {
         if path.exists() {
-            let mut old = path.as_os_str().to_owned();
-            old.push(".old");
+            let old = path.with_added_extension("old");
             // `fs::copy` preserves the file mode.
-            fs::copy(path, &old).map_err(|error| Problem::file("write", Path::new(&old), &error))?;
+            fs::copy(path, &old).map_err(|error| Problem::file("write", &old, &error))?;
         }
     }
     Ok(issued.write(certificate, key)?)
 }
 
 /// Whether the CA file would reject the certificate, as it does before a new CA has been distributed.
-fn is_not_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> bool {
+fn is_rejected_by_ca(issued: &Issued, ca: &Path, clock: &Clock) -> bool {
     let known = files::read_pem(ca).ok();
     known.is_some_and(|known| {
         Credentials::from_pem(&known, &issued.certificate_pem, &issued.key_pem, clock).is_err()

@@ -1,7 +1,5 @@
 //! Formats a certificate for text and machine output.
 
-use std::io;
-
 use dynamo_transport::{Clock, Identity, NotAnIdentity};
 
 use crate::prelude::*;
@@ -11,19 +9,9 @@ pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {
     Problem::usage(format!("{} contains no Dynamo identity", file.display())).because(error.to_string())
 }
 
-/// Prints a certificate's description. `name` is its holder.
-pub(super) fn show(
-    output: &mut Output,
-    head: impl Serialize,
-    lines: Vec<String>,
-    name: &str,
-) -> io::Result<()> {
-    output.fact("certificate", head, lines, name)
-}
-
 /// Machine-readable identity and validity of a certificate.
 #[derive(Debug, Serialize)]
-pub(super) struct CertificateForm {
+pub(super) struct CertificateOutput {
     pub(super) role: &'static str,
     pub(super) name: String,
     pub(super) cluster: String,
@@ -37,7 +25,7 @@ pub(super) struct CertificateForm {
     pub(super) san: Vec<String>,
 }
 
-impl CertificateForm {
+impl CertificateOutput {
     pub(super) fn new(identity: &Identity, clock: &Clock, names: &[String]) -> Self {
         let now = clock.now();
         Self {
@@ -46,8 +34,8 @@ impl CertificateForm {
             cluster: identity.cluster.to_string(),
             node: identity.node.map(|node| node.to_string()),
             serial: identity.serial.clone(),
-            not_before: moment(identity.not_before.saturating_mul(1000)),
-            not_after: moment(identity.not_after.saturating_mul(1000)),
+            not_before: format_timestamp(identity.not_before.saturating_mul(1000)),
+            not_after: format_timestamp(identity.not_after.saturating_mul(1000)),
             valid: (identity.not_before..=identity.not_after).contains(&now),
             days_left: identity.not_after.saturating_sub(now) / 86_400,
             san: names.to_vec(),
@@ -55,23 +43,18 @@ impl CertificateForm {
     }
 
     pub(super) fn lines(&self) -> Vec<String> {
-        let node = self.node.iter().map(|node| format!("node id     {node}"));
-        let names = (!self.san.is_empty()).then(|| format!("hosts       {}", self.san.join(", ")));
         let state = if self.valid {
             format!("{} days left", self.days_left)
         } else {
             "not currently valid".to_owned()
         };
-        [format!("role        {}", self.role), format!("name        {}", self.name)]
-            .into_iter()
-            .chain(node)
-            .chain(names)
-            .chain([
-                format!("cluster     {}", self.cluster),
-                format!("serial      {}", self.serial),
-                format!("valid from  {}", self.not_before),
-                format!("valid until {} ({state})", self.not_after),
-            ])
-            .collect()
+        let mut lines = vec![format!("role        {}", self.role), format!("name        {}", self.name)];
+        lines.extend(self.node.iter().map(|node| format!("node id     {node}")));
+        lines.extend((!self.san.is_empty()).then(|| format!("hosts       {}", self.san.join(", "))));
+        lines.push(format!("cluster     {}", self.cluster));
+        lines.push(format!("serial      {}", self.serial));
+        lines.push(format!("valid from  {}", self.not_before));
+        lines.push(format!("valid until {} ({state})", self.not_after));
+        lines
     }
 }

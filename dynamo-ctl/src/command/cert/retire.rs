@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use dynamo_transport::authority::Believed;
+use dynamo_transport::authority::AuthorityInfo;
 use dynamo_transport::{Authority, files};
 
-use crate::command::cert::authority::authority_in;
+use crate::command::cert::authority::{ca_paths, read_pem};
 use crate::prelude::*;
 
 /// Remove old CAs from ca.pem.
@@ -34,26 +34,24 @@ struct Retirement {
     dry_run: bool,
 }
 
-impl Verb for CertRetire {
+impl Subcommand for CertRetire {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl cert retire --dir successor", "dynamo-ctl cert retire --dir successor --dry-run"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (certificate, _) = authority_in(&self.dir);
-        let pem =
-            files::read_pem(&certificate).map_err(|error| Problem::file("read", &certificate, &error))?;
+        let (certificate, _) = ca_paths(&self.dir);
+        let pem = read_pem(&certificate)?;
         let (newest, newest_pem) = Authority::newest_in(&pem)?;
-        let others = Believed::all_in(&pem)?.into_iter().filter(|other| *other != newest);
+        let others = AuthorityInfo::all_in(&pem)?.into_iter().filter(|other| *other != newest);
         let retired: Vec<String> = others.map(|other| other.name).collect();
         if !self.dry_run && !retired.is_empty() {
             write(&certificate, &newest_pem)?;
         }
         let verb = if self.dry_run { "would remove" } else { "removed" };
-        let lines = [format!("trusted CA in {}: {}", certificate.display(), newest.name)]
-            .into_iter()
-            .chain(retired.iter().map(|name| format!("{verb}: {name}")))
-            .collect();
+        let mut lines = vec![format!("trusted CA in {}: {}", certificate.display(), newest.name)];
+        lines.extend(retired.iter().map(|name| format!("{verb}: {name}")));
         let is_done = retired.is_empty();
         let head = Retirement { certificate, authority: newest.name, retired, dry_run: self.dry_run };
         app.output.document(&Document::plain("authority-retired", head, lines))?;
@@ -66,12 +64,7 @@ impl Verb for CertRetire {
 
 /// Replaces the file atomically, keeping the previous one as `*.old`.
 fn write(certificate: &Path, pem: &str) -> Result<(), Problem> {
-    let beside = |ending: &str| {
-        let mut path = certificate.as_os_str().to_owned();
-        path.push(ending);
-        PathBuf::from(path)
-    };
-    let (old, new) = (beside(".old"), beside(".new"));
+    let (old, new) = (certificate.with_added_extension("old"), certificate.with_added_extension("new"));
     fs::copy(certificate, &old).map_err(|error| Problem::file("write", &old, &error))?;
     let written = fs::write(&new, pem).and_then(|()| files::take_place(&new, certificate));
     written.map_err(|error| Problem::file("write", certificate, &error))

@@ -1,12 +1,12 @@
 //! `cert revoke` and `cert list-revoked`: the certificates that the cluster refuses.
 
-use dynamo_client::Answers;
-use dynamo_transport::{Identity, files, serial_in_certificate};
-use shared::wire::admin::{Admin, Done, RevokedCertificate};
-use shared::wire::look::Whoami;
+use dynamo_transport::{Identity, serial_in_certificate};
+use shared::wire::admin::RevokedCertificate;
+use shared::wire::status::Whoami;
 
+use crate::command::cert::authority::read_pem;
+use crate::command::cert::report::not_an_identity;
 use crate::consent::Confirm;
-use crate::members::{strange, until_known};
 use crate::prelude::*;
 
 /// Revoke a certificate permanently.
@@ -35,7 +35,7 @@ pub(super) struct CertRevoke {
     dry_run: bool,
 }
 
-impl Verb for CertRevoke {
+impl Subcommand for CertRevoke {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert revoke --cert shop/shop.pem",
@@ -47,12 +47,12 @@ impl Verb for CertRevoke {
         let (_, profile) = app.profile()?;
         let members = Members::find(app).await?;
         let addresses: Vec<_> = members.members().map(|node| node.address).collect();
-        let shown = members.observer().whoami_of_all(&addresses).await;
-        let certificate = self.certificate(&members, &shown)?;
+        let answers = members.observer().whoami_of_all(&addresses).await;
+        let identities: Vec<Whoami> = answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect();
+        let certificate = self.certificate(&members, &identities)?;
         refuse_own(&certificate, profile.admin.as_ref().map(|pair| pair.cert.clone()))?;
-        let shown_by: Vec<Name> = shown
+        let shown_by: Vec<Name> = identities
             .iter()
-            .filter_map(|(_, answer)| answer.as_ref().ok())
             .filter(|whoami| whoami.serial.as_ref() == Some(&certificate.serial))
             .map(|whoami| whoami.name.clone())
             .collect();
@@ -66,23 +66,19 @@ impl Verb for CertRevoke {
             version: None,
         };
         if !self.dry_run && !was_revoked {
-            app.output.tell(&revocation.warning());
-            self.confirm.wait(&mut app.output, &at_stake(&certificate, &shown_by)?).await?;
-            let change = Admin::Revoke { certificates: vec![certificate] };
-            let Done::Set { version } = members.change(app, &change).await? else {
-                return Err(strange().into());
-            };
-            revocation.version = Some(version);
-            until_known(app, &members, version).await;
+            app.output.eprint(&revocation.warning());
+            self.confirm.wait(&mut app.output, &confirmation_name(&certificate, &shown_by)?).await?;
+            let change = Command::Revoke { certificates: vec![certificate] };
+            revocation.version = Some(members.apply(app, &change, &["cert list-revoked"]).await?);
         }
         let (lines, name) = (revocation.lines(), revocation.serial.clone());
-        app.output.fact("certificate-revoked", revocation, lines, &name)?;
+        app.output.summary("certificate-revoked", revocation, lines, &name)?;
         Ok(Exit::Ok)
     }
 }
 
 impl CertRevoke {
-    fn certificate(&self, members: &Members, shown: &Answers<Whoami>) -> Result<RevokedCertificate, Problem> {
+    fn certificate(&self, members: &Members, identities: &[Whoami]) -> Result<RevokedCertificate, Problem> {
         if let Some(file) = &self.cert {
             let identity = identity_in(file)?;
             if identity.cluster != members.view.cluster {
@@ -99,28 +95,25 @@ impl CertRevoke {
         }
         let name = self.node.as_ref().ok_or_else(|| Problem::usage("specify a node, --serial or --cert"))?;
         let node = members.member(name).map_err(|problem| {
-            problem.try_this(
+            problem.with_hint(
                 "only node certificates can be selected by name; use --cert FILE or --serial for others",
             )
         })?;
-        let whoami = shown
-            .iter()
-            .filter_map(|(_, answer)| answer.as_ref().ok())
-            .find(|whoami| whoami.node == node.node);
+        let whoami = identities.iter().find(|whoami| whoami.node == node.node);
         let serial = whoami.and_then(|whoami| whoami.serial.clone()).ok_or_else(|| {
             Problem::new(
                 Exit::Unavailable,
                 "no-serial",
                 format!("cannot look up the certificate of {name}: the node is unreachable"),
             )
-            .try_this("select the certificate with --cert FILE or --serial")
+            .with_hint("select the certificate with --cert FILE or --serial")
         })?;
         Ok(RevokedCertificate { serial, holder: Some(format!("node {name}")) })
     }
 }
 
 /// The name to type as confirmation: the node that would be locked out, or else the serial number.
-fn at_stake(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name, Problem> {
+fn confirmation_name(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name, Problem> {
     match shown_by.first() {
         Some(node) => Ok(node.clone()),
         None => certificate.serial.parse().map_err(|_| Problem::usage("invalid serial number")),
@@ -133,16 +126,13 @@ fn refuse_own(certificate: &RevokedCertificate, own: Option<PathBuf>) -> Result<
     if own.is_some_and(|own| own.serial == certificate.serial) {
         let error = "cannot revoke the certificate that this profile uses";
         return Err(Problem::new(Exit::Refused, "own-certificate", error)
-            .try_this("use another profile, or ask another administrator"));
+            .with_hint("use another profile, or ask another administrator"));
     }
     Ok(())
 }
 
 fn identity_in(file: &Path) -> Result<Identity, Problem> {
-    let pem = files::read_pem(file).map_err(|error| Problem::file("read", file, &error))?;
-    Identity::from_pem(&pem).map_err(|error| {
-        Problem::usage(format!("{} contains no Dynamo identity", file.display())).because(error.to_string())
-    })
+    Identity::from_pem(&read_pem(file)?).map_err(|error| not_an_identity(file, &error))
 }
 
 /// Normalises a serial number, which may have colons, upper-case digits or no leading zeros.
@@ -170,28 +160,23 @@ struct Revocation {
 }
 
 impl Revocation {
-    fn whose(&self) -> String {
+    fn label(&self) -> String {
         self.holder
             .as_ref()
             .map_or_else(|| self.serial.clone(), |holder| format!("{} of {holder}", self.serial))
     }
 
     fn warning(&self) -> Vec<String> {
-        let what = format!("this permanently revokes certificate {}", self.whose());
-        match self.shown_by.first() {
-            None => vec![what],
-            Some(node) => {
-                let out = format!("{node} uses it, and will be disconnected until it has a new certificate");
-                vec![what, out]
-            }
-        }
+        let what = format!("this permanently revokes certificate {}", self.label());
+        let Some(node) = self.shown_by.first() else { return vec![what] };
+        vec![what, format!("{node} uses it, and will be disconnected until it has a new certificate")]
     }
 
     fn lines(&self) -> Vec<String> {
         let mut lines = vec![match (self.changed, self.dry_run) {
-            (false, _) => format!("certificate {} is already revoked", self.whose()),
-            (true, true) => format!("would revoke certificate {}", self.whose()),
-            (true, false) => format!("revoked certificate {}", self.whose()),
+            (false, _) => format!("certificate {} is already revoked", self.label()),
+            (true, true) => format!("would revoke certificate {}", self.label()),
+            (true, false) => format!("revoked certificate {}", self.label()),
         }];
         lines.extend(self.shown_by.iter().map(|node| format!("! in use by {node}")));
         lines
@@ -202,14 +187,14 @@ impl Revocation {
 #[derive(Debug, Args)]
 pub(super) struct CertListRevoked {}
 
-impl Verb for CertListRevoked {
+impl Subcommand for CertListRevoked {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl cert list-revoked", "dynamo-ctl cert list-revoked -o json | jq -r '.items[].serial'"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let items: Vec<RevokedForm> = members.view.revoked.iter().map(RevokedForm::new).collect();
+        let items: Vec<RevokedRow> = members.view.revoked.iter().map(RevokedRow::new).collect();
         if items.is_empty() {
             app.output.note("no revoked certificates");
         }
@@ -220,25 +205,25 @@ impl Verb for CertListRevoked {
 
 /// A revoked certificate.
 #[derive(Debug, Serialize)]
-pub(crate) struct RevokedForm {
+pub(crate) struct RevokedRow {
     serial: String,
     holder: Option<String>,
     revoked: String,
     by: String,
 }
 
-impl RevokedForm {
+impl RevokedRow {
     pub(crate) fn new(revoked: &shared::wire::cluster::Revoked) -> Self {
         Self {
             serial: revoked.serial.clone(),
             holder: revoked.holder.clone(),
-            revoked: moment(revoked.at_ms),
+            revoked: format_timestamp(revoked.at_ms),
             by: revoked.by.clone(),
         }
     }
 }
 
-impl Item for RevokedForm {
+impl Item for RevokedRow {
     const KIND: &str = "certificate";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SERIAL", |row| cell(&row.serial)),

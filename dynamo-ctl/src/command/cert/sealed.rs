@@ -6,30 +6,31 @@ use pkcs8::pkcs5::{pbes2, scrypt};
 use pkcs8::{EncryptedPrivateKeyInfo, PrivateKeyInfo, SecretDocument};
 
 use crate::command::cert::authority::random;
-use crate::command::cert::passphrase::{Passphrase, wrong};
+use crate::command::cert::passphrase::{Passphrase, passphrase_error};
 use crate::problem::Problem;
 
-const SEALED: &str = "ENCRYPTED PRIVATE KEY";
-const OPEN: &str = "PRIVATE KEY";
+const ENCRYPTED_LABEL: &str = "ENCRYPTED PRIVATE KEY";
+const PLAIN_LABEL: &str = "PRIVATE KEY";
 
 /// scrypt's cost: 16 MiB and a few tenths of a second per guess. Other tools reject higher memory costs.
 const LOG_N: u8 = 14;
 const BLOCKS: u32 = 8;
-const TIMES: u32 = 5;
+const PARALLELISM: u32 = 5;
 
 /// Whether a key is encrypted.
 pub(super) fn is_sealed(key_pem: &str) -> bool {
-    key_pem.contains(SEALED)
+    key_pem.contains(ENCRYPTED_LABEL)
 }
 
 /// Encrypts a key.
 pub(super) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Problem> {
-    let (salt, start): ([u8; 16], [u8; 16]) = (random()?, random()?);
-    let failed =
-        |what: &dyn std::fmt::Display| wrong("the key cannot be encrypted").because(what.to_string());
+    let (salt, iv): ([u8; 16], [u8; 16]) = (random()?, random()?);
+    let failed = |what: &dyn std::fmt::Display| {
+        passphrase_error("the key cannot be encrypted").because(what.to_string())
+    };
     let (_, key) = SecretDocument::from_pem(key_pem).map_err(|error| failed(&error))?;
-    let cost = scrypt::Params::new(LOG_N, BLOCKS, TIMES, 32).map_err(|error| failed(&error))?;
-    let scheme = pbes2::Parameters::scrypt_aes256cbc(cost, &salt, &start).map_err(|error| failed(&error))?;
+    let cost = scrypt::Params::new(LOG_N, BLOCKS, PARALLELISM, 32).map_err(|error| failed(&error))?;
+    let scheme = pbes2::Parameters::scrypt_aes256cbc(cost, &salt, &iv).map_err(|error| failed(&error))?;
     // Omit the public key: other tools do not expect it, and it can be derived from the private key.
     let plain = PrivateKeyInfo::from_der(key.as_bytes()).map_err(|error| failed(&error))?;
     let plain = PrivateKeyInfo { public_key: None, ..plain };
@@ -38,21 +39,21 @@ pub(super) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Pro
         scheme.encrypt(passphrase.as_bytes(), plain.as_bytes()).map_err(|error| failed(&error))?;
     let info = EncryptedPrivateKeyInfo { encryption_algorithm: scheme.into(), encrypted_data: &encrypted };
     let document = SecretDocument::try_from(info).map_err(|error| failed(&error))?;
-    let pem = document.to_pem(SEALED, LineEnding::LF).map_err(|error| failed(&error))?;
+    let pem = document.to_pem(ENCRYPTED_LABEL, LineEnding::LF).map_err(|error| failed(&error))?;
     Ok(pem.to_string())
 }
 
 /// Decrypts a key.
 pub(super) fn open(sealed_pem: &str, passphrase: &Passphrase) -> Result<String, Problem> {
     let unreadable = |what: &dyn std::fmt::Display| {
-        wrong("the CA key uses an unsupported encryption format").because(what.to_string())
+        passphrase_error("the CA key uses an unsupported encryption format").because(what.to_string())
     };
     let (_, document) = SecretDocument::from_pem(sealed_pem).map_err(|error| unreadable(&error))?;
     let info = EncryptedPrivateKeyInfo::from_der(document.as_bytes()).map_err(|error| unreadable(&error))?;
-    let key = passphrase.spellings().find_map(|spelling| info.decrypt(spelling).ok()).ok_or_else(|| {
-        wrong("wrong passphrase for the CA key").try_this("try again, or check --passphrase-file")
+    let key = passphrase.variants().find_map(|variant| info.decrypt(variant).ok()).ok_or_else(|| {
+        passphrase_error("wrong passphrase for the CA key").with_hint("try again, or check --passphrase-file")
     })?;
-    let pem = key.to_pem(OPEN, LineEnding::LF).map_err(|error| unreadable(&error))?;
+    let pem = key.to_pem(PLAIN_LABEL, LineEnding::LF).map_err(|error| unreadable(&error))?;
     Ok(pem.to_string())
 }
 
@@ -65,7 +66,7 @@ mod tests {
 
     /// A key whose passphrase came from a file with a byte order mark must open with the typed passphrase.
     #[test]
-    fn a_key_opens_with_what_somebody_sees_of_the_passphrase() {
+    fn decryption_ignores_whitespace_and_a_byte_order_mark() {
         let authority = Authority::create(ClusterId(7), Window::days_from(1_700_000_000, 30)).unwrap();
         let key = authority.key_pem();
         let passphrase = |line: &str| Passphrase::new(line).unwrap();

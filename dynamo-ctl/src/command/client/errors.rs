@@ -2,7 +2,7 @@
 
 use dynamo_client::clients::merge_errors;
 
-use super::reports::Reports;
+use super::reports::{Head, Reports};
 use super::{Who, is_selected};
 use crate::prelude::*;
 
@@ -20,17 +20,13 @@ pub(super) struct ClientErrorList {
     client: Option<String>,
 }
 
-#[derive(Debug, Serialize)]
-struct Head {
-    silent: Vec<Name>,
-}
-
-impl Verb for ClientErrorList {
+impl Subcommand for ClientErrorList {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused]];
     const EXAMPLES: &[&str] = &["dynamo-ctl client errors", "dynamo-ctl client errors --client shop -o json"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        app.may_see_nodes()?;
+        app.check_may_monitor()?;
         let reports = Reports::of_clients(&Members::find(app).await?, self.node.as_ref()).await?.any()?;
         let mut errors = merge_errors(reports.iter());
         errors.retain(|errors| is_selected(&errors.client, self.client.as_deref()));
@@ -44,7 +40,7 @@ impl Verb for ClientErrorList {
             command: errors.command,
             recent: errors.recent,
             total: errors.total,
-            last_seen: moment(errors.last_ms),
+            last_seen: format_timestamp(errors.last_ms),
         });
         app.output.list("client-errors", Head { silent: reports.silent() }, rows.collect())?;
         reports.exit()

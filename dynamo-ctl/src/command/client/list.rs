@@ -8,7 +8,7 @@ use dynamo_client::clients::merge_errors;
 use shared::wire::clients::{ClientId, ClientStats};
 
 use super::Who;
-use super::reports::Reports;
+use super::reports::{Head, Reports};
 use crate::prelude::*;
 use crate::units::micros_short;
 
@@ -46,13 +46,9 @@ enum Order {
     Latency,
 }
 
-#[derive(Debug, Serialize)]
-struct Head {
-    silent: Vec<Name>,
-}
-
-impl Verb for ClientList {
+impl Subcommand for ClientList {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl client list",
         "dynamo-ctl client list --by credential --sort errors -o wide",
@@ -60,7 +56,7 @@ impl Verb for ClientList {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        app.may_see_nodes()?;
+        app.check_may_monitor()?;
         let reports = Reports::of_clients(&Members::find(app).await?, self.node.as_ref()).await?.any()?;
         let mut groups = BTreeMap::<Who, (ClientStats, BTreeMap<String, u64>)>::new();
         for client in reports.iter().flat_map(|report| &report.clients) {
@@ -144,7 +140,7 @@ impl ClientRow {
             errors: stats.total.errors,
             bytes_in: stats.total.bytes_in,
             bytes_out: stats.total.bytes_out,
-            last_seen: (stats.last_ms > 0).then(|| moment(stats.last_ms)),
+            last_seen: (stats.last_ms > 0).then(|| format_timestamp(stats.last_ms)),
         }
     }
 }
@@ -158,8 +154,8 @@ impl Item for ClientRow {
         Column::new("PROTOCOL", |row| or_dash(row.who.protocol)),
         Column::new("CONNS", |row| cell(row.connections)),
         Column::new("REQ/S", |row| cell(format!("{:.1}", row.requests_per_second))),
-        Column::new("IN/S", |row| cell(bytes_for_people(row.bytes_in_per_second))),
-        Column::new("OUT/S", |row| cell(bytes_for_people(row.bytes_out_per_second))),
+        Column::new("IN/S", |row| cell(format_bytes(row.bytes_in_per_second))),
+        Column::new("OUT/S", |row| cell(format_bytes(row.bytes_out_per_second))),
         Column::wide("P50", |row| or_dash(row.p50_us.map(micros_short))),
         Column::new("P99", |row| or_dash(row.p99_us.map(micros_short))),
         Column::new("ERR/MIN", |row| cell(row.recent_errors).bad_if(row.recent_errors > 0)),

@@ -7,12 +7,12 @@ pub(super) mod reports;
 use shared::wire::clients::ClientId;
 
 use crate::prelude::*;
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "client",
     "Show which applications cause load and errors",
-    &[verb::<list::ClientList>("list"), verb::<errors::ClientErrorList>("errors")],
+    &[subcommand::<list::ClientList>("list"), subcommand::<errors::ClientErrorList>("errors")],
 );
 
 /// The fields that name a client. Those that a row sums over are null.

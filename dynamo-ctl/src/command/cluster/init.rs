@@ -10,8 +10,9 @@ use shared::level::Durability;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::admin::{Init, InitMember};
-use shared::wire::look::Whoami;
+use shared::wire::status::Whoami;
 
+use crate::form::replication::QuorumForm;
 use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::units::size;
@@ -48,7 +49,7 @@ pub(super) struct ClusterInit {
     #[arg(long = "bucket", value_name = "NAME")]
     buckets: Vec<Name>,
     /// Maximum value size.
-    #[arg(long, value_name = "SIZE", default_value_t = VALUE_BYTES_MAX_DEFAULT as u64, value_parser = size)]
+    #[arg(long = "value-max", alias = "value-bytes-max", value_name = "SIZE", default_value_t = VALUE_BYTES_MAX_DEFAULT as u64, value_parser = size)]
     value_bytes_max: u64,
     /// Only show what would be created.
     #[arg(short = 'n', long)]
@@ -58,8 +59,9 @@ pub(super) struct ClusterInit {
     nodes: Vec<String>,
 }
 
-impl Verb for ClusterInit {
-    const EFFECT: Effect = Effect::changes::<FirstMember>();
+impl Subcommand for ClusterInit {
+    const EFFECT: Effect = Effect::changes::<InitialMember>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Conflict]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cluster init --name prod --replicas 3 n1.example:7400 n2.example:7400 n3.example:7400",
         "dynamo-ctl cluster init --name prod --replicas 3 --bucket sessions --dry-run n1 n2 n3",
@@ -68,7 +70,7 @@ impl Verb for ClusterInit {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (quorum, partitions) = (self.quorum()?, self.partitions()?);
         let found = self.find(app).await?;
-        let (first, members) = checked(found, quorum)?;
+        let (first, members) = validate_members(found, quorum)?;
         if !quorum.overlaps() {
             app.output.note(&format!("R+W<=N ({quorum}): a read may miss an acknowledged write"));
         }
@@ -83,15 +85,12 @@ impl Verb for ClusterInit {
             members,
         };
         let mut document = document(&init);
-        if self.dry_run {
-            document.lines.insert(0, "would create:".to_owned());
-            app.output.document(&document)?;
-            return Ok(Exit::Ok);
+        if !self.dry_run {
+            let administrator = app.administrator_at(&[first.to_string()]).await?;
+            let version = administrator.init(first, init).await.map_err(init_error)?;
+            document.head.ring_version = Some(version);
         }
-        let administrator = app.administrator_at(&[first.to_string()]).await?;
-        let version = administrator.with_timeout(app.timeout()).init(first, init).await.map_err(not_known)?;
-        document.head.ring_version = Some(version);
-        document.lines.insert(0, "created:".to_owned());
+        document.lines.insert(0, if self.dry_run { "would create:" } else { "created:" }.to_owned());
         app.output.document(&document)?;
         Ok(Exit::Ok)
     }
@@ -99,8 +98,8 @@ impl Verb for ClusterInit {
 
 impl ClusterInit {
     fn quorum(&self) -> Result<Quorum, Problem> {
-        let wrong = |error: shared::quorum::NotAQuorum| Problem::usage(error.to_string());
-        Quorum::majority(self.replicas).and_then(|quorum| quorum.with(self.r, self.w)).map_err(wrong)
+        let invalid = |error: shared::quorum::NotAQuorum| Problem::usage(error.to_string());
+        Quorum::majority(self.replicas).and_then(|quorum| quorum.with(self.r, self.w)).map_err(invalid)
     }
 
     fn partitions(&self) -> Result<Partitions, Problem> {
@@ -116,7 +115,7 @@ impl ClusterInit {
     async fn find(&self, app: &mut App) -> Result<Vec<(SocketAddr, Whoami)>, Stop> {
         let mut found = Vec::new();
         let named: Vec<&String> = self.nodes.iter().filter(|node| !node.contains(':')).collect();
-        let listed = if named.is_empty() { Vec::new() } else { of_profile(&app.observer().await?).await };
+        let listed = if named.is_empty() { Vec::new() } else { profile_nodes(&app.observer().await?).await };
         for node in &self.nodes {
             if named.contains(&node) {
                 found.push(by_name(node, &listed)?);
@@ -130,7 +129,7 @@ impl ClusterInit {
 }
 
 /// Rewords an unknown outcome: the usual advice to read the key does not apply to bootstrap.
-fn not_known(error: ClientError) -> Problem {
+fn init_error(error: ClientError) -> Problem {
     let mut problem = Problem::from(error);
     if problem.outcome == StateAfter::Unknown {
         "outcome unknown: the cluster may or may not have been created".clone_into(&mut problem.error);
@@ -142,7 +141,7 @@ fn not_known(error: ClientError) -> Problem {
 }
 
 /// The profile's nodes that respond.
-async fn of_profile(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
+async fn profile_nodes(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
     let answers = observer.whoami_of_all(observer.addresses()).await;
     answers.into_iter().filter_map(|(address, answer)| answer.ok().map(|whoami| (address, whoami))).collect()
 }
@@ -156,8 +155,8 @@ fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, W
             format!("no node named `{name}` responds at the profile's addresses"),
         );
         match near.first() {
-            Some(near) => unknown.try_this(format!("did you mean {near}?")),
-            None => unknown.try_this("specify the node as host:port"),
+            Some(near) => unknown.with_hint(format!("did you mean {near}?")),
+            None => unknown.with_hint("specify the node as host:port"),
         }
     })
 }
@@ -177,7 +176,7 @@ async fn at_address(node: &str, observer: &Observer) -> Result<(SocketAddr, Whoa
 }
 
 /// Checks that the nodes can form a cluster. Returns the address to send the request to, and the members.
-fn checked(
+fn validate_members(
     found: Vec<(SocketAddr, Whoami)>,
     quorum: Quorum,
 ) -> Result<(SocketAddr, Vec<InitMember>), Problem> {
@@ -191,7 +190,7 @@ fn checked(
     if !taken.is_empty() {
         let taken = taken.join(", ");
         return Err(refused(format!("these nodes already belong to a cluster: {taken}"))
-            .try_this("see `dynamo-ctl cluster show`"));
+            .with_hint("see `dynamo-ctl cluster show`"));
     }
     let (mut ids, mut names) = (BTreeSet::new(), BTreeSet::new());
     for (_, who) in &found {
@@ -224,9 +223,8 @@ fn checked(
 #[derive(Debug, Serialize)]
 struct Created {
     cluster: String,
-    n: u8,
-    r: u8,
-    w: u8,
+    #[serde(flatten)]
+    quorum: QuorumForm,
     partitions: u32,
     strict: bool,
     durability: Durability,
@@ -236,18 +234,18 @@ struct Created {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct FirstMember {
+pub(crate) struct InitialMember {
     name: String,
     id: String,
     address: String,
     zone: String,
 }
 
-fn document(init: &Init) -> Document<Created, FirstMember> {
-    let items: Vec<FirstMember> = init
+fn document(init: &Init) -> Document<Created, InitialMember> {
+    let items: Vec<InitialMember> = init
         .members
         .iter()
-        .map(|member| FirstMember {
+        .map(|member| InitialMember {
             name: member.name.to_string(),
             id: member.node.to_string(),
             address: member.address.to_string(),
@@ -262,15 +260,13 @@ fn document(init: &Init) -> Document<Created, FirstMember> {
             "{}, {}, values up to {}, buckets: {}",
             if init.strict { "strict" } else { "sloppy" },
             init.durability,
-            bytes_for_people(init.value_bytes_max),
+            format_bytes(init.value_bytes_max),
             buckets.join(", ")
         ),
     ];
     let head = Created {
         cluster: init.name.to_string(),
-        n: init.quorum.n(),
-        r: init.quorum.r(),
-        w: init.quorum.w(),
+        quorum: init.quorum.into(),
         partitions: init.partitions.count(),
         strict: init.strict,
         durability: init.durability,
@@ -281,7 +277,7 @@ fn document(init: &Init) -> Document<Created, FirstMember> {
     Document { kind: "cluster-init", head, lines, items }
 }
 
-impl Item for FirstMember {
+impl Item for InitialMember {
     const KIND: &str = "member";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
@@ -315,14 +311,15 @@ mod tests {
     }
 
     fn problem(found: Vec<(SocketAddr, Whoami)>) -> (u8, String) {
-        let problem = checked(found, Quorum::DEFAULT).unwrap_err();
+        let problem = validate_members(found, Quorum::DEFAULT).unwrap_err();
         (problem.exit.code(), problem.error)
     }
 
     #[test]
-    fn a_cluster_is_made_of_enough_different_waiting_nodes() {
+    fn bootstrap_needs_enough_distinct_waiting_nodes() {
         let waiting = |number| node(number, None);
-        let (first, members) = checked(vec![waiting(2), waiting(1), waiting(3)], Quorum::DEFAULT).unwrap();
+        let (first, members) =
+            validate_members(vec![waiting(2), waiting(1), waiting(3)], Quorum::DEFAULT).unwrap();
         assert_eq!(first, waiting(2).0);
         assert_eq!(members.iter().map(|member| member.node.0).collect::<Vec<_>>(), [2, 1, 3]);
 

@@ -1,14 +1,18 @@
 //! The subcommands of `dynamo-ctl cluster`.
 
+mod background;
 mod init;
 mod set;
 mod show;
-mod tuning;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "cluster",
     "Create a cluster, and show or change its settings",
-    &[verb::<init::ClusterInit>("init"), verb::<show::ClusterShow>("show"), verb::<set::ClusterSet>("set")],
+    &[
+        subcommand::<init::ClusterInit>("init"),
+        subcommand::<show::ClusterShow>("show"),
+        subcommand::<set::ClusterSet>("set"),
+    ],
 );

@@ -1,19 +1,16 @@
 //! `cluster set`: changes the cluster-wide defaults.
 
-use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
-use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
+use shared::map::SIBLINGS_MAX_MOST;
 use shared::quorum::Quorum;
-use shared::wire::admin::{Admin, Done};
-use shared::wire::control::Command;
 use shared::wire::replication::PlanQuery;
+use shared::wire::settings::ClusterConfig;
 
-use super::tuning::TuningArgs;
+use super::background::BackgroundArgs;
+use crate::command::bucket::setting::{bad_setting, check_quorums, value_limit};
 use crate::command::plan::staging::stage_all;
-use crate::form::cluster::SettingsForm;
-use crate::members::{strange, until_known};
+use crate::form::cluster::{SettingsForm, overlap_warning};
 use crate::prelude::*;
-use crate::units::size;
 
 /// Change the cluster's settings, which buckets and requests may override.
 ///
@@ -54,13 +51,13 @@ pub(super) struct ClusterSet {
     #[arg(long, value_name = "LEVEL")]
     durability: Option<Durability>,
     /// Maximum value size.
-    #[arg(long, value_name = "SIZE", value_parser = value_max)]
+    #[arg(long, value_name = "SIZE", value_parser = value_limit)]
     value_max: Option<u64>,
     /// Maximum number of siblings per key.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(SIBLINGS_MAX_MOST)), allow_negative_numbers = true)]
     siblings_max: Option<u32>,
     #[command(flatten)]
-    tuning: TuningArgs,
+    background: BackgroundArgs,
     /// Apply only if the metadata version, shown by `cluster show`, still matches.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
@@ -69,7 +66,7 @@ pub(super) struct ClusterSet {
     dry_run: bool,
 }
 
-impl Verb for ClusterSet {
+impl Subcommand for ClusterSet {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cluster set --r 2 --w 2",
@@ -89,43 +86,35 @@ impl Verb for ClusterSet {
         }
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let before = map.settings();
-        let after = self.applied_to(before);
-        if self.says_nothing() {
+        let mut before = members.settings().await?;
+        let mut after = self.applied_to(before);
+        if self.has_no_settings() {
             return Err(Problem::usage("no settings given")
-                .try_this("see `dynamo-ctl cluster set --help`")
+                .with_hint("see `dynamo-ctl cluster set --help`")
                 .into());
         }
         self.refuse_stale(&map)?;
         check(after, &map)?;
-        let tuning = self.tuning.resolve(&members).await?;
-        let retuned = tuning.filter(|(old, new)| old != new);
+        after.background = self.background.applied_to(before.background, &members)?;
         let n = map.quorum.n();
         let mut change = SettingsChange {
             dry_run: self.dry_run,
-            changed: before != after || retuned.is_some(),
+            changed: before != after,
             version: None,
-            before: SettingsForm::new(n, before, tuning.map(|(old, _)| old.background)),
-            after: SettingsForm::new(n, after, tuning.map(|(_, new)| new.background)),
+            before: SettingsForm::new(n, before),
+            after: SettingsForm::new(n, after),
         };
         if change.changed && !self.dry_run {
-            let version = self.if_version;
-            let done = if let Some((old, new)) = retuned {
-                members
-                    .command(app, &Command::Configure { version, before: (before, old), after: (after, new) })
-                    .await?
-            } else {
-                members.change(app, &Admin::SetCluster { before, version, after }).await?
-            };
-            let Done::Set { version } = done else {
-                return Err(strange().into());
-            };
-            change.version = Some(version);
-            until_known(app, &members, version).await;
+            if before.background == after.background {
+                // A concurrent change of the pacing is then no conflict.
+                (before.background, after.background) = (None, None);
+            }
+            let command = Command::SetCluster { before, version: self.if_version, after };
+            change.version = Some(members.apply(app, &command, &["cluster show"]).await?);
         }
-        warn(&mut app.output, before, after, &change);
+        warn(&mut app.output, n, before, after);
         let lines = change.lines();
-        app.output.fact("cluster-set", change, lines, map.name.as_str())?;
+        app.output.summary("cluster-set", change, lines, map.name.as_str())?;
         Ok(Exit::Ok)
     }
 }
@@ -137,7 +126,7 @@ impl ClusterSet {
                 "--replicas cannot be combined with other settings or --if-version; nothing was changed";
             return Err(Problem::usage(error)
                 .because("it is staged for `plan commit`, while other settings apply at once")
-                .try_this(format!("run `dynamo-ctl cluster set --replicas {replicas}` by itself"))
+                .with_hint(format!("run `dynamo-ctl cluster set --replicas {replicas}` by itself"))
                 .into());
         }
         let members = Members::find(app).await?;
@@ -146,35 +135,34 @@ impl ClusterSet {
         let (r, w) = (self.r.unwrap_or(after.r()), self.w.unwrap_or(after.w()));
         if (r, w) != (after.r(), after.w()) {
             let error = "--r and --w cannot be chosen together with --replicas; nothing was changed";
-            return Err(Problem::new(Exit::Usage, "bad-setting", error)
+            return Err(bad_setting(error)
                 .because(format!("the change takes {before} to {after}"))
-                .try_this("omit --r and --w, and set them when the operation has completed")
+                .with_hint("omit --r and --w, and set them when the operation has completed")
                 .into());
         }
         stage_all(app, &members, PlanQuery::new(Vec::new(), Some(replicas)), self.dry_run).await
     }
 
-    fn says_nothing(&self) -> bool {
+    fn has_no_settings(&self) -> bool {
         self.r.is_none() && self.w.is_none() && !self.sets_more_than_quorums()
     }
 
     fn sets_more_than_quorums(&self) -> bool {
         let Self { strict, sloppy, durability, value_max, siblings_max, .. } = self;
-        !self.tuning.is_empty()
+        !self.background.is_empty()
             || *strict
             || *sloppy
             || (durability, value_max, siblings_max) != (&None, &None, &None)
     }
 
-    fn applied_to(&self, before: ClusterSettings) -> ClusterSettings {
-        ClusterSettings {
-            r: self.r.unwrap_or(before.r),
-            w: self.w.unwrap_or(before.w),
-            strict: if self.sloppy { false } else { self.strict || before.strict },
-            durability: self.durability.unwrap_or(before.durability),
-            value_bytes_max: self.value_max.unwrap_or(before.value_bytes_max),
-            siblings_max: self.siblings_max.unwrap_or(before.siblings_max),
-        }
+    fn applied_to(&self, mut config: ClusterConfig) -> ClusterConfig {
+        config.r = self.r.unwrap_or(config.r);
+        config.w = self.w.unwrap_or(config.w);
+        config.durability = self.durability.unwrap_or(config.durability);
+        config.value_bytes_max = self.value_max.unwrap_or(config.value_bytes_max);
+        config.siblings_max = self.siblings_max.unwrap_or(config.siblings_max);
+        config.strict = !self.sloppy && (self.strict || config.strict);
+        config
     }
 
     fn refuse_stale(&self, map: &ClusterMap) -> Result<(), Problem> {
@@ -183,34 +171,20 @@ impl ClusterSet {
             Some(read) => {
                 let error = format!("the metadata version is now {}, not {read}", map.version);
                 Err(Problem::new(Exit::Conflict, "stale-version", error)
-                    .try_this("run `dynamo-ctl cluster show` to see the current settings"))
+                    .with_hint("run `dynamo-ctl cluster show` to see the current settings"))
             }
         }
     }
 }
 
 /// Validates the settings against the replication factor and the buckets' value size limits.
-fn check(after: ClusterSettings, map: &ClusterMap) -> Result<(), Problem> {
-    let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
-    map.quorum.with(Some(after.r), Some(after.w)).map_err(|error| {
-        let max = map.quorum.n();
-        wrong(format!("{0}={1} is out of range: {0} must be between 1 and N={max}", error.name, error.given))
-    })?;
+fn check(after: ClusterConfig, map: &ClusterMap) -> Result<(), Problem> {
+    check_quorums(Some(after.r), Some(after.w), map)?;
     let is_longer = |own: &u64| *own > after.value_bytes_max;
     match map.buckets.values().find(|bucket| bucket.value_bytes_max.as_ref().is_some_and(is_longer)) {
-        Some(bucket) => Err(wrong(format!("bucket {} has a larger value size limit", bucket.name))
-            .try_this(format!("lower it first with `dynamo-ctl bucket set {} --value-max`", bucket.name))),
+        Some(bucket) => Err(bad_setting(format!("bucket {} has a larger value size limit", bucket.name))
+            .with_hint(format!("lower it first with `dynamo-ctl bucket set {} --value-max`", bucket.name))),
         None => Ok(()),
-    }
-}
-
-fn value_max(text: &str) -> Result<u64, String> {
-    match size(text)? {
-        0 => Err("must be greater than zero".to_owned()),
-        bytes if bytes > VALUE_BYTES_MAX as u64 => {
-            Err(format!("must be at most {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
-        }
-        bytes => Ok(bytes),
     }
 }
 
@@ -237,8 +211,8 @@ impl SettingsChange {
 }
 
 /// Warns about consequences of the change that are easy to overlook.
-fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, change: &SettingsChange) {
-    if let Some(warning) = change.after.warning() {
+fn warn(output: &mut Output, n: u8, before: ClusterConfig, after: ClusterConfig) {
+    if let Some(warning) = overlap_warning(n, after.r, after.w) {
         output.note(&warning);
     }
     if after.w > before.w || after.r < before.r {
@@ -258,65 +232,65 @@ mod tests {
 
     #[tokio::test]
     async fn background_settings_are_refused_until_the_upgrade_is_finished() {
-        let stage = FakeCluster::new();
-        stage.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
-        let refused = stage.run("cluster set --w 3 --latency-objective 50ms").await;
+        let cluster = FakeCluster::new();
+        cluster.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        let refused = cluster.run("cluster set --w 3 --latency-objective 50ms").await;
         assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
-        assert!(stage.with(|fake| fake.told.is_empty()));
+        assert!(cluster.with(|fake| fake.commands.is_empty()));
     }
 
     #[tokio::test]
     async fn a_replication_factor_is_staged_alone_and_only_after_the_upgrade() {
-        let stage = FakeCluster::new();
+        let cluster = FakeCluster::new();
         for (line, reason) in [
             ("cluster set --replicas 2 --strict", "cannot be combined"),
             ("cluster set --replicas 2 --if-version 1", "cannot be combined"),
             ("cluster set --replicas 5 --w 2", "N=3 R=2 W=2 to N=5 R=3 W=3"),
         ] {
-            let refused = stage.run(line).await;
+            let refused = cluster.run(line).await;
             assert!(refused.code == 2 && refused.err.contains(reason), "{refused:?}");
         }
-        let dry = stage.run("cluster set --replicas 5 --dry-run").await;
+        let dry = cluster.run("cluster set --replicas 5 --dry-run").await;
         assert!(dry.code == 0 && dry.out.contains("resulting quorums: N=5 R=3 W=3"), "{dry:?}");
-        assert_eq!(stage.run("plan show").await.code, 4, "nothing was staged");
+        assert_eq!(cluster.run("plan show").await.code, 4, "nothing was staged");
 
-        let staged = stage.run("cluster set --replicas 5 --r 3 --w 3").await;
+        let staged = cluster.run("cluster set --replicas 5 --r 3 --w 3").await;
         assert!(staged.code == 0 && staged.out.contains("replication factor 5"), "{staged:?}");
-        assert_eq!(stage.run("plan show -o json").await.json()["quorum_after"]["w"], 3);
-        assert_eq!(stage.run("node list -o json").await.json()["staged"], 1);
-        assert!(stage.run("plan clear").await.out.contains("replication factor 5"));
-        assert_eq!(stage.run("plan show").await.code, 4);
+        assert_eq!(cluster.run("plan show -o json").await.json()["quorum_after"]["w"], 3);
+        assert_eq!(cluster.run("node list -o json").await.json()["staged"], 1);
+        assert!(cluster.run("plan clear").await.out.contains("replication factor 5"));
+        assert_eq!(cluster.run("plan show").await.code, 4);
 
-        stage.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        cluster.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
         for line in ["cluster set --replicas 5", "cluster set --replicas 5 --dry-run"] {
-            let refused = stage.run(line).await;
+            let refused = cluster.run(line).await;
             assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
         }
     }
 
     #[tokio::test]
-    async fn what_is_named_is_set_against_what_was_read_and_a_stale_version_changes_nothing() {
-        let stage = FakeCluster::new();
-        let dry = stage.run("cluster set --w 3 --siblings-max 8 --dry-run").await;
+    async fn only_given_settings_change_and_a_stale_version_is_rejected() {
+        let cluster = FakeCluster::new();
+        let dry = cluster.run("cluster set --w 3 --siblings-max 8 --dry-run").await;
         assert_eq!(dry.code, 0, "{dry:?}");
         assert!(dry.out.starts_with("would change:\n"), "{dry:?}");
         assert!(dry.out.contains("2 -> 3") && dry.out.contains("64 -> 8"), "{dry:?}");
-        assert!(stage.with(|fake| fake.told.is_empty()));
+        assert!(cluster.with(|fake| fake.commands.is_empty()));
         for (code, line) in
             [(2, "cluster set"), (2, "cluster set --w 4"), (5, "cluster set --w 3 --if-version 4711")]
         {
-            assert_eq!(stage.run(line).await.code, code, "{line}");
+            assert_eq!(cluster.run(line).await.code, code, "{line}");
         }
-        assert!(stage.with(|fake| fake.told.is_empty()));
+        assert!(cluster.with(|fake| fake.commands.is_empty()));
 
-        let loose = stage.run("cluster set --r 1 --w 1 --durability buffered -o json").await;
+        let loose = cluster.run("cluster set --r 1 --w 1 --durability buffered -o json").await;
         assert_eq!(loose.code, 0, "{loose:?}");
         assert!(loose.err.contains("R=1 + W=1 <= N=3: a read may miss an acknowledged write"), "{loose:?}");
         assert!(loose.err.contains("buffered durability, a power failure"), "{loose:?}");
         assert_eq!(loose.json()["after"]["overlaps"], false);
-        let told = stage.with(|fake| std::mem::take(&mut fake.told));
-        let [Admin::SetCluster { before, version: None, after }] = told.as_slice() else {
-            panic!("{told:?}")
+        let requests = cluster.with(|fake| std::mem::take(&mut fake.commands));
+        let [Command::SetCluster { before, version: None, after }] = requests.as_slice() else {
+            panic!("{requests:?}")
         };
         assert_eq!((before.r, before.w, after.r, after.w), (2, 2, 1, 1));
         assert_eq!(after.siblings_max, before.siblings_max, "what is not named stays");

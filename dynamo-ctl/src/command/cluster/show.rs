@@ -3,11 +3,11 @@
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::background::BackgroundSettings;
-use shared::wire::cluster::ClusterView;
+use shared::wire::cluster::TransferLimits;
 
-use crate::command::cert::revoke::RevokedForm;
+use crate::command::cert::revoke::RevokedRow;
 use crate::command::transfer::limits::line as limits_in_words;
-use crate::form::replication::ReplicationForm;
+use crate::form::replication::{QuorumForm, ReplicationForm};
 use crate::prelude::*;
 
 /// Show the cluster's members, buckets and settings.
@@ -16,7 +16,7 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct ClusterShow {}
 
-impl Verb for ClusterShow {
+impl Subcommand for ClusterShow {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl cluster show", "dynamo-ctl cluster show -o json | jq '.buckets[].name'"];
@@ -24,7 +24,7 @@ impl Verb for ClusterShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let background = members.tuning_if_supported().await.map(|tuning| tuning.background);
+        let background = members.settings().await.ok().and_then(|settings| settings.background);
         let replication = ReplicationForm::new(&members.replication().await?, &members.view);
         app.output.document(&document(&map, &members.view, replication, background))?;
         Ok(Exit::Ok)
@@ -33,14 +33,13 @@ impl Verb for ClusterShow {
 
 /// Machine-readable cluster metadata.
 #[derive(Debug, Serialize)]
-struct Declared {
+struct ClusterMetadata {
     cluster: String,
     id: String,
     ring_version: u64,
     state_version: u64,
-    n: u8,
-    r: u8,
-    w: u8,
+    #[serde(flatten)]
+    quorum: QuorumForm,
     replication: ReplicationForm,
     strict: bool,
     durability: Durability,
@@ -48,36 +47,20 @@ struct Declared {
     siblings_max: u32,
     partitions: u32,
     /// A rate of 0 bytes per second means unlimited.
-    transfer_limits: Limits,
+    transfer_limits: TransferLimits,
     /// Null until the upgrade to protocol 3 is finished.
     background: Option<BackgroundSettings>,
-    buckets: Vec<DeclaredBucket>,
+    buckets: Vec<BucketSettings>,
     /// Revoked certificates.
-    revoked: Vec<RevokedForm>,
-}
-
-/// Transfer rate and concurrency limits.
-#[derive(Debug, Serialize)]
-struct Limits {
-    bytes_per_second: u64,
-    partitions_at_once: u32,
-    is_paused: bool,
+    revoked: Vec<RevokedRow>,
 }
 
 /// A bucket's settings. Null fields are inherited from the cluster.
 #[derive(Debug, Serialize)]
-struct DeclaredBucket {
-    name: String,
+struct BucketSettings {
     id: String,
-    r: Option<u8>,
-    w: Option<u8>,
-    strict: Option<bool>,
-    durability: Option<Durability>,
-    conflict_policy: ConflictPolicy,
-    value_bytes_max: Option<u64>,
-    /// Null if values do not expire.
-    time_to_live_ms: Option<u64>,
-    siblings_max: Option<u32>,
+    #[serde(flatten)]
+    settings: Bucket,
 }
 
 #[derive(Debug, Serialize)]
@@ -94,22 +77,11 @@ fn document(
     view: &ClusterView,
     replication: ReplicationForm,
     background: Option<BackgroundSettings>,
-) -> Document<Declared, MemberRow> {
-    let buckets: Vec<DeclaredBucket> = map
+) -> Document<ClusterMetadata, MemberRow> {
+    let buckets: Vec<BucketSettings> = map
         .buckets
         .iter()
-        .map(|(id, bucket)| DeclaredBucket {
-            name: bucket.name.to_string(),
-            id: id.to_string(),
-            r: bucket.r,
-            w: bucket.w,
-            strict: bucket.strict,
-            durability: bucket.durability,
-            conflict_policy: bucket.conflict_policy,
-            value_bytes_max: bucket.value_bytes_max,
-            time_to_live_ms: bucket.time_to_live_ms,
-            siblings_max: bucket.siblings_max,
-        })
+        .map(|(id, bucket)| BucketSettings { id: id.to_string(), settings: bucket.clone() })
         .collect();
     let mut lines = vec![
         format!(
@@ -122,7 +94,7 @@ fn document(
             map.partitions.count(),
             if map.strict { "strict" } else { "sloppy" },
             map.durability,
-            bytes_for_people(map.value_bytes_max),
+            format_bytes(map.value_bytes_max),
             map.siblings_max
         ),
     ];
@@ -138,7 +110,7 @@ fn document(
         let revoked = count(view.revoked.len() as u64, "certificate");
         lines.push(format!("{revoked} revoked; see `dynamo-ctl cert list-revoked`"));
     }
-    lines.extend(map.buckets.values().map(|bucket| format!("bucket {}", for_people(bucket))));
+    lines.extend(map.buckets.values().map(|bucket| format!("bucket {}", describe_bucket(bucket))));
     let mut items: Vec<MemberRow> = map
         .members
         .iter()
@@ -151,42 +123,36 @@ fn document(
         })
         .collect();
     items.sort_by(|one, other| one.name.cmp(&other.name));
-    let head = Declared {
+    let head = ClusterMetadata {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),
         ring_version: view.ring_version,
         state_version: map.version,
-        n: map.quorum.n(),
-        r: map.quorum.r(),
-        w: map.quorum.w(),
+        quorum: map.quorum.into(),
         replication,
         strict: map.strict,
         durability: map.durability,
         value_bytes_max: map.value_bytes_max,
         siblings_max: map.siblings_max,
         partitions: map.partitions.count(),
-        transfer_limits: Limits {
-            bytes_per_second: view.limits.bytes_per_second,
-            partitions_at_once: view.limits.partitions_at_once,
-            is_paused: view.limits.is_paused,
-        },
+        transfer_limits: view.limits,
         background,
         buckets,
-        revoked: view.revoked.iter().map(RevokedForm::new).collect(),
+        revoked: view.revoked.iter().map(RevokedRow::new).collect(),
     };
     Document { kind: "cluster", head, lines, items }
 }
 
 /// Formats a bucket's name and overrides on one line.
-fn for_people(bucket: &Bucket) -> String {
+fn describe_bucket(bucket: &Bucket) -> String {
     let own = [
         bucket.r.map(|r| format!("R={r}")),
         bucket.w.map(|w| format!("W={w}")),
         bucket.strict.map(|strict| if strict { "strict".to_owned() } else { "sloppy".to_owned() }),
         bucket.durability.map(|durability| durability.to_string()),
         (bucket.conflict_policy == ConflictPolicy::Lww).then(|| "last writer wins".to_owned()),
-        bucket.value_bytes_max.map(|bytes| format!("values up to {}", bytes_for_people(bytes))),
-        bucket.time_to_live_ms.map(|ms| format!("TTL {}", units::setting_for_people(ms))),
+        bucket.value_bytes_max.map(|bytes| format!("values up to {}", format_bytes(bytes))),
+        bucket.time_to_live_ms.map(|ms| format!("TTL {}", units::format_duration_exact(ms))),
         bucket.siblings_max.map(|siblings| format!("up to {siblings} siblings")),
     ];
     let own: Vec<String> = own.into_iter().flatten().collect();
@@ -213,12 +179,12 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_tells_only_what_is_its_own() {
+    fn a_bucket_line_shows_only_overrides() {
         let plain = Bucket::plain("default".parse().unwrap());
-        assert_eq!(for_people(&plain), "default");
+        assert_eq!(describe_bucket(&plain), "default");
         let own = Bucket { w: Some(3), strict: Some(true), conflict_policy: ConflictPolicy::Lww, ..plain };
-        assert_eq!(for_people(&own), "default: W=3, strict, last writer wins");
+        assert_eq!(describe_bucket(&own), "default: W=3, strict, last writer wins");
         let bounded = Bucket { time_to_live_ms: Some(3_600_000), siblings_max: Some(8), ..plain_bucket() };
-        assert_eq!(for_people(&bounded), "default: TTL 1h0m, up to 8 siblings");
+        assert_eq!(describe_bucket(&bounded), "default: TTL 1h0m, up to 8 siblings");
     }
 }

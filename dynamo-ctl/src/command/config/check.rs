@@ -29,8 +29,9 @@ struct CheckHead {
     is_good: bool,
 }
 
-impl Verb for ConfigCheck {
+impl Subcommand for ConfigCheck {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl config check", "dynamo-ctl config check --config ./config.toml -o json"];
 
@@ -38,22 +39,25 @@ impl Verb for ConfigCheck {
         // The loader reports syntax errors itself, with their line numbers.
         let profiles = app.profiles()?;
         let path = profiles.path().to_owned();
-        let text = files::read_text(&path).map_err(|error| Problem::file("read", &path, &error))?;
+        let text = files::read_text(&path).map_err(|error| Problem::unreadable(&path, &error))?;
         let items = findings(&profiles, &path, &text);
         let head = CheckHead {
             file: path.display().to_string(),
             profiles: profiles.iter().count(),
             is_good: items.is_empty(),
         };
-        let wrong = items.len() as u64;
+        let problem_count = items.len() as u64;
         let profiles = count(head.profiles as u64, "profile");
-        let lines =
-            if wrong == 0 { vec![format!("{}: {profiles}, no problems", head.file)] } else { Vec::new() };
+        let lines = if problem_count == 0 {
+            vec![format!("{}: {profiles}, no problems", head.file)]
+        } else {
+            Vec::new()
+        };
         app.output.document(&Document { kind: "config-check", head, lines, items })?;
-        if wrong == 0 {
+        if problem_count == 0 {
             return Ok(Exit::Ok);
         }
-        let error = format!("{} in {}", count(wrong, "problem"), path.display());
+        let error = format!("{} in {}", count(problem_count, "problem"), path.display());
         Err(Problem::new(Exit::Usage, "config", error).into())
     }
 }
@@ -74,7 +78,7 @@ fn findings(profiles: &Profiles, path: &Path, text: &str) -> Vec<Finding> {
         );
     }
     for (name, profile) in profiles.iter() {
-        for (key, what) in wrongs(&profile) {
+        for (key, what) in validate_profile(&profile) {
             found(line_of(text, Some(name), key), Some(name), what);
         }
     }
@@ -82,14 +86,14 @@ fn findings(profiles: &Profiles, path: &Path, text: &str) -> Vec<Finding> {
 }
 
 /// Returns a profile's problems as `(key, message)` pairs.
-fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
-    let mut wrongs = Vec::new();
+fn validate_profile(profile: &Profile) -> Vec<(&'static str, String)> {
+    let mut problems = Vec::new();
     if profile.addresses.is_empty() {
-        wrongs.push(("addresses", "no addresses configured".to_owned()));
+        problems.push(("addresses", "no addresses configured".to_owned()));
     }
     for address in &profile.addresses {
         if !is_written_well(address) {
-            wrongs.push(("addresses", format!("`{address}` is not host:port")));
+            problems.push(("addresses", format!("`{address}` is not host:port")));
         }
     }
     let pairs = [
@@ -98,20 +102,20 @@ fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
         ("client", Role::Client, &profile.client),
     ];
     if pairs.iter().all(|(_, _, pair)| pair.is_none()) {
-        wrongs.push(("", "no certificate configured".to_owned()));
+        problems.push(("", "no certificate configured".to_owned()));
     }
     for (key, role, pair) in pairs {
         let Some(Pair { cert, key: secret }) = pair else { continue };
         match Credentials::read(&profile.ca, cert, secret) {
-            Err(error) => wrongs.push((key, error.to_string())),
+            Err(error) => problems.push((key, error.to_string())),
             Ok(credentials) if credentials.identity().role != role => {
                 let other = credentials.identity().role.as_str();
-                wrongs.push((key, format!("{} is a certificate for the role {other}", cert.display())));
+                problems.push((key, format!("{} is a certificate for the role {other}", cert.display())));
             }
             Ok(_) => {}
         }
     }
-    wrongs
+    problems
 }
 
 /// The line number of a profile's key, or else of the profile's header. Without a profile, finds a top-level
@@ -159,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line() {
+    fn problems_are_reported_with_line_numbers() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("config.toml");
         let text = "# mine\ncurrent = \"gone\"\n\n[profile.a]\naddresses = [\"n1:7400\", \"nowhere\"]\nca = \"ca.pem\"\n\
@@ -168,15 +172,15 @@ mod tests {
         std::fs::write(&path, text).unwrap();
         let profiles = Profiles::load(Some(&path)).unwrap();
         let found = findings(&profiles, &path, text);
-        let told: Vec<(Option<usize>, &str)> =
+        let reported: Vec<(Option<usize>, &str)> =
             found.iter().map(|finding| (finding.line, finding.what.as_str())).collect();
-        assert_eq!(told[0], (Some(2), "the current profile `gone` does not exist"));
-        assert_eq!(told[1], (Some(5), "`nowhere` is not host:port"));
-        assert_eq!(told[2].0, Some(7));
-        assert!(told[2].1.contains("ca.pem"), "{}", told[2].1);
-        assert_eq!(told[3], (Some(10), "no addresses configured"));
-        assert_eq!(told[4].0, Some(13), "{told:?}");
-        assert_eq!((told[5].0, told[6].0), (Some(18), Some(17)), "{told:?}");
+        assert_eq!(reported[0], (Some(2), "the current profile `gone` does not exist"));
+        assert_eq!(reported[1], (Some(5), "`nowhere` is not host:port"));
+        assert_eq!(reported[2].0, Some(7));
+        assert!(reported[2].1.contains("ca.pem"), "{}", reported[2].1);
+        assert_eq!(reported[3], (Some(10), "no addresses configured"));
+        assert_eq!(reported[4].0, Some(13), "{reported:?}");
+        assert_eq!((reported[5].0, reported[6].0), (Some(18), Some(17)), "{reported:?}");
         assert_eq!(found[0].name(), format!("{}:2", path.display()));
     }
 }

@@ -3,10 +3,10 @@
 mod check;
 mod show;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "config",
-    "Show and check the settings of this tool (for nodes, see `node config`)",
-    &[verb::<show::ConfigShow>("show"), verb::<check::ConfigCheck>("check")],
+    "Show and check this tool's settings (for nodes: `node config`)",
+    &[subcommand::<show::ConfigShow>("show"), subcommand::<check::ConfigCheck>("check")],
 );

@@ -1,9 +1,6 @@
 //! `config show`: prints the effective settings and their origins.
 
-use std::borrow::Cow;
-
 use crate::app::Origin;
-use crate::output::{Colour, Format};
 use crate::prelude::*;
 
 /// Show the settings in effect: a flag overrides the environment, which overrides the file.
@@ -18,14 +15,15 @@ pub(super) struct ConfigShow {
 
 #[derive(Debug, Serialize)]
 struct Setting {
-    name: Cow<'static, str>,
+    name: String,
     value: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<Origin>,
 }
 
-impl Verb for ConfigShow {
+impl Subcommand for ConfigShow {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl config show",
         "dynamo-ctl config show --origin",
@@ -34,7 +32,7 @@ impl Verb for ConfigShow {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
-        let setting = |name: &'static str, value, origin: Origin| Setting {
+        let setting = |name: &str, value, origin: Origin| Setting {
             name: name.into(),
             value,
             origin: self.origin.then_some(origin),
@@ -61,25 +59,15 @@ impl Verb for ConfigShow {
         items.push(setting("bucket", bucket.unwrap_or_else(|| "default".to_owned()), origin));
         let timeout = humantime::format_duration(app.timeout()).to_string();
         items.push(setting("timeout", timeout, app.origin("timeout")));
-        items.push(setting("output", name_of_format(app.output.format()), app.origin("output")));
-        items.push(setting("color", name_of_colour(app.global.color), app.origin("color")));
-        let thresholds = profiles.thresholds().iter().map(|one| Setting {
-            name: format!("thresholds.{}", one.knob.name).into(),
-            value: one.knob.unit.text(one.value),
-            origin: self.origin.then_some(Origin::File),
-        });
-        items.extend(thresholds);
+        let lowercase = |value: &dyn std::fmt::Debug| format!("{value:?}").to_lowercase();
+        items.push(setting("output", lowercase(&app.output.format()), app.origin("output")));
+        items.push(setting("color", lowercase(&app.global.color), app.origin("color")));
+        items.extend(profiles.thresholds().iter().map(|one| {
+            setting(&format!("thresholds.{}", one.knob.name), one.knob.unit.text(one.value), Origin::File)
+        }));
         app.output.list("config", (), items)?;
         Ok(Exit::Ok)
     }
-}
-
-fn name_of_format(format: Format) -> String {
-    format!("{format:?}").to_lowercase()
-}
-
-fn name_of_colour(colour: Colour) -> String {
-    format!("{colour:?}").to_lowercase()
 }
 
 impl Item for Setting {

@@ -17,15 +17,15 @@ pub(super) fn side_by_side(blocks: &[Vec<String>], width: usize, bar: &str) -> V
             lines.push(String::new());
         }
         let most = ((width + gap) / band.len()).saturating_sub(gap);
-        lines.extend(band_of(band, most.max(COLUMN_MIN), bar));
+        lines.extend(format_row(band, most.max(COLUMN_MIN), bar));
     }
     lines
 }
 
 /// Formats one row of blocks. Each is as wide as its longest line, up to `width_max`.
-fn band_of(blocks: &[Vec<String>], width_max: usize, bar: &str) -> Vec<String> {
+fn format_row(blocks: &[Vec<String>], width_max: usize, bar: &str) -> Vec<String> {
     let blocks: Vec<Vec<String>> =
-        blocks.iter().map(|block| block.iter().map(|line| cut(line, width_max)).collect()).collect();
+        blocks.iter().map(|block| block.iter().map(|line| truncate(line, width_max)).collect()).collect();
     let widths: Vec<usize> =
         blocks.iter().map(|block| block.iter().map(|line| line.width()).max().unwrap_or(0)).collect();
     let height = blocks.iter().map(Vec::len).max().unwrap_or(0);
@@ -39,7 +39,7 @@ fn band_of(blocks: &[Vec<String>], width_max: usize, bar: &str) -> Vec<String> {
     (0..height).map(row).collect()
 }
 
-fn cut(line: &str, width_max: usize) -> String {
+fn truncate(line: &str, width_max: usize) -> String {
     if line.width() <= width_max {
         return line.to_owned();
     }
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_stand_side_by_side_as_long_as_they_fit() {
+    fn columns_wrap_to_the_width() {
         let blocks =
             [block(&["1", "milk"]), block(&["2", "a very long line, longer than half"]), block(&["3"])];
         let wide = side_by_side(&blocks, 120, "|");
@@ -74,9 +74,9 @@ mod tests {
     }
 
     #[test]
-    fn characters_may_be_as_wide_as_two() {
+    fn double_width_characters_are_aligned() {
         let blocks = [block(&["1", "牛乳"]), block(&["2", "eggs"])];
         assert_eq!(side_by_side(&blocks, 120, "|"), ["1    | 2", "牛乳 | eggs"]);
-        assert_eq!(cut("牛乳と卵", 6), "牛乳…", "as much as fits");
+        assert_eq!(truncate("牛乳と卵", 6), "牛乳…", "as much as fits");
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use shared::wire::client::{ClockEntry, Got};
 
-use crate::form::clock::{EntryForm, clock_for_people};
+use crate::form::clock::{ClockEntryForm, format_clock};
 use crate::form::sibling::SiblingForm;
 
 /// The characters used to draw the graph.
@@ -49,49 +49,49 @@ impl Glyphs {
 }
 
 /// The writes known to be replaced or expired: each actor's newest write, unless it is one of the siblings.
-pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> EntryForm) -> Vec<EntryForm> {
+pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> ClockEntryForm) -> Vec<ClockEntryForm> {
     let dot = |entry: &ClockEntry| (entry.actor, entry.counter);
     let dots: BTreeSet<(u64, u64)> = got.siblings.iter().map(|sibling| dot(&sibling.dot)).collect();
     got.clock.iter().filter(|entry| !dots.contains(&dot(entry))).map(form).collect()
 }
 
 /// Renders the graph as lines of text.
-pub(super) fn graph(replaced: &[EntryForm], siblings: &[SiblingForm], pen: Glyphs) -> Vec<String> {
-    let (of_nothing, of_past): (Vec<&SiblingForm>, Vec<&SiblingForm>) =
+pub(super) fn graph(replaced: &[ClockEntryForm], siblings: &[SiblingForm], glyphs: Glyphs) -> Vec<String> {
+    let (without_context, with_context): (Vec<&SiblingForm>, Vec<&SiblingForm>) =
         siblings.iter().partition(|sibling| sibling.circumstances.blind);
-    let past = past(replaced);
-    let width = if of_past.is_empty() { NOTHING.len() } else { past.chars().count() };
+    let ancestors = ancestors(replaced);
+    let width = if with_context.is_empty() { NO_ANCESTORS.len() } else { ancestors.chars().count() };
     let mut lines = Vec::new();
-    if !of_past.is_empty() {
-        lines.extend(branch(&past, &of_past, pen));
+    if !with_context.is_empty() {
+        lines.extend(branch(&ancestors, &with_context, glyphs));
     } else if !replaced.is_empty() {
-        lines.push(format!("{} (replaced or expired)", clock_for_people(replaced)));
+        lines.push(format!("{} (replaced or expired)", format_clock(replaced)));
     }
-    if !of_nothing.is_empty() {
-        lines.extend(branch(&format!("{NOTHING:<width$}"), &of_nothing, pen));
+    if !without_context.is_empty() {
+        lines.extend(branch(&format!("{NO_ANCESTORS:<width$}"), &without_context, glyphs));
     }
     lines
 }
 
 /// The ancestor label of writes without a context.
-const NOTHING: &str = "[]";
+const NO_ANCESTORS: &str = "[]";
 
 /// The ancestor label of writes with a context: the known replaced versions, and `...` for any others.
-fn past(replaced: &[EntryForm]) -> String {
-    let known: String = replaced.iter().map(|entry| entry.for_people() + ", ").collect();
+fn ancestors(replaced: &[ClockEntryForm]) -> String {
+    let known: String = replaced.iter().map(|entry| entry.notation() + ", ").collect();
     format!("[{known}...]")
 }
 
-fn branch(root: &str, siblings: &[&SiblingForm], pen: Glyphs) -> Vec<String> {
+fn branch(root: &str, siblings: &[&SiblingForm], glyphs: Glyphs) -> Vec<String> {
     let last = siblings.len() - 1;
     let blank = " ".repeat(root.chars().count());
     let labels: Vec<Vec<String>> = siblings.iter().map(|sibling| label(sibling)).collect();
     let labels = crate::text::aligned(&labels);
     let line = |(number, label): (usize, String)| match (number, last) {
-        (0, 0) => format!("{root} {} {label}", pen.only),
-        (0, _) => format!("{root} {} {label}", pen.first),
-        (number, last) if number == last => format!("{blank} {} {label}", pen.last),
-        _ => format!("{blank} {} {label}", pen.middle),
+        (0, 0) => format!("{root} {} {label}", glyphs.only),
+        (0, _) => format!("{root} {} {label}", glyphs.first),
+        (number, last) if number == last => format!("{blank} {} {label}", glyphs.last),
+        _ => format!("{blank} {} {label}", glyphs.middle),
     };
     labels.into_iter().enumerate().map(line).collect()
 }
@@ -103,7 +103,7 @@ fn label(sibling: &SiblingForm) -> Vec<String> {
         Some(nodes) if nodes.is_empty() => "on no responding node".to_owned(),
         Some(nodes) => format!("on {}", nodes.join(", ")),
     };
-    vec![format!("{} {}", sibling.sibling, sibling.dot.for_people()), what.to_owned(), nodes]
+    vec![format!("{} {}", sibling.sibling, sibling.dot.notation()), what.to_owned(), nodes]
 }
 
 #[cfg(test)]
@@ -111,14 +111,14 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn drawn(got: &Got, pen: Glyphs) -> String {
+    fn drawn(got: &Got, glyphs: Glyphs) -> String {
         let map = crate::form::sample::map();
         let forms = SiblingForm::all(&got.siblings, &map);
-        graph(&replaced(got, |entry| EntryForm::of(entry, &map)), &forms, pen).join("\n")
+        graph(&replaced(got, |entry| ClockEntryForm::of(entry, &map)), &forms, glyphs).join("\n")
     }
 
     #[test]
-    fn siblings_hang_from_what_was_replaced() {
+    fn siblings_descend_from_replaced_versions() {
         let mut got = sample::got(&[Some(b"milk"), None]);
         assert_eq!(drawn(&got, BOXES), "[...] ┬─▶ 1 (node-1, 1)  value\n      └─▶ 2 (node-2, 1)  deletion");
         assert_eq!(drawn(&got, ASCII), "[...] +-> 1 (node-1, 1)  value\n      +-> 2 (node-2, 1)  deletion");
@@ -138,18 +138,18 @@ mod tests {
     }
 
     #[test]
-    fn a_terminal_gets_the_characters_that_it_has() {
-        let pen = |variables: &[(&str, &str)]| {
+    fn glyphs_follow_the_locale_and_terminal() {
+        let glyphs = |variables: &[(&str, &str)]| {
             let variables: Vec<(String, String)> =
                 variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
             Glyphs::of(move |wanted| {
                 variables.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone())
             })
         };
-        assert_eq!(pen(&[("LANG", "de_DE.UTF-8"), ("TERM", "xterm")]), BOXES);
-        assert_eq!(pen(&[("LANG", "de_DE.UTF-8"), ("LC_ALL", "C")]), ASCII);
-        assert_eq!(pen(&[("LC_ALL", ""), ("LC_CTYPE", "C.utf8")]), BOXES);
-        assert_eq!(pen(&[("LANG", "C.UTF-8"), ("TERM", "dumb")]), ASCII);
-        assert_eq!(pen(&[]), ASCII);
+        assert_eq!(glyphs(&[("LANG", "de_DE.UTF-8"), ("TERM", "xterm")]), BOXES);
+        assert_eq!(glyphs(&[("LANG", "de_DE.UTF-8"), ("LC_ALL", "C")]), ASCII);
+        assert_eq!(glyphs(&[("LC_ALL", ""), ("LC_CTYPE", "C.utf8")]), BOXES);
+        assert_eq!(glyphs(&[("LANG", "C.UTF-8"), ("TERM", "dumb")]), ASCII);
+        assert_eq!(glyphs(&[]), ASCII);
     }
 }

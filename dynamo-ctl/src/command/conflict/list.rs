@@ -1,17 +1,16 @@
 //! `conflict list`: the keys that have siblings.
 
 use futures_util::{StreamExt, stream};
-use shared::id::BucketId;
 use shared::wire::conflict::ConflictsAsked;
 
-use super::survey::{Conditions, Survey, Surveyor};
-use crate::command::place::{KeyLines, going_on};
+use super::survey::{Filters, Survey, Surveyor};
+use crate::command::place::{KeyLines, continuation_flags};
 use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
 
 /// How many other buckets are checked for conflicts at a time.
-const PROBES_AT_ONCE: usize = 32;
+const PROBE_CONCURRENCY: usize = 32;
 
 /// List keys that have siblings.
 ///
@@ -32,7 +31,7 @@ pub(super) struct ConflictList {
     #[arg(short = 'A', long)]
     all_buckets: bool,
     #[command(flatten)]
-    conditions: Conditions,
+    filters: Filters,
     /// List at most this many keys.
     #[arg(long, value_name = "COUNT")]
     limit: Option<u64>,
@@ -54,41 +53,40 @@ struct ConflictsHead {
     nodes_missing: Vec<String>,
 }
 
-impl Verb for ConflictList {
+impl Subcommand for ConflictList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict list",
         "dynamo-ctl conflict list --all-buckets --older-than 1h",
         "dynamo-ctl conflict list --prefix cart: --siblings-min 3 -o wide",
         "dynamo-ctl conflict list -o name -0 | xargs -0 -n1 dynamo-ctl conflict show --",
-        "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --from-format jsonl --newest --yes",
+        "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --newest --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.all_buckets && app.output.format() == Format::Name {
             let refused = Problem::usage("-o name is ambiguous with --all-buckets");
             return Err(refused
-                .try_this("use -o jsonl, which includes the bucket, or select one --bucket")
+                .with_hint("use -o jsonl, which includes the bucket, or select one --bucket")
                 .into());
         }
         let surveyor = Surveyor::new(app).await?;
         let bucket = self.scope(&app.output).map(|name| surveyor.bucket(&name)).transpose()?;
         let now_ms = now_ms();
         let after = self.after(&surveyor)?;
-        let asked = ConflictsAsked { after, ..self.conditions.asked(bucket, now_ms)? };
+        let query = ConflictsAsked { after, ..self.filters.query(bucket, now_ms)? };
         if self.bucket.is_none() && bucket.is_some() && self.after.is_none() {
-            note_other_buckets(&surveyor, &asked, &mut app.output).await;
+            note_other_buckets(&surveyor, &query, &mut app.output).await;
         }
-        let mut survey = surveyor.survey(&asked);
-        let mut keys = KeyLines::new(self.conditions.key_encoding, self.null);
-        match app.output.format() {
-            Format::Jsonl => self.pass_on(&mut survey, &mut app.output, now_ms, &mut keys).await?,
-            Format::Name if app.output.shape.sort_by.is_none() => {
-                self.pass_on(&mut survey, &mut app.output, now_ms, &mut keys).await?;
-            }
-            _ => return self.collect(survey, &mut app.output, now_ms, keys).await,
+        let mut survey = surveyor.survey(&query);
+        let mut keys = KeyLines::new(self.filters.key_encoding, self.null);
+        let (format, is_sorted) = (app.output.format(), app.output.shape.sort_by.is_some());
+        if format != Format::Jsonl && (format != Format::Name || is_sorted) {
+            return self.collect(survey, &mut app.output, now_ms, keys).await;
         }
-        let exit = survey.end().tell(&mut app.output)?;
+        self.print_streaming(&mut survey, &mut app.output, now_ms, &mut keys).await?;
+        let exit = survey.end().report(&mut app.output)?;
         keys.end()?;
         Ok(exit)
     }
@@ -98,10 +96,10 @@ impl Verb for ConflictList {
 async fn note_other_buckets(surveyor: &Surveyor, listed: &ConflictsAsked, output: &mut Output) {
     let others = surveyor.map.buckets.iter().filter(|(id, _)| Some(**id) != listed.bucket);
     let probes = others.map(|(id, bucket)| async move {
-        let asked = ConflictsAsked { bucket: Some(*id), ..listed.clone() };
-        surveyor.survey(&asked).next().await.map(|_| &bucket.name)
+        let query = ConflictsAsked { bucket: Some(*id), ..listed.clone() };
+        surveyor.survey(&query).next().await.map(|_| &bucket.name)
     });
-    let mut found = stream::iter(probes).buffer_unordered(PROBES_AT_ONCE).filter_map(std::future::ready);
+    let mut found = stream::iter(probes).buffer_unordered(PROBE_CONCURRENCY).filter_map(std::future::ready);
     if let Some(name) = found.next().await {
         output.note(&format!(
             "listing only bucket default, but bucket {name} has conflicts; use --bucket or --all-buckets"
@@ -123,13 +121,13 @@ impl ConflictList {
     /// The position given by --after.
     fn after(&self, surveyor: &Surveyor) -> Result<Option<(BucketId, Key)>, Problem> {
         let Some(key) = &self.after else { return Ok(None) };
-        let key = self.conditions.key_encoding.key(key);
-        let key = key.map_err(|wrong| Problem::usage("invalid key").because(wrong))?;
+        let key = self.filters.key_encoding.key(key);
+        let key = key.map_err(|cause| Problem::usage("invalid key").because(cause))?;
         Ok(Some((surveyor.bucket(&self.named_bucket())?, key)))
     }
 
     /// Prints conflicts as they arrive.
-    async fn pass_on(
+    async fn print_streaming(
         &self,
         survey: &mut Survey<'_>,
         output: &mut Output,
@@ -137,10 +135,10 @@ impl ConflictList {
         keys: &mut KeyLines,
     ) -> Result<(), Stop> {
         let (mut left, mut last) = (self.limit.unwrap_or(u64::MAX), None);
-        while let Some(next) = survey.next_form(self.conditions.key_encoding, now_ms).await {
+        while let Some(next) = survey.next_row(self.filters.key_encoding, now_ms).await {
             if left == 0 {
                 output.flush()?;
-                self.say_more(output, last.as_ref());
+                self.note_truncation(output, last.as_ref());
                 return Ok(());
             }
             left -= 1;
@@ -165,7 +163,7 @@ impl ConflictList {
         let is_sorted = output.shape.sort_by.is_some();
         let mut items = Vec::new();
         while (items.len() <= limit || is_sorted)
-            && let Some(next) = survey.next_form(self.conditions.key_encoding, now_ms).await
+            && let Some(next) = survey.next_row(self.filters.key_encoding, now_ms).await
         {
             items.push(next);
         }
@@ -177,7 +175,7 @@ impl ConflictList {
             bucket: self.scope(output),
             has_more,
             partitions_missing: coverage.missing,
-            nodes_missing: coverage.silent_names(),
+            nodes_missing: coverage.unreachable_names(),
         };
         // --after can resume only a list in token order.
         let last = items.last().filter(|_| has_more && !is_sorted).cloned();
@@ -186,45 +184,43 @@ impl ConflictList {
             output.flush()?;
         } else {
             let scope = head.bucket.as_ref().map(|name| format!(" in bucket {name}")).unwrap_or_default();
-            let lines = vec![in_words(items.len(), has_more) + &scope];
+            let lines = vec![describe(items.len(), has_more) + &scope];
             output.document(&Document { kind: "conflicts", lines, head, items })?;
         }
         if has_more {
-            self.say_more(output, last.as_ref());
+            self.note_truncation(output, last.as_ref());
         }
-        let exit = coverage.tell(output)?;
+        let exit = coverage.report(output)?;
         keys.end()?;
         Ok(exit)
     }
 
     /// Notes that the list was truncated, and how to continue it.
-    fn say_more(&self, output: &mut Output, last: Option<&ConflictForm>) {
+    fn note_truncation(&self, output: &mut Output, last: Option<&ConflictForm>) {
         let limit = self.limit.unwrap_or_default();
-        let go_on = last.map_or_else(String::new, |last| {
+        let continuation = last.map_or_else(String::new, |last| {
             let bucket = match self.scope(output) {
                 Some(_) => String::new(),
                 None if self.all_buckets => format!("--bucket {} ", last.bucket),
                 None => format!("--all-buckets --bucket {} ", last.bucket),
             };
-            format!("; continue with {bucket}{}", going_on(&last.written))
+            format!("; continue with {bucket}{}", continuation_flags(&last.written))
         });
         output.note(&format!(
-            "showing only the first {limit}; run `dynamo-ctl conflict stats` for totals{go_on}"
+            "showing only the first {limit}; run `dynamo-ctl conflict stats` for totals{continuation}"
         ));
     }
 }
 
 /// Summarises how many keys are listed, and whether there are more.
-fn in_words(listed: usize, has_more: bool) -> String {
+fn describe(listed: usize, has_more: bool) -> String {
+    let keys =
+        format!("{} {} siblings", count(listed as u64, "key"), if listed == 1 { "has" } else { "have" });
     match listed {
-        _ if has_more => format!("more than {} siblings", have(listed)),
+        _ if has_more => format!("more than {keys}"),
         0 => "no conflicts".to_owned(),
-        _ => format!("{} siblings", have(listed)),
+        _ => keys,
     }
-}
-
-fn have(keys: usize) -> String {
-    format!("{} {}", count(keys as u64, "key"), if keys == 1 { "has" } else { "have" })
 }
 
 #[cfg(test)]
@@ -232,10 +228,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_left_out_is_not_denied() {
-        assert_eq!(in_words(0, false), "no conflicts");
-        assert_eq!(in_words(1, false), "1 key has siblings");
-        assert_eq!(in_words(4, false), "4 keys have siblings");
-        assert_eq!(in_words(4, true), "more than 4 keys have siblings");
+    fn the_summary_mentions_truncation() {
+        assert_eq!(describe(0, false), "no conflicts");
+        assert_eq!(describe(1, false), "1 key has siblings");
+        assert_eq!(describe(4, false), "4 keys have siblings");
+        assert_eq!(describe(4, true), "more than 4 keys have siblings");
     }
 }

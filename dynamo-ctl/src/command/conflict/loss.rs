@@ -42,25 +42,25 @@ pub(super) fn loss(json: &[u8]) -> Option<Loss> {
                 after
             }
             b'"' => {
-                let behind = behind_string(after);
-                if behind.trim_ascii_start().starts_with(b":")
+                let tail = skip_string(after);
+                if tail.trim_ascii_start().starts_with(b":")
                     && let Some(names) = open.last_mut()
-                    && let Some(text) = rest.get(..rest.len() - behind.len())
+                    && let Some(text) = rest.get(..rest.len() - tail.len())
                     && let Ok(name) = serde_json::from_slice::<String>(text)
                     && !names.insert(name.clone())
                 {
                     return Some(Loss::Name(name));
                 }
-                behind
+                tail
             }
             b'-' | b'0'..=b'9' => {
-                let length = rest.iter().take_while(|byte| is_of_number(**byte)).count();
-                let (number, behind) = rest.split_at(length);
+                let length = rest.iter().take_while(|byte| is_number_byte(**byte)).count();
+                let (number, tail) = rest.split_at(length);
                 let number = String::from_utf8_lossy(number);
-                if !survives(&number) {
+                if !round_trips(&number) {
                     return Some(Loss::Number(number.into_owned()));
                 }
-                behind
+                tail
             }
             _ => after,
         };
@@ -68,7 +68,7 @@ pub(super) fn loss(json: &[u8]) -> Option<Loss> {
     None
 }
 
-fn behind_string(text: &[u8]) -> &[u8] {
+fn skip_string(text: &[u8]) -> &[u8] {
     let mut is_escaped = false;
     for (place, byte) in text.iter().enumerate() {
         match byte {
@@ -81,11 +81,11 @@ fn behind_string(text: &[u8]) -> &[u8] {
     &[]
 }
 
-fn is_of_number(byte: u8) -> bool {
+fn is_number_byte(byte: u8) -> bool {
     byte.is_ascii_digit() || matches!(byte, b'-' | b'+' | b'.' | b'e' | b'E')
 }
 
-fn survives(number: &str) -> bool {
+fn round_trips(number: &str) -> bool {
     if !number.contains(['.', 'e', 'E']) {
         return number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok();
     }
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_that_a_machine_does_not_have_are_found() {
+    fn detects_loss_of_precision() {
         for fine in
             ["[1, -2, 1.50, 1e3, 18446744073709551615]", r#"{"9999999999999999999999": "1e999 \" 3"}"#, "0.0"]
         {
@@ -110,19 +110,19 @@ mod tests {
             let json: serde_json::Value = serde_json::from_str(fine).unwrap();
             assert_eq!(serde_json::from_str::<serde_json::Value>(&json.to_string()).unwrap(), json);
         }
-        for wrong in ["18446744073709551616", "0.12345678901234567", "1e999", "1e-999"] {
-            let found = loss(format!("{{\"a\": [{wrong}]}}").as_bytes());
-            assert_eq!(found, Some(Loss::Number(wrong.to_owned())));
+        for invalid in ["18446744073709551616", "0.12345678901234567", "1e999", "1e-999"] {
+            let found = loss(format!("{{\"a\": [{invalid}]}}").as_bytes());
+            assert_eq!(found, Some(Loss::Number(invalid.to_owned())));
         }
     }
 
     #[test]
-    fn names_that_stand_twice_in_an_object_are_found() {
+    fn detects_duplicate_fields() {
         for fine in [r#"{"a":{"a":1},"b":{"a":1}}"#, r#"[{"a":"a"},{"a":["a","a"]}]"#] {
             assert_eq!(loss(fine.as_bytes()), None, "{fine}");
         }
-        for wrong in [r#"{"a":1,"b":{"c":3},"a":2}"#, r#"[{"a" : 1, "\u0061" : 1}]"#] {
-            assert_eq!(loss(wrong.as_bytes()), Some(Loss::Name("a".to_owned())), "{wrong}");
+        for invalid in [r#"{"a":1,"b":{"c":3},"a":2}"#, r#"[{"a" : 1, "\u0061" : 1}]"#] {
+            assert_eq!(loss(invalid.as_bytes()), Some(Loss::Name("a".to_owned())), "{invalid}");
         }
     }
 }

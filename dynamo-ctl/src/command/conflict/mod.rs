@@ -5,7 +5,6 @@ mod diff;
 mod graph;
 mod list;
 mod loss;
-mod memory;
 mod read;
 mod resolve;
 #[cfg(test)]
@@ -13,22 +12,23 @@ pub(crate) mod sample;
 mod show;
 mod stats;
 mod survey;
+mod tracker;
 mod view;
 mod watch;
 
 pub(super) use survey::any_in;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "conflict",
     "Find, inspect and resolve keys with siblings",
     &[
-        verb::<list::ConflictList>("list"),
-        verb::<stats::ConflictStats>("stats"),
-        verb::<show::ConflictShow>("show"),
-        verb::<diff::ConflictDiff>("diff"),
-        verb::<resolve::ConflictResolve>("resolve"),
-        verb::<watch::ConflictWatch>("watch"),
+        subcommand::<list::ConflictList>("list"),
+        subcommand::<stats::ConflictStats>("stats"),
+        subcommand::<show::ConflictShow>("show"),
+        subcommand::<diff::ConflictDiff>("diff"),
+        subcommand::<resolve::ConflictResolve>("resolve"),
+        subcommand::<watch::ConflictWatch>("watch"),
     ],
 );

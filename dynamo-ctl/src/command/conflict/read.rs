@@ -13,7 +13,7 @@ use crate::prelude::*;
 pub(super) type Holdings = BTreeMap<NodeId, Vec<(u64, u64)>>;
 
 /// The result of reading a key.
-pub(super) struct Reading {
+pub(super) struct TracedRead {
     pub(super) got: Got,
     /// `None` if the read could not be traced.
     pub(super) holdings: Option<Holdings>,
@@ -26,10 +26,10 @@ pub(super) async fn traced(
     key: &Key,
     options: &GetOptions,
     output: &mut Output,
-) -> Result<Reading, Problem> {
+) -> Result<TracedRead, Problem> {
     let why = match client.trace_get_any(bucket, key, options).await {
         Ok(Trace { result: Ok(TracedAnswer::Got(got)), events, .. }) => {
-            return Ok(Reading { got, holdings: Some(holdings(&events)) });
+            return Ok(TracedRead { got, holdings: Some(holdings(&events)) });
         }
         Ok(Trace { result: Err(failure), .. }) => failure.to_string(),
         Ok(_) => "the trace belongs to another request".to_owned(),
@@ -37,7 +37,7 @@ pub(super) async fn traced(
     };
     let got = client.get_any(bucket, key, options).await?;
     output.note(&format!("cannot determine which replicas have each sibling: {why}"));
-    Ok(Reading { got, holdings: None })
+    Ok(TracedRead { got, holdings: None })
 }
 
 /// Extracts each replica's dots from a trace. If a replica responded twice, its last response wins.
@@ -53,7 +53,7 @@ fn dot(entry: &ClockEntry) -> (u64, u64) {
     (entry.actor, entry.counter)
 }
 
-impl Reading {
+impl TracedRead {
     /// Converts the siblings to output rows.
     pub(super) fn forms(&self, map: &ClusterMap) -> Vec<SiblingForm> {
         let mut forms = SiblingForm::all(&self.got.siblings, map);
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sibling_is_held_by_whoever_answered_with_its_dot() {
+    fn siblings_are_attributed_to_replicas_by_dot() {
         let got = sample::got(&[Some(b"milk"), Some(b"eggs")]);
         let answered = |node: u64, dots: &[ClockEntry]| TraceEvent {
             at_us: 10,
@@ -90,11 +90,11 @@ mod tests {
         };
         let dots: Vec<ClockEntry> = got.siblings.iter().map(|sibling| sibling.dot.clone()).collect();
         let events = [answered(1, &dots), answered(2, &dots[..1]), answered(3, &[])];
-        let forms = Reading { holdings: Some(holdings(&events)), got: got.clone() }
+        let forms = TracedRead { holdings: Some(holdings(&events)), got: got.clone() }
             .forms(&crate::form::sample::map());
         assert_eq!(forms[0].nodes.as_deref().unwrap(), ["node-1", "node-2"]);
         assert_eq!(forms[1].nodes.as_deref().unwrap(), ["node-1"]);
-        let unknown = Reading { holdings: None, got }.forms(&crate::form::sample::map());
+        let unknown = TracedRead { holdings: None, got }.forms(&crate::form::sample::map());
         assert_eq!(unknown[0].nodes, None);
     }
 }

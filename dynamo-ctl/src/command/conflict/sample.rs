@@ -10,7 +10,7 @@ use shared::wire::conflict::{Cause, Circumstances};
 use crate::form::conflict::ConflictForm;
 use crate::form::sample::NOON_MS;
 use crate::text::JsonBytes;
-use crate::units::moment;
+use crate::units::format_timestamp;
 
 /// A read result with one sibling per value, written by different nodes one second apart.
 pub(crate) fn got(values: &[Option<&[u8]>]) -> Got {
@@ -43,9 +43,9 @@ pub(crate) fn conflict() -> ConflictForm {
         siblings: 2,
         deletions: 0,
         value_bytes: 8,
-        since: moment(NOON_MS),
+        since: format_timestamp(NOON_MS),
         since_ms: NOON_MS,
-        newest: moment(NOON_MS + 1000),
+        newest: format_timestamp(NOON_MS + 1000),
         newest_ms: NOON_MS + 1000,
         cause: Cause::NoContext,
         nodes: vec!["node-1".into(), "node-2".into()],

@@ -8,15 +8,14 @@ use shared::wire::conflict::Cause;
 
 use super::columns::side_by_side;
 use super::graph::{Glyphs, graph, replaced};
-use super::read::{self, Reading};
+use super::read::{self, TracedRead};
 use super::view::{self, ValueFormat};
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, ReadArgs};
-use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
-use crate::form::conflict::cause_for_people;
+use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
+use crate::form::conflict::describe_cause;
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
-use crate::text::preview;
 
 /// The output width without a terminal.
 const WIDTH: usize = 100;
@@ -51,7 +50,7 @@ pub(super) struct ConflictShow {
 #[derive(Debug, Serialize)]
 struct SiblingsHead {
     #[serde(flatten)]
-    whereabouts: KeyLocation,
+    location: KeyLocation,
     siblings: usize,
     /// Null if there is no conflict.
     cause: Option<Cause>,
@@ -59,9 +58,9 @@ struct SiblingsHead {
     since: Option<String>,
     context: String,
     replicas: u8,
-    clock: Vec<EntryForm>,
+    clock: Vec<ClockEntryForm>,
     /// Each actor's newest write, if that write was replaced or has expired.
-    replaced: Vec<EntryForm>,
+    replaced: Vec<ClockEntryForm>,
     /// The versions on each replica; null if unknown.
     holdings: Option<Vec<Holding>>,
     /// Owners that did not respond; null if unknown.
@@ -78,8 +77,9 @@ struct Holding {
     replaced: usize,
 }
 
-impl Verb for ConflictShow {
+impl Subcommand for ConflictShow {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Quorum]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict show cart:42",
         "dynamo-ctl conflict show cart:42 --as hex --lines 40",
@@ -94,9 +94,9 @@ impl Verb for ConflictShow {
         if reading.got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());
         }
-        let whereabouts = KeyLocation::of(&client, &self.place.bucket, &key)?;
+        let location = KeyLocation::of(&client, &self.place.bucket, &key)?;
         let map = client.map();
-        self.show(&mut app.output, &map, &key, &reading, whereabouts)?;
+        self.show(&mut app.output, &map, &key, &reading, location)?;
         Ok(Exit::Ok)
     }
 }
@@ -107,29 +107,21 @@ impl ConflictShow {
         output: &mut Output,
         map: &ClusterMap,
         key: &Key,
-        reading: &Reading,
-        whereabouts: KeyLocation,
+        reading: &TracedRead,
+        location: KeyLocation,
     ) -> std::io::Result<()> {
+        let mut head = head(map, reading, location);
         if let Some(data_type) = DataType::of(&reading.got) {
             // Its one sibling is synthetic: no write made it, and no replica holds it.
-            let head = SiblingsHead {
-                holdings: None,
-                silent: None,
-                replaced: Vec::new(),
-                ..head(map, reading, whereabouts)
-            };
+            let head = SiblingsHead { holdings: None, silent: None, replaced: Vec::new(), ..head };
             let lines = vec![
                 format!("{}/{}: a {data_type}; no conflict", self.place.bucket, preview(key.as_bytes(), 60)),
                 "it merges by itself; `dynamo-ctl inspect` shows what each replica holds".to_owned(),
             ];
-            return output.document(&Document {
-                kind: "conflict",
-                head,
-                lines,
-                items: Vec::<SiblingForm>::new(),
-            });
+            let items = Vec::<SiblingForm>::new();
+            return output.document(&Document { kind: "conflict", head, lines, items });
         }
-        let pen = Glyphs::of_process();
+        let glyphs = Glyphs::of_process();
         let mut forms = reading.forms(map);
         let got = &reading.got;
         let values: Vec<Option<&[u8]>> =
@@ -137,18 +129,17 @@ impl ConflictShow {
         for (form, value) in forms.iter_mut().zip(&values) {
             form.shown_as = variant_name(&self.form.kind(*value));
         }
-        let mut head = head(map, reading, whereabouts);
         let dots = forms.iter_mut().map(|form| &mut form.dot);
-        tell_starts_apart(dots.chain(&mut head.clock).chain(&mut head.replaced));
+        disambiguate_incarnations(dots.chain(&mut head.clock).chain(&mut head.replaced));
         let mut after = vec![String::new()];
-        after.extend(side_by_side(&self.blocks(&forms, &values), width(output), pen.bar));
+        after.extend(side_by_side(&self.blocks(&forms, &values), width(output), glyphs.bar));
         after.push(String::new());
-        after.extend(graph(&head.replaced, &forms, pen));
+        after.extend(graph(&head.replaced, &forms, glyphs));
         after.extend(remarks(&head));
         let lines = lines(&self.place.bucket, key, got, &head);
         let is_conflict = forms.len() > 1;
         let document = Document { kind: "conflict", head, lines, items: forms };
-        output.document_then(&document, &after)?;
+        output.document_with_footer(&document, &after)?;
         if is_conflict && output.format().is_table() {
             output.note(
                 "merge siblings with `dynamo-ctl conflict resolve`, or compare two with `conflict diff`",
@@ -160,7 +151,7 @@ impl ConflictShow {
     /// Renders each value under its sibling's number and dot.
     fn blocks(&self, forms: &[SiblingForm], values: &[Option<&[u8]>]) -> Vec<Vec<String>> {
         let block = |(form, value): (&SiblingForm, Option<&[u8]>)| {
-            let mut block = vec![format!("#{} {}", form.sibling, form.dot.for_people())];
+            let mut block = vec![format!("#{} {}", form.sibling, form.dot.notation())];
             block.extend(view::lines(value, self.form.kind(value), self.lines.max(1)));
             block
         };
@@ -168,30 +159,31 @@ impl ConflictShow {
     }
 }
 
-fn head(map: &ClusterMap, reading: &Reading, whereabouts: KeyLocation) -> SiblingsHead {
+fn head(map: &ClusterMap, reading: &TracedRead, location: KeyLocation) -> SiblingsHead {
     let got = &reading.got;
-    let form = |entry: &ClockEntry| EntryForm::of(entry, map);
+    let form = |entry: &ClockEntry| ClockEntryForm::of(entry, map);
     let is_conflict = got.siblings.len() > 1;
     let mut stamps: Vec<u64> = got.siblings.iter().map(|sibling| sibling.wall_ms).collect();
     stamps.sort_unstable();
     let holdings = holdings(map, reading);
-    let has_told = |owner: &String| holdings.iter().flatten().any(|holding: &Holding| holding.node == *owner);
-    let silent = |_| whereabouts.owners().iter().filter(|owner| !has_told(owner)).cloned().collect();
+    let has_responded =
+        |owner: &String| holdings.iter().flatten().any(|holding: &Holding| holding.node == *owner);
+    let silent = |_| location.owners().iter().filter(|owner| !has_responded(owner)).cloned().collect();
     SiblingsHead {
         silent: holdings.as_ref().map(silent),
         siblings: got.siblings.len(),
         cause: is_conflict.then(|| Cause::of(got.siblings.iter().map(|sibling| sibling.circumstances))),
-        since: stamps.get(1).copied().map(moment),
+        since: stamps.get(1).copied().map(format_timestamp),
         context: got.context.to_string(),
         replicas: got.replicas,
         clock: got.clock.iter().map(form).collect(),
         replaced: replaced(got, form),
         holdings,
-        whereabouts,
+        location,
     }
 }
 
-fn holdings(map: &ClusterMap, reading: &Reading) -> Option<Vec<Holding>> {
+fn holdings(map: &ClusterMap, reading: &TracedRead) -> Option<Vec<Holding>> {
     let number_of = |dot: &(u64, u64)| {
         let same = |sibling: &Sibling| (sibling.dot.actor, sibling.dot.counter) == *dot;
         reading.got.siblings.iter().position(same).map(|place| place + 1)
@@ -213,14 +205,14 @@ fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String
         (Some(cause), Some(since), siblings) => format!(
             "{} since {since}; cause: {}",
             count(siblings.len() as u64, "sibling"),
-            cause_for_people(cause)
+            describe_cause(cause)
         ),
         (_, _, [only]) if only.value.is_none() => "deleted; no conflict".to_owned(),
         _ => "one value; no conflict".to_owned(),
     };
     vec![
         format!("{name}: {what}"),
-        format!("{}; vector clock {}", head.whereabouts.line(), clock_for_people(&head.clock)),
+        format!("{}; vector clock {}", head.location.line(), format_clock(&head.clock)),
     ]
 }
 

@@ -1,11 +1,10 @@
 //! `conflict stats`: counts conflicts by category.
 
 use std::collections::BTreeMap;
-use std::ops::AddAssign;
 
 use shared::wire::conflict::Cause;
 
-use super::survey::{Conditions, Surveyor};
+use super::survey::{Filters, Surveyor};
 use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
 
@@ -20,7 +19,7 @@ pub(super) struct ConflictStats {
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     #[command(flatten)]
-    conditions: Conditions,
+    filters: Filters,
 }
 
 /// Totals for a group of conflicts.
@@ -32,23 +31,12 @@ struct Tally {
     value_bytes: u64,
 }
 
-impl AddAssign for Tally {
-    fn add_assign(&mut self, other: Self) {
-        self.keys += other.keys;
-        self.siblings += other.siblings;
-        self.deletions += other.deletions;
-        self.value_bytes += other.value_bytes;
-    }
-}
-
-impl From<&ConflictForm> for Tally {
-    fn from(conflict: &ConflictForm) -> Self {
-        Self {
-            keys: 1,
-            siblings: conflict.siblings.into(),
-            deletions: conflict.deletions.into(),
-            value_bytes: conflict.value_bytes,
-        }
+impl Tally {
+    fn add(&mut self, conflict: &ConflictForm) {
+        self.keys += 1;
+        self.siblings += u64::from(conflict.siblings);
+        self.deletions += u64::from(conflict.deletions);
+        self.value_bytes += conflict.value_bytes;
     }
 }
 
@@ -58,8 +46,8 @@ struct Count {
     total: Tally,
     by_bucket: BTreeMap<String, Tally>,
     by_cause: BTreeMap<Cause, Tally>,
-    by_age: BTreeMap<usize, Tally>,
-    by_siblings: BTreeMap<usize, Tally>,
+    by_age: BTreeMap<(u64, &'static str), Tally>,
+    by_siblings: BTreeMap<(u32, &'static str), Tally>,
     known_in_part: u64,
 }
 
@@ -88,32 +76,24 @@ fn cause_name(cause: Cause) -> &'static str {
 
 impl Count {
     fn take(&mut self, conflict: &ConflictForm) {
-        let one = Tally::from(conflict);
         // The last class has no bound.
-        let age = AGES.iter().position(|(below, _)| conflict.age_ms < *below).unwrap_or(AGES.len() - 1);
-        let siblings = SIBLINGS.iter().take_while(|(most, _)| conflict.siblings > *most).count();
-        self.total += one;
-        *self.by_bucket.entry(conflict.bucket.clone()).or_default() += one;
-        *self.by_cause.entry(conflict.cause).or_default() += one;
-        *self.by_age.entry(age).or_default() += one;
-        *self.by_siblings.entry(siblings).or_default() += one;
+        let ([ages @ .., oldest], [counts @ .., largest]) = (AGES, SIBLINGS);
+        let age = ages.into_iter().find(|(below, _)| conflict.age_ms < *below).unwrap_or(oldest);
+        let siblings = counts.into_iter().find(|(most, _)| conflict.siblings <= *most).unwrap_or(largest);
+        self.total.add(conflict);
+        self.by_bucket.entry(conflict.bucket.clone()).or_default().add(conflict);
+        self.by_cause.entry(conflict.cause).or_default().add(conflict);
+        self.by_age.entry(age).or_default().add(conflict);
+        self.by_siblings.entry(siblings).or_default().add(conflict);
         self.known_in_part += u64::from(conflict.nodes.len() < conflict.owners);
     }
 
     fn rows(&self) -> Vec<StatsRow> {
-        let row = |by: &'static str, name: &str, tally: &Tally| StatsRow {
-            by,
-            name: name.to_owned(),
-            tally: *tally,
-        };
-        let class = |names: &[&str], place: usize| names.get(place).copied().unwrap_or_default().to_owned();
-        let ages = AGES.map(|(_, name)| name);
-        let siblings = SIBLINGS.map(|(_, name)| name);
+        let row = |by, name: &str, tally: &Tally| StatsRow { by, name: name.to_owned(), tally: *tally };
         let buckets = self.by_bucket.iter().map(|(bucket, tally)| row("bucket", bucket, tally));
         let causes = self.by_cause.iter().map(|(cause, tally)| row("cause", cause_name(*cause), tally));
-        let by_age = self.by_age.iter().map(|(place, tally)| row("age", &class(&ages, *place), tally));
-        let by_siblings =
-            self.by_siblings.iter().map(|(place, tally)| row("siblings", &class(&siblings, *place), tally));
+        let by_age = self.by_age.iter().map(|((_, name), tally)| row("age", name, tally));
+        let by_siblings = self.by_siblings.iter().map(|((_, name), tally)| row("siblings", name, tally));
         buckets.chain(causes).chain(by_age).chain(by_siblings).collect()
     }
 }
@@ -134,7 +114,7 @@ impl Item for StatsRow {
         Column::new("", |row| cell(&row.name)),
         Column::new("KEYS", |row| cell(row.tally.keys)),
         Column::new("SIBLINGS", |row| cell(row.tally.siblings)),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.tally.value_bytes))),
+        Column::new("BYTES", |row| cell(format_bytes(row.tally.value_bytes))),
         Column::<Self>::wide("TOMBSTONES", |row| cell(row.tally.deletions)).formerly("DELETIONS"),
     ];
 
@@ -153,8 +133,9 @@ struct StatsHead {
     nodes_missing: Vec<String>,
 }
 
-impl Verb for ConflictStats {
+impl Subcommand for ConflictStats {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict stats",
         "dynamo-ctl conflict stats --bucket carts --newer-than 1d",
@@ -165,9 +146,9 @@ impl Verb for ConflictStats {
         let surveyor = Surveyor::new(app).await?;
         let bucket = self.bucket.as_ref().map(|name| surveyor.bucket(name)).transpose()?;
         let now_ms = now_ms();
-        let mut survey = surveyor.survey(&self.conditions.asked(bucket, now_ms)?);
+        let mut survey = surveyor.survey(&self.filters.query(bucket, now_ms)?);
         let mut counted = Count::default();
-        while let Some(next) = survey.next_form(self.conditions.key_encoding, now_ms).await {
+        while let Some(next) = survey.next_row(self.filters.key_encoding, now_ms).await {
             counted.take(&next);
         }
         let coverage = survey.end();
@@ -175,17 +156,17 @@ impl Verb for ConflictStats {
             total: counted.total,
             known_in_part: counted.known_in_part,
             partitions_missing: coverage.missing,
-            nodes_missing: coverage.silent_names(),
+            nodes_missing: coverage.unreachable_names(),
         };
         let lines = lines(&counted, coverage.silent.is_empty());
         app.output.document(&Document { kind: "conflict-stats", head, lines, items: counted.rows() })?;
-        coverage.tell(&mut app.output)
+        coverage.report(&mut app.output)
     }
 }
 
 /// The summary lines. Partly reported conflicts are mentioned only if every node responded, since the count
 /// is meaningless otherwise.
-fn lines(counted: &Count, all_told: bool) -> Vec<String> {
+fn lines(counted: &Count, all_responded: bool) -> Vec<String> {
     let Count { total, known_in_part, .. } = counted;
     if total.keys == 0 {
         return vec!["no conflicts".to_owned()];
@@ -195,9 +176,9 @@ fn lines(counted: &Count, all_told: bool) -> Vec<String> {
         count(total.keys, "key"),
         count(total.siblings, "sibling"),
         total.deletions,
-        bytes_for_people(total.value_bytes)
+        format_bytes(total.value_bytes)
     )];
-    if *known_in_part > 0 && all_told {
+    if *known_in_part > 0 && all_responded {
         lines.push(format!("{known_in_part} of these keys not yet reported by all replicas"));
     }
     lines

@@ -4,29 +4,27 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
-use shared::id::BucketId;
-use shared::wire::cluster::ClusterView;
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictNote, ConflictsAsked};
 
 use crate::app::Origin;
-use crate::command::place::unknown_bucket;
+use crate::command::place::known;
 use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
 use crate::text::KeyEncoding;
 use crate::units::duration;
 
 /// The per-node timeout without --timeout. It is short because a dead node stalls the merged stream.
-const PAGE_MAX: Duration = Duration::from_secs(3);
+const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum node names in one message.
-const NAMES_TOLD_MAX: usize = 5;
+const NAMES_SHOWN_MAX: usize = 5;
 
 /// The fewest siblings that make a conflict.
 const SIBLINGS_MIN: u32 = 2;
 
 /// Conflict filters.
 #[derive(Debug, Clone, Args)]
-pub(super) struct Conditions {
+pub(super) struct Filters {
     /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
     pub(super) prefix: OsString,
@@ -44,11 +42,11 @@ pub(super) struct Conditions {
     pub(super) key_encoding: KeyEncoding,
 }
 
-impl Conditions {
+impl Filters {
     /// Builds the query to send to the nodes.
-    pub(super) fn asked(&self, bucket: Option<BucketId>, now_ms: u64) -> Result<ConflictsAsked, Problem> {
-        let wrong = |wrong| Problem::usage("invalid prefix").because(wrong);
-        let prefix = self.key_encoding.decode(&self.prefix).map_err(wrong)?;
+    pub(super) fn query(&self, bucket: Option<BucketId>, now_ms: u64) -> Result<ConflictsAsked, Problem> {
+        let invalid = |invalid| Problem::usage("invalid prefix").because(invalid);
+        let prefix = self.key_encoding.decode(&self.prefix).map_err(invalid)?;
         let ago = |duration: Duration| now_ms.saturating_sub(in_ms(duration));
         Ok(ConflictsAsked {
             bucket,
@@ -60,16 +58,14 @@ impl Conditions {
             limit: CONFLICTS_PAGE_MAX,
         })
     }
-}
 
-impl Conditions {
     /// Drops the filters on age and sibling count, which change over a conflict's lifetime.
-    pub(super) fn at_any_time(&self) -> Self {
+    pub(super) fn without_volatile_filters(&self) -> Self {
         Self { older_than: None, newer_than: None, siblings_min: SIBLINGS_MIN, ..self.clone() }
     }
 
     /// Whether a conflict currently matches the filters on age and sibling count.
-    pub(super) fn fit(&self, note: &ConflictNote, now_ms: u64) -> bool {
+    pub(super) fn matches(&self, note: &ConflictNote, now_ms: u64) -> bool {
         let age_ms = now_ms.saturating_sub(note.since_ms);
         note.siblings >= self.siblings_min
             && self.older_than.is_none_or(|least| age_ms >= in_ms(least))
@@ -81,23 +77,25 @@ impl Conditions {
 pub(super) struct Surveyor {
     pub(super) map: ClusterMap,
     observer: Observer,
-    nodes: Vec<NodeId>,
+    /// The members, in the order that a conflict's `known` indexes refer to.
+    pub(super) nodes: Vec<NodeId>,
     addresses: Vec<SocketAddr>,
     /// Peer liveness, if any node reported it.
     view: Option<ClusterView>,
-    page_max: Duration,
+    page_timeout: Duration,
 }
 
 impl Surveyor {
     /// Discovers the members.
     pub(super) async fn new(app: &mut App) -> Result<Self, Stop> {
-        let page_max = if app.origin("timeout") == Origin::Default { PAGE_MAX } else { app.timeout() };
+        let page_timeout =
+            if app.origin("timeout") == Origin::Default { PAGE_TIMEOUT } else { app.timeout() };
         let observer = app.observer().await?;
         let (map, view) = tokio::join!(observer.find_map(), observer.newest_cluster(observer.addresses()));
         let map = map?;
         let (nodes, addresses) = members(&map);
         let view = view.ok().map(|(view, _)| view);
-        Ok(Self { map, observer: observer.with_timeout(page_max), nodes, addresses, view, page_max })
+        Ok(Self { map, observer: observer.with_timeout(page_timeout), nodes, addresses, view, page_timeout })
     }
 
     /// Refreshes the member list from any known member or profile address.
@@ -117,37 +115,30 @@ impl Surveyor {
 
     /// Resolves a bucket name to its id.
     pub(super) fn bucket(&self, name: &Name) -> Result<BucketId, Problem> {
-        let known = self.map.bucket_named(name).map(|(id, _)| id);
-        known.ok_or_else(|| unknown_bucket(&self.map, name))
+        Ok(known(&self.map, name)?.0)
     }
 
     /// Starts a query of all members, with a shorter timeout for those that their peers consider down.
-    pub(super) fn survey(&self, asked: &ConflictsAsked) -> Survey<'_> {
+    pub(super) fn survey(&self, query: &ConflictsAsked) -> Survey<'_> {
         let liveness = |node: NodeId| self.view.as_ref().and_then(|view| census::liveness(view, node));
-        let patience = |node: &NodeId| census::patience(liveness(*node), self.page_max);
+        let timeout = |node: &NodeId| census::patience(liveness(*node), self.page_timeout);
         let each: Vec<(SocketAddr, Duration)> =
-            self.addresses.iter().copied().zip(self.nodes.iter().map(patience)).collect();
-        Survey { of: self, stream: self.observer.conflicts_of_each(&each, asked) }
-    }
-
-    /// The members, in query order.
-    pub(super) fn nodes(&self) -> &[NodeId] {
-        &self.nodes
+            self.addresses.iter().copied().zip(self.nodes.iter().map(timeout)).collect();
+        Survey { surveyor: self, stream: self.observer.conflicts_of_each(&each, query) }
     }
 }
 
-/// Whether any node reports a key with siblings in this bucket.
+/// Whether any node reports a key with siblings in this bucket. Fails if a node that might have one does not respond.
 pub(crate) async fn any_in(app: &mut App, bucket: BucketId) -> Result<bool, Stop> {
-    let asked = ConflictsAsked {
-        bucket: Some(bucket),
-        prefix: Vec::new(),
-        siblings_min: SIBLINGS_MIN,
-        since_ms: None,
-        until_ms: None,
-        after: None,
-        limit: CONFLICTS_PAGE_MAX,
-    };
-    Ok(Surveyor::new(app).await?.survey(&asked).next().await.is_some())
+    let query = ConflictsAsked { bucket: Some(bucket), ..ConflictsAsked::all() };
+    let surveyor = Surveyor::new(app).await?;
+    let mut survey = surveyor.survey(&query);
+    if survey.next().await.is_some() {
+        return Ok(true);
+    }
+    let Some(UnreachableNode { name, why }) = survey.end().silent.pop() else { return Ok(false) };
+    let problem = Problem::refused(format!("cannot check {name} for siblings; nothing was changed"));
+    Err(problem.because(why).with_hint("retry when all nodes are up, or raise --timeout").into())
 }
 
 fn members(map: &ClusterMap) -> (Vec<NodeId>, Vec<SocketAddr>) {
@@ -156,7 +147,7 @@ fn members(map: &ClusterMap) -> (Vec<NodeId>, Vec<SocketAddr>) {
 
 /// The merged stream of the members' conflicts.
 pub(super) struct Survey<'a> {
-    of: &'a Surveyor,
+    surveyor: &'a Surveyor,
     stream: ConflictStream,
 }
 
@@ -167,39 +158,39 @@ impl Survey<'_> {
     }
 
     /// The next conflict as an output row.
-    pub(super) async fn next_form(&mut self, encoding: KeyEncoding, now_ms: u64) -> Option<ConflictForm> {
+    pub(super) async fn next_row(&mut self, encoding: KeyEncoding, now_ms: u64) -> Option<ConflictForm> {
         let next = self.stream.next().await?;
-        Some(ConflictForm::new(&next, &self.of.map, &self.of.nodes, encoding, now_ms))
+        Some(ConflictForm::new(&next, &self.surveyor.map, &self.surveyor.nodes, encoding, now_ms))
     }
 
     /// Ends the survey, and reports which nodes responded in full.
     pub(super) fn end(self) -> Coverage {
-        let (partitions, nodes) = (self.of.map.partitions.count(), self.of.nodes.len());
+        let (partitions, nodes) = (self.surveyor.map.partitions.count(), self.surveyor.nodes.len());
         let mut coverage = Coverage { partitions, nodes, ..Coverage::default() };
         let mut silent = BTreeSet::new();
-        for (node, told) in self.of.nodes.iter().zip(self.stream.end()) {
-            let name = self.of.map.name_of(*node);
-            match told.uncompared {
+        for (node, response) in self.surveyor.nodes.iter().zip(self.stream.end()) {
+            let name = self.surveyor.map.name_of(*node);
+            match response.uncompared {
                 Ok(0) => {}
                 Ok(_) => coverage.uncompared.push(name),
                 Err(error) => {
                     silent.insert(*node);
                     let problem = Problem::from(error);
-                    coverage.silent.push(Silent { name, why: problem.why().to_owned() });
+                    coverage.silent.push(UnreachableNode { name, why: problem.why().to_owned() });
                 }
             }
         }
-        let nobody_told = |owners: &&Vec<NodeId>| owners.iter().all(|owner| silent.contains(owner));
-        let missing = self.of.map.replicas.iter().filter(nobody_told).count();
+        let has_no_response = |owners: &&Vec<NodeId>| owners.iter().all(|owner| silent.contains(owner));
+        let missing = self.surveyor.map.replicas.iter().filter(has_no_response).count();
         coverage.missing = u32::try_from(missing).unwrap_or(u32::MAX);
-        coverage.silent_nodes = silent;
+        coverage.unreachable_nodes = silent;
         coverage
     }
 }
 
 /// A node whose response was missing or incomplete.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Silent {
+pub(super) struct UnreachableNode {
     pub(super) name: String,
     why: String,
 }
@@ -212,35 +203,35 @@ pub(super) struct Coverage {
     nodes: usize,
     /// Partitions for which no owner responded in full.
     pub(super) missing: u32,
-    pub(super) silent: Vec<Silent>,
-    pub(super) silent_nodes: BTreeSet<NodeId>,
+    pub(super) silent: Vec<UnreachableNode>,
+    pub(super) unreachable_nodes: BTreeSet<NodeId>,
     /// Nodes that may miss conflicts, because anti-entropy has not completed since they started.
     uncompared: Vec<String>,
 }
 
 impl Coverage {
     /// The names of the nodes that did not respond in full.
-    pub(super) fn silent_names(&self) -> Vec<String> {
+    pub(super) fn unreachable_names(&self) -> Vec<String> {
         self.silent.iter().map(|silent| silent.name.clone()).collect()
     }
 
     /// Whether no node responded in full.
-    pub(super) fn is_nobody_there(&self) -> bool {
+    pub(super) fn is_all_unreachable(&self) -> bool {
         self.nodes == self.silent.len()
     }
 
     /// Warns about conflicts that may be missing. Fails if whole partitions are missing.
-    pub(super) fn tell(&self, output: &mut Output) -> Result<Exit, Stop> {
+    pub(super) fn report(&self, output: &mut Output) -> Result<Exit, Stop> {
         if let Some(problem) = self.problem() {
             return Err(problem.into());
         }
-        for Silent { name, why } in &self.silent {
+        for UnreachableNode { name, why } in &self.silent {
             output.note(&format!("cannot query {name} ({why}); conflicts that exist only there are missing"));
         }
         if !self.uncompared.is_empty() {
             output.note(&format!(
                 "anti-entropy repair has not completed on {} since startup: conflicts may be missing",
-                few(&self.uncompared, NAMES_TOLD_MAX)
+                join_truncated(&self.uncompared, NAMES_SHOWN_MAX)
             ));
         }
         Ok(Exit::Ok)
@@ -250,17 +241,13 @@ impl Coverage {
         if self.missing == 0 {
             return None;
         }
-        let names: Vec<&str> = self.silent.iter().map(|silent| silent.name.as_str()).collect();
-        let error = format!(
-            "{} of {} missing: no replica responded ({})",
-            self.missing,
-            count(u64::from(self.partitions), "partition"),
-            few(&names, NAMES_TOLD_MAX)
-        );
-        let problem = Problem::new(Exit::Partly, "partitions-missing", error);
-        let why: Vec<String> =
-            self.silent.iter().map(|Silent { name, why }| format!("{name}: {why}")).collect();
-        Some(problem.because(few(&why, 3)).try_this("run `dynamo-ctl status` to see which nodes are down"))
+        let names = join_truncated(&self.unreachable_names(), NAMES_SHOWN_MAX);
+        let partitions = count(u64::from(self.partitions), "partition");
+        let error = format!("{} of {partitions} missing: no replica responded ({names})", self.missing);
+        let why: Vec<_> = self.silent.iter().map(|node| format!("{}: {}", node.name, node.why)).collect();
+        let problem =
+            Problem::new(Exit::Partly, "partitions-missing", error).because(join_truncated(&why, 3));
+        Some(problem.with_hint("run `dynamo-ctl status` to see which nodes are down"))
     }
 }
 
@@ -269,26 +256,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ages_become_moments() {
-        let conditions = Conditions {
+    fn age_filters_become_timestamps() {
+        let conditions = Filters {
             prefix: "cart:".into(),
             older_than: Some(Duration::from_secs(10)),
             newer_than: None,
             siblings_min: 3,
             key_encoding: KeyEncoding::Utf8,
         };
-        let asked = conditions.asked(None, 60_000).unwrap();
-        assert_eq!((asked.until_ms, asked.since_ms, asked.siblings_min), (Some(50_000), None, 3));
-        assert_eq!(asked.prefix, b"cart:");
-        let long = Conditions { newer_than: Some(Duration::MAX), ..conditions.clone() };
-        assert_eq!(long.asked(None, 60_000).unwrap().since_ms, Some(0));
-        let wrong = Conditions { key_encoding: KeyEncoding::Hex, ..conditions };
-        assert_eq!(wrong.asked(None, 0).unwrap_err().exit.code(), 2);
+        let query = conditions.query(None, 60_000).unwrap();
+        assert_eq!((query.until_ms, query.since_ms, query.siblings_min), (Some(50_000), None, 3));
+        assert_eq!(query.prefix, b"cart:");
+        let long = Filters { newer_than: Some(Duration::MAX), ..conditions.clone() };
+        assert_eq!(long.query(None, 60_000).unwrap().since_ms, Some(0));
+        let invalid = Filters { key_encoding: KeyEncoding::Hex, ..conditions };
+        assert_eq!(invalid.query(None, 0).unwrap_err().exit.code(), 2);
     }
 
     #[test]
-    fn whoever_is_silent_is_named_and_only_a_part_that_nobody_told_is_a_problem() {
-        let silent = vec![Silent { name: "node-2".into(), why: "no answer".into() }];
+    fn only_uncovered_partitions_are_an_error() {
+        let silent = vec![UnreachableNode { name: "node-2".into(), why: "no answer".into() }];
         let mut coverage = Coverage { partitions: 8, silent, ..Coverage::default() };
         assert_eq!(coverage.problem(), None);
         coverage.missing = 3;

@@ -5,8 +5,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::loss::loss;
-use crate::text::is_fit_for_a_terminal;
-use crate::units::bytes_for_people;
+use crate::text::is_terminal_safe;
+use crate::units::format_bytes;
 
 /// How values are shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -26,7 +26,7 @@ pub(super) enum ValueFormat {
 const HEX_ROW_BYTES: usize = 8;
 
 /// Only this many bytes of a value are previewed; the rest only counts towards its size.
-const LOOKED_AT_BYTES_MAX: usize = 256 * 1024;
+const PREVIEW_BYTES_MAX: usize = 256 * 1024;
 
 /// The format in which a value is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -46,7 +46,7 @@ impl ValueFormat {
             Self::Text => Kind::Text,
             Self::Json => Kind::Json,
             Self::Auto if structured(value).is_some() => Kind::Json,
-            Self::Auto if is_fit_for_a_terminal(value) => Kind::Text,
+            Self::Auto if is_terminal_safe(value) => Kind::Text,
             Self::Hex | Self::Auto => Kind::Hex,
         }
     }
@@ -61,28 +61,25 @@ pub(super) fn structured(value: &[u8]) -> Option<Value> {
 /// Renders a value in at most `lines_max` lines. If it is truncated, the last line says so.
 pub(super) fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<String> {
     let Some(value) = value else { return vec!["(deleted)".to_owned()] };
+    let start = value.get(..PREVIEW_BYTES_MAX).unwrap_or(value);
     let all = match kind {
         Kind::Json => match serde_json::from_slice::<Value>(value) {
             Ok(json) => text_lines(&serde_json::to_string_pretty(&json).unwrap_or_default()),
             Err(error) => vec![format!("(invalid JSON: {error})")],
         },
-        Kind::Hex => hex_lines(looked_at(value)),
-        Kind::Text | Kind::Deletion => text_lines(&String::from_utf8_lossy(looked_at(value))),
+        Kind::Hex => hex_rows(start).map(|(offset, row)| hex_row(offset, row)).collect(),
+        Kind::Text | Kind::Deletion => text_lines(&String::from_utf8_lossy(start)),
     };
     shortened(all, lines_max, value.len())
 }
 
-fn looked_at(value: &[u8]) -> &[u8] {
-    value.get(..LOOKED_AT_BYTES_MAX).unwrap_or(value)
-}
-
 fn shortened(mut lines: Vec<String>, lines_max: usize, bytes: usize) -> Vec<String> {
     let all = lines.len();
-    let is_cut = bytes > LOOKED_AT_BYTES_MAX;
+    let is_cut = bytes > PREVIEW_BYTES_MAX;
     if all > lines_max || is_cut {
         lines.truncate(lines_max.saturating_sub(1));
         lines.push(if is_cut {
-            format!("(truncated; {} in total)", bytes_for_people(bytes as u64))
+            format!("(truncated; {} in total)", format_bytes(bytes as u64))
         } else {
             format!("({} more lines)", all - lines.len())
         });
@@ -96,13 +93,9 @@ fn shortened(mut lines: Vec<String>, lines_max: usize, bytes: usize) -> Vec<Stri
 fn text_lines(text: &str) -> Vec<String> {
     let line = |line: &str| {
         let line = line.replace('\t', "    ");
-        if is_fit_for_a_terminal(line.as_bytes()) { line } else { line.escape_debug().to_string() }
+        if is_terminal_safe(line.as_bytes()) { line } else { line.escape_debug().to_string() }
     };
     text.lines().map(line).collect()
-}
-
-fn hex_lines(value: &[u8]) -> Vec<String> {
-    (0..).step_by(HEX_ROW_BYTES).zip(value.chunks(HEX_ROW_BYTES)).map(|(at, row)| hex_row(at, row)).collect()
 }
 
 /// `00000008  6d 69 6c 6b              milk`
@@ -131,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_shown_as_what_it_is() {
+    fn auto_detects_the_value_format() {
         assert_eq!(shown(b"milk\neggs\n"), (Kind::Text, vec!["milk".into(), "eggs".into()]));
         assert_eq!(shown(b"42").0, Kind::Text, "a number alone is text");
         assert_eq!(shown(br#"{"a":1,"a":2}"#).0, Kind::Text, "as JSON it would be shown without one of them");
@@ -147,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_for_counts_and_a_terminal_is_shown_nothing_that_it_would_obey() {
+    fn an_explicit_format_applies_and_escapes_control_characters() {
         assert_eq!(ValueFormat::Hex.kind(Some(b"milk")), Kind::Hex);
         assert!(lines(Some(b"milk"), Kind::Json, 6)[0].starts_with("(invalid JSON: "));
         let text = lines(Some(b"\x1b[2J\na\tb"), Kind::Text, 6);
@@ -155,10 +148,10 @@ mod tests {
     }
 
     #[test]
-    fn long_values_are_cut_and_say_so() {
+    fn long_values_are_truncated_with_a_note() {
         let (_, cut) = shown(b"1\n2\n3\n4\n5\n6\n7");
         assert_eq!(cut, ["1", "2", "3", "4", "5", "(2 more lines)"]);
-        let (_, long) = shown(&vec![b'x'; LOOKED_AT_BYTES_MAX + 1]);
+        let (_, long) = shown(&vec![b'x'; PREVIEW_BYTES_MAX + 1]);
         assert_eq!(long.last().unwrap(), "(truncated; 256.0KiB in total)");
     }
 }

@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use shared::id::BucketId;
-
-use super::memory::{Memory, Transition, TransitionKind};
-use super::survey::{Conditions, Coverage, Surveyor};
+use super::survey::{Coverage, Filters, Surveyor};
+use super::tracker::{ConflictTracker, Transition, TransitionKind};
 use crate::command::place::KeyLines;
 use crate::form::conflict::ConflictForm;
 use crate::output::Format;
@@ -15,7 +13,7 @@ use crate::stdio;
 use crate::units::duration;
 
 /// The watch fails once no node has responded for this long.
-const SILENCE_MAX: Duration = Duration::from_mins(2);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Report conflicts as they arise, as JSON lines.
 ///
@@ -32,7 +30,7 @@ pub(super) struct ConflictWatch {
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     #[command(flatten)]
-    conditions: Conditions,
+    filters: Filters,
     /// Polling interval.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = duration)]
     interval: Duration,
@@ -58,7 +56,7 @@ struct Event {
     conflict: ConflictForm,
 }
 
-impl Verb for ConflictWatch {
+impl Subcommand for ConflictWatch {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict watch",
@@ -68,8 +66,8 @@ impl Verb for ConflictWatch {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         tokio::select! {
-            ended = self.watch(app) => ended,
-            () = stdio::nobody_reads() => Err(Stop::ClosedPipe),
+            result = self.watch(app) => result,
+            () = stdio::stdout_closed() => Err(Stop::ClosedPipe),
         }
     }
 }
@@ -78,19 +76,19 @@ impl ConflictWatch {
     async fn watch(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut surveyor = Surveyor::new(app).await?;
         let bucket = self.bucket.as_ref().map(|name| surveyor.bucket(name)).transpose()?;
-        let mut memory = Memory::default();
-        let mut company = Company::default();
-        let mut names = Names::default();
+        let mut tracker = ConflictTracker::default();
+        let mut reachability = Reachability::default();
+        let mut names = BucketNames::default();
         loop {
             names.learn(&surveyor.map);
-            let (happened, coverage) = self.look(&surveyor, bucket, &mut memory).await?;
-            company.note(&coverage, &mut app.output)?;
-            if memory.is_full() && !company.has_said_full {
-                company.has_said_full = true;
+            let (transitions, coverage) = self.poll(&surveyor, bucket, &mut tracker).await?;
+            reachability.note(&coverage, &mut app.output)?;
+            if tracker.is_full() && !reachability.has_warned_full {
+                reachability.has_warned_full = true;
                 app.output.note("too many conflicts to track: part of the ring is not being watched");
             }
-            for happened in &happened {
-                self.tell(&mut app.output, &surveyor, &names, happened)?;
+            for transition in &transitions {
+                self.print_event(&mut app.output, &surveyor, &names, transition)?;
             }
             app.output.flush()?;
             tokio::time::sleep(self.interval).await;
@@ -100,34 +98,34 @@ impl ConflictWatch {
     }
 
     /// Polls all members once.
-    async fn look(
+    async fn poll(
         &self,
         surveyor: &Surveyor,
         bucket: Option<BucketId>,
-        memory: &mut Memory,
+        tracker: &mut ConflictTracker,
     ) -> Result<(Vec<Transition>, Coverage), Problem> {
         let now_ms = now_ms();
-        let mut survey = surveyor.survey(&self.conditions.at_any_time().asked(bucket, now_ms)?);
-        let mut look = memory.look();
+        let mut survey = surveyor.survey(&self.filters.without_volatile_filters().query(bucket, now_ms)?);
+        let mut poll = tracker.poll();
         while let Some(next) = survey.next().await {
-            let fits = self.conditions.fit(&next.note, now_ms);
-            if !look.see(next, surveyor.nodes(), fits) {
+            let fits = self.filters.matches(&next.note, now_ms);
+            if !poll.observe(next, &surveyor.nodes, fits) {
                 break;
             }
         }
         let coverage = survey.end();
-        let happened = look.end(&coverage.silent_nodes);
-        Ok((happened, coverage))
+        let transitions = poll.end(&coverage.unreachable_nodes);
+        Ok((transitions, coverage))
     }
 
-    fn tell(
+    fn print_event(
         &self,
         output: &mut Output,
         surveyor: &Surveyor,
-        names: &Names,
-        happened: &Transition,
+        names: &BucketNames,
+        transition: &Transition,
     ) -> std::io::Result<()> {
-        let is_wanted = match happened.what {
+        let is_wanted = match transition.what {
             TransitionKind::Existing => self.existing,
             TransitionKind::Resolved => self.resolved,
             TransitionKind::Arisen | TransitionKind::Changed => true,
@@ -136,40 +134,31 @@ impl ConflictWatch {
             return Ok(());
         }
         let (map, now_ms) = (&surveyor.map, now_ms());
-        let (encoding, nodes) = (self.conditions.key_encoding, surveyor.nodes());
-        let mut conflict = ConflictForm::new(&happened.conflict, map, nodes, encoding, now_ms);
-        if let Some(name) = names.0.get(&happened.conflict.bucket) {
+        let (encoding, nodes) = (self.filters.key_encoding, &surveyor.nodes);
+        let mut conflict = ConflictForm::new(&transition.conflict, map, nodes, encoding, now_ms);
+        if let Some(name) = names.0.get(&transition.conflict.bucket) {
             conflict.bucket.clone_from(name);
         }
         if output.format() == Format::Name {
             return KeyLines::new(encoding, self.null).print(output, &conflict.written);
         }
-        output.json_line("conflict-event", &Event { what: happened.what, seen: moment(now_ms), conflict })
-    }
-}
-
-/// Bucket names by id. Deleted buckets are retained, so that their last events use the familiar name.
-#[derive(Debug, Default)]
-struct Names(BTreeMap<BucketId, String>);
-
-impl Names {
-    fn learn(&mut self, map: &ClusterMap) {
-        self.0.extend(map.buckets.iter().map(|(id, bucket)| (*id, bucket.name.to_string())));
+        let event = Event { what: transition.what, seen: format_timestamp(now_ms), conflict };
+        output.json_line("conflict-event", &event)
     }
 }
 
 /// Tracks which nodes respond, so that each change is reported once.
 #[derive(Debug, Default)]
-struct Company {
+struct Reachability {
     silent: BTreeSet<String>,
-    has_said_full: bool,
+    has_warned_full: bool,
     /// When the last responding node became unreachable.
-    alone_since: Option<Instant>,
+    all_unreachable_since: Option<Instant>,
 }
 
-impl Company {
+impl Reachability {
     fn note(&mut self, coverage: &Coverage, output: &mut Output) -> Result<(), Problem> {
-        let silent: BTreeSet<String> = coverage.silent_names().into_iter().collect();
+        let silent: BTreeSet<String> = coverage.unreachable_names().into_iter().collect();
         for name in silent.difference(&self.silent) {
             output.note(&format!("cannot query {name}; conflicts that exist only there are not reported"));
         }
@@ -177,17 +166,27 @@ impl Company {
             output.note(&format!("{name} is reachable again"));
         }
         self.silent = silent;
-        if !coverage.is_nobody_there() {
-            self.alone_since = None;
+        if !coverage.is_all_unreachable() {
+            self.all_unreachable_since = None;
             return Ok(());
         }
-        let since = *self.alone_since.get_or_insert_with(Instant::now);
-        if since.elapsed() <= SILENCE_MAX {
+        let since = *self.all_unreachable_since.get_or_insert_with(Instant::now);
+        if since.elapsed() <= UNREACHABLE_TIMEOUT {
             return Ok(());
         }
         let problem =
             Problem::new(Exit::NoNode, "no-node-reachable", "timed out waiting for any node to respond");
-        Err(problem.try_this("run `dynamo-ctl status` to see which nodes are down"))
+        Err(problem.with_hint("run `dynamo-ctl status` to see which nodes are down"))
+    }
+}
+
+/// Bucket names by id. Deleted buckets are retained, so that their last events use the familiar name.
+#[derive(Debug, Default)]
+struct BucketNames(BTreeMap<BucketId, String>);
+
+impl BucketNames {
+    fn learn(&mut self, map: &ClusterMap) {
+        self.0.extend(map.buckets.iter().map(|(id, bucket)| (*id, bucket.name.to_string())));
     }
 }
 
@@ -198,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_deleted_bucket_keeps_its_name() {
-        let (mut names, mut map) = (Names::default(), sample::map());
+        let (mut names, mut map) = (BucketNames::default(), sample::map());
         let (id, bucket) =
             map.buckets.iter().next().map(|(id, bucket)| (*id, bucket.name.to_string())).unwrap();
         names.learn(&map);

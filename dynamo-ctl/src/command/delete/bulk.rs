@@ -8,9 +8,8 @@ use super::{Delete, selection};
 use crate::command::audit::record_deletion;
 use crate::command::backup::throttle::Throttle;
 use crate::command::place::known;
-use crate::consent::agreed_at_terminal;
+use crate::consent::confirm_on_tty;
 use crate::prelude::*;
-use crate::text::preview;
 
 /// Abort after this many failures, since the cause is then unlikely to be specific to the keys.
 const FAILURES_MAX: u64 = 100;
@@ -51,7 +50,7 @@ impl Summary {
 
 impl Delete {
     pub(super) async fn run_bulk(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (client, name) = (app.client_to_change(self.dry_run).await?, &self.place.bucket);
+        let (client, name) = (app.client_for_writes(self.dry_run).await?, &self.place.bucket);
         let map = client.map();
         let (id, bucket) = known(&map, name)?;
         map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
@@ -72,21 +71,18 @@ impl Delete {
         let matches_nothing =
             self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
         let (lines, failed) = (vec![summary.line()], summary.failed);
-        app.output.fact("delete-keys", summary, lines, name.as_str())?;
+        app.output.summary("delete-keys", summary, lines, name.as_str())?;
         if failed > 0 {
             let aborted = if failed >= FAILURES_MAX { "aborted: " } else { "" };
-            let problem = Problem::new(
-                Exit::Partly,
-                "keys-failed",
-                format!("{aborted}{} failed", count(failed, "key")),
-            );
-            return Err(if self.dry_run { problem } else { problem.after_a_change().try_this(RESUME) }.into());
+            let error = format!("{aborted}{} failed", count(failed, "key"));
+            let problem = Problem::new(Exit::Partly, "keys-failed", error);
+            return Err(if self.dry_run { problem } else { problem.after_change().with_hint(RESUME) }.into());
         }
         if matches_nothing && !self.if_exists {
             let error = format!("none of the listed keys exists in bucket {name}");
             let hint = "check --bucket and --key-encoding, and remove any title or padding from the list; \
                         --if-exists ignores missing keys";
-            return Err(Problem::new(Exit::NotFound, "not-found", error).try_this(hint).into());
+            return Err(Problem::new(Exit::NotFound, "not-found", error).with_hint(hint).into());
         }
         Ok(Exit::Ok)
     }
@@ -102,12 +98,12 @@ impl Delete {
         let examples: Vec<_> = keys.iter().take(EXAMPLES_MAX).map(|key| self.shown(key)).collect();
         let more = if keys.len() > EXAMPLES_MAX { ", ..." } else { "" };
         app.output.note(&format!("{selected} selected: {}{more}", examples.join(", ")));
-        if policy == ConflictPolicy::Lww && !Members::find(app).await?.supports_tuning() {
+        if policy == ConflictPolicy::Lww && !Members::find(app).await?.supports(Feature::Consensus) {
             app.output.note("until all nodes run release 0.3, a concurrent write to this last-writer-wins bucket may be deleted too");
         }
         if !self.dry_run {
             let question = format!("delete {selected} from bucket {} of {}?", self.place.bucket, map.name);
-            agreed_at_terminal(&mut app.output, self.yes, &question).await?;
+            confirm_on_tty(&mut app.output, self.yes, &question).await?;
             let prefix = self.prefix.as_ref().and_then(|prefix| self.place.key_encoding.decode(prefix).ok());
             record_deletion(app, &self.place.bucket, prefix.as_deref(), keys.len() as u64).await;
             app.if_interrupted = Some(RESUME.to_owned());

@@ -16,7 +16,7 @@ use clap::ValueEnum;
 use shared::text::{self, Encoding};
 
 use crate::prelude::*;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 /// The format of a list of keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -6,7 +6,6 @@ use super::list::{ListFormat, Parser};
 use crate::command::place::{Place, unterminated};
 use crate::prelude::*;
 use crate::stdio;
-use crate::text::preview;
 
 const LIST_BYTES_MAX: usize = 1 << 30;
 
@@ -22,10 +21,10 @@ pub(super) async fn with_prefix(
     let mut options = ScanOptions::default();
     options.timeout = Some(app.timeout());
     options.prefix =
-        place.key_encoding.decode(prefix).map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?;
+        place.key_encoding.decode(prefix).map_err(|cause| Problem::usage("invalid prefix").because(cause))?;
     if options.prefix.is_empty() {
         let bucket = &place.bucket;
-        return Err(Problem::usage("the prefix is empty; nothing was deleted").try_this(format!(
+        return Err(Problem::usage("the prefix is empty; nothing was deleted").with_hint(format!(
             "to delete every key, run `dynamo-ctl keys -b {bucket} -o jsonl | dynamo-ctl delete -b {bucket} --from -`"
         )));
     }
@@ -46,7 +45,7 @@ pub(super) async fn listed(
     let invalid = |cause| {
         Problem::usage("cannot read the list of keys; nothing was deleted")
             .because(cause)
-            .try_this("correct the list, or name its format: --format lines takes each line byte for byte")
+            .with_hint("correct the list, or name its format: --format lines takes each line byte for byte")
     };
     let input = stdio::bytes(path, LIST_BYTES_MAX).await?;
     let parser = Parser { bucket: &place.bucket, encoding: place.key_encoding };

@@ -3,25 +3,22 @@
 use dynamo_client::findings::{Check, Diagnosis, Risk, Step};
 use tokio::process::Command;
 
-use crate::consent::agreed;
+use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
 
 #[derive(Debug, Args)]
 pub(super) struct FixOptions {
     /// Run the recommended fixes, asking before each one.
-    #[arg(long, group = "fixes", conflicts_with = "thresholds")]
-    fix: bool,
-    /// Same as --fix.
-    #[arg(long, group = "fixes", conflicts_with = "thresholds")]
-    mend: bool,
+    #[arg(long, alias = "mend", conflicts_with = "thresholds")]
+    pub(super) fix: bool,
     /// With --fix: approve all reversible fixes.
-    #[arg(short, long, requires = "fixes")]
+    #[arg(short, long, requires = "fix")]
     yes: bool,
     /// With --fix: approve the fixes for these findings, even if they are irreversible.
-    #[arg(long, value_name = "CODE,...", value_delimiter = ',', requires = "fixes")]
+    #[arg(long, value_name = "CODE,...", value_delimiter = ',', requires = "fix")]
     confirm: Vec<Check>,
     /// With --fix: how long to wait for each finding to clear.
-    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = units::duration, requires = "fixes")]
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = units::duration, requires = "fix")]
     pub(super) wait: Duration,
 }
 
@@ -40,10 +37,6 @@ pub(super) fn is_same(earlier: &Diagnosis, later: &Diagnosis) -> bool {
 }
 
 impl FixOptions {
-    pub(super) fn is_enabled(&self) -> bool {
-        self.fix || self.mend
-    }
-
     /// Runs or shows the steps. Returns false if the user declined, so there is nothing to wait for.
     pub(super) async fn apply(&self, app: &mut App, finding: &Diagnosis) -> Result<bool, Stop> {
         let options = app.cluster_options();
@@ -52,14 +45,14 @@ impl FixOptions {
             finding.steps.iter().partition(|step| finding.risk.is_some() && matches!(step, Step::Ctl(_)));
         app.output.note(&format!("{} [{}]", finding.what, finding.code));
         if let Some(risk) = finding.risk {
-            app.may_change()?;
+            app.check_may_change()?;
             own.iter().for_each(|step| app.output.note(&format!("  will run: {}", step.line(&ctl))));
             let (is_given, words, flag) = match risk {
                 Risk::Reversible(words) => (self.yes, words, "--yes".to_owned()),
                 Risk::Irreversible(words) => (false, words, format!("--confirm {}", finding.code)),
             };
             app.output.note(&format!("  risk: {words}"));
-            if agreed(&mut app.output, is_given || self.confirm.contains(&finding.code), "fix it?")
+            if confirm_or_prompt(&mut app.output, is_given || self.confirm.contains(&finding.code), "fix it?")
                 .await
                 .is_err()
             {
@@ -71,7 +64,7 @@ impl FixOptions {
             run(&step.line(&format!("\"$0\"{options}"))).await.map_err(|why| {
                 Problem::new(Exit::Other, "mend-failed", format!("`{}` failed", step.line(&ctl)))
                     .because(format!("{why}; the remaining steps were not run"))
-                    .after_a_change()
+                    .after_change()
             })?;
         }
         if !manual.is_empty() {
@@ -86,8 +79,8 @@ impl FixOptions {
 /// Runs a line as it was shown, with this program for `$0`. Standard output stays free for the report.
 async fn run(line: &str) -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
-    let ended =
+    let result =
         Command::new("/bin/sh").args(["-c", line]).arg(program).stdout(std::io::stderr()).status().await;
-    let ended = ended.map_err(|error| error.to_string())?;
-    if ended.success() { Ok(()) } else { Err(ended.to_string()) }
+    let result = result.map_err(|error| error.to_string())?;
+    if result.success() { Ok(()) } else { Err(result.to_string()) }
 }

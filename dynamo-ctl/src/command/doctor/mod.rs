@@ -9,7 +9,7 @@ use dynamo_client::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
 use self::thresholds::Overrides;
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::{PATIENCE, Survey};
+use crate::survey::{STATUS_TIMEOUT, Survey};
 
 /// Diagnose problems and suggest commands to fix them.
 ///
@@ -71,8 +71,9 @@ impl MinSeverity {
     }
 }
 
-impl Verb for Doctor {
+impl Subcommand for Doctor {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Refused, Exit::Degraded]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl doctor",
         "dynamo-ctl doctor --severity warning --node node-3",
@@ -90,54 +91,54 @@ impl Verb for Doctor {
             return Ok(Exit::Ok);
         }
         let thresholds = wanted.thresholds();
-        let (mut survey, mut told) = self.examine(app, &thresholds).await?;
+        let (mut survey, mut findings) = self.examine(app, &thresholds).await?;
         let mut tried = Vec::new();
-        while let Some(finding) = fix::next(&told, &tried).filter(|_| self.fixing.is_enabled()).cloned() {
+        while let Some(finding) = fix::next(&findings, &tried).filter(|_| self.fixing.fix).cloned() {
             if self.fixing.apply(app, &finding).await? {
                 let poller = Poller::new(Duration::from_millis(500), Some(self.fixing.wait));
-                let is_gone = loop {
-                    (survey, told) = self.examine(app, &thresholds).await?;
-                    let is_gone = !told.iter().any(|other| fix::is_same(&finding, other));
-                    if is_gone || !poller.again().await {
-                        break is_gone;
+                let has_cleared = loop {
+                    (survey, findings) = self.examine(app, &thresholds).await?;
+                    let has_cleared = !findings.iter().any(|other| fix::is_same(&finding, other));
+                    if has_cleared || !poller.again().await {
+                        break has_cleared;
                     }
                 };
-                app.output.note(if is_gone { "fixed" } else { "not fixed: the finding has not cleared" });
+                app.output.note(if has_cleared { "fixed" } else { "not fixed: the finding has not cleared" });
             }
             tried.push(finding);
         }
-        let silent = survey.facts.nodes.iter().filter(|node| node.told.is_err());
+        let silent = survey.snapshot.nodes.iter().filter(|node| node.observed.is_err());
         let silent: Vec<String> = silent.map(|node| node.name.to_string()).collect();
         let ctl = format!("dynamo-ctl{}", app.cluster_options());
-        let left_out = survey.findings.len().saturating_sub(told.len());
-        let document = report::document(&told, &ctl, &silent, survey.nodes.len(), left_out);
+        let left_out = survey.findings.len().saturating_sub(findings.len());
+        let document = report::document(&findings, &ctl, &silent, survey.nodes.len(), left_out);
         report::print(&mut app.output, &document)?;
-        Ok(exit(&told))
+        Ok(exit(&findings))
     }
 }
 
 impl Doctor {
     /// Surveys the cluster. Returns the full survey, and the findings that match the filters.
     async fn examine(&self, app: &mut App, thresholds: &Criteria) -> Result<(Survey, Vec<Diagnosis>), Stop> {
-        let members = Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await?;
+        let members = Members::find_within(app, app.global.timeout.unwrap_or(STATUS_TIMEOUT)).await?;
         let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
         let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
         let survey = Survey::with(app, &members, thresholds).await?;
-        let (mut told, mut is_cause_told) = (Vec::new(), false);
+        let (mut findings, mut is_cause_shown) = (Vec::new(), false);
         for finding in &survey.findings {
             let is_wanted = self.is_wanted(finding, &nodes);
             if !finding.is_symptom {
-                is_cause_told = is_wanted;
+                is_cause_shown = is_wanted;
             }
             if is_wanted {
                 let mut finding = finding.clone();
-                finding.is_symptom &= is_cause_told;
-                told.push(finding);
+                finding.is_symptom &= is_cause_shown;
+                findings.push(finding);
             } else {
-                told.extend(finding.parts.iter().filter(|part| self.is_wanted(part, &nodes)).cloned());
+                findings.extend(finding.parts.iter().filter(|part| self.is_wanted(part, &nodes)).cloned());
             }
         }
-        Ok((survey, told))
+        Ok((survey, findings))
     }
 
     fn is_wanted(&self, finding: &Diagnosis, nodes: &[Name]) -> bool {
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn notes_are_no_reason_to_fail_and_a_lost_quorum_is_worst() {
+    fn exit_status_follows_the_worst_finding() {
         let of = |severity, code| finding(severity, code, None);
         assert_eq!(exit(&[]), Exit::Ok);
         assert_eq!(exit(&[of(Severity::Note, Check::NotAdmitted)]), Exit::Ok);
@@ -192,10 +193,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_what_was_asked_for() {
+    fn filters_select_findings() {
         let hints = finding(Severity::Warning, Check::Hints, Some("node-3"));
         let overlap = finding(Severity::Note, Check::NoOverlap, None);
-        for (line, hints_told, overlap_told) in [
+        for (line, shows_hints, shows_overlap) in [
             (&[][..], true, true),
             (&["--severity", "warning"][..], true, false),
             (&["--severity", "critical"][..], false, false),
@@ -207,14 +208,14 @@ mod tests {
             let doctor = doctor(line).unwrap();
             assert_eq!(
                 (doctor.is_wanted(&hints, &doctor.node), doctor.is_wanted(&overlap, &doctor.node)),
-                (hints_told, overlap_told),
+                (shows_hints, shows_overlap),
                 "{line:?}"
             );
         }
     }
 
     #[test]
-    fn what_is_mistyped_is_refused_with_what_was_meant() {
+    fn typos_are_rejected_with_a_suggestion() {
         for (line, meant) in [
             (["--threshold", "hint-age=1s"], "did you mean hints-age?"),
             (["--threshold", "hints-age=soon"], "expected a duration"),

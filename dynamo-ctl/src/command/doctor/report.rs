@@ -124,7 +124,7 @@ pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, Findi
     if output.format() != Format::Table || output.shape != Shape::default() {
         return Ok(output.document(document)?);
     }
-    output.judged_by(document)?;
+    output.set_condition_input(document)?;
     // The cause is the first line, and the summary the last.
     let mut lines: Vec<String> =
         document.items.chunk_by(|_, next| next.symptom).flat_map(paragraph).collect();
@@ -157,7 +157,7 @@ fn paragraph(rows: &[FindingRow]) -> Vec<String> {
     }
     let first = format!(
         "{:<8}  {}  [{}]",
-        if is_past { "resolved" } else { word(cause.severity) },
+        if is_past { "resolved" } else { severity_label(cause.severity) },
         cause.what,
         cause.code
     );
@@ -168,7 +168,7 @@ fn paragraph(rows: &[FindingRow]) -> Vec<String> {
         .collect()
 }
 
-fn word(severity: Severity) -> &'static str {
+fn severity_label(severity: Severity) -> &'static str {
     match severity {
         Severity::Critical => "CRITICAL",
         Severity::Warning => "WARNING",

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_goes_before_the_file() {
+    fn flags_override_the_file() {
         let adjustment = |text: &str| text.parse::<Adjustment>().unwrap();
         let file: Adjustments = [adjustment("late=1s"), adjustment("skew=2x")].into_iter().collect();
         let wanted = Overrides::new(&file, &[adjustment("late=2s"), adjustment("late=3s")]);

@@ -30,7 +30,7 @@ pub(super) const fn entry(
 
 /// The serializable form of an [`Entry`].
 #[derive(Debug, Serialize)]
-pub(super) struct Explained {
+pub(super) struct Explanation {
     code: &'static str,
     what: &'static str,
     state: &'static str,
@@ -39,7 +39,7 @@ pub(super) struct Explained {
     what_to_try: &'static str,
 }
 
-impl Explained {
+impl Explanation {
     pub(super) fn new(entry: &Entry) -> Self {
         let Entry { code, what, state, look, what_to_try } = *entry;
         Self { code, what, state, look, what_to_try }
@@ -57,7 +57,7 @@ impl Explained {
     }
 }
 
-impl Item for Explained {
+impl Item for Explanation {
     const KIND: &str = "code";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("CODE", |row| cell(row.code)),

@@ -2,14 +2,14 @@
 
 use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 
-const AS_THE_CODE_SAYS: &str = "See the error's own code; -o json shows it.";
+const SEE_ERROR_CODE: &str = "See the error's own code; -o json shows it.";
 
 pub(super) const ENTRIES: &[Entry] = &[
     entry("0", "The command succeeded.", "Any requested change was made.", "Nothing."),
     entry(
         "1",
         "An error occurred that has no specific exit status.",
-        AS_THE_CODE_SAYS,
+        SEE_ERROR_CODE,
         "Read the error's cause, and pass its code to `dynamo-ctl explain`.",
     ),
     entry(

@@ -5,13 +5,13 @@ use dynamo_client::findings::Check;
 use super::entry::Entry;
 
 /// The `state` of every finding, since checks are read-only.
-const LOOKED: &str = "The check changed nothing.";
+const READ_ONLY: &str = "The check changed nothing.";
 
 pub(super) fn entries() -> impl Iterator<Item = Entry> {
     Check::ALL.iter().map(|code| Entry {
         code: code.as_str(),
         what: code.meaning(),
-        state: LOOKED,
+        state: READ_ONLY,
         look: Some(code.look()),
         what_to_try: code.mend(),
     })

@@ -8,7 +8,7 @@ mod pipes;
 mod tool;
 mod types;
 
-use crate::command::explain::entry::{Entry, Explained};
+use crate::command::explain::entry::{Entry, Explanation};
 use crate::prelude::*;
 
 /// Explain an error code, finding code or exit status.
@@ -22,8 +22,9 @@ pub(super) struct Explain {
     code: Option<String>,
 }
 
-impl Verb for Explain {
+impl Subcommand for Explain {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[&[Exit::NotFound]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl explain quorum-not-met",
         "dynamo-ctl explain 7",
@@ -35,15 +36,15 @@ impl Verb for Explain {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let Some(code) = &self.code else {
-            let items: Vec<Explained> = all().map(|entry| Explained::new(&entry)).collect();
+            let items: Vec<Explanation> = all().map(|entry| Explanation::new(&entry)).collect();
             app.output.list("codes", (), items)?;
             return Ok(Exit::Ok);
         };
         let wanted = code.trim().trim_start_matches("exit-");
         let Some(entry) = all().find(|entry| entry.code == wanted) else { return Err(unknown(code).into()) };
-        let explained = Explained::new(&entry);
+        let explained = Explanation::new(&entry);
         let lines = explained.lines();
-        app.output.fact("code", explained, lines, entry.code)?;
+        app.output.summary("code", explained, lines, entry.code)?;
         Ok(Exit::Ok)
     }
 }
@@ -58,8 +59,8 @@ fn unknown(code: &str) -> Problem {
     let known: Vec<Name> = all().filter_map(|entry| entry.code.parse().ok()).collect();
     let unknown = Problem::new(Exit::NotFound, "unknown-code", format!("unknown code `{code}`"));
     match dynamo_client::near::near(code, &known).first() {
-        Some(near) => unknown.try_this(format!("did you mean {near}?")),
-        None => unknown.try_this("`dynamo-ctl explain` lists all codes"),
+        Some(near) => unknown.with_hint(format!("did you mean {near}?")),
+        None => unknown.with_hint("`dynamo-ctl explain` lists all codes"),
     }
 }
 
@@ -105,16 +106,17 @@ mod tests {
     }
 
     #[test]
-    fn every_code_that_can_be_met_is_explained() {
+    fn every_error_code_is_explained() {
         let top = Path::new(env!("CARGO_MANIFEST_DIR"));
         let mut own = Vec::new();
         sources(&top.join("src"), &mut own);
         let mut met: BTreeSet<String> = own.iter().flat_map(|source| codes_of_problems(source)).collect();
         met.extend(["usage", "authority"].map(str::to_owned));
         met.extend(TABLE.iter().map(|(exit, _)| exit.code().to_string()));
-        for source in ["../shared/src/error.rs", "../shared/client/src/error.rs"] {
-            met.extend(codes_of_function(&fs::read_to_string(top.join(source)).unwrap()));
-        }
+        met.extend(shared::error::ErrorCode::ALL.iter().map(ToString::to_string));
+        met.extend(codes_of_function(
+            &fs::read_to_string(top.join("../shared/client/src/error.rs")).unwrap(),
+        ));
         assert!(met.len() > 60, "{met:?}");
         let explained: BTreeSet<String> = all().map(|entry| entry.code.to_owned()).collect();
         let missing: Vec<&String> = met.difference(&explained).collect();
@@ -133,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistyped_code_is_answered_with_the_one_that_was_meant() {
+    fn a_mistyped_code_gets_a_suggestion() {
         assert_eq!(unknown("quorum-not-mat").hint.unwrap(), "did you mean quorum-not-met?");
         assert!(unknown("zzz").hint.unwrap().contains("lists"));
     }

@@ -113,7 +113,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "blocked",
         "The plan has blockers.",
         "Nothing was committed. The changes remain staged.",
-        "`dynamo-ctl plan show` lists the blockers. Fix them, or commit with --insist where that is allowed.",
+        "`dynamo-ctl plan show` lists the blockers. Fix them, or commit with --force where that is allowed.",
     ),
     entry(
         "left",
@@ -189,7 +189,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "unauthenticated",
-        "The token or certificate is missing, unknown or revoked (HTTP 401, Redis NOAUTH or WRONGPASS).",
+        "The token or certificate is missing, unknown or revoked (HTTP 401, Redis NOAUTH or WRONGPASS). HTTP bodies and dynamo-ctl report it as `not-authorised`.",
         UNCHANGED,
         "`dynamo-ctl client errors` shows the address. Give that application a valid token.",
     ),
@@ -222,5 +222,11 @@ pub(super) const ENTRIES: &[Entry] = &[
         "A condition was false: --if-absent or --if-match, or If-Match or If-None-Match (HTTP 412).",
         UNCHANGED,
         "Read the key to get its current value and version (ETag).",
+    ),
+    entry(
+        "other",
+        "The error has no code of its own. In statistics, it also counts errors that are not tracked individually.",
+        "It depends on the error.",
+        "See the message that the application received.",
     ),
 ];

@@ -14,11 +14,11 @@ use shared::map::ClusterMap;
 use shared::token::{PartitionId, Token};
 use shared::wire::client::Got;
 use shared::wire::scan::RecordScan;
-use tokio::sync::mpsc;
+use tokio::sync::mpsc::{self, Sender};
 use tokio::time::sleep_until;
 
 use crate::dump::line::{self, RecordOut};
-use crate::dump::pace::Pace;
+use crate::dump::pace::RateLimiter;
 use crate::dump::sibling::SiblingOut;
 use crate::dump::window::Window;
 
@@ -58,37 +58,16 @@ pub(super) struct Reader {
     pub(super) options: GetOptions,
     pub(super) prefix: Bytes,
     pub(super) window: Window,
-    pub(super) pace: Option<SharedPace>,
-}
-
-/// A rate limit shared by all workers.
-#[derive(Debug)]
-pub(super) struct SharedPace {
-    began: Instant,
-    pace: Mutex<Pace>,
-}
-
-impl SharedPace {
-    pub(super) fn new(per_second: Option<f64>) -> Self {
-        Self { began: Instant::now(), pace: Mutex::new(Pace::new(per_second)) }
-    }
-
-    async fn wait(&self, keys: usize) {
-        let at = {
-            let mut pace = self.pace.lock().unwrap_or_else(PoisonError::into_inner);
-            let at = pace.next();
-            pace.spend(self.began.elapsed(), keys as u64);
-            self.began + at
-        };
-        sleep_until(at.into()).await;
-    }
+    /// Shared by all workers. Its times count from `began`.
+    pub(super) pace: Option<Mutex<RateLimiter>>,
+    pub(super) began: Instant,
 }
 
 /// Runs jobs until none is left or the sink has stopped.
 pub(super) async fn work(
     reader: Arc<Reader>,
     jobs: Arc<Mutex<VecDeque<Job>>>,
-    sink: mpsc::Sender<Events>,
+    sink: Sender<Events>,
 ) -> Result<(), Closed> {
     loop {
         let next = jobs.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
@@ -106,7 +85,7 @@ pub(super) async fn work(
 }
 
 impl Reader {
-    async fn keys(&self, keys: &[(Name, Key)], sink: &mpsc::Sender<Events>) -> Result<(), Closed> {
+    async fn keys(&self, keys: &[(Name, Key)], sink: &Sender<Events>) -> Result<(), Closed> {
         for keys in keys.chunks(self.window.keys.into()) {
             self.wait(keys.len()).await;
             let read = keys.iter().cloned().zip(self.client.get_any_batch(keys, &self.options).await);
@@ -135,11 +114,7 @@ impl Reader {
     }
 
     /// Reads until the end or a failure. Returns the scans that remain.
-    async fn scan(
-        &self,
-        mut scan: RecordScan,
-        sink: &mpsc::Sender<Events>,
-    ) -> Result<Vec<RecordScan>, Closed> {
+    async fn scan(&self, mut scan: RecordScan, sink: &Sender<Events>) -> Result<Vec<RecordScan>, Closed> {
         let partition_of = |token| self.map.partitions.of(token).0;
         let mut cursor = self.client.records(scan.clone(), &self.options);
         while let Some(position) = cursor.position() {
@@ -171,7 +146,7 @@ impl Reader {
         &self,
         mut scan: RecordScan,
         error: &ClientError,
-        sink: &mpsc::Sender<Events>,
+        sink: &Sender<Events>,
     ) -> Result<Vec<RecordScan>, Closed> {
         // A deleted bucket or a corrupt row must not cost the other buckets their keys.
         if scan.buckets.len() > 1
@@ -188,9 +163,14 @@ impl Reader {
     }
 
     async fn wait(&self, keys: usize) {
-        if let Some(pace) = &self.pace {
-            pace.wait(keys).await;
-        }
+        let Some(pace) = &self.pace else { return };
+        let at = {
+            let mut pace = pace.lock().unwrap_or_else(PoisonError::into_inner);
+            let at = pace.next();
+            pace.spend(self.began.elapsed(), keys as u64);
+            self.began + at
+        };
+        sleep_until(at.into()).await;
     }
 
     fn name(&self, bucket: BucketId) -> Option<Name> {

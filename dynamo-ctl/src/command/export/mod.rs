@@ -14,10 +14,11 @@ use tokio::time::interval;
 
 use self::job::{Job, Reader};
 use self::resume::ExportCheckpoint;
-use self::sink::{Counters, Ended, Sink};
+use self::sink::{Counters, ExportOutcome, Sink};
 use crate::app::Origin;
-use crate::command::place::{Place, ReadArgs, unknown_bucket};
-use crate::dump::flow::Meter;
+use crate::command::cert::authority::random;
+use crate::command::place::{Place, ReadArgs, known};
+use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::Header;
 use crate::dump::window::Window;
 use crate::dump::{checkpoint, pace};
@@ -27,7 +28,7 @@ use crate::progress::{Display, Mode};
 use crate::stdio;
 
 /// Maximum pages queued for the sink.
-const WAITING_MAX: usize = 2;
+const QUEUE_CAPACITY: usize = 2;
 
 /// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(100);
@@ -85,8 +86,9 @@ pub(super) struct Export {
     progress: Mode,
 }
 
-impl Verb for Export {
+impl Subcommand for Export {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl export > backup.jsonl",
@@ -96,22 +98,22 @@ impl Verb for Export {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let is_asked_for = app.origin("output") == Origin::Flag;
-        if is_asked_for && app.output.format != Some(Format::Jsonl) {
+        let is_explicit = app.origin("output") == Origin::Flag;
+        if is_explicit && app.output.format != Some(Format::Jsonl) {
             return Err(Problem::usage("export supports only -o jsonl").into());
         }
         if app.output.filter.is_some() || app.output.shape != Shape::default() {
             let error = "export does not support --jq, --columns, --sort-by or --no-headers";
             return Err(Problem::usage(error)
-                .try_this("use `dynamo-ctl export | jq` to transform the output")
+                .with_hint("use `dynamo-ctl export | jq` to transform the output")
                 .into());
         }
         let client = app.client().await?;
         let map = client.map();
-        let reached = self.reached(&map, &mut app.output)?;
-        let jobs = reached.jobs(map.partitions.count());
-        let counters = Arc::new(Counters::of(&reached, &jobs));
-        let sink = Sink::open(reached, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
+        let state = self.resume_state(&map, &mut app.output)?;
+        let jobs = state.jobs(map.partitions.count());
+        let counters = Arc::new(Counters::of(&state, &jobs));
+        let sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         let window = Window::new(self.concurrency, self.rate, client.farthest_rtt());
         let reader = Reader {
             client,
@@ -119,11 +121,12 @@ impl Verb for Export {
             options: self.read.options(app),
             prefix: self.prefix()?,
             window,
-            pace: self.rate.map(|rate| job::SharedPace::new(Some(rate))),
+            pace: self.rate.map(|rate| pace::RateLimiter::new(Some(rate)).into()),
+            began: Instant::now(),
         };
         app.interrupt.handle();
-        let ended = self.copy(app, reader, jobs, sink, &counters).await?;
-        self.judge(app, ended)
+        let result = self.copy(app, reader, jobs, sink, &counters).await?;
+        self.exit_status(app, result)
     }
 }
 
@@ -131,25 +134,25 @@ impl Export {
     /// The decoded --prefix.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);
-        decoded.map_err(|wrong| Problem::usage("invalid prefix").because(wrong))
+        decoded.map_err(|cause| Problem::usage("invalid prefix").because(cause))
     }
 
     /// Loads the checkpoint to resume from. Starts a new one if there is none, or if its export is complete.
-    fn reached(&self, map: &ClusterMap, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
-        let begun = self.begin(map)?;
-        let left = match &self.resume {
+    fn resume_state(&self, map: &ClusterMap, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
+        let fresh = self.begin(map)?;
+        let saved = match &self.resume {
             Some(path) => checkpoint::load::<ExportCheckpoint>(path)?,
             None => None,
         };
-        if let Some(left) = &left {
-            left.continues(&begun)?;
+        if let Some(saved) = &saved {
+            saved.check_matches(&fresh)?;
         }
-        let is_over = left.as_ref().is_some_and(|left| left.is_finished && left.is_whole());
-        match left.filter(|_| !is_over) {
-            Some(left) => Ok(left),
-            None if begun.file.as_ref().is_some_and(|file| file.exists()) && !self.force => {
+        let is_over = saved.as_ref().is_some_and(|saved| saved.is_finished && saved.is_whole());
+        match saved.filter(|_| !is_over) {
+            Some(saved) => Ok(saved),
+            None if fresh.file.as_ref().is_some_and(|file| file.exists()) && !self.force => {
                 let file = self.to.display();
-                Err(Problem::new(Exit::Refused, "file-exists", format!("{file} already exists")).try_this(
+                Err(Problem::new(Exit::Refused, "file-exists", format!("{file} already exists")).with_hint(
                     if is_over {
                         "that export is complete; move the file, or use --force to start over and \
                          replace it"
@@ -162,7 +165,7 @@ impl Export {
                 if is_over {
                     output.note("the checkpointed export is complete; starting a new one");
                 }
-                Ok(begun)
+                Ok(fresh)
             }
         }
     }
@@ -170,23 +173,21 @@ impl Export {
     fn begin(&self, map: &ClusterMap) -> Result<ExportCheckpoint, Problem> {
         let buckets: Vec<Name> = if self.all_buckets {
             map.buckets.values().map(|bucket| bucket.name.clone()).collect()
-        } else if map.bucket_named(&self.place.bucket).is_some() {
-            vec![self.place.bucket.clone()]
         } else {
-            return Err(unknown_bucket(map, &self.place.bucket));
+            vec![known(map, &self.place.bucket)?.1.name.clone()]
         };
         let count = map.partitions.count();
-        if let Some(wrong) = self.partitions.iter().find(|partition| **partition >= count) {
-            return Err(Problem::usage(format!("partition {wrong} does not exist"))
+        if let Some(index) = self.partitions.iter().find(|partition| **partition >= count) {
+            return Err(Problem::usage(format!("partition {index} does not exist"))
                 .because(format!("this cluster has {count}, numbered from 0")));
         }
         let header = Header {
-            export: random_id()?,
+            export: format!("{:032x}", u128::from_be_bytes(random()?)),
             cluster: map.name.to_string(),
             buckets,
             prefix: self.prefix()?.as_ref().into(),
             partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
-            began: moment(now_ms()),
+            began: format_timestamp(now_ms()),
         };
         let file = (self.to != Path::new("-")).then(|| self.to.clone());
         Ok(ExportCheckpoint::new(map.cluster, header, file))
@@ -200,8 +201,8 @@ impl Export {
         jobs: Vec<Job>,
         sink: Sink,
         counters: &Counters,
-    ) -> Result<Ended, Stop> {
-        let (sender, receiver) = mpsc::channel(WAITING_MAX);
+    ) -> Result<ExportOutcome, Stop> {
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         let is_to_stdout = self.to == Path::new("-");
         let mut writing = tokio::task::spawn_blocking(move || sink.run(receiver));
         let mut workers = JoinSet::new();
@@ -211,67 +212,57 @@ impl Export {
             workers.spawn(job::work(Arc::clone(&reader), Arc::clone(&queue), sender.clone()));
         }
         drop(sender);
-        let (began, mut meter) = (Instant::now(), Meter::default());
+        let (began, mut meter) = (Instant::now(), ThroughputMeter::default());
         // A progress bar would garble records that are printed to the same terminal.
-        let is_in_the_way = is_to_stdout && app.output.is_terminal;
-        let mode = if is_in_the_way { Mode::None } else { self.progress.quiet_off_a_terminal() };
+        let shares_terminal = is_to_stdout && app.output.is_terminal;
+        let mode = if shares_terminal { Mode::None } else { self.progress.quiet_unless_terminal() };
         let mut display = Display::new(mode, &app.output);
         let mut tick = interval(TICK);
         let interrupt = app.interrupt.clone();
         let mut is_interrupted = false;
-        let ended = loop {
+        let result = loop {
             tokio::select! {
-                ended = &mut writing => break ended,
-                () = interrupt.told(), if !is_interrupted => {
+                result = &mut writing => break result,
+                () = interrupt.signalled(), if !is_interrupted => {
                     is_interrupted = true;
                     workers.abort_all();
                 }
-                () = stdio::nobody_reads(), if is_to_stdout => return Err(Stop::ClosedPipe),
+                () = stdio::stdout_closed(), if is_to_stdout => return Err(Stop::ClosedPipe),
                 _ = tick.tick() => {
-                    let flow = meter.read("export", began.elapsed(), counters.level(), false);
+                    let flow = meter.read("export", began.elapsed(), counters.totals(), false);
                     display.show(&flow, &mut app.output)?;
                 }
             }
         };
-        let flow = meter.read("export", began.elapsed(), counters.level(), true);
+        let flow = meter.read("export", began.elapsed(), counters.totals(), true);
         display.show(&flow, &mut app.output)?;
         display.clear();
-        let ended = ended.map_err(|error| {
+        let result = result.map_err(|error| {
             Problem::new(Exit::Other, "internal", "the export failed unexpectedly").because(error.to_string())
         })??;
-        Ok(Ended { is_interrupted, ..ended })
+        Ok(ExportOutcome { is_interrupted, ..result })
     }
 
-    fn judge(&self, app: &mut App, ended: Ended) -> Result<Exit, Stop> {
-        let come_back = match &self.resume {
+    fn exit_status(&self, app: &mut App, result: ExportOutcome) -> Result<Exit, Stop> {
+        let resume_hint = match &self.resume {
             Some(path) => format!("run the same command with --resume {} to continue", path.display()),
             None => "use --resume FILE to make an export resumable".to_owned(),
         };
-        if let Some(path) = &ended.stays {
+        if let Some(path) = &result.partial_path {
             let (file, path) = (self.to.display(), path.display());
             app.output.note(&format!("{file} is unchanged; the partial export is in {path}"));
         }
-        if ended.is_interrupted {
-            let records = ended.records;
-            app.output.interrupted(&format!("{records} keys were exported; {come_back}"));
+        if result.is_interrupted {
+            let records = result.end.records;
+            app.output.interrupted(&format!("{records} keys were exported; {resume_hint}"));
             return Ok(Exit::Interrupted);
         }
-        let Some(first) = ended.first_missing else {
-            app.output.detail(&format!("{} keys were exported", ended.records));
+        let Some(first) = result.first_missing else {
+            app.output.detail(&format!("{} keys were exported", result.end.records));
             return Ok(Exit::Ok);
         };
-        let (partitions, keys) = (ended.end.partitions_missing, ended.end.keys_missing);
+        let (partitions, keys) = (result.end.partitions_missing, result.end.keys_missing);
         let what = format!("{partitions} partitions and {keys} keys are missing");
-        Err(Problem::new(Exit::Partly, "export-partial", what).because(first).try_this(come_back).into())
+        Err(Problem::new(Exit::Partly, "export-partial", what).because(first).with_hint(resume_hint).into())
     }
-}
-
-/// 128 random bits in hexadecimal.
-fn random_id() -> Result<String, Problem> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|error| {
-        Problem::new(Exit::Other, "randomness", "cannot read the system's random number generator")
-            .because(error.to_string())
-    })?;
-    Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use dynamo_transport::files;
 
+use crate::dump::checkpoint;
 use crate::exit::Exit;
 use crate::problem::Problem;
 
@@ -15,61 +16,61 @@ pub(super) struct PartialFile {
     /// The final path.
     path: PathBuf,
     /// The path being written; equal to `path` if the export has to be written in place.
-    beside: PathBuf,
+    staging: PathBuf,
 }
 
 impl PartialFile {
     /// Opens the file and truncates it to the checkpointed length. A resumed file must start with this
     /// export's header, because another export may have replaced it.
-    pub(super) fn open(path: &Path, good_bytes: u64, first_line: &[u8]) -> Result<(Self, File), Problem> {
+    pub(super) fn open(path: &Path, valid_bytes: u64, first_line: &[u8]) -> Result<(Self, File), Problem> {
         // Resolve symlinks, so that the rename does not replace the link itself.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let is_device = path.metadata().is_ok_and(|there| !there.is_file());
+        let is_device = path.metadata().is_ok_and(|existing| !existing.is_file());
         let partial = suffixed(&path);
-        let is_of_this = |path: &Path| good_bytes == 0 || begins_with(path, first_line);
-        let beside = if is_device {
+        let is_resumable = |path: &Path| valid_bytes == 0 || begins_with(path, first_line);
+        let staging = if is_device {
             path.clone()
-        } else if is_of_this(&partial) {
+        } else if is_resumable(&partial) {
             partial
-        } else if is_of_this(&path) {
+        } else if is_resumable(&path) {
             path.clone()
         } else {
-            return Err(other(&path));
+            return Err(checkpoint::mismatch(format!("{} does not match the checkpoint", path.display())));
         };
         let open = |path: &Path| OpenOptions::new().create(true).truncate(false).append(true).open(path);
-        let (beside, file) = match open(&beside) {
+        let (staging, file) = match open(&staging) {
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied && path.exists() => {
                 (path.clone(), open(&path))
             }
-            opened => (beside, opened),
+            opened => (staging, opened),
         };
-        let failed = |error: &io::Error| Problem::file("write", &beside, error);
+        let failed = |error: &io::Error| Problem::file("write", &staging, error);
         let file = file.map_err(|error| failed(&error))?;
         if !is_device {
             match file.try_lock() {
-                Err(TryLockError::WouldBlock) => return Err(taken(&path)),
+                Err(TryLockError::WouldBlock) => return Err(locked_error(&path)),
                 // Some file systems do not support locks.
                 Ok(()) | Err(TryLockError::Error(_)) => {}
             }
-            cut_back(&file, good_bytes).map_err(|error| failed(&error))?;
-            if let Ok(there) = path.metadata() {
-                file.set_permissions(there.permissions()).map_err(|error| failed(&error))?;
+            truncate(&file, valid_bytes).map_err(|error| failed(&error))?;
+            if let Ok(existing) = path.metadata() {
+                file.set_permissions(existing.permissions()).map_err(|error| failed(&error))?;
             }
         }
-        Ok((Self { path, beside }, file))
+        Ok((Self { path, staging }, file))
     }
 
     /// Renames the file into place if it is complete or nothing would be overwritten. Otherwise returns the
     /// partial file's path.
-    pub(super) fn put_in_place(&self, file: &File, is_whole: bool) -> io::Result<Option<PathBuf>> {
-        if self.beside == self.path {
+    pub(super) fn commit(&self, file: &File, is_whole: bool) -> io::Result<Option<PathBuf>> {
+        if self.staging == self.path {
             return Ok(None);
         }
         if !is_whole && self.path.exists() {
-            return Ok(Some(self.beside.clone()));
+            return Ok(Some(self.staging.clone()));
         }
         file.sync_all()?;
-        files::take_place(&self.beside, &self.path)?;
+        files::take_place(&self.staging, &self.path)?;
         Ok(None)
     }
 }
@@ -80,16 +81,10 @@ fn suffixed(path: &Path) -> PathBuf {
     name.into()
 }
 
-fn taken(path: &Path) -> Problem {
+fn locked_error(path: &Path) -> Problem {
     let path = path.display();
     Problem::new(Exit::Refused, "file-taken", format!("another export is writing to {path}"))
-        .try_this("wait for it to finish, or write to another file")
-}
-
-fn other(path: &Path) -> Problem {
-    let error = format!("{} does not match the checkpoint", path.display());
-    Problem::new(Exit::Conflict, "other-checkpoint", error)
-        .try_this("to start over, give --resume a new file name")
+        .with_hint("wait for it to finish, or write to another file")
 }
 
 fn begins_with(path: &Path, line: &[u8]) -> bool {
@@ -97,7 +92,7 @@ fn begins_with(path: &Path, line: &[u8]) -> bool {
     File::open(path).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first == line
 }
 
-fn cut_back(file: &File, bytes: u64) -> io::Result<()> {
+fn truncate(file: &File, bytes: u64) -> io::Result<()> {
     if file.metadata()?.len() < bytes {
         return Err(io::Error::other(format!(
             "the file is shorter than the {bytes} bytes recorded in the checkpoint"
@@ -111,15 +106,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_export_takes_the_place_of_another_only_when_it_is_whole() {
+    fn only_a_complete_export_replaces_the_previous_one() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("backup");
         let write = |text: &str, is_whole| {
-            let (beside, file) = PartialFile::open(&path, 0, b"").unwrap();
+            let (staging, file) = PartialFile::open(&path, 0, b"").unwrap();
             assert_eq!(PartialFile::open(&path, 0, b"").unwrap_err().code, "file-taken");
             io::Write::write_all(&mut &file, text.as_bytes()).unwrap();
-            let stays = beside.put_in_place(&file, is_whole).unwrap();
-            (fs::read_to_string(&path).unwrap(), stays)
+            let partial_path = staging.commit(&file, is_whole).unwrap();
+            (fs::read_to_string(&path).unwrap(), partial_path)
         };
         assert_eq!(write("a part", false), ("a part".to_owned(), None), "there was nothing");
         assert_eq!(write("all", true), ("all".to_owned(), None));
@@ -128,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_begun_is_gone_on_with() {
+    fn resuming_requires_a_matching_header() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("backup");
         fs::write(&path, "one\nmore\nhalf").unwrap();

@@ -9,9 +9,9 @@ use shared::id::{ClusterId, Name};
 use shared::key::Key;
 
 use super::job::Job;
+use crate::dump::checkpoint;
 use crate::dump::line::Header;
 use crate::dump::ranges::Ranges;
-use crate::exit::Exit;
 use crate::problem::{Problem, SCHEMA};
 use crate::text::JsonBytes;
 
@@ -77,7 +77,7 @@ impl ExportCheckpoint {
     }
 
     /// Fails unless this checkpoint belongs to the requested export.
-    pub(super) fn continues(&self, asked: &Self) -> Result<(), Problem> {
+    pub(super) fn check_matches(&self, asked: &Self) -> Result<(), Problem> {
         let (one, other) = (&self.header, &asked.header);
         let differs = [
             ("cluster", self.cluster_id != asked.cluster_id),
@@ -86,15 +86,7 @@ impl ExportCheckpoint {
             ("partitions", one.partitions != other.partitions),
             ("file", self.file != asked.file),
         ];
-        match differs.into_iter().find(|(_, differs)| *differs) {
-            None => Ok(()),
-            Some((what, _)) => Err(Problem::new(
-                Exit::Conflict,
-                "other-checkpoint",
-                format!("the checkpoint belongs to another export: different {what}"),
-            )
-            .try_this("to start over, give --resume a new file name")),
-        }
+        checkpoint::check_same("export", &differs)
     }
 
     /// The remaining jobs, given the ring's partition count.
@@ -111,16 +103,13 @@ impl ExportCheckpoint {
         }
         let run_max = partitions.div_ceil(JOBS_PER_RING);
         for partition in all {
-            let (only, mut fresh) = (partition..partition + 1, Vec::new());
+            let scan = |buckets, after| Job::Scan { buckets, partitions: partition..partition + 1, after };
+            let mut fresh = Vec::new();
             let unlisted = |(_, position): &(&Name, &Position)| !position.listed.contains(partition.into());
             for (bucket, position) in self.buckets.iter().filter(unlisted) {
                 match position.after.get(&partition).and_then(key_of) {
                     None => fresh.push(bucket),
-                    after => jobs.push(Job::Scan {
-                        buckets: vec![bucket.clone()],
-                        partitions: only.clone(),
-                        after,
-                    }),
+                    after => jobs.push(scan(vec![bucket.clone()], after)),
                 }
             }
             match jobs.last_mut() {
@@ -132,32 +121,25 @@ impl ExportCheckpoint {
                 {
                     run.end += 1;
                 }
-                _ => jobs.push(Job::Scan {
-                    buckets: fresh.into_iter().cloned().collect(),
-                    partitions: only,
-                    after: None,
-                }),
+                _ => jobs.push(scan(fresh.into_iter().cloned().collect(), None)),
             }
         }
         jobs
     }
 
     /// Records that a key was exported, or no longer exists.
-    pub(super) fn wrote(&mut self, bucket: &Name, partition: Option<u32>, key: &Key, is_there: bool) {
-        self.records += u64::from(is_there);
+    pub(super) fn record_exported(&mut self, bucket: &Name, partition: Option<u32>, key: &Key, exists: bool) {
+        self.records += u64::from(exists);
         let Some(position) = self.buckets.get_mut(bucket) else { return };
-        match partition {
-            Some(partition) => {
-                position.after.insert(partition, key.as_bytes().into());
-            }
-            None => {
-                position.unread.remove(&JsonBytes::from(key.as_bytes()));
-            }
+        if let Some(partition) = partition {
+            position.after.insert(partition, key.as_bytes().into());
+        } else {
+            position.unread.remove(&JsonBytes::from(key.as_bytes()));
         }
     }
 
     /// Records an unreadable key, for a later retry.
-    pub(super) fn could_not_read(&mut self, bucket: &Name, partition: Option<u32>, key: &Key) {
+    pub(super) fn record_unread(&mut self, bucket: &Name, partition: Option<u32>, key: &Key) {
         let Some(position) = self.buckets.get_mut(bucket) else { return };
         position.unread.insert(key.as_bytes().into());
         if let Some(partition) = partition {
@@ -186,7 +168,7 @@ fn key_of(bytes: &JsonBytes) -> Option<Key> {
 mod tests {
     use super::*;
 
-    fn reached() -> ExportCheckpoint {
+    fn resume_state() -> ExportCheckpoint {
         let header = Header {
             export: "07".into(),
             cluster: "dev".into(),
@@ -199,36 +181,36 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_follows_from_what_was_done() {
-        let (mut reached, a) = (reached(), "a".parse().unwrap());
+    fn remaining_jobs_follow_from_the_checkpoint() {
+        let (mut resume_state, a) = (resume_state(), "a".parse().unwrap());
         let key = |text: &'static str| Key::new(text).unwrap();
         let scan = |buckets: &[&str], partitions, after| Job::Scan {
             buckets: buckets.iter().map(|name| name.parse().unwrap()).collect(),
             partitions,
             after,
         };
-        assert_eq!(reached.jobs(1024)[1], scan(&["a", "b"], 32..64, None), "one pass reads all buckets");
-        reached.wrote(&a, Some(0), &key("k1"), true);
-        reached.could_not_read(&a, Some(0), &key("k2"));
-        reached.wrote(&a, Some(1), &key("k3"), true);
-        reached.listed(&a, 1..2);
-        let reached: ExportCheckpoint =
-            serde_json::from_str(&serde_json::to_string(&reached).unwrap()).unwrap();
+        assert_eq!(resume_state.jobs(1024)[1], scan(&["a", "b"], 32..64, None), "one pass reads all buckets");
+        resume_state.record_exported(&a, Some(0), &key("k1"), true);
+        resume_state.record_unread(&a, Some(0), &key("k2"));
+        resume_state.record_exported(&a, Some(1), &key("k3"), true);
+        resume_state.listed(&a, 1..2);
+        let resume_state: ExportCheckpoint =
+            serde_json::from_str(&serde_json::to_string(&resume_state).unwrap()).unwrap();
         let again = Job::Keys(vec![(a, key("k2"))]);
         assert_eq!(
-            reached.jobs(2),
+            resume_state.jobs(2),
             [again, scan(&["a"], 0..1, Some(key("k2"))), scan(&["b"], 0..1, None), scan(&["b"], 1..2, None)]
         );
-        assert_eq!((reached.records, reached.unread(), reached.is_whole()), (2, 1, false));
+        assert_eq!((resume_state.records, resume_state.unread(), resume_state.is_whole()), (2, 1, false));
     }
 
     #[test]
     fn a_checkpoint_of_another_export_is_refused() {
-        let one = reached();
-        assert_eq!(one.continues(&reached()), Ok(()));
-        let mut other = reached();
+        let one = resume_state();
+        assert_eq!(one.check_matches(&resume_state()), Ok(()));
+        let mut other = resume_state();
         other.header.prefix = b"cart:"[..].into();
-        let refused = one.continues(&other).unwrap_err();
+        let refused = one.check_matches(&other).unwrap_err();
         assert_eq!(refused.exit.code(), 5);
         assert!(refused.error.ends_with("different prefix"), "{}", refused.error);
     }

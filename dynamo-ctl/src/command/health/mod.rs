@@ -12,7 +12,7 @@ use shared::wire::cluster::{NodeView, RingView, Status};
 use crate::command::place::unknown_bucket;
 use crate::lookup;
 use crate::prelude::*;
-use crate::survey::{PATIENCE, Survey, outline};
+use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 
 /// Count the partitions that have a quorum for reads and writes.
 ///
@@ -42,14 +42,12 @@ pub(super) struct Health {
 }
 
 /// The cluster state and the quorums to evaluate it against.
-struct Question {
+struct Scenario {
     demand: Demand,
     quorums: Quorums,
     bucket: Option<Name>,
     nodes: Vec<NodeFacts>,
     ring: RingView,
-    /// Whether --if-lost simulates failures.
-    is_supposed: bool,
 }
 
 /// The state of one member.
@@ -69,8 +67,9 @@ struct NodeFacts {
     error: Option<String>,
 }
 
-impl Verb for Health {
+impl Subcommand for Health {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Degraded]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl health",
         "dynamo-ctl health --r 1 --w 3",
@@ -80,22 +79,21 @@ impl Verb for Health {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let within = app.global.timeout.unwrap_or(PATIENCE);
-        let members = Members::find_within(app, within).await?;
+        let timeout = app.global.timeout.unwrap_or(STATUS_TIMEOUT);
+        let members = Members::find_within(app, timeout).await?;
         let mut lost = Vec::new();
         for name in &self.if_lost {
             lost.extend(lookup::node_or_zone(&members.view.nodes, name)?.iter().map(|node| node.node));
         }
         let survey = Survey::take(app, &members).await?;
-        let question = Question {
+        let scenario = Scenario {
             demand: self.demand(&survey.map)?,
-            quorums: survey.facts.quorums(),
+            quorums: survey.snapshot.quorums(),
             bucket: self.bucket.clone(),
             nodes: facts(&survey, &lost),
-            ring: RingView { ring_version: members.view.ring_version, partitions: survey.facts.ring },
-            is_supposed: !lost.is_empty(),
+            ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
-        let mut document = report::document(&question, &question.partitions());
+        let mut document = report::document(&scenario, &scenario.partitions());
         document.lines.splice(..0, outline(&survey.findings));
         document.head.findings = survey.findings.into_iter().map(|finding| finding.what).collect();
         app.output.document(&document)?;
@@ -111,7 +109,7 @@ impl Health {
         };
         let r = self.r.or_else(|| bucket.and_then(|bucket| bucket.r));
         let w = self.w.or_else(|| bucket.and_then(|bucket| bucket.w));
-        let quorum = map.quorum.with(r, w).map_err(|wrong| Problem::usage(wrong.to_string()))?;
+        let quorum = map.quorum.with(r, w).map_err(|cause| Problem::usage(cause.to_string()))?;
         let strict = bucket.and_then(|bucket| bucket.strict).unwrap_or(map.strict);
         Ok(Demand { r: quorum.r(), w: quorum.w(), strict })
     }
@@ -122,10 +120,10 @@ pub(super) const CUT_OFF: &str = "it responds to this host, but is cut off from 
 
 /// The state of each member according to the survey, with the `lost` ones marked as down.
 fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
-    let members = survey.nodes.iter().zip(&survey.facts.nodes).map(|(view, known)| {
-        let (is_lost, presence) = (lost.contains(&view.node), survey.facts.presence(view.node));
+    let members = survey.nodes.iter().zip(&survey.snapshot.nodes).map(|(view, known)| {
+        let (is_lost, presence) = (lost.contains(&view.node), survey.snapshot.presence(view.node));
         let error = known
-            .told
+            .observed
             .as_ref()
             .err()
             .cloned()
@@ -134,19 +132,24 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
         if !is_lost && !survey.isolated.contains(&view.node) {
             node.presence = presence;
         }
-        if let (Ok(told), None) = (&known.told, &node.error) {
-            let lacking = u32::try_from(told.lacking.len()).unwrap_or(u32::MAX);
+        if let (Ok(status), None) = (&known.observed, &node.error) {
+            let lacking = u32::try_from(status.lacking.len()).unwrap_or(u32::MAX);
             node.uncompared =
-                told.partitions_owned.saturating_sub(told.partitions_compared).saturating_sub(lacking);
-            node.lacking = told.lacking.iter().copied().collect();
-            node.refuses_writes = told.store.refuses_writes.clone().filter(|_| !is_lost);
+                status.partitions_owned.saturating_sub(status.partitions_compared).saturating_sub(lacking);
+            node.lacking = status.lacking.iter().copied().collect();
+            node.refuses_writes = status.store.refuses_writes.clone().filter(|_| !is_lost);
         }
         node
     });
     members.collect()
 }
 
-fn judged(ring: &RingView, nodes: &[NodeFacts], quorums: Quorums, demand: Demand) -> Vec<PartitionHealth> {
+fn partition_health(
+    ring: &RingView,
+    nodes: &[NodeFacts],
+    quorums: Quorums,
+    demand: Demand,
+) -> Vec<PartitionHealth> {
     let members: Vec<NodeId> = nodes.iter().map(|node| node.view.node).collect();
     let known = |node: NodeId| nodes.iter().find(|known| known.view.node == node);
     let presence = |node: NodeId| known(node).map_or(Presence::Down, |known| known.presence);
@@ -156,9 +159,9 @@ fn judged(ring: &RingView, nodes: &[NodeFacts], quorums: Quorums, demand: Demand
     quorums.partitions(&ring.partitions, &members, presence, lacks, demand)
 }
 
-impl Question {
+impl Scenario {
     fn partitions(&self) -> Vec<PartitionHealth> {
-        judged(&self.ring, &self.nodes, self.quorums, self.demand)
+        partition_health(&self.ring, &self.nodes, self.quorums, self.demand)
     }
 
     fn name_of(&self, node: NodeId) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_client::health::{PartitionHealth, Presence, Service};
 
-use super::{Question, voters};
+use super::{Scenario, voters};
 use crate::prelude::*;
 
 /// Maximum partition numbers listed in one row.
@@ -106,18 +106,18 @@ pub(super) struct Group {
     numbers: Vec<u32>,
 }
 
-pub(super) fn document(question: &Question, all: &[PartitionHealth]) -> Document<HealthHead, Group> {
-    let head = head(question, all);
-    let items = groups(question, all);
+pub(super) fn document(scenario: &Scenario, all: &[PartitionHealth]) -> Document<HealthHead, Group> {
+    let head = head(scenario, all);
+    let items = groups(scenario, all);
     let lines = lines(&head);
     Document { kind: "health", head, lines, items }
 }
 
-fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
+fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
     let of = |is: &dyn Fn(&PartitionHealth) -> bool| all.iter().filter(|partition| is(partition)).count();
     let whole = of(&PartitionHealth::is_whole);
     let unavailable = of(&PartitionHealth::is_unavailable);
-    let nodes = &question.nodes;
+    let nodes = &scenario.nodes;
     let down =
         nodes.iter().filter(|node| node.presence == Presence::Down && !node.is_lost).map(|node| Down {
             node: node.view.name.to_string(),
@@ -127,12 +127,10 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
                 .clone()
                 .unwrap_or_else(|| "it has an empty store and no cluster metadata".to_owned()),
         });
-    let names_of = |is: &dyn Fn(&super::NodeFacts) -> bool| {
-        nodes.iter().filter(|node| is(node)).map(|node| node.view.name.to_string()).collect()
-    };
-    let (cluster, mut other_quorums) = (question.quorums.cluster(), BTreeMap::new());
+    let lost = nodes.iter().filter(|node| node.is_lost);
+    let (cluster, mut other_quorums) = (scenario.quorums.cluster(), BTreeMap::new());
     for quorum in
-        all.iter().map(|partition| question.quorums.of(&partition.owners)).filter(|own| *own != cluster)
+        all.iter().map(|partition| scenario.quorums.of(&partition.owners)).filter(|own| *own != cluster)
     {
         *other_quorums.entry(quorum.to_string()).or_default() += 1;
     }
@@ -147,10 +145,10 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
             _ => "unavailable",
         },
         n: if other_quorums.is_empty() { longest } else { cluster.n().into() },
-        r: question.demand.r,
-        w: question.demand.w,
-        strict: question.demand.strict,
-        bucket: question.bucket.as_ref().map(ToString::to_string),
+        r: scenario.demand.r,
+        w: scenario.demand.w,
+        strict: scenario.demand.strict,
+        bucket: scenario.bucket.as_ref().map(ToString::to_string),
         partitions: all.len(),
         whole,
         readable: of(&|partition| partition.reads == Service::Owners),
@@ -165,7 +163,7 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
         missing_owners: all.iter().map(|partition| partition.missing.len()).sum(),
         nodes_up: nodes.iter().filter(|node| node.presence != Presence::Down).count(),
         nodes_down: down.collect(),
-        if_lost: if question.is_supposed { names_of(&|node| node.is_lost) } else { Vec::new() },
+        if_lost: lost.map(|node| node.view.name.to_string()).collect(),
         uncompared: nodes
             .iter()
             .filter(|node| node.uncompared > 0)
@@ -180,14 +178,14 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
             .iter()
             .filter_map(|node| Some((node.view.name.to_string(), node.refuses_writes.clone()?)))
             .collect(),
-        zones: zones(question, all),
+        zones: zones(scenario, all),
         findings: Vec::new(),
     }
 }
 
-fn zones(question: &Question, all: &[PartitionHealth]) -> Vec<Zone> {
+fn zones(scenario: &Scenario, all: &[PartitionHealth]) -> Vec<Zone> {
     let mut zones: BTreeMap<&str, Vec<&super::NodeFacts>> = BTreeMap::new();
-    for node in &question.nodes {
+    for node in &scenario.nodes {
         zones.entry(node.view.zone.as_str()).or_default().push(node);
     }
     let zone = |(zone, nodes): (&str, Vec<&super::NodeFacts>)| {
@@ -205,25 +203,25 @@ fn zones(question: &Question, all: &[PartitionHealth]) -> Vec<Zone> {
 }
 
 /// Groups partitions by state, with the fewest live owners first.
-fn groups(question: &Question, all: &[PartitionHealth]) -> Vec<Group> {
-    type Alike = ([Vec<String>; 3], Service, Service);
+fn groups(scenario: &Scenario, all: &[PartitionHealth]) -> Vec<Group> {
+    type GroupKey = ([Vec<String>; 3], Service, Service);
     let names = |nodes: &[NodeId]| {
-        let mut names: Vec<String> = nodes.iter().map(|&node| question.name_of(node)).collect();
+        let mut names: Vec<String> = nodes.iter().map(|&node| scenario.name_of(node)).collect();
         names.sort_unstable();
         names
     };
-    let mut groups: BTreeMap<Alike, Vec<&PartitionHealth>> = BTreeMap::new();
+    let mut groups: BTreeMap<GroupKey, Vec<&PartitionHealth>> = BTreeMap::new();
     for partition in all {
         let absent = [&partition.missing, &partition.lacking, &partition.full].map(|nodes| names(nodes));
         groups.entry((absent, partition.reads, partition.writes)).or_default().push(partition);
     }
-    let group = |((absent, reads, writes), partitions): (Alike, Vec<&PartitionHealth>)| {
+    let group = |((absent, reads, writes), partitions): (GroupKey, Vec<&PartitionHealth>)| {
         let [missing, refilling, refusing_writes] = absent;
         Group {
             partitions: partitions.len(),
             live_owners: partitions.iter().map(|partition| partition.live()).min().unwrap_or(0),
-            reads: word(reads),
-            writes: word(writes),
+            reads: service_label(reads),
+            writes: service_label(writes),
             missing,
             refilling,
             refusing_writes,
@@ -235,7 +233,7 @@ fn groups(question: &Question, all: &[PartitionHealth]) -> Vec<Group> {
     groups
 }
 
-fn word(service: Service) -> &'static str {
+fn service_label(service: Service) -> &'static str {
     match service {
         Service::Owners => "owners",
         Service::Fallbacks => "fallbacks",
@@ -289,11 +287,11 @@ fn lines(head: &HealthHead) -> Vec<String> {
 }
 
 impl Group {
-    fn served_by(whom: &str) -> Cell {
-        match whom {
-            "owners" => cell(whom).good(),
-            "fallbacks" => cell(whom).warning(),
-            _ => cell(whom).bad(),
+    fn served_by(service: &str) -> Cell {
+        match service {
+            "owners" => cell(service).good(),
+            "fallbacks" => cell(service).warning(),
+            _ => cell(service).bad(),
         }
     }
 }
@@ -311,7 +309,7 @@ impl Item for Group {
             let missing: Vec<String> = row.missing.iter().cloned().chain(refilling).chain(refusing).collect();
             cell(missing.join(", ")).dash_if(missing.is_empty())
         }),
-        Column::wide("NUMBERS", |row| cell(few(&row.numbers, NAMED_MAX))),
+        Column::wide("NUMBERS", |row| cell(join_truncated(&row.numbers, NAMED_MAX))),
     ];
 
     fn name(&self) -> String {
@@ -332,7 +330,7 @@ mod tests {
     use crate::output::Format;
     use crate::output::tests::captured;
 
-    fn question(down: &[u64], lost: &[u64]) -> Question {
+    fn scenario(down: &[u64], lost: &[u64]) -> Scenario {
         let view = sample::view();
         let node = |number: u64| {
             let is_lost = lost.contains(&number);
@@ -347,19 +345,18 @@ mod tests {
                 error: down.contains(&number).then(|| "no answer".to_owned()),
             }
         };
-        Question {
+        Scenario {
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
             bucket: None,
             nodes: (1..=4).map(node).collect(),
             ring: sample::ring(),
-            is_supposed: !lost.is_empty(),
         }
     }
 
-    fn told(down: &[u64], lost: &[u64]) -> (Exit, String) {
-        let question = question(down, lost);
-        let document = document(&question, &question.partitions());
+    fn render(down: &[u64], lost: &[u64]) -> (Exit, String) {
+        let scenario = scenario(down, lost);
+        let document = document(&scenario, &scenario.partitions());
         let (mut output, out, _) = captured(Some(Format::Wide), false);
         output.document(&document).unwrap();
         (document.head.exit(), out.text())
@@ -367,21 +364,21 @@ mod tests {
 
     #[test]
     fn a_cluster_is_healthy_degraded_or_unavailable() {
-        assert_eq!(told(&[], &[]).0, Exit::Ok);
-        let (exit, degraded) = told(&[3], &[]);
+        assert_eq!(render(&[], &[]).0, Exit::Ok);
+        let (exit, degraded) = render(&[3], &[]);
         assert_eq!(exit, Exit::Degraded);
         insta::assert_snapshot!(degraded);
-        assert_eq!(told(&[2, 3], &[]).0, Exit::Unavailable);
+        assert_eq!(render(&[2, 3], &[]).0, Exit::Unavailable);
     }
 
     #[test]
     fn whose_disks_are_full_are_named() {
-        let mut question = question(&[], &[]);
-        for node in &mut question.nodes {
+        let mut scenario = scenario(&[], &[]);
+        for node in &mut scenario.nodes {
             node.presence = Presence::Full;
             node.refuses_writes = Some("1.0GiB are free, and 2.0GiB are wanted".into());
         }
-        let document = document(&question, &question.partitions());
+        let document = document(&scenario, &scenario.partitions());
         let (mut output, out, _) = captured(Some(Format::Wide), false);
         output.document(&document).unwrap();
         assert_eq!(document.head.exit(), Exit::Unavailable);
@@ -390,7 +387,7 @@ mod tests {
 
     #[test]
     fn what_would_survive_is_told_by_partition_and_zone() {
-        let (exit, lost) = told(&[3], &[1, 2]);
+        let (exit, lost) = render(&[3], &[1, 2]);
         assert_eq!(exit, Exit::Unavailable);
         insta::assert_snapshot!(lost);
     }

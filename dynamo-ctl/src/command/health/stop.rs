@@ -3,7 +3,7 @@
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Service};
 use shared::wire::cluster::RingView;
 
-use super::{facts, judged, voters};
+use super::{facts, partition_health, voters};
 use crate::prelude::*;
 use crate::survey::Survey;
 
@@ -23,13 +23,16 @@ pub(in crate::command) fn if_stopped(
     stopping: &[NodeId],
     needs_majorities: bool,
 ) -> Option<QuorumLoss> {
-    let ring = &survey.facts.ring;
+    let ring = &survey.snapshot.ring;
     if ring.is_empty() {
         let effect = "its quorums are unknown, because no member returned the ring".to_owned();
         return Some(QuorumLoss { effect, causes: Vec::new(), is_transient: true });
     }
-    let draining =
-        survey.facts.nodes.iter().filter(|other| other.told.as_ref().is_ok_and(|told| told.drain.is_some()));
+    let draining = survey
+        .snapshot
+        .nodes
+        .iter()
+        .filter(|other| other.observed.as_ref().is_ok_and(|status| status.drain.is_some()));
     let draining: Vec<NodeId> =
         draining.map(|other| other.node).filter(|other| !stopping.contains(other)).collect();
     let nodes = facts(survey, &draining);
@@ -50,7 +53,7 @@ pub(in crate::command) fn if_stopped(
                         .filter(|_| !stopped.contains(&id))
                         .map_or(Presence::Down, |member| member.presence)
                 };
-                survey.facts.quorums().partitions(ring, &members, presence, lacks, demand)
+                survey.snapshot.quorums().partitions(ring, &members, presence, lacks, demand)
             });
             let (requests, failing) = failures(stopping, &before, &after)?;
             let scope = bucket.map(|name| format!(" of bucket {name}")).unwrap_or_default();
@@ -84,8 +87,8 @@ pub(in crate::command) fn if_stopped(
 /// Conditional writes and metadata changes need majorities, whatever R and W are.
 fn majority_loss(survey: &Survey, stopping: &[NodeId], draining: &[NodeId]) -> Option<String> {
     let nodes = facts(survey, &[stopping, draining].concat());
-    let ring = RingView { ring_version: 0, partitions: survey.facts.ring.clone() };
-    let all = judged(&ring, &nodes, survey.facts.quorums(), survey.facts.demand());
+    let ring = RingView { ring_version: 0, partitions: survey.snapshot.ring.clone() };
+    let all = partition_health(&ring, &nodes, survey.snapshot.quorums(), survey.snapshot.demand());
     let (up, voters) = voters(&nodes);
     match all.iter().filter(|partition| !partition.has_majority()).count() {
         0 if up * 2 > voters => None,

@@ -1,10 +1,7 @@
 //! `hint drop`: drops the hints for an unreachable node.
 
-use shared::wire::admin::Admin;
-use shared::wire::cluster::NodeView;
-
-use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
-use crate::command::hint::read::{Kept, standing};
+use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, check_outcomes, follow};
+use crate::command::hint::read::{HintReports, owner_state};
 use crate::consent::Confirm;
 use crate::prelude::*;
 use crate::progress::Mode;
@@ -35,8 +32,10 @@ pub(super) struct HintDrop {
     dry_run: bool,
 }
 
-impl Verb for HintDrop {
+impl Subcommand for HintDrop {
     const EFFECT: Effect = Effect::changes::<DeliveryRow>();
+    const EXITS: Exits =
+        &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Partly, Exit::Conflict, Exit::NotFinished]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl hint drop --owner node-3 --dry-run",
         "dynamo-ctl hint drop --owner node-3 --confirm=node-3",
@@ -46,8 +45,8 @@ impl Verb for HintDrop {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = members.member(&self.owner)?.clone();
-        refuse_one_that_answers(&owner)?;
-        let mut kept = Kept::read(&members, self.from.as_ref()).await?;
+        ensure_unreachable(&owner)?;
+        let mut kept = HintReports::read(&members, self.from.as_ref()).await?;
         // The owner is expected to be unreachable, and any hints that it holds are for other nodes.
         kept.silent.retain(|(node, _)| node.node != owner.node);
         let mut lines = DeliveryRow::all(&members, &kept, Some(owner.node));
@@ -56,29 +55,25 @@ impl Verb for HintDrop {
         }
         if !self.dry_run && !lines.is_empty() {
             let hints: u64 = lines.iter().map(|line| line.before).sum();
-            app.output.tell(&self.warning(&owner, hints));
+            app.output.eprint(&[self.warning(&owner, hints)]);
             self.confirm.wait(&mut app.output, &owner.name).await?;
-            self.give_up(app, &members, &kept, &owner, &mut lines).await?;
+            self.drop_hints(app, &members, &kept, &owner, &mut lines).await?;
         }
-        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "not dropped yet") };
+        let result = check_outcomes(&lines, "not dropped yet");
         let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.list("hints-dropped", head, lines)?;
-        match (judged, kept.missing()) {
-            (Ok(exit), None) => Ok(exit),
-            (Err(problem), _) => {
-                let hint = "retry when more replicas are up, or use --accept-loss to drop them anyway";
-                let is_kept = problem.code == "hints-stay" && problem.hint.is_none();
-                Err(if is_kept { problem.try_this(hint) } else { problem }.into())
-            }
-            (Ok(_), Some(problem)) => Err(problem.into()),
-        }
+        result.map_err(|problem| {
+            let hint = "retry when more replicas are up, or use --accept-loss to drop them anyway";
+            if problem.code == "hints-stay" { problem.with_hint(hint) } else { problem }
+        })?;
+        kept.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
     }
 }
 
 impl HintDrop {
-    fn warning(&self, owner: &NodeView, hints: u64) -> Vec<String> {
+    fn warning(&self, owner: &NodeView, hints: u64) -> String {
         let (hints, name) = (count(hints, "hint"), &owner.name);
-        let what = if self.accept_loss {
+        if self.accept_loss {
             format!(
                 "this drops {hints} for {name} without confirmation from other replicas: acknowledged writes with no other copy will be LOST."
             )
@@ -86,22 +81,21 @@ impl HintDrop {
             format!(
                 "this copies {hints} for {name} to the other replicas, and drops those that W replicas confirm."
             )
-        };
-        vec![what]
+        }
     }
 
-    async fn give_up(
+    async fn drop_hints(
         &self,
         app: &mut App,
         members: &Members,
-        kept: &Kept,
+        kept: &HintReports,
         owner: &NodeView,
         lines: &mut [DeliveryRow],
     ) -> Result<(), Stop> {
-        let change = Admin::DropHints { owner: owner.node, accepts_loss: self.accept_loss };
-        let keepers = kept.keepers(Some(owner.node));
-        begin(app, members, &keepers, &change, lines).await?;
-        follow(app, members, &keepers, lines, Mode::None, |line, view| {
+        let change = Command::DropHints { owner: owner.node, accepts_loss: self.accept_loss };
+        let holders = kept.holders(Some(owner.node));
+        begin(app, members, &holders, &change, lines).await?;
+        follow(app, members, &holders, lines, Mode::None, |line, view| {
             // A drop request does not survive a restart of the node.
             let Some(drop) = view.drops.iter().find(|drop| drop.owner == line.owner_id) else {
                 line.outcome = Outcome::Stays;
@@ -114,16 +108,15 @@ impl HintDrop {
                 line.why.clone_from(&drop.reason);
             }
         })
-        .await?;
-        Ok(())
+        .await
     }
 }
 
-fn refuse_one_that_answers(owner: &NodeView) -> Result<(), Problem> {
-    if standing(Some(owner)) != "up" {
+fn ensure_unreachable(owner: &NodeView) -> Result<(), Problem> {
+    if owner_state(Some(owner)) != "up" {
         return Ok(());
     }
     let error = format!("{} is up, so its hints will be delivered", owner.name);
     Err(Problem::new(Exit::Refused, "owner-answers", error)
-        .try_this(format!("run `dynamo-ctl hint send --owner {}` to deliver them now", owner.name)))
+        .with_hint(format!("run `dynamo-ctl hint send --owner {}` to deliver them now", owner.name)))
 }

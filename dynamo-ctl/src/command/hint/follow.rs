@@ -1,17 +1,16 @@
 //! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
-use shared::wire::admin::{Admin, Done};
 use shared::wire::background::JobKind;
-use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsView;
 
-use crate::command::hint::read::Kept;
-use crate::members::strange;
+use crate::command::hint::read::HintReports;
 use crate::poll::Poller;
 use crate::prelude::*;
 use crate::progress::{Display, Gauge, Mode, Progress};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+const RESUME_HINT: &str = "the nodes continue in the background; check progress with `dynamo-ctl hint list`";
 
 /// The outcome for the hints that one node holds for one owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -51,7 +50,7 @@ pub(crate) struct DeliveryRow {
 
 impl DeliveryRow {
     /// One initial row for each holder and owner, optionally restricted to one owner.
-    pub(super) fn all(members: &Members, kept: &Kept, owner: Option<NodeId>) -> Vec<Self> {
+    pub(super) fn all(members: &Members, kept: &HintReports, owner: Option<NodeId>) -> Vec<Self> {
         let of_node = |(node, view): &(NodeView, HintsView)| {
             let wanted = view.kept.iter().filter(|kept| owner.is_none_or(|owner| kept.owner == owner));
             let line = |kept: &shared::wire::hint::HintsKept| Self {
@@ -67,7 +66,7 @@ impl DeliveryRow {
             };
             wanted.map(line).collect::<Vec<_>>()
         };
-        kept.told.iter().flat_map(of_node).collect()
+        kept.responses.iter().flat_map(of_node).collect()
     }
 
     fn fail(&mut self, problem: Problem) {
@@ -82,27 +81,23 @@ pub(super) async fn begin(
     app: &mut App,
     members: &Members,
     nodes: &[NodeView],
-    change: &Admin,
+    change: &Command,
     lines: &mut [DeliveryRow],
 ) -> Result<(), Stop> {
-    let answers = members.change_each(app, nodes, change).await?;
+    let answers = members.command_each(app, nodes, change).await?;
     for (node, answer) in nodes.iter().zip(answers) {
-        let problem = match answer {
-            Ok(Done::Begun) => None,
-            Ok(_) => Some(strange()),
-            Err(problem) => Some(problem),
-        };
         for line in lines.iter_mut().filter(|line| line.node_id == node.node) {
-            match &problem {
-                None => line.outcome = Outcome::Begun,
-                Some(problem) => line.fail(problem.clone()),
+            match &answer {
+                Ok(Done::Begun) => line.outcome = Outcome::Begun,
+                Ok(_) => line.fail(unexpected_response()),
+                Err(problem) => line.fail(problem.clone()),
             }
         }
     }
     Ok(())
 }
 
-/// Polls until no row is in progress or the timeout expires. `judge` updates a row's outcome from its node's
+/// Polls until no row is in progress or the timeout expires. `update_outcome` updates a row's outcome from its node's
 /// report.
 pub(super) async fn follow(
     app: &mut App,
@@ -110,21 +105,20 @@ pub(super) async fn follow(
     nodes: &[NodeView],
     lines: &mut [DeliveryRow],
     progress: Mode,
-    judge: impl Fn(&mut DeliveryRow, &HintsView),
+    update_outcome: impl Fn(&mut DeliveryRow, &HintsView),
 ) -> Result<(), Stop> {
-    app.if_interrupted =
-        Some("the nodes continue in the background; check progress with `dynamo-ctl hint list`".to_owned());
+    app.if_interrupted = Some(RESUME_HINT.to_owned());
     let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
     let mut display = Display::new(progress, &app.output);
     loop {
-        let kept = Kept::of(members, nodes.to_vec()).await;
-        for (node, view) in &kept.told {
+        let kept = HintReports::of(members, nodes.to_vec()).await;
+        for (node, view) in &kept.responses {
             let of_node =
                 |line: &&mut DeliveryRow| line.node_id == node.node && line.outcome == Outcome::Begun;
             for line in lines.iter_mut().filter(of_node) {
                 let still = view.kept.iter().find(|kept| kept.owner == line.owner_id);
                 line.left = still.map_or(0, |kept| kept.count);
-                judge(line, view);
+                update_outcome(line, view);
             }
         }
         let is_over = lines.iter().all(|line| line.outcome != Outcome::Begun);
@@ -141,12 +135,10 @@ pub(super) async fn follow(
     Ok(())
 }
 
-/// Determines the exit status from the outcomes of all rows.
-pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit, Problem> {
+/// Fails if any row has failed or is unfinished. Those of a dry run pass.
+pub(super) fn check_outcomes(lines: &[DeliveryRow], not_finished: &str) -> Result<(), Problem> {
     let of = |outcome: Outcome| lines.iter().filter(move |line| line.outcome == outcome);
-    let failed = of(Outcome::Failed).count();
-    if failed > 0
-        && failed == lines.len()
+    if of(Outcome::Failed).count() == lines.len()
         && let Some(problem) = lines.iter().find_map(|line| line.problem.clone())
     {
         return Err(problem);
@@ -168,9 +160,9 @@ pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit,
             "not-finished",
             format!("{} {not_finished}", count(left, "hint")),
         )
-        .try_this("the nodes continue in the background; check progress with `dynamo-ctl hint list`"));
+        .with_hint(RESUME_HINT));
     }
-    Ok(Exit::Ok)
+    Ok(())
 }
 
 /// Hint totals over all rows.

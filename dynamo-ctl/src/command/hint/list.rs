@@ -2,10 +2,9 @@
 
 use dynamo_client::findings::background::Activity;
 use shared::wire::background::JobKind;
-use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsKept;
 
-use crate::command::hint::read::{Kept, standing};
+use crate::command::hint::read::{HintReports, owner_state};
 use crate::prelude::*;
 
 /// List hints: writes held for unreachable replicas.
@@ -23,8 +22,9 @@ pub(super) struct HintList {
     from: Option<Name>,
 }
 
-impl Verb for HintList {
+impl Subcommand for HintList {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl hint list",
         "dynamo-ctl hint list --owner node-3 -o wide",
@@ -34,7 +34,7 @@ impl Verb for HintList {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
-        let kept = Kept::read(&members, self.from.as_ref()).await?;
+        let kept = HintReports::read(&members, self.from.as_ref()).await?;
         let is_wanted = |(of, _): &(NodeId, _)| owner.is_none_or(|owner| owner == *of);
         let owners = kept.by_owner().into_iter().filter(is_wanted);
         let mut items: Vec<HintRow> =
@@ -48,7 +48,7 @@ impl Verb for HintList {
         // On standard error, so that the table still starts with its header.
         if app.output.format().is_table() {
             for activity in &background {
-                app.output.tell(&activity.lines());
+                app.output.eprint(&activity.lines());
             }
         }
         let head = HintsHead {
@@ -103,7 +103,7 @@ impl HintRow {
     fn new(members: &Members, owner: NodeId, keepers: &[(&NodeView, &HintsKept)]) -> Self {
         let node = members.view.nodes.iter().find(|node| node.node == owner);
         let bytes: Vec<u64> = keepers.iter().filter_map(|(_, kept)| kept.bytes).collect();
-        let keeper = |(node, kept): &(&NodeView, &HintsKept)| Holder {
+        let holder = |(node, kept): &(&NodeView, &HintsKept)| Holder {
             node: node.name.to_string(),
             hints: kept.count,
             bytes: kept.bytes,
@@ -114,19 +114,19 @@ impl HintRow {
         Self {
             owner: members.name_of(owner),
             id: owner.to_string(),
-            standing: standing(node),
+            standing: owner_state(node),
             hints: keepers.iter().map(|(_, kept)| kept.count).sum(),
             bytes: (!bytes.is_empty()).then(|| bytes.iter().sum()),
             oldest_ms: keepers.iter().map(|(_, kept)| kept.kept_ms).max().unwrap_or(0),
             is_older: keepers.iter().any(|(_, kept)| kept.is_older),
-            keepers: keepers.iter().map(keeper).collect(),
+            keepers: keepers.iter().map(holder).collect(),
         }
     }
 
-    fn kept_by(&self, wide: bool) -> Cell {
-        let by = self.keepers.iter().map(|keeper| match keeper.delivered {
-            Some(delivered) if wide => format!("{} {}, {delivered} delivered", keeper.node, keeper.hints),
-            _ => format!("{} {}", keeper.node, keeper.hints),
+    fn holders_cell(&self, wide: bool) -> Cell {
+        let by = self.keepers.iter().map(|holder| match holder.delivered {
+            Some(delivered) if wide => format!("{} {}, {delivered} delivered", holder.node, holder.hints),
+            _ => format!("{} {}", holder.node, holder.hints),
         });
         cell(by.collect::<Vec<_>>().join(", "))
     }
@@ -139,12 +139,12 @@ impl Item for HintRow {
         Column::new("STATUS", |row: &Self| cell(row.standing).good().warning_if(row.standing != "up"))
             .formerly("STANDING"),
         Column::new("HINTS", |row| cell(row.hints)),
-        Column::new("BYTES", |row| or_dash(row.bytes.map(bytes_for_people))),
+        Column::new("BYTES", |row| or_dash(row.bytes.map(format_bytes))),
         Column::new("OLDEST", |row| {
-            let age = duration_for_people(row.oldest_ms);
+            let age = format_duration(row.oldest_ms);
             cell(if row.is_older { format!("over {age}") } else { age })
         }),
-        Column::narrow("HELD BY", |row: &Self| row.kept_by(false)).formerly("KEPT BY"),
-        Column::wide("HELD BY", |row: &Self| row.kept_by(true)).formerly("KEPT BY"),
+        Column::narrow("HELD BY", |row: &Self| row.holders_cell(false)).formerly("KEPT BY"),
+        Column::wide("HELD BY", |row: &Self| row.holders_cell(true)).formerly("KEPT BY"),
     ];
 }

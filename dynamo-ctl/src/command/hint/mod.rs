@@ -6,10 +6,14 @@ mod list;
 mod read;
 mod send;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "hint",
     "Inspect and control hinted handoff",
-    &[verb::<list::HintList>("list"), verb::<send::HintSend>("send"), verb::<drop::HintDrop>("drop")],
+    &[
+        subcommand::<list::HintList>("list"),
+        subcommand::<send::HintSend>("send"),
+        subcommand::<drop::HintDrop>("drop"),
+    ],
 );

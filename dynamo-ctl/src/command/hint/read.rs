@@ -3,31 +3,27 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::wire::cluster::{NodeView, Status};
+use shared::wire::cluster::Status;
 use shared::wire::hint::{HintsKept, HintsView};
-use shared::wire::look::{Liveness, Look, Seen};
+use shared::wire::status::Liveness;
 
-use crate::members::{not_done_by, strange};
+use crate::command::repair::scope::partial_failure;
 use crate::prelude::*;
 
 /// The hint reports of the queried nodes.
-pub(super) struct Kept {
+pub(super) struct HintReports {
     /// The nodes that responded, with their reports, sorted by name.
-    pub(super) told: Vec<(NodeView, HintsView)>,
+    pub(super) responses: Vec<(NodeView, HintsView)>,
     /// The nodes that did not respond, with the errors.
     pub(super) silent: Vec<(NodeView, Problem)>,
 }
 
-impl Kept {
+impl HintReports {
     /// Queries every member, or only the named one. Fails if none responds.
     pub(super) async fn read(members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
-        let nodes: Vec<NodeView> = match only {
-            Some(name) => vec![members.member(name)?.clone()],
-            None => members.members().cloned().collect(),
-        };
-        let kept = Self::of(members, nodes).await;
+        let kept = Self::of(members, members.selected(only)?).await;
         match kept.silent.first() {
-            Some((_, problem)) if kept.told.is_empty() => Err(problem.clone()),
+            Some((_, problem)) if kept.responses.is_empty() => Err(problem.clone()),
             _ => Ok(kept),
         }
     }
@@ -35,16 +31,12 @@ impl Kept {
     /// Queries the given nodes.
     pub(super) async fn of(members: &Members, nodes: Vec<NodeView>) -> Self {
         let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.address).collect();
-        let answers = members.observer().ask_all(&addresses, &Look::Hints).await;
-        let mut kept = Self { told: Vec::new(), silent: Vec::new() };
+        let answers = members.observer().fetch_all(&addresses, &Query::Hints).await;
+        let mut kept = Self { responses: Vec::new(), silent: Vec::new() };
         for (node, (_, answer)) in nodes.into_iter().zip(answers) {
             match answer {
-                Ok(Seen::Hints(view)) => kept.told.push((node, *view)),
-                Ok(_) => kept.silent.push((node, strange())),
-                Err(error) => {
-                    let problem = not_done_by(&node.name, error);
-                    kept.silent.push((node, problem));
-                }
+                Ok(view) => kept.responses.push((node, view)),
+                Err(error) => kept.silent.push((node.clone(), node_error(&node.name, error))),
             }
         }
         kept
@@ -53,7 +45,7 @@ impl Kept {
     /// Groups the holders and their hints by owner.
     pub(super) fn by_owner(&self) -> BTreeMap<NodeId, Vec<(&NodeView, &HintsKept)>> {
         let mut owners = BTreeMap::<NodeId, Vec<(&NodeView, &HintsKept)>>::new();
-        for (node, view) in &self.told {
+        for (node, view) in &self.responses {
             for kept in &view.kept {
                 owners.entry(kept.owner).or_default().push((node, kept));
             }
@@ -62,23 +54,22 @@ impl Kept {
     }
 
     /// The nodes that hold hints for `owner`, or for any node if it is `None`.
-    pub(super) fn keepers(&self, owner: Option<NodeId>) -> Vec<NodeView> {
+    pub(super) fn holders(&self, owner: Option<NodeId>) -> Vec<NodeView> {
         let keeps =
             |view: &HintsView| view.kept.iter().any(|kept| owner.is_none_or(|owner| kept.owner == owner));
-        self.told.iter().filter(|(_, view)| keeps(view)).map(|(node, _)| node.clone()).collect()
+        self.responses.iter().filter(|(_, view)| keeps(view)).map(|(node, _)| node.clone()).collect()
     }
 
     /// A partial failure, if any node did not respond.
     pub(super) fn missing(&self) -> Option<Problem> {
         let (_, first) = self.silent.first()?;
-        let of = self.silent.len() + self.told.len();
-        let error = format!("{} of {} did not report hints", self.silent.len(), count(of as u64, "node"));
-        Some(Problem::new(Exit::Partly, "nodes-missing", error).because(first.why()))
+        let asked = self.silent.len() + self.responses.len();
+        Some(partial_failure(self.silent.len(), asked, "did not report hints", first))
     }
 }
 
 /// A short label for an owner's state.
-pub(super) fn standing(owner: Option<&NodeView>) -> &'static str {
+pub(super) fn owner_state(owner: Option<&NodeView>) -> &'static str {
     match owner {
         None => "unknown",
         Some(node) if node.status == Status::Left => "left",

@@ -1,11 +1,7 @@
 //! `hint send`: delivers hints now.
 
-use shared::wire::admin::Admin;
-use shared::wire::cluster::Status;
-use shared::wire::look::Liveness;
-
-use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
-use crate::command::hint::read::{Kept, standing};
+use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, check_outcomes, follow};
+use crate::command::hint::read::{HintReports, owner_state};
 use crate::prelude::*;
 use crate::progress::Mode;
 
@@ -30,8 +26,9 @@ pub(super) struct HintSend {
     dry_run: bool,
 }
 
-impl Verb for HintSend {
+impl Subcommand for HintSend {
     const EFFECT: Effect = Effect::changes::<DeliveryRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Partly, Exit::NotFinished]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl hint send",
         "dynamo-ctl hint send --owner node-3 --timeout 10m",
@@ -41,38 +38,32 @@ impl Verb for HintSend {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
-        let kept = Kept::read(&members, self.from.as_ref()).await?;
+        let kept = HintReports::read(&members, self.from.as_ref()).await?;
         let mut lines = DeliveryRow::all(&members, &kept, owner);
         if lines.is_empty() {
             app.output.note("no pending hints");
         }
         if !self.dry_run && !lines.is_empty() {
-            let keepers = kept.keepers(owner);
-            begin(app, &members, &keepers, &Admin::SendHints { owner }, &mut lines).await?;
-            let away = |line: &DeliveryRow| {
+            let holders = kept.holders(owner);
+            begin(app, &members, &holders, &Command::SendHints { owner }, &mut lines).await?;
+            let down_reason = |line: &DeliveryRow| {
                 let node = members.view.nodes.iter().find(|node| node.node == line.owner_id);
-                let is_away = |node: &&_| {
-                    let node: &shared::wire::cluster::NodeView = node;
-                    !matches!(node.status, Status::Left | Status::Lost)
-                        && matches!(node.liveness, Some(Liveness::Down | Liveness::Suspect))
-                };
-                node.filter(is_away).map(|node| format!("{} is {}", node.name, standing(Some(node))))
+                let state = owner_state(node);
+                matches!(state, "down" | "suspect").then(|| format!("{} is {state}", line.owner))
             };
-            follow(app, &members, &keepers, &mut lines, self.progress.quiet_off_a_terminal(), |line, _| {
+            follow(app, &members, &holders, &mut lines, self.progress.quiet_unless_terminal(), |line, _| {
                 if line.left == 0 {
                     line.outcome = Outcome::Done;
-                } else if let Some(why) = away(line) {
+                } else if let Some(why) = down_reason(line) {
                     (line.outcome, line.why) = (Outcome::Stays, Some(why));
                 }
             })
             .await?;
         }
-        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "not delivered yet") };
+        let result = check_outcomes(&lines, "not delivered yet");
         let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.list("hints-sent", head, lines)?;
-        match (judged, kept.missing()) {
-            (Ok(exit), None) => Ok(exit),
-            (Err(problem), _) | (Ok(_), Some(problem)) => Err(problem.into()),
-        }
+        result?;
+        kept.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
     }
 }

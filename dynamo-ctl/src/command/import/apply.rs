@@ -7,34 +7,33 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_client::conditional::Version;
 use dynamo_client::types::{DataType, OperationError};
-use dynamo_client::{BatchWrite, Client, GetOptions, Origin, PutOptions};
+use dynamo_client::{BatchWrite, Client, ClientError, GetOptions, Origin, PutOptions};
 use futures_util::future::{join, join_all};
-use shared::id::BucketId;
+use shared::error::Failure;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
-use super::policy::{Absent, Decision, Fate, Policy};
+use super::policy::{Absent, Decision, LineOutcome, Policy};
 use super::replace::{collection_of, replace};
 use super::writes::{Purpose, Target, Write};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
 use crate::command::types::errors::of_operation;
-use crate::dump::sibling::Wanted;
+use crate::dump::sibling::ImportSibling;
 use crate::form::clock::CONSENSUS_ACTOR;
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::preview;
 
-/// The suffix of the cluster's error message for a rejected write.
-const NOTHING_WRITTEN: &str = "; nothing was written";
+const NO_SIBLINGS: &str =
+    "the key has a version that this write has not read, and a linearizable bucket keeps no siblings";
 
 /// A parsed line to import.
 #[derive(Debug)]
-pub(crate) struct Work {
+pub(crate) struct ImportLine {
     pub(crate) line: u64,
     pub(crate) bucket: Name,
     pub(crate) key: Key,
-    pub(crate) siblings: Vec<Wanted>,
+    pub(crate) siblings: Vec<ImportSibling>,
     pub(crate) bytes: u64,
 }
 
@@ -55,19 +54,19 @@ pub(crate) struct ImportOptions {
 
 impl ImportOptions {
     /// Whether a key that has only some of the siblings gets the others.
-    fn completes(&self, got: &Got, wanted: &[Wanted]) -> bool {
+    fn completes(&self, got: &Got, wanted: &[ImportSibling]) -> bool {
         self.purpose == Purpose::Import
             || self.policy == Policy::Update
             || self.absent.is_half_restored(got, wanted)
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 pub(crate) struct LineResult {
     pub(crate) line: u64,
     pub(crate) bucket: Option<Name>,
     pub(crate) key: Option<JsonBytes>,
-    pub(crate) result: Fate,
+    pub(crate) result: LineOutcome,
     /// Siblings that were written, or would be.
     pub(crate) siblings_written: u64,
     /// Siblings that were skipped because they had already expired.
@@ -90,7 +89,7 @@ pub(crate) struct LineResult {
 impl LineResult {
     /// The result for a line that cannot be parsed.
     pub(crate) fn bad_line(line: u64, error: String) -> Self {
-        Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).try_this("correct the line"))
+        Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).with_hint("correct the line"))
     }
 
     fn new(line: u64) -> Self {
@@ -98,7 +97,7 @@ impl LineResult {
             line,
             bucket: None,
             key: None,
-            result: Fate::Failed,
+            result: LineOutcome::Failed,
             siblings_written: 0,
             siblings_expired: 0,
             noun: "line",
@@ -112,13 +111,25 @@ impl LineResult {
         }
     }
 
-    fn failed(self, mut problem: Problem) -> Self {
-        // "Nothing was written" is true of the failed sibling, but not of the line.
-        if self.siblings_written > 0 && problem.error.ends_with(NOTHING_WRITTEN) {
-            problem.error.truncate(problem.error.len() - NOTHING_WRITTEN.len());
-        }
+    /// A rejection says that nothing was written, which is true of one sibling but not always of the line.
+    fn rejected(self, error: ClientError) -> Self {
+        let must_replace = |limit| format!("{limit}, so a write must replace at least one");
+        let message = match error.failure().filter(|_| self.siblings_written > 0) {
+            Some(Failure::TooManySiblings { siblings, max }) => {
+                must_replace(format!("the key has {siblings} siblings (limit {max})"))
+            }
+            Some(Failure::SiblingsTooLarge { bytes, max }) => {
+                must_replace(format!("the key's siblings total {bytes} bytes (limit {max})"))
+            }
+            Some(Failure::Conflict { .. }) => NO_SIBLINGS.to_owned(),
+            _ => error.to_string(),
+        };
+        self.failed(Problem { error: message, ..error.into() })
+    }
+
+    fn failed(self, problem: Problem) -> Self {
         Self {
-            result: Fate::Failed,
+            result: LineOutcome::Failed,
             exit: problem.exit,
             code: Some(problem.code),
             error: Some(problem.error),
@@ -142,7 +153,7 @@ impl LineResult {
     }
 
     /// Describes the failure in one line.
-    pub(crate) fn in_words(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let key = match self.key.as_ref().map(JsonBytes::bytes) {
             Some(Ok(key)) => format!(" `{}`:", preview(&key, 60)),
             _ => String::new(),
@@ -151,11 +162,8 @@ impl LineResult {
         let cause = self.cause.as_ref().map_or_else(String::new, |cause| format!(" ({cause})"));
         let some = match self.siblings_written {
             0 => String::new(),
-            written => format!(
-                "; {} {} written",
-                count(written, "sibling"),
-                if written == 1 { "was" } else { "were" }
-            ),
+            1 => "; 1 sibling was written".to_owned(),
+            written => format!("; {written} siblings were written"),
         };
         format!("{noun} {line}:{key} {error}{cause}{some}")
     }
@@ -172,7 +180,7 @@ impl Item for LineResult {
 
 /// A line that needs writes.
 struct Planned<'a> {
-    work: &'a Work,
+    work: &'a ImportLine,
     got: Got,
     target: Target,
     writes: std::vec::IntoIter<Write<'a>>,
@@ -180,122 +188,112 @@ struct Planned<'a> {
 }
 
 /// Imports lines with distinct keys. The results are in the order of the line numbers.
-pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) -> Vec<LineResult> {
+pub(crate) async fn apply(client: Client, lines: Vec<ImportLine>, options: ImportOptions) -> Vec<LineResult> {
     let (map, now) = (client.map(), now_ms());
     let (mut results, mut valid, mut begun) = (Vec::with_capacity(lines.len()), Vec::new(), Vec::new());
     for mut work in lines {
         let result = drop_expired(&mut work, now);
         match map.bucket_named(&work.bucket) {
-            _ if result.result == Fate::Expired => results.push(result),
+            _ if result.result == LineOutcome::Expired => results.push(result),
             None => results.push(result.failed(unknown_bucket(&map, &work.bucket))),
             Some((id, bucket)) => {
                 let keeps_siblings = bucket.conflict_policy != ConflictPolicy::Lww
-                    && how.linearizable.as_ref().is_some_and(|buckets| !buckets.contains(&id));
+                    && options.linearizable.as_ref().is_some_and(|buckets| !buckets.contains(&id));
                 begun.push((result, bucket.conflict_policy, keeps_siblings));
                 valid.push(work);
             }
         }
     }
     let keys: Vec<_> = valid.iter().map(|work| (work.bucket.clone(), work.key.clone())).collect();
-    let (read, mut planned) = (client.get_any_batch(&keys, &how.get).await, Vec::new());
-    let (client, how, mut replacements) = (&client, &how, Vec::new());
+    let (read, mut planned) = (client.get_any_batch(&keys, &options.get).await, Vec::new());
+    let (client, options, mut replacements) = (&client, &options, Vec::new());
     for ((work, (result, policy, keeps_siblings)), got) in valid.iter().zip(begun).zip(read) {
-        match got.map(|got| (plan(work, &got, policy, now, how), got)) {
-            Err(error) => results.push(result.failed(error.into())),
-            Ok((Plan::Fail(problem), _)) => results.push(result.failed(problem)),
-            Ok((Plan::Leave(fate, code), _)) => results.push(LineResult { result: fate, code, ..result }),
-            Ok((Plan::Write(..), _)) if keeps_siblings && collection_of(work).is_some() => {
-                results.push(result.failed(of_operation(
-                    &work.bucket,
-                    &work.key,
-                    OperationError::BucketKeepsSiblings,
-                )));
+        let got = match got {
+            Ok(got) => got,
+            Err(error) => {
+                results.push(result.failed(error.into()));
+                continue;
             }
-            Ok((Plan::Write(target, which), _)) if how.dry_run => {
-                results.push(LineResult {
-                    result: target.fate,
-                    siblings_written: which.len() as u64,
-                    ..result
-                });
+        };
+        match (plan(work, &got, policy, now, options), collection_of(work)) {
+            (Plan::Fail(problem), _) => results.push(result.failed(problem)),
+            (Plan::Leave(outcome, code), _) => results.push(LineResult { result: outcome, code, ..result }),
+            (Plan::Write(..), Some(_)) if keeps_siblings => {
+                let problem = of_operation(&work.bucket, &work.key, OperationError::BucketKeepsSiblings);
+                results.push(result.failed(problem));
             }
-            Ok((Plan::Write(target, which), got)) => {
-                if let Some(collection) = collection_of(work) {
-                    replacements.push(async move {
-                        match replace(client, work, collection, Version::of(&got), target.fate, how).await {
-                            Ok(fate) => LineResult {
-                                result: fate,
-                                siblings_written: (fate != Fate::Kept).into(),
-                                ..result
-                            },
-                            Err(problem) => result.failed(problem),
-                        }
-                    });
-                    continue;
+            (Plan::Write(target, indexes), _) if options.dry_run => {
+                let siblings_written = indexes.len() as u64;
+                results.push(LineResult { result: target.outcome, siblings_written, ..result });
+            }
+            (Plan::Write(target, _), Some(collection)) => replacements.push(async move {
+                match replace(client, work, collection, Version::of(&got), target.outcome, options).await {
+                    Ok(LineOutcome::Kept) => LineResult { result: LineOutcome::Kept, ..result },
+                    Ok(outcome) => LineResult { result: outcome, siblings_written: 1, ..result },
+                    Err(problem) => result.failed(problem),
                 }
-                let writes = target.writes(&work.siblings, &which).into_iter();
-                planned.push(Planned {
-                    work,
-                    got,
-                    target,
-                    writes,
-                    result: LineResult { result: target.fate, ..result },
-                });
+            }),
+            (Plan::Write(target, indexes), None) => {
+                let writes = target.writes(&work.siblings, &indexes).into_iter();
+                let result = LineResult { result: target.outcome, ..result };
+                planned.push(Planned { work, got, target, writes, result });
             }
         }
     }
-    let ((), replaced) = join(write(client, planned, how, &mut results), join_all(replacements)).await;
+    let ((), replaced) = join(write(client, planned, options, &mut results), join_all(replacements)).await;
     results.extend(replaced);
     results.sort_by_key(|result| result.line);
     results
 }
 
 /// Removes a line's expired versions, and starts its result.
-fn drop_expired(work: &mut Work, now: u64) -> LineResult {
+fn drop_expired(work: &mut ImportLine, now: u64) -> LineResult {
     let before = work.siblings.len();
     work.siblings.retain(|wanted| !wanted.has_expired(now));
     let siblings_expired = (before - work.siblings.len()) as u64;
-    let is_expired = siblings_expired > 0 && work.siblings.iter().all(Wanted::is_deletion);
+    let is_expired = siblings_expired > 0 && work.siblings.iter().all(ImportSibling::is_deletion);
     LineResult {
         bucket: Some(work.bucket.clone()),
         key: Some(work.key.as_bytes().into()),
         bytes: work.bytes,
         siblings_expired,
-        result: if is_expired { Fate::Expired } else { Fate::Failed },
+        result: if is_expired { LineOutcome::Expired } else { LineOutcome::Failed },
         ..LineResult::new(work.line)
     }
 }
 
 enum Plan {
     /// Write nothing, and report this outcome and code.
-    Leave(Fate, Option<&'static str>),
+    Leave(LineOutcome, Option<&'static str>),
     /// Write the versions with these indexes.
     Write(Target, Vec<usize>),
     Fail(Problem),
 }
 
-fn plan(work: &Work, got: &Got, policy: ConflictPolicy, read_ms: u64, how: &ImportOptions) -> Plan {
-    let keeps_siblings = how.purpose == Purpose::Restore { keeps_siblings: true };
+fn plan(work: &ImportLine, got: &Got, policy: ConflictPolicy, read_ms: u64, options: &ImportOptions) -> Plan {
+    let keeps_siblings = options.purpose == Purpose::Restore { keeps_siblings: true };
     let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
     let is_typed = DataType::of(got).is_some() || collection_of(work).is_some();
-    match how.policy.decide(&got.siblings, &work.siblings, decided_as) {
-        Decision::Leave(fate) => Plan::Leave(fate, None),
-        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(got) => {
-            Plan::Leave(Fate::Kept, Some("deleted"))
+    match options.policy.decide(&got.siblings, &work.siblings, decided_as) {
+        Decision::Leave(outcome) => Plan::Leave(outcome, None),
+        Decision::Write { outcome: LineOutcome::Written, .. } if options.absent.leaves(got) => {
+            Plan::Leave(LineOutcome::Kept, Some("deleted"))
         }
-        Decision::Write { fate: Fate::Completed, .. } if !how.completes(got, &work.siblings) => {
-            Plan::Leave(Fate::Kept, None)
+        Decision::Write { outcome: LineOutcome::Completed, .. }
+            if !options.completes(got, &work.siblings) =>
+        {
+            Plan::Leave(LineOutcome::Kept, None)
         }
         Decision::Occupied => Plan::Fail(occupied(is_typed)),
-        Decision::Write { in_place: false, .. } | Decision::KeepsOne if is_typed => {
-            Plan::Fail(merges_alone())
+        Decision::Write { in_place: false, .. } | Decision::SiblingsUnsupported if is_typed => {
+            Plan::Fail(typed_siblings_error())
         }
-        Decision::KeepsOne => Plan::Fail(keeps_one(&work.bucket)),
-        Decision::Write { which, in_place, fate } => {
-            let (overwrites, has_history) = (how.policy == Policy::Update, !got.clock.is_empty());
-            Plan::Write(
-                Target { purpose: how.purpose, fate, overwrites, policy, in_place, has_history, read_ms },
-                which,
-            )
+        Decision::SiblingsUnsupported => Plan::Fail(siblings_unsupported(&work.bucket)),
+        Decision::Write { indexes, in_place, outcome } => {
+            let (overwrites, has_history) = (options.policy == Policy::Update, !got.clock.is_empty());
+            let purpose = options.purpose;
+            let target = Target { purpose, outcome, overwrites, policy, in_place, has_history, read_ms };
+            Plan::Write(target, indexes)
         }
     }
 }
@@ -304,7 +302,7 @@ fn plan(work: &Work, got: &Got, policy: ConflictPolicy, read_ms: u64, how: &Impo
 async fn write(
     client: &Client,
     mut lines: Vec<Planned<'_>>,
-    how: &ImportOptions,
+    options: &ImportOptions,
     results: &mut Vec<LineResult>,
 ) {
     let mut checks = Vec::new();
@@ -314,18 +312,18 @@ async fn write(
             match line.writes.next() {
                 None if line.target.policy == ConflictPolicy::Lww && line.work.siblings.len() > 1 => checks
                     .push(async move {
-                        match check_siblings(client, line.work, how).await {
+                        match check_siblings(client, line.work, options).await {
                             Ok(()) => line.result,
                             Err(problem) => line.result.failed(problem),
                         }
                     }),
                 None => results.push(line.result),
-                Some(_) if line.result.siblings_written > 0 && how.is_interrupted.load(Relaxed) => {
+                Some(_) if line.result.siblings_written > 0 && options.is_interrupted.load(Relaxed) => {
                     let error = "interrupted before all siblings were written";
                     results.push(line.result.failed(Problem::new(Exit::Interrupted, "interrupted", error)));
                 }
                 Some(write) => {
-                    batch.push(request(&line, &write, how));
+                    batch.push(request(&line, &write, options));
                     writing.push(line);
                 }
             }
@@ -334,13 +332,13 @@ async fn write(
             if let Err(error) = written {
                 // In a linearizable bucket, the key was written after the read.
                 let is_kept = error.is_conflict()
-                    && (how.policy == Policy::IfAbsent || how.purpose != Purpose::Import)
+                    && (options.policy == Policy::IfAbsent || options.purpose != Purpose::Import)
                     && line.target.in_place
                     && line.work.siblings.len() == 1;
                 results.push(if is_kept {
-                    LineResult { result: Fate::Kept, ..line.result }
+                    LineResult { result: LineOutcome::Kept, ..line.result }
                 } else {
-                    line.result.failed(error.into())
+                    line.result.rejected(error)
                 });
             } else {
                 line.result.siblings_written += 1;
@@ -352,14 +350,14 @@ async fn write(
 }
 
 /// The only context used is that of the read, so no version of a line replaces another.
-fn request(line: &Planned<'_>, write: &Write<'_>, how: &ImportOptions) -> BatchWrite {
+fn request(line: &Planned<'_>, write: &Write<'_>, options: &ImportOptions) -> BatchWrite {
     let value = write.version.value.clone();
-    let options = PutOptions {
+    let put = PutOptions {
         context: write.replaces.then(|| line.got.context.clone()),
         time_to_live: value.is_some().then(|| time_to_live(write.version.expires_ms, now_ms())),
-        ..how.put.clone()
+        ..options.put.clone()
     };
-    let mut request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, options);
+    let mut request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, put);
     // A value written by consensus may be in a linearizable bucket. A blind put would replace it there, whereas
     // a backdated one fails.
     let could_replace =
@@ -372,20 +370,20 @@ fn request(line: &Planned<'_>, write: &Write<'_>, how: &ImportOptions) -> BatchW
 }
 
 /// Fails if siblings were written under last-writer-wins, as nodes before 0.3 do: only one of them is left then.
-async fn check_siblings(client: &Client, work: &Work, how: &ImportOptions) -> Result<(), Problem> {
-    let found = client.get_any(&work.bucket, &work.key, &how.get).await?.siblings;
+async fn check_siblings(client: &Client, work: &ImportLine, options: &ImportOptions) -> Result<(), Problem> {
+    let found = client.get_any(&work.bucket, &work.key, &options.get).await?.siblings;
     let mut under_lww = found.iter().filter(|found| found.policy == ConflictPolicy::Lww);
     if found.len() < work.siblings.len()
         && under_lww.any(|found| work.siblings.iter().any(|wanted| wanted.is(found)))
     {
-        return Err(keeps_one(&work.bucket)
+        return Err(siblings_unsupported(&work.bucket)
             .because("nodes before 0.3 cannot restore siblings under last-writer-wins"));
     }
     Ok(())
 }
 
 fn occupied(is_typed: bool) -> Problem {
-    Problem::new(Exit::Conflict, "occupied", "the key already exists with a different value").try_this(
+    Problem::new(Exit::Conflict, "occupied", "the key already exists with a different value").with_hint(
         if is_typed {
             "use --if-absent to skip such keys, or --update to overwrite them"
         } else {
@@ -394,15 +392,15 @@ fn occupied(is_typed: bool) -> Problem {
     )
 }
 
-fn merges_alone() -> Problem {
+fn typed_siblings_error() -> Problem {
     Problem::new(Exit::Conflict, "keeps-one", "a counter, set or map cannot have siblings")
-        .try_this("use --update to overwrite the key with a single value, or import into another --bucket")
+        .with_hint("use --update to overwrite the key with a single value, or import into another --bucket")
 }
 
-fn keeps_one(bucket: &Name) -> Problem {
+fn siblings_unsupported(bucket: &Name) -> Problem {
     let error = format!("bucket {bucket} is last-writer-wins and cannot store siblings");
     Problem::new(Exit::Conflict, "keeps-one", error)
-        .try_this("import into another --bucket, or use --update to overwrite with a single value")
+        .with_hint("import into another --bucket, or use --update to overwrite with a single value")
 }
 
 #[cfg(test)]
@@ -410,14 +408,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_whose_first_siblings_are_written_does_not_say_that_nothing_is() {
+    fn a_partial_failure_reports_the_siblings_written() {
         let refused = |written| {
-            let error = "the key has 64 siblings and may have 64; nothing was written";
-            let told = LineResult { siblings_written: written, ..LineResult::new(7) };
-            told.failed(Problem::new(Exit::Conflict, "siblings", error)).in_words()
+            let failure = Failure::TooManySiblings { siblings: 64, max: 64 };
+            let error = ClientError::Failed { failure, attempts: dynamo_client::Attempts::default() };
+            LineResult { siblings_written: written, ..LineResult::new(7) }.rejected(error).describe()
         };
-        assert_eq!(refused(0), "line 7: the key has 64 siblings and may have 64; nothing was written");
-        assert_eq!(refused(1), "line 7: the key has 64 siblings and may have 64; 1 sibling was written");
-        assert!(refused(64).ends_with("may have 64; 64 siblings were written"));
+        let error = "line 7: the key has 64 siblings (limit 64), so a write must replace at least one";
+        assert_eq!(refused(0), format!("{error}; nothing was written"));
+        assert_eq!(refused(1), format!("{error}; 1 sibling was written"));
+        assert_eq!(refused(64), format!("{error}; 64 siblings were written"));
     }
 }

@@ -6,7 +6,7 @@ use std::time::Instant;
 use dynamo_client::Client;
 use tokio::task::JoinSet;
 
-use super::apply::{ImportOptions, LineResult, Work, apply};
+use super::apply::{ImportLine, ImportOptions, LineResult, apply};
 use crate::dump::window::Window;
 use crate::prelude::*;
 
@@ -22,9 +22,9 @@ const LINGER: Duration = Duration::from_millis(10);
 /// The lines in flight. They must have distinct keys and ascending numbers.
 pub(crate) struct Batches {
     client: Client,
-    how: ImportOptions,
+    options: ImportOptions,
     concurrency: u16,
-    open: Vec<Work>,
+    open: Vec<ImportLine>,
     open_bytes: u64,
     due: Option<Instant>,
     running: JoinSet<Vec<(LineResult, (Name, Key))>>,
@@ -33,10 +33,10 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn new(client: Client, how: ImportOptions, concurrency: u16) -> Self {
+    pub(crate) fn new(client: Client, options: ImportOptions, concurrency: u16) -> Self {
         Self {
             client,
-            how,
+            options,
             concurrency,
             open: Vec::new(),
             open_bytes: 0,
@@ -49,7 +49,7 @@ impl Batches {
 
     /// Sets the R of the batches that start from now on.
     pub(crate) fn read_with(&mut self, r: Option<u8>) {
-        self.how.get.r = r;
+        self.options.get.r = r;
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -65,7 +65,7 @@ impl Batches {
         self.due
     }
 
-    pub(crate) fn push(&mut self, work: Work) {
+    pub(crate) fn push(&mut self, work: ImportLine) {
         self.lines += 1;
         self.bytes += work.bytes;
         self.open_bytes += work.bytes;
@@ -84,7 +84,7 @@ impl Batches {
         if self.due.take().is_some() {
             self.open_bytes = 0;
             let keys: Vec<_> = self.open.iter().map(|work| (work.bucket.clone(), work.key.clone())).collect();
-            let results = apply(self.client.clone(), take(&mut self.open), self.how.clone());
+            let results = apply(self.client.clone(), take(&mut self.open), self.options.clone());
             self.running.spawn(async move { results.await.into_iter().zip(keys).collect() });
         }
     }

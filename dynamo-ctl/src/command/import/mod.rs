@@ -18,18 +18,18 @@ use std::time::Instant;
 use dynamo_client::{Client, GetOptions, PutOptions};
 use tokio::time::{interval, sleep_until};
 
-use self::apply::{ImportOptions, LineResult, Work};
+use self::apply::{ImportLine, ImportOptions, LineResult};
 use self::batches::Batches;
-use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
+use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, RawRecord};
 use self::policy::PolicyArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
-use crate::command::place::{WriteArgs, linearizable_buckets, unknown_bucket};
+use crate::command::place::{WriteArgs, known, linearizable_buckets, unknown_bucket};
 use crate::dump::checkpoint;
-use crate::dump::flow::Meter;
+use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::{self, Header, Line, Record};
-use crate::dump::pace::{self, Pace};
+use crate::dump::pace::{self, RateLimiter};
 use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
@@ -83,7 +83,7 @@ pub(super) struct Import {
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
     /// Maximum input bytes per second, such as 10MiB/s.
-    #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
+    #[arg(long, value_name = "RATE", value_parser = pace::byte_rate)]
     rate_bytes: Option<f64>,
     /// Maximum lines in flight; they are sent in batches.
     #[arg(long, value_name = "COUNT", default_value_t = DEFAULT_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
@@ -107,8 +107,9 @@ pub(super) struct Import {
     dry_run: bool,
 }
 
-impl Verb for Import {
+impl Subcommand for Import {
     const EFFECT: Effect = Effect::streams::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl import backup.jsonl",
@@ -123,21 +124,19 @@ impl Verb for Import {
     }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let client = app.client_to_change(self.dry_run).await?;
-        if let Some(bucket) = &self.bucket
-            && client.map().bucket_named(bucket).is_none()
-        {
-            return Err(unknown_bucket(&client.map(), bucket).into());
+        let client = app.client_for_writes(self.dry_run).await?;
+        if let Some(bucket) = &self.bucket {
+            known(&client.map(), bucket)?;
         }
-        let reached = self.reached(&client)?;
+        let state = self.resume_state(&client)?;
         // Read the input even if the checkpoint is finished, because it may now be another export.
-        let was_finished = reached.is_finished;
+        let was_finished = state.is_finished;
         let input = Input::open(&self.from, &self.format).await?;
-        if let Some(taken_for) = &input.taken_for {
-            app.output.note(&format!("input format: {taken_for}"));
+        if let Some(format_description) = &input.format_description {
+            app.output.note(&format!("input format: {format_description}"));
         }
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
-        let how = ImportOptions {
+        let options = ImportOptions {
             absent: policy::Absent::Written,
             purpose: writes::Purpose::Import,
             policy: self.policy.policy(),
@@ -153,18 +152,18 @@ impl Verb for Import {
             linearizable: linearizable_buckets(app, &client).await,
             is_interrupted: Arc::default(),
         };
-        let mut running = Running {
-            verb: self,
-            under_way: Batches::new(client.clone(), how.clone(), self.concurrency),
+        let mut running = Importer {
+            args: self,
+            in_flight: Batches::new(client.clone(), options.clone(), self.concurrency),
             client,
-            how,
+            options,
             input,
-            tally: Tally::new(reached, self.resume.clone(), self.dry_run, self.only_failures),
-            display: Display::new(self.progress.quiet_off_a_terminal(), &app.output),
-            meter: Meter::default(),
+            tally: Tally::new(state, self.resume.clone(), self.dry_run, self.only_failures),
+            display: Display::new(self.progress.quiet_unless_terminal(), &app.output),
+            meter: ThroughputMeter::default(),
             began: Instant::now(),
-            pace: Pace::new(self.rate),
-            pace_of_bytes: Pace::new(self.rate_bytes),
+            pace: RateLimiter::new(self.rate),
+            pace_of_bytes: RateLimiter::new(self.rate_bytes),
             keys: HashSet::new(),
             repeats: Repeats::default(),
             waiting: None,
@@ -172,7 +171,7 @@ impl Verb for Import {
             end: None,
         };
         app.interrupt.handle();
-        running.go(app).await?;
+        running.run(app).await?;
         let (mut tally, mut display, end) = (running.tally, running.display, running.end);
         display.clear();
         tally.print(&mut app.output)?;
@@ -183,30 +182,23 @@ impl Verb for Import {
         if was_finished && end.is_none() && tally.summary.lines == 0 {
             app.output.note("this import is already complete; nothing was written");
         }
-        self.judge(app, &tally, end)
+        self.exit_status(app, &tally, end)
     }
 }
 
 impl Import {
-    fn reached(&self, client: &Client) -> Result<ImportCheckpoint, Problem> {
-        let asked = ImportCheckpoint::new(
-            client.map().cluster,
-            &self.from,
-            self.policy.policy(),
-            self.bucket.clone(),
-        );
-        let left = match &self.resume {
-            Some(path) => checkpoint::load::<ImportCheckpoint>(path)?,
-            None => None,
-        };
-        match left {
-            Some(left) => left.continues(&asked).map(|()| left),
-            None => Ok(asked),
+    fn resume_state(&self, client: &Client) -> Result<ImportCheckpoint, Problem> {
+        let (cluster, policy) = (client.map().cluster, self.policy.policy());
+        let fresh = ImportCheckpoint::new(cluster, &self.from, policy, self.bucket.clone());
+        let Some(path) = &self.resume else { return Ok(fresh) };
+        match checkpoint::load::<ImportCheckpoint>(path)? {
+            Some(saved) => saved.check_matches(&fresh).map(|()| saved),
+            None => Ok(fresh),
         }
     }
 
-    fn judge(&self, app: &mut App, tally: &Tally, end: Option<Problem>) -> Result<Exit, Stop> {
-        let come_back = match &self.resume {
+    fn exit_status(&self, app: &mut App, tally: &Tally, end: Option<Problem>) -> Result<Exit, Stop> {
+        let resume_hint = match &self.resume {
             Some(path) => format!("run the same command with --resume {} to continue", path.display()),
             None => {
                 "run it again: imported lines are skipped; use --resume FILE to keep a checkpoint".to_owned()
@@ -214,104 +206,103 @@ impl Import {
         };
         let summary = &tally.summary;
         if summary.is_interrupted {
-            app.output.interrupted(&come_back);
+            app.output.interrupted(&resume_hint);
             return Ok(Exit::Interrupted);
         }
         if let Some(problem) = end {
-            return Err(summary.left(problem).into());
+            return Err(summary.with_outcome(problem).into());
         }
         if let Some(first) = &tally.first_failure {
             let what = format!("{} of {} lines failed", summary.failed, summary.lines);
             let hint = match &first.hint {
                 // Do not suggest a rerun for a conflict, which would only recur.
                 Some(hint) if first.exit == Exit::Conflict => hint.clone(),
-                Some(hint) => format!("{hint}; {come_back}"),
-                None => come_back,
+                Some(hint) => format!("{hint}; {resume_hint}"),
+                None => resume_hint,
             };
             let problem = Problem::new(Exit::Partly, "import-partial", what);
-            return Err(summary.left(problem.because(first.words.clone()).try_this(hint)).into());
+            return Err(summary.with_outcome(problem.because(first.describe()).with_hint(hint)).into());
         }
         if summary.export_is_whole == Some(false) && !self.allow_partial {
-            let problem = Problem::new(
-                Exit::Partly,
-                "export-partial",
-                "every line was imported, but the export is incomplete",
-            )
-            .because(tally.what_is_missing())
-            .try_this("export again, finish the export with --resume, or pass --allow-partial to accept it");
-            return Err(summary.left(problem).into());
+            let error = "every line was imported, but the export is incomplete";
+            let problem = Problem::new(Exit::Partly, "export-partial", error)
+                .because(tally.incomplete_reason())
+                .with_hint(
+                    "export again, finish the export with --resume, or pass --allow-partial to accept it",
+                );
+            return Err(summary.with_outcome(problem).into());
         }
         Ok(Exit::Ok)
     }
 }
 
 /// The state of a running import.
-struct Running<'a> {
-    verb: &'a Import,
+struct Importer<'a> {
+    args: &'a Import,
     client: Client,
-    how: ImportOptions,
+    options: ImportOptions,
     input: Input,
     tally: Tally,
     display: Display,
-    meter: Meter,
+    meter: ThroughputMeter,
     began: Instant,
-    pace: Pace,
-    pace_of_bytes: Pace,
-    under_way: Batches,
+    pace: RateLimiter,
+    pace_of_bytes: RateLimiter,
+    in_flight: Batches,
     /// The keys in flight. Lines with the same key are imported sequentially.
     keys: HashSet<(Name, Key)>,
     repeats: Repeats,
     /// The next line, held until the rate and concurrency limits admit it.
-    waiting: Option<Work>,
+    waiting: Option<ImportLine>,
     is_reading: bool,
     /// The error that stopped the import early.
     end: Option<Problem>,
 }
 
-impl Running<'_> {
-    async fn go(&mut self, app: &mut App) -> Result<(), Stop> {
+impl Importer<'_> {
+    async fn run(&mut self, app: &mut App) -> Result<(), Stop> {
         let interrupt = app.interrupt.clone();
         let mut tick = interval(TICK);
         loop {
-            self.start_what_may();
-            if !self.is_reading && self.waiting.is_none() && self.under_way.is_empty() {
+            self.start_if_ready();
+            if !self.is_reading && self.waiting.is_none() && self.in_flight.is_empty() {
                 break;
             }
             let may_read = self.is_reading && self.waiting.is_none();
             // No line can join the open batch before it has run.
             if !self.is_reading || self.waiting.as_ref().is_some_and(|work| self.is_in_flight(work)) {
-                self.under_way.flush();
+                self.in_flight.flush();
             }
-            let (goes_at, due) = (self.goes_at(), self.under_way.due());
+            let (next_start, due) = (self.next_start(), self.in_flight.due());
             tokio::select! {
                 biased;
-                () = interrupt.told(), if !self.tally.summary.is_interrupted => {
+                () = interrupt.signalled(), if !self.tally.summary.is_interrupted => {
                     self.tally.summary.is_interrupted = true;
-                    self.how.is_interrupted.store(true, Relaxed);
+                    self.options.is_interrupted.store(true, Relaxed);
                     self.stop(None);
                 }
                 _ = tick.tick() => {
                     self.show(app, false)?;
-                    self.tally.keep()?;
+                    self.tally.save_if_due()?;
                 }
-                Some(ended) = self.under_way.next() => {
+                Some(ended) = self.in_flight.next() => {
                     for (result, key) in ended? {
                         self.ended(result, &key, app);
                     }
                 }
-                () = sleep_until(goes_at.unwrap_or_else(Instant::now).into()), if goes_at.is_some() => {}
+                () = sleep_until(next_start.unwrap_or_else(Instant::now).into()), if next_start.is_some() => {}
                 next = self.input.next(), if may_read => self.take(next, app),
-                () = sleep_until(due.unwrap_or_else(Instant::now).into()), if due.is_some() => self.under_way.flush(),
+                () = sleep_until(due.unwrap_or_else(Instant::now).into()), if due.is_some() => self.in_flight.flush(),
             }
         }
-        let is_to_the_end = self.end.is_none() && !self.tally.summary.is_interrupted;
-        self.tally.end_of_all(self.began.elapsed(), is_to_the_end)?;
+        let has_read_all = self.end.is_none() && !self.tally.summary.is_interrupted;
+        self.tally.finish(self.began.elapsed(), has_read_all)?;
         self.show(app, true)
     }
 
     fn show(&mut self, app: &mut App, is_over: bool) -> Result<(), Stop> {
-        let level = self.tally.level(self.input.reached());
-        let flow = self.meter.read("import", self.began.elapsed(), level, is_over);
+        let totals = self.tally.totals(self.input.reached());
+        let flow = self.meter.read("import", self.began.elapsed(), totals, is_over);
         Ok(self.display.show(&flow, &mut app.output)?)
     }
 
@@ -325,18 +316,18 @@ impl Running<'_> {
     }
 
     /// When the rate limits admit the next line; `None` if there is none, or it waits for lines in flight.
-    fn goes_at(&self) -> Option<Instant> {
+    fn next_start(&self) -> Option<Instant> {
         let work = self.waiting.as_ref()?;
-        let is_free = !self.under_way.is_full() && !self.is_in_flight(work);
+        let is_free = !self.in_flight.is_full() && !self.is_in_flight(work);
         is_free.then(|| self.began + self.pace.next().max(self.pace_of_bytes.next()))
     }
 
-    fn is_in_flight(&self, work: &Work) -> bool {
+    fn is_in_flight(&self, work: &ImportLine) -> bool {
         self.keys.contains(&(work.bucket.clone(), work.key.clone()))
     }
 
-    fn start_what_may(&mut self) {
-        if self.goes_at().is_none_or(|at| at > Instant::now()) {
+    fn start_if_ready(&mut self) {
+        if self.next_start().is_none_or(|at| at > Instant::now()) {
             return;
         }
         let Some(work) = self.waiting.take() else { return };
@@ -344,14 +335,14 @@ impl Running<'_> {
         self.pace.spend(now, 1);
         self.pace_of_bytes.spend(now, work.bytes);
         self.keys.insert((work.bucket.clone(), work.key.clone()));
-        self.under_way.push(work);
+        self.in_flight.push(work);
     }
 
     /// Handles the next record or the end of the input.
-    fn take(&mut self, next: Option<std::io::Result<Numbered>>, app: &mut App) {
-        let Numbered { number, bytes, content } = match next {
+    fn take(&mut self, next: Option<std::io::Result<RawRecord>>, app: &mut App) {
+        let RawRecord { number, bytes, content } = match next {
             None => return self.stop(None),
-            Some(Err(error)) => return self.stop(Some(Problem::file("read", &self.verb.from, &error))),
+            Some(Err(error)) => return self.stop(Some(Problem::unreadable(&self.args.from, &error))),
             Some(Ok(line)) => line,
         };
         if self.tally.is_done(number) {
@@ -376,7 +367,7 @@ impl Running<'_> {
             }
             Err(error) => {
                 self.tally.read_record();
-                self.tell(LineResult::bad_line(number, error), app);
+                self.report(LineResult::bad_line(number, error), app);
             }
         }
     }
@@ -384,11 +375,11 @@ impl Running<'_> {
     /// Validates an export header, so that a missing bucket fails before anything is written.
     fn header(&mut self, header: &Header) -> Result<(), Problem> {
         let map = self.client.map();
-        if self.verb.bucket.is_none()
+        if self.args.bucket.is_none()
             && let Some(unknown) = header.buckets.iter().find(|bucket| map.bucket_named(bucket).is_none())
         {
             let near = unknown_bucket(&map, unknown);
-            return Err(near.try_this(format!(
+            return Err(near.with_hint(format!(
                 "create it with `dynamo-ctl bucket set {unknown} --create`, or import into another \
                  with --bucket NAME"
             )));
@@ -396,39 +387,30 @@ impl Running<'_> {
         self.tally.header(header)
     }
 
-    fn work(&self, line: u64, bytes: u64, record: Record) -> Work {
+    fn work(&self, line: u64, bytes: u64, record: Record) -> ImportLine {
         let Record { bucket, key, siblings } = record;
-        let bucket = self.verb.bucket.clone().or(bucket).unwrap_or_else(default_bucket);
-        Work { line, bucket, key, siblings, bytes }
+        let bucket =
+            self.args.bucket.clone().or(bucket).unwrap_or_else(|| "default".parse().expect("a valid name"));
+        ImportLine { line, bucket, key, siblings, bytes }
     }
 
-    fn ended(&mut self, mut told: LineResult, key: &(Name, Key), app: &mut App) {
+    fn ended(&mut self, mut result: LineResult, key: &(Name, Key), app: &mut App) {
         if self.repeats.record(&key.0, &key.1) {
             self.tally.summary.repeated += 1;
-            told = told.repeated();
+            result = result.repeated();
         }
         self.keys.remove(key);
-        self.tell(told, app);
+        self.report(result, app);
     }
 
-    fn tell(&mut self, told: LineResult, app: &mut App) {
-        let told = LineResult { noun: self.input.noun, ..told };
-        let fatal = (self.verb.fail_fast && told.code.is_some()).then(|| told.in_words());
-        if let Err(problem) = self.tally.took(told, &mut app.output, &self.display) {
+    fn report(&mut self, result: LineResult, app: &mut App) {
+        let result = LineResult { noun: self.input.noun, ..result };
+        let fatal = (self.args.fail_fast && result.code.is_some()).then(|| result.describe());
+        if let Err(problem) = self.tally.record_result(result, &mut app.output, &self.display) {
             self.stop(Some(problem));
-        } else if let Some(words) = fatal {
-            let problem = Problem::new(
-                Exit::Partly,
-                "import-partial",
-                "stopped at the first failed line (--fail-fast)",
-            );
-            self.stop(Some(problem.because(words)));
+        } else if let Some(message) = fatal {
+            let error = "stopped at the first failed line (--fail-fast)";
+            self.stop(Some(Problem::new(Exit::Partly, "import-partial", error).because(message)));
         }
     }
-}
-
-/// The bucket for lines that do not name one.
-fn default_bucket() -> Name {
-    // "default" is a valid name.
-    "default".parse().unwrap_or_else(|error: shared::id::NotAName| unreachable!("{error}"))
 }

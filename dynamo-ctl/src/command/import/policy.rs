@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use shared::map::ConflictPolicy;
 use shared::wire::client::{Got, Sibling};
 
-use crate::dump::sibling::Wanted;
+use crate::dump::sibling::ImportSibling;
 
 /// What to do if a key exists with a different value [default: the line fails].
 #[derive(Debug, Clone, Copy, Default, Args)]
@@ -67,7 +67,7 @@ impl Absent {
 
     /// Whether an interrupted restore explains why a key has only some of the wanted siblings. Otherwise a
     /// client resolved the conflict, and adding the others would reopen it.
-    pub(crate) fn is_half_restored(self, got: &Got, wanted: &[Wanted]) -> bool {
+    pub(crate) fn is_half_restored(self, got: &Got, wanted: &[ImportSibling]) -> bool {
         let is_original = |found: &Sibling| wanted.iter().any(|wanted| wanted.is_original(found));
         match self {
             Self::Left => false,
@@ -84,7 +84,7 @@ impl Absent {
 /// The outcome of a line, or its predicted outcome in a dry run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Fate {
+pub(crate) enum LineOutcome {
     /// The key had no value.
     Written,
     /// The key had only a subset of the line's siblings, and the rest were added.
@@ -107,37 +107,42 @@ pub(crate) enum Fate {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Decision {
     /// Write nothing.
-    Leave(Fate),
+    Leave(LineOutcome),
     /// Write the versions with these indexes, either replacing what was read or as siblings.
-    Write { which: Vec<usize>, in_place: bool, fate: Fate },
+    Write { indexes: Vec<usize>, in_place: bool, outcome: LineOutcome },
     /// The key has different values, and no policy flag was given.
     Occupied,
     /// The write needs siblings, but the bucket is last-writer-wins.
-    KeepsOne,
+    SiblingsUnsupported,
 }
 
 impl Policy {
     /// Decides how to import the `wanted` versions into a key that holds `found`.
-    pub(crate) fn decide(self, found: &[Sibling], wanted: &[Wanted], bucket: ConflictPolicy) -> Decision {
+    pub(crate) fn decide(
+        self,
+        found: &[Sibling],
+        wanted: &[ImportSibling],
+        bucket: ConflictPolicy,
+    ) -> Decision {
         let all = || (0..wanted.len()).collect::<Vec<_>>();
         let (missing, others) = compare(found, wanted);
         let is_absent = found.iter().all(|sibling| sibling.value.is_none());
-        let write = |which, in_place, fate| Decision::Write { which, in_place, fate };
+        let write = |indexes, in_place, outcome| Decision::Write { indexes, in_place, outcome };
         let decision = match self {
-            _ if missing.is_empty() && others == 0 => Decision::Leave(Fate::Unchanged),
-            _ if is_absent => write(all(), true, Fate::Written),
-            _ if others == 0 => write(missing, false, Fate::Completed),
+            _ if missing.is_empty() && others == 0 => Decision::Leave(LineOutcome::Unchanged),
+            _ if is_absent => write(all(), true, LineOutcome::Written),
+            _ if others == 0 => write(missing, false, LineOutcome::Completed),
             Self::Refuse => Decision::Occupied,
-            Self::IfAbsent => Decision::Leave(Fate::Kept),
-            Self::Update => write(all(), true, Fate::Replaced),
-            Self::Siblings if missing.is_empty() => Decision::Leave(Fate::Unchanged),
-            Self::Siblings => write(missing, false, Fate::Added),
+            Self::IfAbsent => Decision::Leave(LineOutcome::Kept),
+            Self::Update => write(all(), true, LineOutcome::Replaced),
+            Self::Siblings if missing.is_empty() => Decision::Leave(LineOutcome::Unchanged),
+            Self::Siblings => write(missing, false, LineOutcome::Added),
         };
         match &decision {
-            Decision::Write { which, in_place, .. }
-                if bucket == ConflictPolicy::Lww && (which.len() > 1 || !in_place) =>
+            Decision::Write { indexes, in_place, .. }
+                if bucket == ConflictPolicy::Lww && (indexes.len() > 1 || !in_place) =>
             {
-                Decision::KeepsOne
+                Decision::SiblingsUnsupported
             }
             _ => decision,
         }
@@ -146,7 +151,7 @@ impl Policy {
 
 /// Returns the indexes of the missing versions, and the number of unwanted values found. Siblings with
 /// identical bytes are matched one to one.
-fn compare(found: &[Sibling], wanted: &[Wanted]) -> (Vec<usize>, usize) {
+fn compare(found: &[Sibling], wanted: &[ImportSibling]) -> (Vec<usize>, usize) {
     let mut left: Vec<&Sibling> = found.iter().collect();
     let mut missing = Vec::new();
     for (index, wanted) in wanted.iter().enumerate() {
@@ -181,8 +186,8 @@ mod tests {
         values.iter().map(sibling).collect()
     }
 
-    fn wanted(values: &[&'static str]) -> Vec<Wanted> {
-        let wanted = |value: &&'static str| Wanted {
+    fn wanted(values: &[&'static str]) -> Vec<ImportSibling> {
+        let wanted = |value: &&'static str| ImportSibling {
             value: (*value != "-").then(|| Value::from(*value)),
             collection: None,
             expires_ms: None,
@@ -191,57 +196,67 @@ mod tests {
         values.iter().map(wanted).collect()
     }
 
-    fn decided(policy: Policy, there: &[&'static str], line: &[&'static str]) -> Decision {
-        policy.decide(&found(there), &wanted(line), ConflictPolicy::Siblings)
+    fn decided(policy: Policy, existing: &[&'static str], line: &[&'static str]) -> Decision {
+        policy.decide(&found(existing), &wanted(line), ConflictPolicy::Siblings)
     }
 
-    fn write(which: &[usize], in_place: bool, fate: Fate) -> Decision {
-        Decision::Write { which: which.to_vec(), in_place, fate }
+    fn write(indexes: &[usize], in_place: bool, outcome: LineOutcome) -> Decision {
+        Decision::Write { indexes: indexes.to_vec(), in_place, outcome }
     }
 
     const ALL: [Policy; 4] = [Policy::Refuse, Policy::IfAbsent, Policy::Update, Policy::Siblings];
 
     #[test]
-    fn where_nothing_else_is_there_every_policy_does_the_same() {
+    fn policies_agree_without_conflicting_values() {
         for policy in ALL {
-            assert_eq!(decided(policy, &[], &["a"]), write(&[0], true, Fate::Written));
-            assert_eq!(decided(policy, &["-"], &["a", "-"]), write(&[0, 1], true, Fate::Written));
-            assert_eq!(decided(policy, &["a"], &["a"]), Decision::Leave(Fate::Unchanged));
-            assert_eq!(decided(policy, &["b", "a", "-"], &["a", "b"]), Decision::Leave(Fate::Unchanged));
-            let half = write(&[1, 2], false, Fate::Completed);
+            assert_eq!(decided(policy, &[], &["a"]), write(&[0], true, LineOutcome::Written));
+            assert_eq!(decided(policy, &["-"], &["a", "-"]), write(&[0, 1], true, LineOutcome::Written));
+            assert_eq!(decided(policy, &["a"], &["a"]), Decision::Leave(LineOutcome::Unchanged));
+            assert_eq!(
+                decided(policy, &["b", "a", "-"], &["a", "b"]),
+                Decision::Leave(LineOutcome::Unchanged)
+            );
+            let half = write(&[1, 2], false, LineOutcome::Completed);
             assert_eq!(decided(policy, &["a"], &["a", "a", "b"]), half, "an import that was interrupted");
         }
     }
 
     #[test]
-    fn other_values_fare_as_was_asked_for() {
+    fn the_policy_decides_about_conflicting_values() {
         assert_eq!(decided(Policy::Refuse, &["x"], &["a"]), Decision::Occupied);
-        assert_eq!(decided(Policy::IfAbsent, &["x"], &["a"]), Decision::Leave(Fate::Kept));
-        assert_eq!(decided(Policy::Update, &["x", "a"], &["a", "b"]), write(&[0, 1], true, Fate::Replaced));
-        assert_eq!(decided(Policy::Siblings, &["x", "a"], &["a", "b"]), write(&[1], false, Fate::Added));
-        assert_eq!(decided(Policy::Siblings, &["x", "a"], &["a"]), Decision::Leave(Fate::Unchanged));
+        assert_eq!(decided(Policy::IfAbsent, &["x"], &["a"]), Decision::Leave(LineOutcome::Kept));
+        assert_eq!(
+            decided(Policy::Update, &["x", "a"], &["a", "b"]),
+            write(&[0, 1], true, LineOutcome::Replaced)
+        );
+        assert_eq!(
+            decided(Policy::Siblings, &["x", "a"], &["a", "b"]),
+            write(&[1], false, LineOutcome::Added)
+        );
+        assert_eq!(decided(Policy::Siblings, &["x", "a"], &["a"]), Decision::Leave(LineOutcome::Unchanged));
     }
 
     #[test]
-    fn a_bucket_that_keeps_the_newest_only_is_not_given_several() {
-        let decide = |policy: Policy, there: &[&'static str], line: &[&'static str]| {
-            policy.decide(&found(there), &wanted(line), ConflictPolicy::Lww)
+    fn a_last_writer_wins_bucket_rejects_siblings() {
+        let decide = |policy: Policy, existing: &[&'static str], line: &[&'static str]| {
+            policy.decide(&found(existing), &wanted(line), ConflictPolicy::Lww)
         };
-        assert_eq!(decide(Policy::Refuse, &[], &["a", "b"]), Decision::KeepsOne);
-        assert_eq!(decide(Policy::Siblings, &["x"], &["a"]), Decision::KeepsOne);
-        assert_eq!(decide(Policy::Update, &["x"], &["a"]), write(&[0], true, Fate::Replaced));
+        assert_eq!(decide(Policy::Refuse, &[], &["a", "b"]), Decision::SiblingsUnsupported);
+        assert_eq!(decide(Policy::Siblings, &["x"], &["a"]), Decision::SiblingsUnsupported);
+        assert_eq!(decide(Policy::Update, &["x"], &["a"]), write(&[0], true, LineOutcome::Replaced));
     }
 
     #[test]
-    fn a_value_that_hides_is_another_than_one_that_stays() {
-        let mut there = found(&["a"]);
-        there[0].expires_ms = Some(1_000_000);
+    fn expiry_distinguishes_equal_values() {
+        let mut existing = found(&["a"]);
+        existing[0].expires_ms = Some(1_000_000);
         let decide = |expires_ms| {
-            let wanted = [Wanted { value: Some("a".into()), collection: None, expires_ms, written_ms: None }];
-            Policy::Refuse.decide(&there, &wanted, ConflictPolicy::Siblings)
+            let wanted =
+                [ImportSibling { value: Some("a".into()), collection: None, expires_ms, written_ms: None }];
+            Policy::Refuse.decide(&existing, &wanted, ConflictPolicy::Siblings)
         };
         assert_eq!(decide(None), Decision::Occupied);
-        assert_eq!(decide(Some(1_030_000)), Decision::Leave(Fate::Unchanged), "clocks differ");
+        assert_eq!(decide(Some(1_030_000)), Decision::Leave(LineOutcome::Unchanged), "clocks differ");
         assert_eq!(decide(Some(2_000_000)), Decision::Occupied);
     }
 }

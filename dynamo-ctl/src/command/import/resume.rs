@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 
 use super::policy::Policy;
+use crate::dump::checkpoint;
 use crate::dump::ranges::Ranges;
-use crate::exit::Exit;
 use crate::problem::{Problem, SCHEMA};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,33 +52,23 @@ impl ImportCheckpoint {
     }
 
     /// Fails unless this checkpoint belongs to the requested import.
-    pub(super) fn continues(&self, asked: &Self) -> Result<(), Problem> {
+    pub(super) fn check_matches(&self, asked: &Self) -> Result<(), Problem> {
         let differs = [
             ("cluster", self.cluster_id != asked.cluster_id),
             ("input", self.from != asked.from),
             ("bucket", self.bucket != asked.bucket),
             ("policy", self.policy != asked.policy),
         ];
-        let differing = differs.into_iter().find(|(_, differs)| *differs);
-        differing.map_or(Ok(()), |(what, _)| Err(other(what)))
+        checkpoint::check_same("import", &differs)
     }
 
     /// Records the export id from a header. Fails if lines of another export were already imported.
-    pub(super) fn is_of(&mut self, export: &str) -> Result<(), Problem> {
-        match &self.export {
-            Some(known) if known != export && self.done.count() > 0 => Err(other("export")),
-            _ => {
-                self.export = Some(export.to_owned());
-                Ok(())
-            }
-        }
+    pub(super) fn bind_export(&mut self, export: &str) -> Result<(), Problem> {
+        let differs = self.export.as_ref().is_some_and(|known| known != export) && self.done.count() > 0;
+        checkpoint::check_same("import", &[("export", differs)])?;
+        self.export = Some(export.to_owned());
+        Ok(())
     }
-}
-
-fn other(what: &str) -> Problem {
-    let error = format!("the checkpoint belongs to another import: different {what}");
-    Problem::new(Exit::Conflict, "other-checkpoint", error)
-        .try_this("to start over, give --resume a new file name")
 }
 
 #[cfg(test)]
@@ -89,15 +79,15 @@ mod tests {
     fn a_checkpoint_of_another_import_is_refused() {
         let reached = |from: &str, policy| ImportCheckpoint::new(ClusterId(7), Path::new(from), policy, None);
         let mut left = reached("a", Policy::Update);
-        assert_eq!(left.continues(&reached("a", Policy::Update)), Ok(()));
+        assert_eq!(left.check_matches(&reached("a", Policy::Update)), Ok(()));
         assert!(
-            left.continues(&reached("b", Policy::Update)).unwrap_err().error.ends_with("different input")
+            left.check_matches(&reached("b", Policy::Update)).unwrap_err().error.ends_with("different input")
         );
-        assert_eq!(left.continues(&reached("a", Policy::Siblings)).unwrap_err().exit.code(), 5);
-        left.is_of("01").unwrap();
+        assert_eq!(left.check_matches(&reached("a", Policy::Siblings)).unwrap_err().exit.code(), 5);
+        left.bind_export("01").unwrap();
         left.done.insert(2);
         let mut left: ImportCheckpoint =
             serde_json::from_str(&serde_json::to_string(&left).unwrap()).unwrap();
-        assert!(left.is_of("02").is_err() && left.is_of("01").is_ok());
+        assert!(left.bind_export("02").is_err() && left.bind_export("01").is_ok());
     }
 }

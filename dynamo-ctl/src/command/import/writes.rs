@@ -3,8 +3,8 @@
 use shared::map::ConflictPolicy;
 use shared::wire::rpc::Origin;
 
-use super::policy::Fate;
-use crate::dump::sibling::Wanted;
+use super::policy::LineOutcome;
+use crate::dump::sibling::ImportSibling;
 
 /// The command that writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub(crate) enum Purpose {
 /// One request.
 #[derive(Debug)]
 pub(super) struct Write<'a> {
-    pub(super) version: &'a Wanted,
+    pub(super) version: &'a ImportSibling,
     /// Whether it carries the context of the read.
     pub(super) replaces: bool,
     /// `None` for an ordinary write with the current timestamp.
@@ -30,7 +30,7 @@ pub(super) struct Write<'a> {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Target {
     pub(super) purpose: Purpose,
-    pub(super) fate: Fate,
+    pub(super) outcome: LineOutcome,
     /// Whether the command may replace other values.
     pub(super) overwrites: bool,
     pub(super) policy: ConflictPolicy,
@@ -44,18 +44,18 @@ pub(super) struct Target {
 
 impl Target {
     /// The writes for the versions with these indexes.
-    pub(super) fn writes<'a>(self, versions: &'a [Wanted], which: &[usize]) -> Vec<Write<'a>> {
+    pub(super) fn writes<'a>(self, versions: &'a [ImportSibling], indexes: &[usize]) -> Vec<Write<'a>> {
         let policy = if versions.len() > 1 { ConflictPolicy::Siblings } else { self.policy };
         // A write is stamped above what it replaces. If only the newest sibling replaces a deletion, the others keep their times,
         // by which the next run recognises an interrupted restore.
         let only_last_replaces =
-            self.purpose != Purpose::Import && self.fate == Fate::Written && self.has_history;
+            self.purpose != Purpose::Import && self.outcome == LineOutcome::Written && self.has_history;
         let write = |index: &usize| {
             let version = versions.get(*index)?;
-            let replaces = self.in_place && (!only_last_replaces || which.last() == Some(index));
+            let replaces = self.in_place && (!only_last_replaces || indexes.last() == Some(index));
             Some(Write { version, replaces, origin: self.origin(version, policy) })
         };
-        let mut writes: Vec<_> = which.iter().filter_map(write).collect();
+        let mut writes: Vec<_> = indexes.iter().filter_map(write).collect();
         // Start with a value. A key with only a deletion looks deleted to the next run, and an ordinary put replaces it.
         let first_value = writes.iter().position(|write| write.version.value.is_some());
         if let Some(leading) = first_value.and_then(|first| writes.get_mut(..=first)) {
@@ -64,10 +64,11 @@ impl Target {
         writes
     }
 
-    fn origin(self, version: &Wanted, policy: ConflictPolicy) -> Option<Origin> {
+    fn origin(self, version: &ImportSibling, policy: ConflictPolicy) -> Option<Origin> {
         // `import --update` and `--siblings` ask for a new write. An update must also win against a value that its read missed.
         let must_win = self.overwrites && policy == ConflictPolicy::Lww;
-        if self.purpose == Purpose::Import && (must_win || matches!(self.fate, Fate::Replaced | Fate::Added))
+        if self.purpose == Purpose::Import
+            && (must_win || matches!(self.outcome, LineOutcome::Replaced | LineOutcome::Added))
         {
             return None;
         }
@@ -82,7 +83,7 @@ mod tests {
 
     const RESTORE: Target = Target {
         purpose: Purpose::Restore { keeps_siblings: true },
-        fate: Fate::Written,
+        outcome: LineOutcome::Written,
         overwrites: true,
         policy: ConflictPolicy::Lww,
         in_place: true,
@@ -90,8 +91,8 @@ mod tests {
         read_ms: 100_000,
     };
 
-    fn version(value: Option<&'static str>, written_ms: Option<u64>) -> Wanted {
-        Wanted { value: value.map(Into::into), collection: None, expires_ms: None, written_ms }
+    fn version(value: Option<&'static str>, written_ms: Option<u64>) -> ImportSibling {
+        ImportSibling { value: value.map(Into::into), collection: None, expires_ms: None, written_ms }
     }
 
     #[test]

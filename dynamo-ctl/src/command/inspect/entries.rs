@@ -6,9 +6,8 @@ use dynamo_client::types::{Contents, DataType, Element, Inspection, Stored};
 use shared::key::Value;
 use shared::wire::client::ClockEntry;
 
-use crate::form::clock::{EntryForm, tell_starts_apart};
+use crate::form::clock::{ClockEntryForm, disambiguate_incarnations};
 use crate::prelude::*;
-use crate::text::preview;
 
 /// So that a row fits into 80 columns.
 const ENTRY_WIDTH: usize = 20;
@@ -23,7 +22,7 @@ pub(super) struct EntryRow {
     value: Option<JsonBytes>,
     /// `live`, `hidden` or `stale`.
     state: &'static str,
-    dot: EntryForm,
+    dot: ClockEntryForm,
     /// The replicas that hold it.
     nodes: Vec<String>,
     #[serde(skip)]
@@ -56,7 +55,7 @@ impl EntryRow {
             }
         }
         let mut rows: Vec<Self> = rows.into_values().collect();
-        tell_starts_apart(rows.iter_mut().map(|row| &mut row.dot));
+        disambiguate_incarnations(rows.iter_mut().map(|row| &mut row.dot));
         rows
     }
 
@@ -69,7 +68,7 @@ impl EntryRow {
             Content::Field(field, value) => ("field", Some(field), Some(value)),
         };
         let json = |bytes: Value| JsonBytes::from(bytes.as_bytes());
-        let dot = EntryForm::of(dot, map);
+        let dot = ClockEntryForm::of(dot, map);
         Self {
             entry,
             name: name.map(json),
@@ -132,7 +131,7 @@ impl Item for EntryRow {
         Column::new("BY", |row| cell(row.dot.writer())),
         Column::new("WRITTEN", |row| or_unknown(row.dot.written.as_ref())),
         Column::new("HELD BY", Self::holders),
-        Column::wide("DOT", |row| cell(row.dot.for_people())),
+        Column::wide("DOT", |row| cell(row.dot.notation())),
         Column::wide("NODES", |row| cell(row.nodes.join(","))),
     ];
     const OPTIONAL: &[&str] = &["WRITTEN"];

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use dynamo_client::types::{Element, Inspection};
 
 use self::entries::EntryRow;
-use self::replicas::{ReplicaForm, StoredForm};
+use self::replicas::{ReplicaRow, StoredRecord};
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place};
 use crate::command::types::totals::warn;
 use crate::prelude::*;
-use crate::text::{aligned, preview};
+use crate::text::aligned;
 
 /// Show what each replica stores for a key, and which node wrote it.
 ///
@@ -37,9 +37,9 @@ pub(super) struct Inspect {
 #[derive(Debug, Serialize)]
 struct Head {
     #[serde(flatten)]
-    whereabouts: KeyLocation,
-    merged: StoredForm,
-    replicas: Vec<ReplicaForm>,
+    location: KeyLocation,
+    merged: StoredRecord,
+    replicas: Vec<ReplicaRow>,
     /// For a counter: each node's contribution, summed over its incarnations.
     totals: Vec<NodeTotal>,
 }
@@ -52,8 +52,9 @@ struct NodeTotal {
     starts: usize,
 }
 
-impl Verb for Inspect {
+impl Subcommand for Inspect {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Quorum, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl inspect -b shop cart:7",
         "dynamo-ctl inspect -b shop visits -o wide",
@@ -82,7 +83,7 @@ impl Verb for Inspect {
         let error = format!("{} did not respond", count(silent.len() as u64, "replica"));
         Err(Problem::new(Exit::Partly, "replicas-missing", error)
             .because(silent.join("; "))
-            .try_this("run `dynamo-ctl status` to see which nodes are down")
+            .with_hint("run `dynamo-ctl status` to see which nodes are down")
             .into())
     }
 }
@@ -91,39 +92,33 @@ impl Verb for Inspect {
 fn print(
     output: &mut Output,
     title: &str,
-    whereabouts: KeyLocation,
+    location: KeyLocation,
     inspection: &Inspection,
     map: &ClusterMap,
 ) -> std::io::Result<usize> {
     let head = Head {
-        merged: StoredForm::new(&inspection.merged, map),
-        replicas: inspection.replicas.iter().map(|replica| ReplicaForm::new(replica, map)).collect(),
+        merged: StoredRecord::new(&inspection.merged, map),
+        replicas: inspection.replicas.iter().map(|replica| ReplicaRow::new(replica, map)).collect(),
         totals: totals(inspection, map),
-        whereabouts,
+        location,
     };
-    let mut lines = vec![format!("{title}: {}", head.merged.summary()), head.whereabouts.line()];
+    let mut lines = vec![format!("{title}: {}", head.merged.holds), head.location.line()];
     lines.extend(head.merged.expiry());
     lines.push(String::new());
     lines.extend(replicas::table(&head.replicas));
     lines.push(String::new());
     let mut after = Vec::new();
     if head.totals.iter().any(|total| total.starts > 1) {
-        let row = |total: &NodeTotal| {
-            vec![
-                total.node.clone().unwrap_or_else(|| "?".to_owned()),
-                total.total.clone(),
-                total.starts.to_string(),
-            ]
-        };
-        let heading = ["NODE", "ADDED", "STARTS"].map(str::to_owned).to_vec();
+        let mut rows = vec![["NODE", "ADDED", "STARTS"].map(str::to_owned).to_vec()];
+        for NodeTotal { node, total, starts } in &head.totals {
+            rows.push(vec![or_unknown(node.as_ref()).text, total.clone(), starts.to_string()]);
+        }
         after.push(String::new());
-        after.extend(aligned(
-            &std::iter::once(heading).chain(head.totals.iter().map(row)).collect::<Vec<_>>(),
-        ));
+        after.extend(aligned(&rows));
     }
     let totals = head.totals.iter().map(|total| total.starts).sum();
     let document = Document { kind: "inspection", head, lines, items: EntryRow::all(inspection, map) };
-    output.document_then(&document, &after)?;
+    output.document_with_footer(&document, &after)?;
     Ok(totals)
 }
 
@@ -132,7 +127,7 @@ fn totals(inspection: &Inspection, map: &ClusterMap) -> Vec<NodeTotal> {
     for entry in &inspection.merged.entries {
         if let Element::Total(total) = entry.element {
             let (sum, starts) =
-                nodes.entry(crate::form::clock::EntryForm::of(&entry.dot, map).node).or_default();
+                nodes.entry(crate::form::clock::ClockEntryForm::of(&entry.dot, map).node).or_default();
             (*sum, *starts) = (sum.saturating_add(total), *starts + 1);
         }
     }
@@ -174,7 +169,7 @@ mod tests {
         ];
         let (inspection, map) = (Inspection::new(replicas, new), sample::map());
         let forms: Vec<_> =
-            inspection.replicas.iter().map(|replica| ReplicaForm::new(replica, &map)).collect();
+            inspection.replicas.iter().map(|replica| ReplicaRow::new(replica, &map)).collect();
         assert_eq!(
             replicas::table(&forms)[1..],
             [

@@ -2,26 +2,26 @@
 
 use dynamo_client::types::{Contents, DataType, Replica, Stored};
 
-use crate::command::types::write::noun;
-use crate::form::clock::EntryForm;
+use crate::dump::collection::noun;
+use crate::form::clock::ClockEntryForm;
 use crate::prelude::*;
-use crate::text::{aligned, preview};
-use crate::units::until;
+use crate::text::aligned;
+use crate::units::finite_expiry;
 
 /// One node's response.
 #[derive(Debug, Serialize)]
-pub(super) struct ReplicaForm {
+pub(super) struct ReplicaRow {
     node: String,
     owner: bool,
     /// `current`, `behind` or `unreachable`.
     state: &'static str,
     error: Option<String>,
-    stored: Option<StoredForm>,
+    stored: Option<StoredRecord>,
 }
 
 /// One stored record, as a read would see it.
 #[derive(Debug, Serialize)]
-pub(super) struct StoredForm {
+pub(super) struct StoredRecord {
     /// Null if the record has no value.
     #[serde(rename = "type")]
     data_type: Option<&'static str>,
@@ -31,19 +31,19 @@ pub(super) struct StoredForm {
     count: Option<usize>,
     expires_ms: Option<u64>,
     /// The write that last changed the TTL of a typed key.
-    ttl_set_by: Option<EntryForm>,
+    ttl_set_by: Option<ClockEntryForm>,
     /// The size of the record, with its metadata.
     bytes: u64,
-    clock: Vec<EntryForm>,
+    clock: Vec<ClockEntryForm>,
     #[serde(skip)]
-    holds: String,
+    pub(super) holds: String,
 }
 
 pub(super) fn has_record(stored: &Stored) -> bool {
     !stored.clock.is_empty() || !stored.base.is_empty() || !stored.entries.is_empty()
 }
 
-impl ReplicaForm {
+impl ReplicaRow {
     pub(super) fn new(replica: &Replica, map: &ClusterMap) -> Self {
         Self {
             node: map.name_of(replica.node),
@@ -54,12 +54,12 @@ impl ReplicaForm {
                 Ok(_) => "behind",
             },
             error: replica.stored.as_ref().err().cloned(),
-            stored: replica.stored.as_ref().ok().map(|stored| StoredForm::new(stored, map)),
+            stored: replica.stored.as_ref().ok().map(|stored| StoredRecord::new(stored, map)),
         }
     }
 }
 
-impl StoredForm {
+impl StoredRecord {
     pub(super) fn new(stored: &Stored, map: &ClusterMap) -> Self {
         let (mut value, mut entries) = (None, None);
         let holds = match &stored.contents {
@@ -71,7 +71,7 @@ impl StoredForm {
             Contents::Value(sum, _) if stored.data_type == Some(DataType::Counter) => {
                 format!("counter, {}", value.insert(preview(sum.as_bytes(), 48)))
             }
-            Contents::Value(text, _) => format!("string, {}", bytes_for_people(text.len() as u64)),
+            Contents::Value(text, _) => format!("string, {}", format_bytes(text.len() as u64)),
             Contents::Siblings(siblings) => count(*siblings as u64, "sibling"),
             _ if has_record(stored) => "deleted or expired".to_owned(),
             _ => "nothing".to_owned(),
@@ -80,34 +80,30 @@ impl StoredForm {
             data_type: stored.data_type.map(DataType::name),
             value,
             count: entries,
-            expires_ms: until(stored.contents.expires_ms()),
-            ttl_set_by: stored.ttl.as_ref().map(|change| EntryForm::of(&change.dot, map)),
+            expires_ms: finite_expiry(stored.contents.expires_ms()),
+            ttl_set_by: stored.ttl.as_ref().map(|change| ClockEntryForm::of(&change.dot, map)),
             bytes: stored.bytes,
-            clock: stored.clock.iter().map(|entry| EntryForm::of(entry, map)).collect(),
+            clock: stored.clock.iter().map(|entry| ClockEntryForm::of(entry, map)).collect(),
             holds,
         }
-    }
-
-    pub(super) fn summary(&self) -> &str {
-        &self.holds
     }
 
     /// Describes the expiry time and the node that set it.
     pub(super) fn expiry(&self) -> Option<String> {
         let by = self.ttl_set_by.as_ref().and_then(|dot| dot.node.as_ref());
         let by = by.map_or_else(String::new, |node| format!(", set by {node}"));
-        Some(format!("expires at {}{by}", moment(self.expires_ms?)))
+        Some(format!("expires at {}{by}", format_timestamp(self.expires_ms?)))
     }
 }
 
-pub(super) fn table(replicas: &[ReplicaForm]) -> Vec<String> {
-    let row = |replica: &ReplicaForm| {
+pub(super) fn table(replicas: &[ReplicaRow]) -> Vec<String> {
+    let row = |replica: &ReplicaRow| {
         let role = if replica.owner { "owner" } else { "fallback" };
         let mut row = vec![replica.node.clone(), role.to_owned(), replica.state.to_owned()];
         if let Some(stored) = &replica.stored {
-            let left = |expires_ms: u64| duration_for_people(expires_ms.saturating_sub(now_ms()));
+            let left = |expires_ms: u64| format_duration(expires_ms.saturating_sub(now_ms()));
             let ttl = stored.expires_ms.map_or_else(|| "-".to_owned(), left);
-            row.extend([stored.holds.clone(), bytes_for_people(stored.bytes), ttl]);
+            row.extend([stored.holds.clone(), format_bytes(stored.bytes), ttl]);
         }
         row
     };

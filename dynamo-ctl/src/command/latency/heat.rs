@@ -3,8 +3,8 @@
 use serde::Serialize;
 use shared::wire::telemetry::{Histogram, OperationSample, Sample};
 
-use super::Memories;
-use crate::units::{duration_for_people, micros_short, moment};
+use super::History;
+use crate::units::{format_duration, format_timestamp, micros_short};
 
 const COLUMNS_MAX: usize = 100;
 
@@ -16,7 +16,7 @@ const GAP: char = '╳';
 
 /// Request counts by time and latency.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub(super) struct Heat {
+pub(super) struct HeatMap {
     /// The start time of the first column.
     from: String,
     /// The time span of each column.
@@ -28,16 +28,16 @@ pub(super) struct Heat {
 }
 
 /// Builds the heat map of one operation, at most `width` columns wide.
-pub(super) fn heat(memories: &Memories, of: impl Fn(&Sample) -> &OperationSample, width: usize) -> Heat {
+pub(super) fn heat(history: &History, of: impl Fn(&Sample) -> &OperationSample, width: usize) -> HeatMap {
     let columns_max = u64::try_from(width.clamp(1, COLUMNS_MAX)).unwrap_or(1);
-    let step_ms = memories.resolution.seconds() * 1000;
-    let length_ms = memories.to_ms.saturating_sub(memories.from_ms).max(step_ms);
+    let step_ms = history.resolution.seconds() * 1000;
+    let length_ms = history.to_ms.saturating_sub(history.from_ms).max(step_ms);
     let column_ms = length_ms.div_ceil(columns_max).next_multiple_of(step_ms);
     let count = usize::try_from(length_ms.div_ceil(column_ms)).unwrap_or(1);
     let mut columns: Vec<Option<Histogram>> = vec![None; count];
-    for sample in memories.nodes.iter().flat_map(|(_, samples)| samples) {
-        let place = sample.wall_ms.saturating_sub(memories.from_ms) / column_ms;
-        let column = usize::try_from(place).ok().and_then(|place| columns.get_mut(place));
+    for sample in history.nodes.iter().flat_map(|(_, samples)| samples) {
+        let index = sample.wall_ms.saturating_sub(history.from_ms) / column_ms;
+        let column = usize::try_from(index).ok().and_then(|index| columns.get_mut(index));
         let Some(column) = column else { continue };
         column.get_or_insert_default().absorb(&of(sample).latencies);
     }
@@ -54,7 +54,7 @@ pub(super) fn heat(memories: &Memories, of: impl Fn(&Sample) -> &OperationSample
         counts
     };
     let columns = columns.iter().map(|column| column.as_ref().map(counts)).collect();
-    Heat { from: moment(memories.from_ms), column_ms, rows_upper_us, columns }
+    HeatMap { from: format_timestamp(history.from_ms), column_ms, rows_upper_us, columns }
 }
 
 /// Power-of-two row bounds that cover all latencies. The nodes' histogram buckets are finer, and never
@@ -76,7 +76,7 @@ fn rows(times: impl Iterator<Item = u32>) -> Vec<u32> {
     rows
 }
 
-impl Heat {
+impl HeatMap {
     /// Renders the map under a title, with the highest latency on top. Empty if there were no requests.
     pub(super) fn lines(&self, title: &str) -> Vec<String> {
         let most = self.columns.iter().flatten().flatten().max().copied().unwrap_or(0);
@@ -92,13 +92,13 @@ impl Heat {
             lines.push(format!("{:>7} │{}", micros_short(*upper_us), cells.trim_end()));
         }
         let width = self.columns.len();
-        let ago = duration_for_people(self.column_ms * width as u64);
+        let ago = format_duration(self.column_ms * width as u64);
         let axis = format!("{ago} ago");
         let gap = width.saturating_sub(axis.chars().count() + 3).max(1);
         lines.push(format!(
             "        └{axis}{}now   1 column = {}",
             " ".repeat(gap),
-            duration_for_people(self.column_ms)
+            format_duration(self.column_ms)
         ));
         lines
     }
@@ -110,21 +110,21 @@ fn shade(count: u64, most: u64) -> char {
         return ' ';
     }
     let bits = |number: u64| u64::from(u64::BITS - number.leading_zeros());
-    let place = (bits(count) * 4).checked_div(bits(most)).unwrap_or(0).saturating_sub(1);
-    SHADES.get(usize::try_from(place).unwrap_or(0)).copied().unwrap_or(' ')
+    let index = (bits(count) * 4).checked_div(bits(most)).unwrap_or(0).saturating_sub(1);
+    SHADES.get(usize::try_from(index).unwrap_or(0)).copied().unwrap_or(' ')
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::report::tests::{memories, sample};
+    use super::super::report::tests::{history, sample};
     use super::*;
 
     #[test]
     fn time_goes_from_left_to_right_and_long_times_are_on_top() {
-        let mut memories = memories();
-        memories.nodes.truncate(1);
-        memories.nodes[0].1 = vec![sample(0, &[(300, 90), (900, 9), (20_000, 1)]), sample(2, &[(310, 4)])];
-        let heat = heat(&memories, |sample| &sample.gets, 4);
+        let mut history = history();
+        history.nodes.truncate(1);
+        history.nodes[0].1 = vec![sample(0, &[(300, 90), (900, 9), (20_000, 1)]), sample(2, &[(310, 4)])];
+        let heat = heat(&history, |sample| &sample.gets, 4);
         assert_eq!((heat.column_ms, heat.rows_upper_us.first()), (1_000, Some(&512)));
         assert_eq!(heat.columns[1], None, "nobody remembers it");
         assert_eq!(heat.columns[0].as_ref().unwrap().iter().sum::<u64>(), 100);
@@ -132,10 +132,10 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_was_asked_there_is_nothing_to_see() {
-        let mut memories = memories();
-        memories.nodes[0].1 = vec![sample(0, &[])];
-        memories.nodes.truncate(1);
-        assert!(heat(&memories, |sample| &sample.gets, 10).lines("gets").is_empty());
+    fn no_requests_give_no_heat_map() {
+        let mut history = history();
+        history.nodes[0].1 = vec![sample(0, &[])];
+        history.nodes.truncate(1);
+        assert!(heat(&history, |sample| &sample.gets, 10).lines("gets").is_empty());
     }
 }

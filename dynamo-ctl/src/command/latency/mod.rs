@@ -10,20 +10,19 @@ use dynamo_client::census;
 use dynamo_client::zones::{Observation, Topology};
 use futures_util::future::join_all;
 use shared::quorum::Quorum;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::{Query, Report};
+use shared::wire::node::NodeReport;
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::prelude::*;
 use crate::units::duration;
 
 /// The default timeout for one page of a node's metric history.
-const PATIENCE: Duration = Duration::from_secs(3);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long nodes keep one-second samples. Older history has a resolution of ten seconds.
-const SECONDS_KEPT: Duration = Duration::from_mins(15);
+const FINE_RETENTION: Duration = Duration::from_mins(15);
 
-/// Show read and write latency: percentiles by response rank and replica, and a heat map.
+/// Show latency percentiles by rank and replica, and a heat map.
 ///
 /// Times are measured at the coordinator, from the start of the request. Rank 1 is the first replica to
 /// respond; the rank marked `quorum` completes a request at the cluster's default R or W. DECIDED shows how
@@ -57,19 +56,20 @@ enum By {
 }
 
 /// The metric history collected from the nodes.
-struct Memories {
+struct History {
     quorum: Quorum,
     from_ms: u64,
     to_ms: u64,
     resolution: Resolution,
     /// Samples by coordinator.
     nodes: Vec<(NodeView, Vec<Sample>)>,
-    names: Vec<(NodeId, String)>,
+    names: BTreeMap<NodeId, String>,
     topology: Topology,
 }
 
-impl Verb for Latency {
+impl Subcommand for Latency {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl latency",
         "dynamo-ctl latency --since 1h --by replica",
@@ -78,8 +78,8 @@ impl Verb for Latency {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let within = app.global.timeout.unwrap_or(PATIENCE);
-        let members = Members::find_within(app, within).await?;
+        let timeout = app.global.timeout.unwrap_or(QUERY_TIMEOUT);
+        let members = Members::find_within(app, timeout).await?;
         let mut nodes: Vec<NodeView> = if self.node.is_empty() {
             members.members().cloned().collect()
         } else {
@@ -87,40 +87,36 @@ impl Verb for Latency {
             known.collect::<Result<_, Problem>>()?
         };
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
-        let resolution = if self.since <= SECONDS_KEPT { Resolution::Second } else { Resolution::Ten };
+        let resolution = if self.since <= FINE_RETENTION { Resolution::Second } else { Resolution::Ten };
         let to_ms = now_ms();
         let from_ms = to_ms.saturating_sub(in_ms(self.since));
         let since = Since { resolution, start: Start::Time(from_ms) };
-        let told = members.observer().memory_of_each(&census::each(&nodes, within), since).await;
-        let (mut silent, mut remembered) = (Vec::new(), Vec::new());
-        for (node, told) in nodes.into_iter().zip(told) {
-            match told {
-                Ok(samples) => remembered.push((node, samples)),
+        let response = members.observer().memory_of_each(&census::each(&nodes, timeout), since).await;
+        let (mut silent, mut histories) = (Vec::new(), Vec::new());
+        for (node, response) in nodes.into_iter().zip(response) {
+            match response {
+                Ok(samples) => histories.push((node, samples)),
                 Err(error) => silent.push((node.name.to_string(), Problem::from(error))),
             }
         }
         let names = members.view.nodes.iter().map(|node| (node.node, node.name.to_string())).collect();
         let quorum = members.view.quorum;
-        let topology = topology(&members, remembered.iter().map(|(node, _)| node)).await;
-        let memories = Memories { quorum, from_ms, to_ms, resolution, nodes: remembered, names, topology };
-        report::print(&mut app.output, &memories, self.by, &silent)?;
-        match silent.into_iter().next() {
-            None => Ok(Exit::Ok),
-            Some((first, problem)) => {
-                let error = format!("latency data from {first} is missing");
-                let missing = Problem::new(Exit::Partly, "members-missing", error).because(problem.why());
-                Err(missing.try_this("run `dynamo-ctl status` to see which nodes are down").into())
-            }
-        }
+        let topology = topology(&members, histories.iter().map(|(node, _)| node)).await;
+        let history = History { quorum, from_ms, to_ms, resolution, nodes: histories, names, topology };
+        report::print(&mut app.output, &history, self.by, &silent)?;
+        let Some((first, problem)) = silent.first() else { return Ok(Exit::Ok) };
+        let error = format!("latency data from {first} is missing");
+        let missing = Problem::new(Exit::Partly, "members-missing", error).because(problem.why());
+        Err(missing.with_hint("run `dynamo-ctl status` to see which nodes are down").into())
     }
 }
 
 /// The distances between zones, as these coordinators measure them.
 async fn topology(members: &Members, coordinators: impl Iterator<Item = &NodeView>) -> Topology {
     let has_zones = |node: &&NodeView| members.members().any(|other| other.zone != node.zone);
-    let ask = async |node: &NodeView| match members.observer().query(node.address, &Query::Node).await {
-        Ok(Report::Node(report)) => Some((node.node, report.peers)),
-        _ => None,
+    let ask = async |node: &NodeView| {
+        let report: NodeReport = members.observer().fetch(node.address, &Query::Node).await.ok()?;
+        Some((node.node, report.peers))
     };
     let links: BTreeMap<_, _> =
         join_all(coordinators.filter(has_zones).map(ask)).await.into_iter().flatten().collect();
@@ -132,10 +128,9 @@ async fn topology(members: &Members, coordinators: impl Iterator<Item = &NodeVie
     Topology::of(&observed)
 }
 
-impl Memories {
+impl History {
     fn name_of(&self, node: NodeId) -> String {
-        let known = self.names.iter().find(|(known, _)| *known == node);
-        known.map_or_else(|| node.to_string(), |(_, name)| name.clone())
+        self.names.get(&node).cloned().unwrap_or_else(|| node.to_string())
     }
 
     /// Sums the samples of one coordinator.
@@ -151,9 +146,9 @@ impl Memories {
         self.nodes.iter().map(|(_, samples)| of(samples)).max().unwrap_or(0)
     }
 
-    fn in_words(&self) -> String {
+    fn describe(&self) -> String {
         let nodes = count(self.nodes.len() as u64, "coordinator");
-        let seconds = duration_for_people(self.seconds() * 1000);
+        let seconds = format_duration(self.seconds() * 1000);
         format!("{seconds} of history from {nodes}")
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
-use super::heat::{Heat, heat};
-use super::{By, Memories};
+use super::heat::{HeatMap, heat};
+use super::{By, History};
 use crate::output::terminal_columns;
 use crate::prelude::*;
 use crate::units::millis_truncated;
@@ -27,17 +27,17 @@ struct LatencyHead {
     coordinators: Vec<String>,
     /// Members that did not respond.
     silent: Vec<String>,
-    heat: Heats,
+    heat: HeatMaps,
 }
 
 #[derive(Debug, Serialize)]
-struct Heats {
-    get: Heat,
-    put: Heat,
+struct HeatMaps {
+    get: HeatMap,
+    put: HeatMap,
 }
 
 /// Latency statistics for one group of requests or responses.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub(super) struct LatencyRow {
     /// `get` or `put`; deletes are puts.
     operation: &'static str,
@@ -75,18 +75,12 @@ impl LatencyRow {
             by,
             name,
             count: times.count(),
-            failed: None,
-            unknown: None,
             p50_us: quantile(500_000),
             p90_us: quantile(900_000),
             p99_us: quantile(990_000),
             p999_us: quantile(999_000),
             max_us: times.max_us(),
-            is_quorum: false,
-            decided: None,
-            decided_permille: None,
-            net_p50_us: None,
-            net_p99_us: None,
+            ..Self::default()
         }
     }
 
@@ -109,21 +103,21 @@ struct Operation {
 
 pub(super) fn print(
     output: &mut Output,
-    memories: &Memories,
+    history: &History,
     by: Option<By>,
     silent: &[(String, Problem)],
 ) -> Result<(), Stop> {
-    let operations = operations(memories);
+    let operations = operations(history);
     let items: Vec<LatencyRow> =
-        operations.iter().flat_map(|operation| rows(memories, operation, by)).collect();
+        operations.iter().flat_map(|operation| rows(history, operation, by)).collect();
     let width = terminal_columns().map_or(WIDTH, |columns| columns.saturating_sub(MARGIN));
-    let heats = Heats {
-        get: heat(memories, |sample| &sample.gets, width),
-        put: heat(memories, |sample| &sample.puts, width),
+    let heats = HeatMaps {
+        get: heat(history, |sample| &sample.gets, width),
+        put: heat(history, |sample| &sample.puts, width),
     };
-    let mut lines = vec![memories.in_words()];
+    let mut lines = vec![history.describe()];
     lines.extend(silent.iter().map(|(name, _)| format!("! {name} is unreachable")));
-    lines.extend(operations.iter().filter_map(|operation| in_words(operation, &items)));
+    lines.extend(operations.iter().filter_map(|operation| describe(operation, &items)));
     if items.iter().all(|row| row.count == 0) {
         lines.push("no requests in this period".to_owned());
     }
@@ -135,40 +129,37 @@ pub(super) fn print(
         Vec::new()
     };
     let head = LatencyHead {
-        from: moment(memories.from_ms),
-        to: moment(memories.to_ms),
-        resolution_seconds: memories.resolution.seconds(),
-        remembered_seconds: memories.seconds(),
-        coordinators: memories.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),
+        from: format_timestamp(history.from_ms),
+        to: format_timestamp(history.to_ms),
+        resolution_seconds: history.resolution.seconds(),
+        remembered_seconds: history.seconds(),
+        coordinators: history.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),
         silent: silent.iter().map(|(name, _)| name.clone()).collect(),
         heat: heats,
     };
-    Ok(output.document_then(&Document { kind: "latency", head, lines, items }, &below)?)
+    Ok(output.document_with_footer(&Document { kind: "latency", head, lines, items }, &below)?)
 }
 
-fn operations(memories: &Memories) -> [Operation; 2] {
+fn operations(history: &History) -> [Operation; 2] {
     [
         Operation {
             name: "get",
-            needed: memories.quorum.r(),
+            needed: history.quorum.r(),
             of: |sample| &sample.gets,
             of_peer: |peer| &peer.gets,
         },
         Operation {
             name: "put",
-            needed: memories.quorum.w(),
+            needed: history.quorum.w(),
             of: |sample| &sample.puts,
             of_peer: |peer| &peer.puts,
         },
     ]
 }
 
-fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<LatencyRow> {
-    let sums: Vec<(String, Sample)> = memories
-        .nodes
-        .iter()
-        .map(|(node, samples)| (node.name.to_string(), Memories::sum(samples)))
-        .collect();
+fn rows(history: &History, operation: &Operation, by: Option<By>) -> Vec<LatencyRow> {
+    let sums: Vec<(String, Sample)> =
+        history.nodes.iter().map(|(node, samples)| (node.name.to_string(), History::sum(samples))).collect();
     let mut all = Sample::default();
     sums.iter().for_each(|(_, sum)| all.absorb(sum));
     let whole = (operation.of)(&all);
@@ -182,28 +173,28 @@ fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<Laten
     }
     if wants(By::Rank) {
         let ranks = whole.ranks.iter().enumerate().filter(|(_, times)| !times.is_empty());
-        rows.extend(ranks.map(|(place, times)| LatencyRow {
-            is_quorum: place + 1 == usize::from(operation.needed),
-            ..LatencyRow::new(operation.name, "rank", (place + 1).to_string(), times)
+        rows.extend(ranks.map(|(index, times)| LatencyRow {
+            is_quorum: index + 1 == usize::from(operation.needed),
+            ..LatencyRow::new(operation.name, "rank", (index + 1).to_string(), times)
         }));
     }
     if wants(By::Replica) {
         let mut net = BTreeMap::<NodeId, Histogram>::new();
-        for ((coordinator, _), (_, sum)) in memories.nodes.iter().zip(&sums) {
+        for ((coordinator, _), (_, sum)) in history.nodes.iter().zip(&sums) {
             for peer in &sum.peers {
                 let times = &(operation.of_peer)(peer).latencies;
-                if let Some(times) = memories.topology.without_distance(coordinator.node, peer.node, times) {
+                if let Some(times) = history.topology.without_distance(coordinator.node, peer.node, times) {
                     net.entry(peer.node).or_default().absorb(&times);
                 }
             }
         }
-        rows.extend(replicas(memories, operation, &all.peers, &net));
+        rows.extend(replicas(history, operation, &all.peers, &net));
     }
     rows
 }
 
 fn replicas(
-    memories: &Memories,
+    history: &History,
     operation: &Operation,
     peers: &[PeerSample],
     net: &BTreeMap<NodeId, Histogram>,
@@ -214,7 +205,7 @@ fn replicas(
         decided_permille: (answers.decided * 1000).checked_div(decided),
         net_p50_us: net.get(&node).and_then(|times| times.quantile_us(500_000)),
         net_p99_us: net.get(&node).and_then(|times| times.quantile_us(990_000)),
-        ..LatencyRow::new(operation.name, "replica", memories.name_of(node), &answers.latencies)
+        ..LatencyRow::new(operation.name, "replica", history.name_of(node), &answers.latencies)
     };
     let answered = peers.iter().map(|peer| (peer.node, (operation.of_peer)(peer)));
     let mut rows: Vec<LatencyRow> =
@@ -224,7 +215,7 @@ fn replicas(
 }
 
 /// Names the replica that completes the most quorums, and the slowest one.
-fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
+fn describe(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
     let replicas =
         || rows.iter().filter(|row| row.operation == operation.name && row.by == "replica" && row.count > 0);
     let deciding = replicas().max_by_key(|row| row.decided)?;
@@ -298,9 +289,9 @@ pub(super) mod tests {
         sample
     }
 
-    pub(in crate::command::latency) fn memories() -> Memories {
+    pub(in crate::command::latency) fn history() -> History {
         let view = cluster::view();
-        Memories {
+        History {
             quorum: Quorum::DEFAULT,
             from_ms: cluster::NOON_MS,
             to_ms: cluster::NOON_MS + 4_000,
@@ -316,9 +307,9 @@ pub(super) mod tests {
 
     #[test]
     fn a_distant_replica_is_not_the_slowest() {
-        let mut memories = memories();
+        let mut history = history();
         let far = AnswerSample { latencies: Histogram::new(vec![(81_000, 100)]).unwrap(), decided: 0 };
-        memories.nodes[0].1[0].peers.push(PeerSample {
+        history.nodes[0].1[0].peers.push(PeerSample {
             node: NodeId(3),
             gets: far,
             puts: AnswerSample::default(),
@@ -329,18 +320,18 @@ pub(super) mod tests {
         let mut members =
             [(1, &a), (2, &a), (3, &b)].map(|(node, zone)| Observation::new(NodeId(node), zone, zone));
         members[0].links = &links;
-        memories.topology = Topology::of(&members);
-        let [gets, _] = operations(&memories);
-        let rows = rows(&memories, &gets, Some(By::Replica));
+        history.topology = Topology::of(&members);
+        let [gets, _] = operations(&history);
+        let rows = rows(&history, &gets, Some(By::Replica));
         assert_eq!((rows[2].p99_us, rows[2].net_p99_us), (Some(81_000), Some(1_000)));
-        assert!(in_words(&gets, &rows).unwrap().ends_with("node-2 is the slowest replica (p99 9.00ms)"));
+        assert!(describe(&gets, &rows).unwrap().ends_with("node-2 is the slowest replica (p99 9.00ms)"));
     }
 
     #[test]
-    fn everybodys_requests_are_added_up_and_taken_apart_again() {
-        let memories = memories();
-        let operations = operations(&memories);
-        let all = rows(&memories, &operations[0], None);
+    fn requests_are_summed_and_broken_down() {
+        let history = history();
+        let operations = operations(&history);
+        let all = rows(&history, &operations[0], None);
         let gist: Vec<(&str, &str, u64, Option<u32>)> =
             all.iter().map(|row| (row.by, row.name.as_str(), row.count, row.p50_us)).collect();
         assert_eq!(
@@ -357,7 +348,7 @@ pub(super) mod tests {
             (all[3].decided, all[3].decided_permille, all[3].p99_us),
             (Some(6), Some(1000), Some(9_000))
         );
-        let by = rows(&memories, &operations[0], Some(By::Coordinator));
+        let by = rows(&history, &operations[0], Some(By::Coordinator));
         assert_eq!(by.iter().map(|row| row.name.as_str()).collect::<Vec<_>>(), ["", "node-1", "node-2"]);
         assert_eq!(by[1].p99_us, Some(9_000));
     }
@@ -365,7 +356,7 @@ pub(super) mod tests {
     #[test]
     fn people_get_a_table_and_a_heat_map() {
         let (mut output, out, _) = captured(Some(Format::Table), false);
-        print(&mut output, &memories(), None, &[]).unwrap();
+        print(&mut output, &history(), None, &[]).unwrap();
         insta::assert_snapshot!(out.text());
     }
 }

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::census::patience;
 use futures_util::future::join_all;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::{Query, Report};
+use shared::wire::control::FromReport;
 use shared::wire::node::{ConfigurationReport, Setting};
 
-use crate::members::{not_done_by, strange};
+use crate::command::client::reports::Head;
 use crate::prelude::*;
 
 /// Show a node's effective configuration, or where nodes differ.
@@ -27,12 +26,6 @@ pub(super) struct NodeConfig {
 }
 
 #[derive(Debug, Serialize)]
-struct Head {
-    /// The members that did not answer.
-    silent: Vec<Name>,
-}
-
-#[derive(Debug, Serialize)]
 struct SettingRow {
     setting: String,
     /// Empty if it is unset.
@@ -47,7 +40,7 @@ impl Item for SettingRow {
     const KIND: &str = "node-setting";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SETTING", |row| cell(&row.setting)),
-        Column::new("NODES", |row| cell(few(&row.nodes, 3))),
+        Column::new("NODES", |row| cell(join_truncated(&row.nodes, 3))),
         Column::new("APPLIED BY", |row| cell(if row.reloadable { "reload" } else { "restart" })),
         Column::wide("DEFAULT", |row| cell(if row.default { "yes" } else { "no" })),
         Column::new("PENDING", |row| {
@@ -61,15 +54,18 @@ fn shown(value: &str) -> &str {
     if value.is_empty() { "(unset)" } else { value }
 }
 
-impl Verb for NodeConfig {
+impl Subcommand for NodeConfig {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused]];
     const EXAMPLES: &[&str] = &["dynamo-ctl node config", "dynamo-ctl node config node-1"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        app.may_see_nodes()?;
+        app.check_may_monitor()?;
         let members = Members::find(app).await?;
         let nodes = selected(&members, self.node.as_ref())?;
-        let answers = join_all(nodes.iter().map(|node| fetch(&members, node, app.timeout()))).await;
+        let answers: Vec<Result<ConfigurationReport, _>> =
+            join_all(nodes.iter().map(|node| fetch(&members, node, &Query::Configuration, app.timeout())))
+                .await;
         let is_answered = answers.iter().any(Result::is_ok);
         let (mut reports, mut silent, mut lines) = (Vec::new(), Vec::new(), Vec::new());
         for (NodeView { name, .. }, answer) in nodes.into_iter().zip(answers) {
@@ -114,25 +110,14 @@ fn selected<'a>(members: &'a Members, node: Option<&Name>) -> Result<Vec<&'a Nod
 }
 
 /// Queries one node, and waits only briefly if it is known to be down.
-pub(super) async fn query(
+pub(super) async fn fetch<T: FromReport>(
     members: &Members,
     node: &NodeView,
     query: &Query,
     timeout: Duration,
-) -> Result<Report, Problem> {
+) -> Result<T, Problem> {
     let observer = members.observer().clone().with_timeout(patience(node.liveness, timeout));
-    observer.query(node.address, query).await.map_err(|error| not_done_by(&node.name, error))
-}
-
-pub(super) async fn fetch(
-    members: &Members,
-    node: &NodeView,
-    timeout: Duration,
-) -> Result<ConfigurationReport, Problem> {
-    match query(members, node, &Query::Configuration, timeout).await? {
-        Report::Configuration(report) => Ok(report),
-        _ => Err(strange()),
-    }
+    observer.fetch(node.address, query).await.map_err(|error| node_error(&node.name, error))
 }
 
 /// One row for each distinct state of a setting.

@@ -3,7 +3,7 @@
 use shared::wire::node::{NodeReport, OutageKind, PeerLink, Probe};
 
 use crate::prelude::*;
-use crate::units::micros_for_people;
+use crate::units::format_micros;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Detail {
@@ -44,10 +44,10 @@ impl Detail {
     }
 
     pub(super) fn lines(&self) -> Vec<String> {
-        let bytes = |bytes: Option<u64>| or_unknown(bytes.map(bytes_for_people)).text;
+        let bytes = |bytes: Option<u64>| or_unknown(bytes.map(format_bytes)).text;
         let mut lines = vec![
-            format!("uptime: {}", duration_for_people(self.uptime_ms)),
-            format!("disk used: {}", bytes_for_people(self.disk_used_bytes)),
+            format!("uptime: {}", format_duration(self.uptime_ms)),
+            format!("disk used: {}", format_bytes(self.disk_used_bytes)),
             format!("memory: {} of {}", bytes(self.memory_bytes), bytes(self.memory_limit_bytes)),
             format!(
                 "file descriptors: {} of {}",
@@ -61,10 +61,12 @@ impl Detail {
             ),
             format!(
                 "last backup: {}",
-                self.last_backup_ms.map_or_else(|| "none recorded".to_owned(), moment)
+                self.last_backup_ms.map_or_else(|| "none recorded".to_owned(), format_timestamp)
             ),
         ];
-        lines.extend(self.last_partial_backup_ms.map(|ms| format!("last partial backup: {}", moment(ms))));
+        lines.extend(
+            self.last_partial_backup_ms.map(|ms| format!("last partial backup: {}", format_timestamp(ms))),
+        );
         if !self.pending_restart.is_empty() {
             lines.push(format!("restart required to apply: {}", self.pending_restart.join(", ")));
         }
@@ -122,7 +124,7 @@ impl Item for PeerRow {
         &[
             Column::new("PEER", |row| cell(&row.name)),
             Column::new("LINK", |row| cell(row.link)),
-            Column::new("RTT", |row| or_dash(row.rtt_us.map(micros_for_people))),
+            Column::new("RTT", |row| or_dash(row.rtt_us.map(format_micros))),
             Column::new("LOSS", |row| {
                 let permille = (row.packets_lost * 1000).checked_div(row.packets_sent);
                 or_dash(permille.map(|permille| {

@@ -3,16 +3,14 @@
 use std::fmt;
 
 use futures_util::future::join_all;
-use shared::wire::admin::{Admin, Done};
-use shared::wire::cluster::{NodeView, Status};
-use shared::wire::look::NodeStatus;
+use shared::wire::cluster::Status;
+use shared::wire::node::NodeReport;
 
 use crate::command::health::stop::{QuorumLoss, if_stopped};
 use crate::lookup;
-use crate::members::{not_done_by, strange};
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::{PATIENCE, Survey};
+use crate::survey::{STATUS_TIMEOUT, Survey};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -52,8 +50,9 @@ pub(super) struct NodeDrain {
     dry_run: bool,
 }
 
-impl Verb for NodeDrain {
+impl Subcommand for NodeDrain {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::NotFinished]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node drain node-2",
         "dynamo-ctl node drain node-2 --timeout 5m",
@@ -69,9 +68,9 @@ impl Verb for NodeDrain {
             warn_of_others(app, &members, &target);
         }
         if !self.dry_run {
-            for answer in members.change_each(app, &nodes, &Admin::Drain { drain: !self.undo }).await? {
+            for answer in members.command_each(app, &nodes, &Command::Drain { drain: !self.undo }).await? {
                 let Done::Begun = answer.map_err(|problem| target.partly_done(problem))? else {
-                    return Err(strange().into());
+                    return Err(unexpected_response().into());
                 };
             }
             if !self.undo {
@@ -92,13 +91,13 @@ impl Verb for NodeDrain {
         );
         let line = self.line(&target, &drained, loss.is_none());
         let names = drained.nodes.join("\n");
-        app.output.fact("drain", drained, vec![line], &names)?;
+        app.output.summary("drain", drained, vec![line], &names)?;
         if is_finished {
             return Ok(Exit::Ok);
         }
         Err(Problem::new(Exit::NotFinished, "not-finished", format!("{target} is not drained yet"))
             .because(left)
-            .try_this(format!("run `{}` again to keep waiting, or add --undo to cancel", target.command()))
+            .with_hint(format!("run `{}` again to keep waiting, or add --undo to cancel", target.command()))
             .into())
     }
 }
@@ -119,7 +118,7 @@ impl Target {
         if !self.is_zone {
             return problem;
         }
-        problem.try_this(format!(
+        problem.with_hint(format!(
             "the other nodes of {self} may have changed; repeat the command, or run `{} --undo`",
             self.command()
         ))
@@ -135,7 +134,7 @@ impl fmt::Display for Target {
 impl NodeDrain {
     fn target(&self, members: &Members) -> Result<Target, Problem> {
         let (all, typed) =
-            (&members.view.nodes, self.zone.as_ref().or(self.node.as_ref()).ok_or_else(strange)?);
+            (&members.view.nodes, self.zone.as_ref().or(self.node.as_ref()).ok_or_else(unexpected_response)?);
         let is_zone = self.zone.is_some() || lookup::is_zone(all, typed);
         let nodes = if is_zone { lookup::zone(all, typed)? } else { lookup::node_or_zone(all, typed)? };
         let name = nodes.first().filter(|_| !is_zone).map_or(typed, |node| &node.name).clone();
@@ -174,13 +173,13 @@ impl NodeDrain {
             )
         };
         let error = format!("{target} cannot be stopped without losing a quorum; {outcome}");
-        Err(Problem::new(Exit::Refused, "refused", error).because(cause).try_this(advice).into())
+        Err(Problem::refused(error).because(cause).with_hint(advice).into())
     }
 
     fn line(&self, target: &Target, drained: &Drained, is_safe: bool) -> String {
         let kept = count(drained.hints_kept, "hint");
         let name = if target.is_zone {
-            format!("{target} ({})", few(&drained.nodes, NODES_SHOWN))
+            format!("{target} ({})", join_truncated(&drained.nodes, NODES_SHOWN))
         } else {
             target.to_string()
         };
@@ -206,13 +205,16 @@ async fn responding(
     app: &mut App,
     members: &Members,
     target: &Target,
-) -> Result<(Vec<NodeView>, Vec<NodeStatus>), Problem> {
+) -> Result<(Vec<NodeView>, Vec<NodeReport>), Problem> {
     let ask = |node: &NodeView| {
         let (observer, address) = (members.observer().clone(), node.address);
         // A zone's nodes that are known to be down must not cost the whole timeout.
-        let observer =
-            if target.is_zone && is_away(node) { observer.with_timeout(PATIENCE) } else { observer };
-        async move { observer.status(address).await }
+        let observer = if target.is_zone && is_unreachable(node) {
+            observer.with_timeout(STATUS_TIMEOUT)
+        } else {
+            observer
+        };
+        async move { observer.fetch::<NodeReport>(address, &Query::Status).await }
     };
     let (mut up, mut silent) = (Vec::new(), Vec::new());
     for (node, answer) in target.nodes.iter().zip(join_all(target.nodes.iter().map(ask)).await) {
@@ -222,7 +224,7 @@ async fn responding(
         }
     }
     if up.is_empty() {
-        return Err(silent.pop().map_or_else(strange, |(_, error)| not_done_by(target, error)));
+        return Err(silent.pop().map_or_else(unexpected_response, |(_, error)| node_error(target, error)));
     }
     silent.iter().for_each(|(name, _)| app.output.note(&format!("skipping {name}, which does not respond")));
     Ok(up.into_iter().unzip())
@@ -234,15 +236,15 @@ async fn wait(
     members: &Members,
     target: &Target,
     nodes: &[NodeView],
-    statuses: &mut [NodeStatus],
+    statuses: &mut [NodeReport],
 ) {
     app.if_interrupted =
         Some(format!("{target} is still draining; cancel with `{} --undo`", target.command()));
     let addresses: Vec<_> = nodes.iter().map(|node| node.address).collect();
     let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
     loop {
-        let answers = join_all(addresses.iter().map(|address| members.observer().status(*address))).await;
-        for (last, answer) in statuses.iter_mut().zip(answers) {
+        let answers = members.observer().fetch_all(&addresses, &Query::Status).await;
+        for (last, (_, answer)) in statuses.iter_mut().zip(answers) {
             if let Ok(status) = answer {
                 *last = status;
             }
@@ -254,25 +256,27 @@ async fn wait(
     app.if_interrupted = None;
 }
 
-fn is_drained(status: &NodeStatus) -> bool {
+fn is_drained(status: &NodeReport) -> bool {
     status.drain.is_some_and(|drain| drain.is_drained())
 }
 
 /// Warns if other members are draining or unreachable, since some partitions may then be left with one
 /// working owner.
 fn warn_of_others(app: &mut App, members: &Members, target: &Target) {
-    let is_spared = |other: &&NodeView| {
-        target.nodes.iter().all(|node| node.node != other.node) && (other.is_draining || is_away(other))
+    let is_out_of_service = |other: &&NodeView| {
+        target.nodes.iter().all(|node| node.node != other.node)
+            && (other.is_draining || is_unreachable(other))
     };
-    let others: Vec<&str> = members.members().filter(is_spared).map(|other| other.name.as_str()).collect();
+    let others: Vec<&str> =
+        members.members().filter(is_out_of_service).map(|other| other.name.as_str()).collect();
     if !others.is_empty() {
         let others = others.join(", ");
         app.output.note(&format!("capacity is already reduced; draining or unreachable: {others}"));
     }
 }
 
-fn is_away(node: &NodeView) -> bool {
-    use shared::wire::look::Liveness;
+fn is_unreachable(node: &NodeView) -> bool {
+    use shared::wire::status::Liveness;
     matches!(node.liveness, Some(Liveness::Down | Liveness::Suspect))
 }
 
@@ -300,7 +304,7 @@ struct Drained {
 }
 
 impl Drained {
-    fn new(asked: &NodeDrain, target: &Target, statuses: &[NodeStatus]) -> Self {
+    fn new(asked: &NodeDrain, target: &Target, statuses: &[NodeReport]) -> Self {
         let is_undone = asked.undo && !asked.dry_run;
         let drains = || statuses.iter().filter(|_| !is_undone).filter_map(|status| status.drain);
         Self {

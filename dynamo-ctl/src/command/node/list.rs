@@ -1,6 +1,6 @@
 //! `node list`: lists members, former members and waiting nodes.
 
-use shared::wire::cluster::{ClusterView, NodeView, Status};
+use shared::wire::cluster::Status;
 use shared::wire::replication::ReplicationReport;
 
 use crate::form::node::NodeForm;
@@ -21,7 +21,7 @@ pub(super) struct NodeList {
     all: bool,
 }
 
-impl Verb for NodeList {
+impl Subcommand for NodeList {
     const EFFECT: Effect = Effect::Monitors;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node list",
@@ -43,8 +43,8 @@ fn notes(view: &ClusterView) -> Vec<String> {
     let is_staged = |node: &NodeView| view.staged.iter().any(|staged| lookup::is_about(&staged.change, node));
     let waiting = view.nodes.iter().filter(|node| node.status == Status::Waiting && !is_staged(node));
     let (can_join, cannot): (Vec<&NodeView>, Vec<&NodeView>) =
-        waiting.partition(|node| lookup::has_own_name(&view.nodes, node).is_ok());
-    let typed = |node: &&NodeView| lookup::to_type(&view.nodes, node);
+        waiting.partition(|node| lookup::check_name_is_free(&view.nodes, node).is_ok());
+    let typed = |node: &&NodeView| lookup::unique_name(&view.nodes, node);
     let can_join: Vec<String> = can_join.iter().map(typed).collect();
     let join = (!can_join.is_empty())
         .then(|| format!("run `dynamo-ctl node join {}` to stage the join", can_join.join(" ")));
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn former_members_are_shown_where_they_are_asked_for() {
+    fn all_includes_former_members() {
         let mut view = sample::view();
         view.nodes[2].status = Status::Left;
         assert_eq!(document(&view, &sample::replication(), false).items.len(), 3);

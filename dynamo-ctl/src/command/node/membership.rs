@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use dynamo_client::near::near;
-use shared::wire::cluster::{ClusterView, NodeView, Status};
+use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
-use crate::command::plan::staging::{of_these, stage};
+use crate::command::plan::staging::{plan_with, stage};
 use crate::consent::Confirm;
 use crate::form::change::StagedForm;
 use crate::lookup;
@@ -33,7 +33,7 @@ pub(super) struct NodeJoin {
     dry: DryRun,
 }
 
-impl Verb for NodeJoin {
+impl Subcommand for NodeJoin {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node join node-4",
@@ -50,7 +50,7 @@ impl Verb for NodeJoin {
             weight: self.weight,
             zone: self.zone.clone(),
         };
-        let changes = each_once(nodes)?.into_iter().map(join).collect();
+        let changes = ensure_distinct(nodes)?.into_iter().map(join).collect();
         stage(app, &members, changes, self.dry.dry_run).await
     }
 }
@@ -70,7 +70,7 @@ pub(super) struct NodeLeave {
     dry: DryRun,
 }
 
-impl Verb for NodeLeave {
+impl Subcommand for NodeLeave {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node leave node-3",
@@ -82,7 +82,7 @@ impl Verb for NodeLeave {
         let members = Members::find(app).await?;
         let nodes = self.nodes.iter().map(|node| members.member(node)).collect::<Result<_, _>>()?;
         let leave = |node: &NodeView| Change::Leave { node: node.name.clone() };
-        let changes = each_once(nodes)?.into_iter().map(leave).collect();
+        let changes = ensure_distinct(nodes)?.into_iter().map(leave).collect();
         stage(app, &members, changes, self.dry.dry_run).await
     }
 }
@@ -110,7 +110,7 @@ pub(super) struct NodeReplace {
     dry: DryRun,
 }
 
-impl Verb for NodeReplace {
+impl Subcommand for NodeReplace {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node replace node-3 --by node-4",
@@ -125,11 +125,11 @@ impl Verb for NodeReplace {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let (lost, newcomer) = (members.member(&self.node)?, members.newcomer(&self.by)?);
-        each_once(vec![lost, newcomer])?;
+        ensure_distinct(vec![lost, newcomer])?;
         let by = lookup::newcomer(&members.view.nodes, newcomer);
         let change = Change::Replace { node: lost.name.clone(), by };
         if !self.dry.dry_run {
-            consent_to_lose(app, &members, &lost.name, &change, &self.confirm).await?;
+            confirm_loss(app, &members, &lost.name, &change, &self.confirm).await?;
         }
         stage(app, &members, vec![change], self.dry.dry_run).await
     }
@@ -154,7 +154,7 @@ pub(super) struct NodeRemove {
     dry: DryRun,
 }
 
-impl Verb for NodeRemove {
+impl Subcommand for NodeRemove {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node remove node-3",
@@ -167,7 +167,7 @@ impl Verb for NodeRemove {
         let name = members.member(&self.node)?.name.clone();
         let change = Change::Remove { node: name.clone() };
         if !self.dry.dry_run {
-            consent_to_lose(app, &members, &name, &change, &self.confirm).await?;
+            confirm_loss(app, &members, &name, &change, &self.confirm).await?;
         }
         stage(app, &members, vec![change], self.dry.dry_run).await
     }
@@ -175,15 +175,15 @@ impl Verb for NodeRemove {
 
 /// Explains the risk of declaring a member lost, and asks for confirmation. Plans the change first, so that
 /// an invalid one fails before the prompt.
-async fn consent_to_lose(
+async fn confirm_loss(
     app: &mut App,
     members: &Members,
     node: &Name,
     change: &Change,
     confirm: &Confirm,
 ) -> Result<(), Problem> {
-    let plan = of_these(members, PlanQuery::new(vec![change.clone()], None)).await?.plan;
-    app.output.tell(&[
+    let plan = plan_with(members, PlanQuery::new(vec![change.clone()], None)).await?.plan;
+    app.output.eprint(&[
         format!(
             "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."
         ),
@@ -212,7 +212,7 @@ pub(super) struct NodeWeight {
     dry: DryRun,
 }
 
-impl Verb for NodeWeight {
+impl Subcommand for NodeWeight {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl node weight node-3 2", "dynamo-ctl node weight node-3 2 --dry-run -o json"];
@@ -244,7 +244,7 @@ pub(super) struct NodeZone {
     dry: DryRun,
 }
 
-impl Verb for NodeZone {
+impl Subcommand for NodeZone {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl node zone node-3 rack-b",
@@ -256,7 +256,7 @@ impl Verb for NodeZone {
         let members = Members::find(app).await?;
         let node = members.member(&self.node)?.name.clone();
         if !self.new {
-            is_known(&self.zone, &members.view)?;
+            check_zone_exists(&self.zone, &members.view)?;
         }
         let change = Change::Zone { node, zone: self.zone.clone(), is_new: self.new };
         stage(app, &members, vec![change], self.dry.dry_run).await
@@ -264,7 +264,7 @@ impl Verb for NodeZone {
 }
 
 /// Fails unless the zone has a current or staged member.
-fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
+fn check_zone_exists(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
     let members = view.nodes.iter().filter(|node| !matches!(node.status, Status::Waiting | Status::Left));
     let staged = view.staged.iter().filter_map(|staged| match &staged.change {
         Change::Zone { zone, .. } | Change::Join { zone: Some(zone), .. } => Some(zone),
@@ -281,8 +281,8 @@ fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
     };
     let known: Vec<&Name> = known.into_iter().collect();
     Err(Problem::new(Exit::NotFound, "unknown-zone", format!("unknown zone `{zone}`"))
-        .because(format!("existing zones: {}", few(&known, 10)))
-        .try_this(hint))
+        .because(format!("existing zones: {}", join_truncated(&known, 10)))
+        .with_hint(hint))
 }
 
 /// Whether a change is only looked at.
@@ -294,7 +294,7 @@ struct DryRun {
 }
 
 /// Fails if a node is listed twice.
-fn each_once(nodes: Vec<&NodeView>) -> Result<Vec<&NodeView>, Problem> {
+fn ensure_distinct(nodes: Vec<&NodeView>) -> Result<Vec<&NodeView>, Problem> {
     let mut seen = BTreeSet::new();
     match nodes.iter().find(|node| !seen.insert(node.node)) {
         Some(twice) => Err(Problem::usage(format!("{} is listed twice", twice.name))),
@@ -308,12 +308,12 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn a_zone_without_members_is_taken_for_mistyped() {
+    fn an_empty_zone_is_rejected_as_a_typo() {
         let view = sample::view();
-        assert_eq!(is_known(&"z1".parse().unwrap(), &view), Ok(()));
-        let unknown = is_known(&"z11".parse().unwrap(), &view).unwrap_err();
+        assert_eq!(check_zone_exists(&"z1".parse().unwrap(), &view), Ok(()));
+        let unknown = check_zone_exists(&"z11".parse().unwrap(), &view).unwrap_err();
         assert_eq!((unknown.exit.code(), unknown.code), (4, "unknown-zone"));
         assert!(unknown.hint.unwrap().starts_with("did you mean z1?"));
-        assert!(is_known(&"z4".parse().unwrap(), &view).is_err(), "a node that waits makes no zone");
+        assert!(check_zone_exists(&"z4".parse().unwrap(), &view).is_err(), "a node that waits makes no zone");
     }
 }

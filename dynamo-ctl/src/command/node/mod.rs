@@ -8,22 +8,22 @@ mod membership;
 mod reload;
 mod show;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "node",
-    "Inspect, reload, drain, add and decommission nodes",
+    "Inspect, reload, drain, add and remove nodes",
     &[
-        verb::<list::NodeList>("list"),
-        verb::<show::NodeShow>("show"),
-        verb::<membership::NodeJoin>("join"),
-        verb::<membership::NodeLeave>("leave"),
-        verb::<membership::NodeReplace>("replace"),
-        verb::<membership::NodeRemove>("remove"),
-        verb::<membership::NodeWeight>("weight"),
-        verb::<membership::NodeZone>("zone"),
-        verb::<drain::NodeDrain>("drain"),
-        verb::<config::NodeConfig>("config"),
-        verb::<reload::NodeReload>("reload"),
+        subcommand::<list::NodeList>("list"),
+        subcommand::<show::NodeShow>("show"),
+        subcommand::<membership::NodeJoin>("join"),
+        subcommand::<membership::NodeLeave>("leave"),
+        subcommand::<membership::NodeReplace>("replace"),
+        subcommand::<membership::NodeRemove>("remove"),
+        subcommand::<membership::NodeWeight>("weight"),
+        subcommand::<membership::NodeZone>("zone"),
+        subcommand::<drain::NodeDrain>("drain"),
+        subcommand::<config::NodeConfig>("config"),
+        subcommand::<reload::NodeReload>("reload"),
     ],
 );

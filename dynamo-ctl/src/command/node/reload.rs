@@ -1,9 +1,8 @@
 //! `node reload`: makes a node reread its configuration file and certificates.
 
-use shared::wire::control::Command;
+use shared::wire::node::ConfigurationReport;
 
 use super::config::fetch;
-use crate::members::not_done_by;
 use crate::prelude::*;
 
 /// Reload a node's configuration file and certificates, as SIGHUP does.
@@ -27,20 +26,19 @@ struct Reloaded {
     pending_restart: Vec<String>,
 }
 
-impl Verb for NodeReload {
+impl Subcommand for NodeReload {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl node reload node-1", "dynamo-ctl node reload node-1 --jq .pending_restart"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let node = members.known(&self.node)?;
-        let administrator =
-            app.administrator_at(&[node.address.to_string()]).await?.with_timeout(app.timeout());
-        if let Err(error) = administrator.command(&[node.address], &Command::Reload).await {
-            return Err(not_done_by(&node.name, error).into());
-        }
-        let report = fetch(&members, node, app.timeout()).await.map_err(Problem::after_a_change)?;
+        members.command_each(app, std::slice::from_ref(node), &Command::Reload).await?.pop().transpose()?;
+        let report: ConfigurationReport = fetch(&members, node, &Query::Configuration, app.timeout())
+            .await
+            .map_err(Problem::after_change)?;
         let applied = report.reload.unwrap_or_default().applied;
         let (mut lines, mut pending_restart) = (vec![format!("reloaded {}", node.name)], Vec::new());
         for setting in report.settings {
@@ -56,7 +54,7 @@ impl Verb for NodeReload {
             lines.push("no settings changed".to_owned());
         }
         let reloaded = Reloaded { node: node.name.clone(), applied, pending_restart };
-        app.output.fact("node-reload", reloaded, lines, node.name.as_str())?;
+        app.output.summary("node-reload", reloaded, lines, node.name.as_str())?;
         Ok(Exit::Ok)
     }
 }

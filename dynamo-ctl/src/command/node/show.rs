@@ -1,9 +1,8 @@
 //! `node show`: one node.
 
-use shared::wire::cluster::{ClusterView, NodeView, Status};
-use shared::wire::control::{Query, Report};
+use shared::wire::cluster::Status;
 
-use super::config::query;
+use super::config::fetch;
 use super::detail::Detail;
 use crate::form::node::NodeForm;
 use crate::lookup;
@@ -27,14 +26,14 @@ pub(super) struct NodeShow {
 }
 
 #[derive(Debug, Serialize)]
-struct Shown {
+struct NodeOutput {
     #[serde(flatten)]
     form: NodeForm,
     /// Null if the node did not report it.
     detail: Option<Detail>,
 }
 
-impl Verb for NodeShow {
+impl Subcommand for NodeShow {
     const EFFECT: Effect = Effect::Monitors;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl node show node-3", "dynamo-ctl node show node-3 -o json | jq .stored_bytes"];
@@ -45,14 +44,13 @@ impl Verb for NodeShow {
         let form = NodeForm::new(node, &members.view);
         let (mut lines, next, name) = (lines(&form), next(&form, node, &members.view), Item::name(&form));
         let mut detail = None;
-        if node.status != Status::Left && app.may_see_nodes().is_ok() {
-            match query(&members, node, &Query::Node, app.timeout().min(DETAIL_TIMEOUT)).await {
-                Ok(Report::Node(report)) => lines.extend(detail.insert(Detail::new(*report)).lines()),
-                Ok(_) => {}
+        if node.status != Status::Left && app.check_may_monitor().is_ok() {
+            match fetch(&members, node, &Query::Node, app.timeout().min(DETAIL_TIMEOUT)).await {
+                Ok(report) => lines.extend(detail.insert(Detail::new(report)).lines()),
                 Err(problem) => lines.push(format!("resources and links are unknown: {}", problem.why())),
             }
         }
-        app.output.fact("node", Shown { form, detail }, lines, &name)?;
+        app.output.summary("node", NodeOutput { form, detail }, lines, &name)?;
         next.iter().for_each(|next| app.output.note(next));
         Ok(Exit::Ok)
     }
@@ -79,7 +77,7 @@ fn lines(node: &NodeForm) -> Vec<String> {
         ));
     }
     let bytes = [(node.stored_bytes, "stored"), (node.disk_free_bytes, "disk free")];
-    let bytes = bytes.map(|(bytes, what)| bytes.map(|bytes| format!("{} {what}", bytes_for_people(bytes))));
+    let bytes = bytes.map(|(bytes, what)| bytes.map(|bytes| format!("{} {what}", format_bytes(bytes))));
     let bytes: Vec<String> = bytes.into_iter().flatten().collect();
     if !bytes.is_empty() {
         lines.push(bytes.join(", "));
@@ -93,7 +91,7 @@ fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> 
     if node.status != Status::Waiting || !form.staged.is_empty() {
         return None;
     }
-    Some(match lookup::has_own_name(&view.nodes, node) {
+    Some(match lookup::check_name_is_free(&view.nodes, node) {
         Ok(()) => format!("not a member yet; run `dynamo-ctl node join {}` to stage the join", form.typed),
         Err(Problem { error, hint, .. }) => format!("{error}; {}", hint.unwrap_or_default()),
     })
@@ -107,7 +105,7 @@ mod tests {
     #[test]
     fn a_node_is_told_line_by_line() {
         let view = sample::view();
-        let told = view.nodes.iter().map(|node| lines(&NodeForm::new(node, &view)).join("\n"));
-        insta::assert_snapshot!(told.collect::<Vec<_>>().join("\n\n"));
+        let texts = view.nodes.iter().map(|node| lines(&NodeForm::new(node, &view)).join("\n"));
+        insta::assert_snapshot!(texts.collect::<Vec<_>>().join("\n\n"));
     }
 }

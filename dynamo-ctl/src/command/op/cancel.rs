@@ -1,9 +1,7 @@
 //! `op cancel`: rolls back a running operation.
 
-use shared::wire::admin::{Admin, Done};
-
 use crate::command::op::show::print;
-use crate::members::strange;
+use crate::form::operation::OperationForm;
 use crate::prelude::*;
 
 /// Cancel a running operation.
@@ -24,7 +22,7 @@ pub(super) struct OpCancel {
     dry_run: bool,
 }
 
-impl Verb for OpCancel {
+impl Subcommand for OpCancel {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl op cancel 0123456789abcdef", "dynamo-ctl op cancel 0123 --dry-run"];
@@ -41,24 +39,25 @@ impl Verb for OpCancel {
                 format!("operation {id} has already finished"),
             )
             .because(format!("it is {}", variant_name(&operation.state)))
-            .try_this("to undo a finished operation, stage the opposite change")
+            .with_hint("to undo a finished operation, stage the opposite change")
             .into());
         }
         let stay = count(stay.into(), "partition");
         let unless = if back > 0 { ", unless a receiving node is down" } else { "" };
         let what = format!("{stay} will stay in place, {back} will move back{unless}");
         if self.dry_run {
-            print(&mut app.output, members.operation_form(operation).await?)?;
+            print(&mut app.output, OperationForm::fetch(operation, &members).await?)?;
             app.output.note(&format!("would cancel: {what}"));
             return Ok(Exit::Ok);
         }
-        let Done::Cancelling { version } = members.change(app, &Admin::Cancel { operation: id }).await?
+        let Done::Cancelling { version } =
+            members.command(app, &Command::Cancel { operation: id }, &["plan show", "op list"]).await?
         else {
-            return Err(strange().into());
+            return Err(unexpected_response().into());
         };
         let lines = vec![format!("cancelling operation {id}: {what}")];
         let head = Cancelling { operation: id.to_string(), version };
-        app.output.fact("cancelling", head, lines, &id.to_string())?;
+        app.output.summary("cancelling", head, lines, &id.to_string())?;
         app.output.note(&format!("follow it with `dynamo-ctl op wait {id}`"));
         Ok(Exit::Ok)
     }

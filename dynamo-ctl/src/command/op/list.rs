@@ -9,7 +9,7 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct OpList {}
 
-impl Verb for OpList {
+impl Subcommand for OpList {
     const EFFECT: Effect = Effect::Monitors;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl op list",

@@ -5,15 +5,15 @@ mod list;
 mod show;
 pub(crate) mod wait;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "op",
     "Follow or cancel long-running operations",
     &[
-        verb::<list::OpList>("list"),
-        verb::<show::OpShow>("show"),
-        verb::<wait::OpWait>("wait"),
-        verb::<cancel::OpCancel>("cancel"),
+        subcommand::<list::OpList>("list"),
+        subcommand::<show::OpShow>("show"),
+        subcommand::<wait::OpWait>("wait"),
+        subcommand::<cancel::OpCancel>("cancel"),
     ],
 );

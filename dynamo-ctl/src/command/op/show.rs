@@ -11,14 +11,14 @@ pub(super) struct OpShow {
     id: String,
 }
 
-impl Verb for OpShow {
+impl Subcommand for OpShow {
     const EFFECT: Effect = Effect::Monitors;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl op show 0123456789abcdef", "dynamo-ctl op show 0123 -o json | jq .stalled"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let form = members.operation_form(members.operation(&self.id)?).await?;
+        let form = OperationForm::fetch(members.operation(&self.id)?, &members).await?;
         print(&mut app.output, form)?;
         Ok(Exit::Ok)
     }
@@ -27,6 +27,6 @@ impl Verb for OpShow {
 /// Prints one operation.
 pub(super) fn print(output: &mut Output, form: OperationForm) -> Result<(), Stop> {
     let (lines, name) = (form.lines(), form.operation.clone());
-    output.fact("operation", form, lines, &name)?;
+    output.summary("operation", form, lines, &name)?;
     Ok(())
 }

@@ -4,9 +4,8 @@ use std::time::Instant;
 
 use shared::id::OperationId;
 use shared::wire::background::JobKind;
-use shared::wire::cluster::NodeView;
-use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState, Transfer};
+use shared::wire::status::Liveness;
 
 use crate::app::Origin;
 use crate::command::op::show::print;
@@ -19,13 +18,13 @@ use crate::progress::{Display, Mode};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The timeout of one poll, unless DYNAMO_TIMEOUT is set.
-const LOOK_MAX: Duration = Duration::from_secs(2);
+pub(crate) const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout for a member's transfer report, so that a dead node does not stall the progress bars.
-const TRANSFERS_MAX: Duration = Duration::from_millis(700);
+const TRANSFERS_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// Stop waiting once no member has reported the operation for this long. The operation itself continues.
-const SILENCE_MAX: Duration = Duration::from_mins(2);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Wait for an operation to finish, and show its progress.
 ///
@@ -52,8 +51,18 @@ pub(crate) struct WaitArgs {
     pub progress: Mode,
 }
 
-impl Verb for OpWait {
+/// The limits of the whole wait, which `--timeout` sets, and of one poll.
+pub(crate) fn timeouts(app: &App) -> (Option<Duration>, Duration) {
+    match app.origin("timeout") {
+        Origin::Flag => (Some(app.timeout()), POLL_TIMEOUT),
+        Origin::Environment => (None, app.timeout()),
+        _ => (None, POLL_TIMEOUT),
+    }
+}
+
+impl Subcommand for OpWait {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::NotFinished, Exit::OperationFailed]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl op wait",
         "dynamo-ctl op wait 0123456789abcdef --timeout 10m",
@@ -79,15 +88,14 @@ pub(crate) async fn wait(
     id: OperationId,
     how: &WaitArgs,
 ) -> Result<Exit, Stop> {
-    let come_back = format!("follow it with `dynamo-ctl op wait {id}`");
-    app.if_interrupted = Some(format!("operation {id} continues in the cluster; {come_back}"));
-    let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
-    let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
+    let resume_hint = format!("follow it with `dynamo-ctl op wait {id}`");
+    app.if_interrupted = Some(format!("operation {id} continues in the cluster; {resume_hint}"));
+    let (wait_max, poll_timeout) = timeouts(app);
     let mut display = Display::new(how.progress, &app.output);
     let poller = Poller::new(POLL_INTERVAL, wait_max);
-    let mut watch = Watch::new(id, members.with_timeout(look_max));
+    let mut watch = Watch::new(id, members.with_timeout(poll_timeout));
     loop {
-        watch.look().await.map_err(|problem| problem.try_this(&come_back))?;
+        watch.poll().await.map_err(|problem| problem.with_hint(&resume_hint))?;
         if let Some(operation) = watch.operation.clone() {
             let mut report = watch.report(&operation);
             let activity =
@@ -100,12 +108,12 @@ pub(crate) async fn wait(
             display.show_with(&report, activity.as_ref(), &mut app.output)?;
             if operation.state.is_over() {
                 display.clear();
-                return over(app, &operation, &watch.members).await;
+                return report_outcome(app, &operation, &watch.members).await;
             }
         }
         if !poller.again().await {
             display.clear();
-            return Err(not_finished(id, watch.operation.as_ref()).try_this(come_back).into());
+            return Err(not_finished(id, watch.operation.as_ref()).with_hint(resume_hint).into());
         }
     }
 }
@@ -117,9 +125,9 @@ struct Watch {
     tracker: Tracker,
     /// The operation's last reported state.
     operation: Option<Operation>,
-    begun: Instant,
+    started: Instant,
     /// When a member last reported the operation.
-    told: Instant,
+    last_report: Instant,
     /// The partition counts when the ring was last fetched: waiting, joint, handed over, settled.
     counted: Option<[u32; 4]>,
 }
@@ -132,37 +140,35 @@ impl Watch {
             members,
             tracker: Tracker::default(),
             operation: None,
-            begun: now,
-            told: now,
+            started: now,
+            last_report: now,
             counted: None,
         }
     }
 
-    /// Fetches progress from any reachable member. Fails after [`SILENCE_MAX`] without a report.
-    async fn look(&mut self) -> Result<(), Problem> {
-        match self.members.refresh().await {
-            Err(problem) if self.told.elapsed() > SILENCE_MAX || problem.exit == Exit::NotAuthorised => {
-                return Err(problem);
-            }
-            Err(_) => return Ok(()),
-            Ok(()) => {}
+    /// Fetches progress from any reachable member. Fails after [`UNREACHABLE_TIMEOUT`] without a report.
+    async fn poll(&mut self) -> Result<(), Problem> {
+        if let Err(problem) = self.members.refresh().await {
+            let is_fatal =
+                self.last_report.elapsed() > UNREACHABLE_TIMEOUT || problem.exit == Exit::NotAuthorised;
+            return if is_fatal { Err(problem) } else { Ok(()) };
         }
         let known = self.members.view.operations.iter().find(|operation| operation.id == self.id).cloned();
-        let Some(operation) = known else { return self.look_back() };
-        self.told = Instant::now();
+        let Some(operation) = known else { return self.check_history() };
+        self.last_report = Instant::now();
         let counts = [operation.waiting, operation.joint, operation.handed_over, operation.settled];
         if self.counted != Some(counts)
             && let Ok(ring) = self.members.ring().await
         {
-            self.tracker.note_ring(&operation, &self.members.view, &ring);
+            self.tracker.record_ring(&operation, &self.members.view, &ring);
             self.counted = Some(counts);
         }
         if !operation.state.is_over() {
-            let is_there = |node: &NodeView| node.liveness != Some(Liveness::Down);
-            let answers = self.members.transfers_of(TRANSFERS_MAX, is_there).await;
+            let is_reachable = |node: &NodeView| node.liveness != Some(Liveness::Down);
+            let answers = self.members.transfers_of(TRANSFERS_TIMEOUT, is_reachable).await;
             let transfers: Vec<Transfer> =
                 answers.into_iter().filter_map(|(_, answer)| answer.ok()).flatten().collect();
-            self.tracker.note_transfers(self.id, &transfers);
+            self.tracker.record_transfers(self.id, &transfers);
         }
         self.operation = Some(operation);
         Ok(())
@@ -170,13 +176,13 @@ impl Watch {
 
     /// Handles an operation that is missing from the member's list. It is done if the ring history has it;
     /// otherwise the member may not know of it yet.
-    fn look_back(&mut self) -> Result<(), Problem> {
+    fn check_history(&mut self) -> Result<(), Problem> {
         let in_history = self.members.view.history.iter().any(|change| change.operation == Some(self.id));
         if let (true, Some(operation)) = (in_history, &mut self.operation) {
             operation.state = OperationState::Done;
             return Ok(());
         }
-        if self.told.elapsed() <= SILENCE_MAX {
+        if self.last_report.elapsed() <= UNREACHABLE_TIMEOUT {
             return Ok(());
         }
         Err(Problem::new(
@@ -187,15 +193,15 @@ impl Watch {
     }
 
     fn report(&mut self, operation: &Operation) -> crate::progress::report::Report {
-        let silent = self.told.elapsed();
-        let silent_ms = (silent > 2 * LOOK_MAX).then(|| in_ms(silent));
-        self.tracker.report(in_ms(self.begun.elapsed()), operation, &self.members.view, silent_ms)
+        let silent = self.last_report.elapsed();
+        let silent_ms = (silent > 2 * POLL_TIMEOUT).then(|| in_ms(silent));
+        self.tracker.report(in_ms(self.started.elapsed()), operation, &self.members.view, silent_ms)
     }
 }
 
-async fn over(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit, Stop> {
+async fn report_outcome(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit, Stop> {
     // The outcome is known, so a member that fails now must not change the exit status.
-    let form = members.operation_form(operation).await;
+    let form = OperationForm::fetch(operation, members).await;
     print(&mut app.output, form.unwrap_or_else(|_| OperationForm::new(operation, &members.view)))?;
     match operation.state {
         OperationState::Cancelled => Err(Problem::new(
@@ -203,7 +209,7 @@ async fn over(app: &mut App, operation: &Operation, members: &Members) -> Result
             "operation-cancelled",
             format!("operation {} was cancelled", operation.id),
         )
-        .try_this("run `dynamo-ctl ring show` to see the current ring")
+        .with_hint("run `dynamo-ctl ring show` to see the current ring")
         .into()),
         _ => Ok(Exit::Ok),
     }
@@ -226,7 +232,7 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn what_is_not_over_says_how_far_it_is() {
+    fn a_timeout_reports_the_progress() {
         let mut operation = sample::operation();
         let problem = not_finished(operation.id, Some(&operation));
         assert_eq!(problem.exit.code(), 8);

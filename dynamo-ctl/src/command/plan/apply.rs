@@ -4,8 +4,8 @@ use shared::id::PlanId;
 use shared::wire::replication::PlanQuery;
 
 use crate::command::plan::file;
-use crate::command::plan::staging::{of_these, stage_all, staged};
-use crate::form::change::{ChangeForm, StagedForm, in_words};
+use crate::command::plan::staging::{plan_with, stage_all, staged};
+use crate::form::change::{ChangeForm, StagedForm, describe};
 use crate::prelude::*;
 
 /// Stage the changes in a plan file.
@@ -23,7 +23,7 @@ pub(super) struct PlanApply {
     dry_run: bool,
 }
 
-impl Verb for PlanApply {
+impl Subcommand for PlanApply {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan apply friday.json",
@@ -40,9 +40,9 @@ impl Verb for PlanApply {
             app.output.note("these changes are already staged; see `dynamo-ctl plan show`");
             return Ok(Exit::Ok);
         }
-        let now = of_these(&members, changes.clone()).await?;
+        let now = plan_with(&members, changes.clone()).await?;
         if let Some(id) = id {
-            is_the_same(id, now.plan.plan.as_deref())?;
+            check_plan_id(id, now.plan.plan.as_deref())?;
         }
         stage_all(app, &members, changes, self.dry_run).await
     }
@@ -57,21 +57,21 @@ pub(super) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool,
     if staged == changes {
         return Ok(true);
     }
-    let staged = in_words(&ChangeForm::all(&staged.changes, staged.replicas));
+    let staged = describe(&ChangeForm::all(&staged.changes, staged.replicas));
     Err(Problem::new(Exit::Conflict, "others-staged", "other changes are staged")
         .because(format!("they would alter this plan: {staged}"))
-        .try_this("commit them, or discard them with `dynamo-ctl plan clear`"))
+        .with_hint("commit them, or discard them with `dynamo-ctl plan clear`"))
 }
 
 /// Fails unless the changes still produce the plan that the file names.
-fn is_the_same(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
+fn check_plan_id(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
     let now = now.unwrap_or_default();
     if id.to_string() == now {
         return Ok(());
     }
     Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
         .because(format!("these changes now produce plan {now}, not {id}"))
-        .try_this("remove the `plan` field from the file to stage its changes anyway"))
+        .with_hint("remove the `plan` field from the file to stage its changes anyway"))
 }
 
 #[cfg(test)]
@@ -93,8 +93,8 @@ mod tests {
     }
 
     #[test]
-    fn what_would_be_another_plan_now_is_stale() {
-        assert_eq!(is_the_same(PlanId(0xfeed), Some("000000000000feed")), Ok(()));
-        assert_eq!(is_the_same(PlanId(0xfeed), Some("000000000000beef")).unwrap_err().exit.code(), 5);
+    fn a_different_plan_id_is_stale() {
+        assert_eq!(check_plan_id(PlanId(0xfeed), Some("000000000000feed")), Ok(()));
+        assert_eq!(check_plan_id(PlanId(0xfeed), Some("000000000000beef")).unwrap_err().exit.code(), 5);
     }
 }

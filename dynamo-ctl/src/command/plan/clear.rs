@@ -1,7 +1,5 @@
 //! `plan clear`: discards staged changes.
 
-use shared::wire::admin::{Admin, Done};
-
 use crate::form::change::{StagedForm, staged};
 use crate::prelude::*;
 
@@ -19,7 +17,7 @@ pub(super) struct PlanClear {
     dry_run: bool,
 }
 
-impl Verb for PlanClear {
+impl Subcommand for PlanClear {
     const EFFECT: Effect = Effect::changes::<StagedForm>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl plan clear", "dynamo-ctl plan clear 7 8", "dynamo-ctl plan clear --dry-run"];
@@ -33,7 +31,9 @@ impl Verb for PlanClear {
         }
         let mut lines = vec!["would discard:".to_owned()];
         if !self.dry_run {
-            let done = members.change(app, &Admin::Clear { numbers: self.numbers.clone() }).await?;
+            let done = members
+                .command(app, &Command::Clear { numbers: self.numbers.clone() }, &["plan show", "op list"])
+                .await?;
             if let Done::Cleared { numbers, .. } = done {
                 items.retain(|item| numbers.contains(&item.number));
             }
@@ -52,7 +52,7 @@ fn chosen(mut staged: Vec<StagedForm>, numbers: &[u64]) -> Result<Vec<StagedForm
             "unknown-number",
             format!("no staged change has the number {number}"),
         );
-        return Err(unknown.try_this("run `dynamo-ctl plan clear --dry-run` to list the staged changes"));
+        return Err(unknown.with_hint("run `dynamo-ctl plan clear --dry-run` to list the staged changes"));
     }
     staged.retain(|known| numbers.is_empty() || numbers.contains(&known.number));
     Ok(staged)
@@ -64,7 +64,7 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn all_are_meant_where_no_number_is_given_and_none_where_one_is_unknown() {
+    fn selects_all_by_default_and_rejects_unknown_numbers() {
         let chosen = |numbers| chosen(staged(&sample::view(), &sample::replication()), numbers);
         assert_eq!(chosen(&[]).unwrap().len(), 1);
         assert_eq!(chosen(&[7]).unwrap()[0].number, 7);

@@ -1,22 +1,20 @@
 //! `plan commit`: starts the staged ring change.
 
 use shared::id::{OperationId, PlanId};
-use shared::wire::admin::{Admin, Commit, Done};
-use shared::wire::cluster::ClusterView;
-use shared::wire::look::Liveness;
+use shared::wire::admin::Commit;
 use shared::wire::replication::ReplicationReport;
+use shared::wire::status::Liveness;
 
 use crate::command::op::wait::{WaitArgs, wait};
-use crate::command::plan::staging::{has_plan, of_these, of_what_is_staged, staged};
+use crate::command::plan::staging::{has_plan, plan_with, staged, staged_plan};
 use crate::command::plan::{file, report};
-use crate::consent::{Confirm, agreed};
+use crate::consent::{Confirm, confirm_or_prompt};
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
-use crate::members::strange;
 use crate::poll::Poller;
 use crate::prelude::*;
 
 /// A suspect node either responds again or is marked down within this time.
-const UNTIL_HEARD: Duration = Duration::from_secs(10);
+const SUSPECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -32,7 +30,7 @@ const RISKS: [&str; 4] = [
 /// Commit the staged changes and start rebalancing.
 ///
 /// Shows a summary and asks for confirmation; use --yes in scripts. Commits exactly the plan shown, and exits
-/// 5 if the ring or the staged changes have changed since. Exits 9 if the plan is blocked; --insist overrides
+/// 5 if the ring or the staged changes have changed since. Exits 9 if the plan is blocked; --force overrides
 /// some blockers.
 ///
 /// The cluster runs the plan as an operation, which continues after this command exits. Follow it with `op
@@ -45,7 +43,7 @@ const RISKS: [&str; 4] = [
 /// are two clusters until you wipe one. You must confirm with the cluster's name. Use --file if nothing was
 /// staged before the majority was lost.
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
+#[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
 pub(super) struct PlanCommit {
     /// Commit only the plan with this id [default: the staged plan, which is shown first].
     #[arg(value_name = "PLAN_ID")]
@@ -54,7 +52,7 @@ pub(super) struct PlanCommit {
     #[arg(short, long)]
     yes: bool,
     /// Commit despite overridable blockers.
-    #[arg(long)]
+    #[arg(long = "force", alias = "insist")]
     insist: bool,
     /// Wait for the operation, as `op wait` does.
     #[arg(long)]
@@ -82,8 +80,9 @@ struct Committed {
     version: u64,
 }
 
-impl Verb for PlanCommit {
+impl Subcommand for PlanCommit {
     const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan commit",
         "dynamo-ctl plan commit 5f0c9a3d11e2b7c4 --yes --wait",
@@ -98,13 +97,12 @@ impl Verb for PlanCommit {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut members = Members::find(app).await?;
         if let (Some(read), None) = (self.plan, &self.file) {
-            is_still_staged(read, &members.view, &members.replication().await?)?;
+            check_still_staged(read, &members.view, &members.replication().await?)?;
         }
-        let plan = self.once_all_are_heard(&mut members).await?;
+        let plan = self.plan_after_suspects_settle(&mut members).await?;
         let id = pinned(self.plan, &plan)?;
         if let Some(problem) = report::blocked(&plan, self.insist) {
-            app.output.tell(&report::summary(&plan));
-            app.output.tell(&report::objections(&plan));
+            app.output.eprint(&report::overview(&plan));
             return Err(problem.into());
         }
         if self.dry_run {
@@ -115,7 +113,7 @@ impl Verb for PlanCommit {
             // Planning a large ring stalls a node, so its peers may briefly suspect it at the moment of the
             // commit. Retry once.
             Err(Stop::Problem(refused)) if refused.exit == Exit::Refused && !self.insist => {
-                let again = self.once_all_are_heard(&mut members).await?;
+                let again = self.plan_after_suspects_settle(&mut members).await?;
                 if report::blocked(&again, false).is_some() || again.plan != plan.plan {
                     return Err(Stop::Problem(refused));
                 }
@@ -129,7 +127,7 @@ impl Verb for PlanCommit {
         }
         let lines = vec![format!("committed: started operation {operation} for plan {id}")];
         let committed = Committed { operation: operation.to_string(), plan: id.to_string(), version };
-        app.output.fact("commit", committed, lines, &operation.to_string())?;
+        app.output.summary("commit", committed, lines, &operation.to_string())?;
         app.output.note(&format!("follow it with `dynamo-ctl op wait {operation}`"));
         Ok(Exit::Ok)
     }
@@ -137,15 +135,15 @@ impl Verb for PlanCommit {
 
 impl PlanCommit {
     /// Fetches the plan, waiting while its only blockers are suspect nodes.
-    async fn once_all_are_heard(&self, members: &mut Members) -> Result<PlanForm, Problem> {
-        let poller = Poller::new(POLL_INTERVAL, Some(UNTIL_HEARD));
+    async fn plan_after_suspects_settle(&self, members: &mut Members) -> Result<PlanForm, Problem> {
+        let poller = Poller::new(POLL_INTERVAL, Some(SUSPECT_TIMEOUT));
         loop {
             let plan = self.chosen(members).await?.plan;
             if self.insist || self.dry_run || poller.is_over() {
                 return Ok(plan);
             }
             members.refresh().await?;
-            if !is_only_unheard(&plan, &members.view) {
+            if !is_blocked_only_by_suspects(&plan, &members.view) {
                 return Ok(plan);
             }
             poller.again().await;
@@ -153,30 +151,29 @@ impl PlanCommit {
     }
 
     async fn chosen(&self, members: &Members) -> Result<PlanFile, Problem> {
-        let Some(path) = &self.file else { return of_what_is_staged(members).await };
+        let Some(path) = &self.file else { return staged_plan(members).await };
         let plan = file::read(path).await?.plan;
         file::check(&plan, &members.view)?;
         let changes = file::changes(&plan)?;
         if super::apply::is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
-            return of_what_is_staged(members).await;
+            return staged_plan(members).await;
         }
         if changes.replicas.is_some() {
             let error = "staging a replication factor needs a majority of the members; nothing was changed";
-            return Err(Problem::new(Exit::Refused, "refused", error).try_this(
+            return Err(Problem::refused(error).with_hint(
                 "commit the file's other changes first, then run `dynamo-ctl cluster set --replicas N`",
             ));
         }
-        of_these(members, changes).await
+        plan_with(members, changes).await
     }
 
     async fn consent(&self, output: &mut Output, view: &ClusterView, plan: &PlanForm) -> Result<(), Problem> {
-        output.tell(&report::summary(plan));
-        output.tell(&report::objections(plan));
+        output.eprint(&report::overview(plan));
         if self.without_majority {
-            output.tell(&RISKS.map(|risk| format!("! {risk}")));
+            output.eprint(&RISKS.map(|risk| format!("! {risk}")));
             return self.confirm.wait(output, &view.name).await;
         }
-        agreed(output, self.yes, "commit this plan?").await
+        confirm_or_prompt(output, self.yes, "commit this plan?").await
     }
 
     async fn commit(
@@ -190,28 +187,28 @@ impl PlanCommit {
         let without_majority = without_majority.map(|all| all.changes);
         let commit = Commit { plan: id, insist: self.insist, without_majority };
         app.if_interrupted = Some("the plan may have been committed; check `dynamo-ctl op list`".to_owned());
-        let done = members.change(app, &Admin::Commit(commit)).await?;
+        let done = members.command(app, &Command::Commit(commit), &["plan show", "op list"]).await?;
         app.if_interrupted = None;
         match done {
             Done::Committed { version, operation } => Ok((version, operation)),
-            _ => Err(strange().into()),
+            _ => Err(unexpected_response().into()),
         }
     }
 }
 
 /// Whether the plan is blocked only by nodes that are unreachable but not yet marked down.
-fn is_only_unheard(plan: &PlanForm, view: &ClusterView) -> bool {
+fn is_blocked_only_by_suspects(plan: &PlanForm, view: &ClusterView) -> bool {
     let is_down = |name: &String| {
         let node = view.nodes.iter().find(|node| node.name.as_str() == name);
         node.is_none_or(|node| node.liveness == Some(Liveness::Down))
     };
-    let is_unheard =
+    let is_suspect =
         |blocker: &BlockerForm| blocker.code == "unreachable" && !blocker.node.as_ref().is_none_or(is_down);
-    !plan.blockers.is_empty() && plan.blockers.iter().all(is_unheard)
+    !plan.blockers.is_empty() && plan.blockers.iter().all(is_suspect)
 }
 
 /// Fails if nothing is staged, since the plan that the user reviewed is then gone.
-fn is_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport) -> Result<(), Problem> {
+fn check_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport) -> Result<(), Problem> {
     if has_plan(view, report) {
         return Ok(());
     }
@@ -219,14 +216,14 @@ fn is_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport)
     Err(match view.operations.iter().find(|operation| operation.plan == read) {
         Some(operation) => stale
             .because(format!("{} committed it: operation {}", operation.author.name, operation.id))
-            .try_this(format!("follow it with `dynamo-ctl op wait {}`", operation.id)),
-        None => stale.try_this("see `dynamo-ctl ring history` for recent ring changes"),
+            .with_hint(format!("follow it with `dynamo-ctl op wait {}`", operation.id)),
+        None => stale.with_hint("see `dynamo-ctl ring history` for recent ring changes"),
     })
 }
 
 /// Returns the id of the staged plan. Fails if the user asked for a different one.
 fn pinned(read: Option<PlanId>, now: &PlanForm) -> Result<PlanId, Problem> {
-    let now_id = file::id(now)?.ok_or_else(strange)?;
+    let now_id = file::id(now)?.ok_or_else(unexpected_response)?;
     match read {
         Some(read) if read != now_id => {
             Err(Problem::new(Exit::Conflict, "stale-plan", "another plan is staged now")
@@ -234,17 +231,16 @@ fn pinned(read: Option<PlanId>, now: &PlanForm) -> Result<PlanId, Problem> {
                     "the changes staged on ring version {} produce plan {now_id}, not {read}",
                     now.base_ring_version
                 ))
-                .try_this("review it with `dynamo-ctl plan show`"))
+                .with_hint("review it with `dynamo-ctl plan show`"))
         }
         _ => Ok(now_id),
     }
 }
 
 fn would_commit(output: &mut Output, plan: PlanForm) -> Result<Exit, Stop> {
-    let lines =
-        [vec!["would commit:".to_owned()], report::summary(&plan), report::objections(&plan)].concat();
+    let lines = [vec!["would commit:".to_owned()], report::overview(&plan)].concat();
     let name = plan.plan.clone().unwrap_or_default();
-    output.fact(crate::form::plan::KIND, plan, lines, &name)?;
+    output.summary(crate::form::plan::KIND, plan, lines, &name)?;
     Ok(Exit::Ok)
 }
 
@@ -254,19 +250,20 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn what_is_committed_already_is_stale() {
+    fn a_committed_plan_is_stale() {
         let mut view = sample::view();
-        let is_still_staged = |id, view: &ClusterView| is_still_staged(id, view, &sample::replication());
-        assert_eq!(is_still_staged(PlanId(0xfeed), &view), Ok(()));
+        let check_still_staged =
+            |id, view: &ClusterView| check_still_staged(id, view, &sample::replication());
+        assert_eq!(check_still_staged(PlanId(0xfeed), &view), Ok(()));
         view.staged.clear();
-        let stale = is_still_staged(PlanId(0xfeed), &view).unwrap_err();
+        let stale = check_still_staged(PlanId(0xfeed), &view).unwrap_err();
         assert_eq!(stale.exit.code(), 5);
         assert_eq!(stale.cause.unwrap(), "alice committed it: operation 0123456789abcdef");
-        assert_eq!(is_still_staged(PlanId(1), &view).unwrap_err().exit.code(), 5);
+        assert_eq!(check_still_staged(PlanId(1), &view).unwrap_err().exit.code(), 5);
     }
 
     #[test]
-    fn who_has_missed_an_answer_is_waited_for_and_who_is_down_is_not() {
+    fn commit_waits_for_suspect_but_not_down_nodes() {
         let mut plan = PlanFile::new(&sample::plan(), 8, 3).plan;
         let unreachable = |node: &str| BlockerForm {
             node: Some(node.to_owned()),
@@ -279,7 +276,7 @@ mod tests {
             [(&[][..], false), (&["node-2"], true), (&["node-3"], false), (&["node-2", "node-3"], false)]
         {
             plan.blockers = nodes.iter().map(|node| unreachable(node)).collect();
-            assert_eq!(is_only_unheard(&plan, &sample::view()), is_waited_for, "{nodes:?}");
+            assert_eq!(is_blocked_only_by_suspects(&plan, &sample::view()), is_waited_for, "{nodes:?}");
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::command::plan::file;
-use crate::command::plan::staging::of_what_is_staged;
+use crate::command::plan::staging::staged_plan;
 use crate::form::plan::PlanForm;
 use crate::prelude::*;
 
@@ -22,8 +22,9 @@ pub(super) struct PlanDiff {
     second: Option<PathBuf>,
 }
 
-impl Verb for PlanDiff {
+impl Subcommand for PlanDiff {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::PLAN];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan diff",
         "dynamo-ctl plan diff friday.json",
@@ -34,7 +35,7 @@ impl Verb for PlanDiff {
         let (from, to, items) = match (&self.first, &self.second) {
             (None, _) => {
                 let members = Members::find(app).await?;
-                moves(&of_what_is_staged(&members).await?.plan)
+                moves(&staged_plan(&members).await?.plan)
             }
             (Some(path), None) => moves(&file::read(path).await?.plan),
             (Some(first), Some(second)) => {
@@ -48,14 +49,14 @@ impl Verb for PlanDiff {
 
 /// Labels of the two rings being compared.
 #[derive(Debug, Serialize)]
-pub(crate) struct Compared {
+pub(crate) struct DiffHead {
     from: String,
     to: String,
 }
 
 /// A partition whose replica list changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Changed {
+pub(crate) struct Reassignment {
     pub(crate) partition: u32,
     /// The old owners, in preference order.
     pub(crate) before: Vec<String>,
@@ -64,27 +65,31 @@ pub(crate) struct Changed {
 }
 
 /// Builds the output document for a list of reassigned partitions.
-pub(crate) fn document(from: String, to: String, items: Vec<Changed>) -> Document<Compared, Changed> {
+pub(crate) fn document(
+    from: String,
+    to: String,
+    items: Vec<Reassignment>,
+) -> Document<DiffHead, Reassignment> {
     let changed = count(items.len() as u64, "partition");
     let lines = vec![format!("from {from} to {to}: {changed} reassigned")];
-    Document { kind: "ring-diff", head: Compared { from, to }, lines, items }
+    Document { kind: "ring-diff", head: DiffHead { from, to }, lines, items }
 }
 
-fn called(plan: &PlanForm) -> String {
+fn label(plan: &PlanForm) -> String {
     plan.plan.as_ref().map_or_else(|| "a plan without an id".to_owned(), |id| format!("plan {id}"))
 }
 
-fn moves(plan: &PlanForm) -> (String, String, Vec<Changed>) {
-    let moves = plan.moves.iter().map(|step| Changed {
+fn moves(plan: &PlanForm) -> (String, String, Vec<Reassignment>) {
+    let moves = plan.moves.iter().map(|step| Reassignment {
         partition: step.partition,
         before: step.before.clone(),
         after: step.after.clone(),
     });
-    (format!("ring version {}", plan.base_ring_version), called(plan), moves.collect())
+    (format!("ring version {}", plan.base_ring_version), label(plan), moves.collect())
 }
 
 /// Compares the results of two plans with the same base ring.
-fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<Changed>), Problem> {
+fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<Reassignment>), Problem> {
     if (&first.cluster, first.base_ring_version) != (&second.cluster, second.base_ring_version) {
         return Err(Problem::new(Exit::Conflict, "other-base", "the plans are based on different rings")
             .because(format!(
@@ -94,10 +99,10 @@ fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<C
     }
     let (_, from, first) = moves(first);
     let (_, to, second) = moves(second);
-    let mut ends: BTreeMap<u32, Changed> = BTreeMap::new();
-    for Changed { partition, before, after } in first {
+    let mut ends: BTreeMap<u32, Reassignment> = BTreeMap::new();
+    for Reassignment { partition, before, after } in first {
         // Unless the second plan also moves this partition, it keeps the owners of the base ring.
-        ends.insert(partition, Changed { partition, before: after, after: before });
+        ends.insert(partition, Reassignment { partition, before: after, after: before });
     }
     for step in second {
         ends.entry(step.partition).and_modify(|end| end.after.clone_from(&step.after)).or_insert(step);
@@ -105,7 +110,7 @@ fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<C
     Ok((from, to, ends.into_values().filter(|end| end.before != end.after).collect()))
 }
 
-impl Changed {
+impl Reassignment {
     /// The owners, with a mark on each that the other list lacks.
     fn marked(owners: &[String], other: &[String], mark: char) -> Cell {
         let marked =
@@ -114,7 +119,7 @@ impl Changed {
     }
 }
 
-impl Item for Changed {
+impl Item for Reassignment {
     const KIND: &str = "partition";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITION", |row| cell(row.partition)),
@@ -145,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn plans_differ_where_they_end_differently() {
+    fn the_diff_compares_resulting_rings() {
         let first = plan(&[(1, "a b d"), (2, "a b d"), (3, "a b d")]);
         let second = plan(&[(2, "a b d"), (3, "d b c"), (4, "a d c")]);
         let text = |text: &str| text.to_owned();
@@ -162,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_and_who_goes_is_marked() {
+    fn added_and_removed_owners_are_marked() {
         let (.., changed) = moves(&plan(&[(1, "a d c")]));
         let cells: Vec<String> = changed[0].cells(false).into_iter().map(|cell| cell.text).collect();
         assert_eq!(cells, ["1", "a -b c", "a +d c"]);

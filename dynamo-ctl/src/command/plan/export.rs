@@ -3,7 +3,7 @@
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 
-use crate::command::plan::staging::of_what_is_staged;
+use crate::command::plan::staging::staged_plan;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
 
@@ -21,8 +21,9 @@ pub(super) struct PlanExport {
     force: bool,
 }
 
-impl Verb for PlanExport {
+impl Subcommand for PlanExport {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::PLAN];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan export friday.json",
         "dynamo-ctl plan export | jq .changes",
@@ -31,7 +32,7 @@ impl Verb for PlanExport {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let plan = of_what_is_staged(&members).await?;
+        let plan = staged_plan(&members).await?;
         let text = text(&plan)?;
         if self.file == Path::new("-") {
             app.output.bytes(text.as_bytes())?;
@@ -50,17 +51,12 @@ fn text(plan: &PlanFile) -> Result<String, Stop> {
 
 fn write(path: &Path, text: &str, replace: bool) -> Result<(), Problem> {
     let mut options = OpenOptions::new();
-    options.write(true);
-    if replace {
-        options.create(true).truncate(true)
-    } else {
-        options.create_new(true)
-    };
+    options.write(true).create(replace).truncate(replace).create_new(!replace);
     let written = options.open(path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
             Problem::new(Exit::Refused, "file-exists", format!("{} already exists", path.display()))
-                .try_this("use --force to overwrite it")
+                .with_hint("use --force to overwrite it")
         }
         _ => Problem::file("write", path, &error),
     })
@@ -71,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_is_there_is_replaced_only_by_force() {
+    fn overwriting_needs_force() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("plan.json");
         write(&path, "long before", false).unwrap();

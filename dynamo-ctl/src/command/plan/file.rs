@@ -21,7 +21,7 @@ pub(super) async fn read(path: &Path) -> Result<PlanFile, Problem> {
     parse(&text).map_err(|reason| {
         Problem::new(Exit::Usage, "not-a-plan", format!("{} is not a valid plan file", path.display()))
             .because(reason)
-            .try_this("create one with `dynamo-ctl plan export FILE`")
+            .with_hint("create one with `dynamo-ctl plan export FILE`")
     })
 }
 
@@ -41,19 +41,20 @@ fn parse(text: &str) -> Result<PlanFile, String> {
 
 /// Converts the plan's changes to their wire form.
 pub(super) fn changes(plan: &PlanForm) -> Result<PlanQuery, Problem> {
-    let wrong = |reason: String| Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(reason);
     match change::parse(&plan.changes) {
-        Ok(_) if plan.changes.is_empty() => Err(wrong("it contains no changes".to_owned())),
-        other => other.map_err(wrong),
+        Ok(_) if plan.changes.is_empty() => Err(invalid("it contains no changes".to_owned())),
+        other => other.map_err(invalid),
     }
 }
 
 /// Parses the plan's id, if it has one.
 pub(super) fn id(plan: &PlanForm) -> Result<Option<PlanId>, Problem> {
     let id = plan.plan.as_deref().map(str::parse).transpose();
-    id.map_err(|error: shared::id::NotAnId| {
-        Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(error.to_string())
-    })
+    id.map_err(|error: shared::id::NotAnId| invalid(error.to_string()))
+}
+
+fn invalid(reason: String) -> Problem {
+    Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(reason)
 }
 
 /// Checks that the plan was made for this cluster and its current ring.
@@ -61,7 +62,7 @@ pub(super) fn check(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> 
     if plan.cluster != view.cluster.to_string() {
         return Err(Problem::new(Exit::Refused, "other-cluster", "the plan is for another cluster")
             .because(format!("it is for {}; this is {} ({})", plan.cluster, view.name, view.cluster))
-            .try_this("select the cluster with --profile"));
+            .with_hint("select the cluster with --profile"));
     }
     if plan.base_ring_version != view.ring_version {
         return Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
@@ -69,37 +70,41 @@ pub(super) fn check(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> 
                 "it is based on ring version {}, but the current version is {}",
                 plan.base_ring_version, view.ring_version
             ))
-            .try_this("list its changes with `dynamo-ctl plan show --file FILE`, and stage them again"));
+            .with_hint("list its changes with `dynamo-ctl plan show --file FILE`, and stage them again"));
     }
-    stays("n", plan.n.into(), view.quorum.n().into()).map_err(|problem| {
-        problem
-            .try_this(format!(r#"add {{"change": "replicas", "replicas": {}}} to `changes` instead"#, plan.n))
+    check_unchanged("n", plan.n.into(), view.quorum.n().into()).map_err(|problem| {
+        problem.with_hint(format!(
+            r#"add {{"change": "replicas", "replicas": {}}} to `changes` instead"#,
+            plan.n
+        ))
     })?;
-    stays("partitions", plan.partitions, view.partitions)?;
+    check_unchanged("partitions", plan.partitions, view.partitions)?;
     check_quorum_after(plan, view)
 }
 
 /// R and W follow from the cluster's, which may have changed since the file was written.
 fn check_quorum_after(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> {
-    let Some(said) = plan.quorum_after else { return Ok(()) };
+    let Some(stated) = plan.quorum_after else { return Ok(()) };
     let n = changes(plan)?.replicas.unwrap_or(view.quorum.n());
     match view.quorum.resized(n) {
-        Ok(now) if said != now.into() => Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
-            .because(format!("its changes now lead to {now}, not {said}"))
-            .try_this(
-                "remove the `plan` and `quorum_after` fields from the file to stage its changes anyway",
-            )),
+        Ok(now) if stated != now.into() => {
+            Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
+                .because(format!("its changes now lead to {now}, not {stated}"))
+                .with_hint(
+                    "remove the `plan` and `quorum_after` fields from the file to stage its changes anyway",
+                ))
+        }
         _ => Ok(()),
     }
 }
 
 /// Checks a field that describes the cluster before the plan. 0 means that the file omits it.
-fn stays(field: &str, said: u32, is: u32) -> Result<(), Problem> {
-    if said == 0 || said == is {
+fn check_unchanged(field: &str, stated: u32, is: u32) -> Result<(), Problem> {
+    if stated == 0 || stated == is {
         return Ok(());
     }
     Err(Problem::new(Exit::Usage, "not-a-plan", format!("a plan cannot change `{field}`"))
-        .because(format!("the file has {said}, but the cluster has {is}")))
+        .because(format!("the file has {stated}, but the cluster has {is}")))
 }
 
 #[cfg(test)]
@@ -120,14 +125,14 @@ mod tests {
         let stale = PlanForm { base_ring_version: 2, ..plan() };
         let stale = check(&stale, &view).unwrap_err();
         assert_eq!((stale.exit.code(), stale.code), (5, "stale-plan"));
-        let unsaid = PlanForm { n: 0, partitions: 0, ..plan() };
-        assert_eq!(check(&unsaid, &view), Ok(()));
+        let omitted = PlanForm { n: 0, partitions: 0, ..plan() };
+        assert_eq!(check(&omitted, &view), Ok(()));
         let fewer = check(&PlanForm { n: 2, ..plan() }, &view).unwrap_err();
         assert_eq!((fewer.exit.code(), fewer.error.as_str()), (2, "a plan cannot change `n`"));
     }
 
     #[test]
-    fn what_is_no_plan_is_refused_with_the_reason() {
+    fn invalid_plans_are_rejected_with_a_reason() {
         for (text, reason) in [
             ("", "EOF"),
             ("{}", "missing field"),
@@ -146,8 +151,8 @@ mod tests {
                 "unknown field `n`",
             ),
         ] {
-            let said = parse(text).unwrap_err();
-            assert!(said.contains(reason), "{text}: {said}");
+            let stated = parse(text).unwrap_err();
+            assert!(stated.contains(reason), "{text}: {stated}");
         }
         assert_eq!(changes(&PlanForm { changes: Vec::new(), ..plan() }).unwrap_err().exit.code(), 2);
         assert_eq!(id(&PlanForm { plan: Some("x".into()), ..plan() }).unwrap_err().exit.code(), 2);

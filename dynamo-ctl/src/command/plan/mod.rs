@@ -11,18 +11,18 @@ mod report;
 mod show;
 pub(crate) mod staging;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "plan",
     "Review and commit the staged changes",
     &[
-        verb::<show::PlanShow>("show"),
-        verb::<diff::PlanDiff>("diff"),
-        verb::<commit::PlanCommit>("commit"),
-        verb::<clear::PlanClear>("clear"),
-        verb::<export::PlanExport>("export"),
-        verb::<apply::PlanApply>("apply"),
-        verb::<propose::PlanPropose>("propose"),
+        subcommand::<show::PlanShow>("show"),
+        subcommand::<diff::PlanDiff>("diff"),
+        subcommand::<commit::PlanCommit>("commit"),
+        subcommand::<clear::PlanClear>("clear"),
+        subcommand::<export::PlanExport>("export"),
+        subcommand::<apply::PlanApply>("apply"),
+        subcommand::<propose::PlanPropose>("propose"),
     ],
 );

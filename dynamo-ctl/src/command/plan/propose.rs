@@ -1,10 +1,9 @@
 //! `plan propose`: compares rebalancing options.
 
 use clap::ValueEnum;
-use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Objective, Proposal};
 
-use crate::form::change::{ChangeForm, Kind, in_words};
+use crate::form::change::{ChangeForm, Kind, describe};
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
 use crate::units::percent;
@@ -41,8 +40,9 @@ impl From<Aim> for Objective {
     }
 }
 
-impl Verb for PlanPropose {
+impl Subcommand for PlanPropose {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::PLAN];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan propose",
         "dynamo-ctl plan propose --objective moves --max-moves 100",
@@ -51,19 +51,23 @@ impl Verb for PlanPropose {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let proposals = members.proposals(self.objective.into(), self.max_moves).await?;
+        let proposals = members
+            .observer()
+            .proposals_of_any(members.order(), self.objective.into(), self.max_moves)
+            .await?;
         let items: Vec<Candidate> =
             proposals.iter().map(|proposal| Candidate::new(proposal, &members.view)).collect();
-        let after: Vec<String> = items.iter().flat_map(Candidate::how).collect();
-        let head = Asked { objective: self.objective.into(), moves_max: self.max_moves };
-        app.output.document_then(&Document { kind: "proposals", head, lines: Vec::new(), items }, &after)?;
+        let after: Vec<String> = items.iter().flat_map(Candidate::instructions).collect();
+        let head = ProposalsHead { objective: self.objective.into(), moves_max: self.max_moves };
+        app.output
+            .document_with_footer(&Document { kind: "proposals", head, lines: Vec::new(), items }, &after)?;
         Ok(Exit::Ok)
     }
 }
 
 /// The parameters of the request.
 #[derive(Debug, Serialize)]
-struct Asked {
+struct ProposalsHead {
     objective: Objective,
     moves_max: Option<u32>,
 }
@@ -83,7 +87,7 @@ impl Candidate {
     }
 
     /// The option's rationale, and the commands that stage it.
-    fn how(&self) -> Vec<String> {
+    fn instructions(&self) -> Vec<String> {
         let mut lines = vec![format!("{}: {}", self.title, self.why)];
         if self.plan.plan.changes.is_empty() {
             lines.push("  nothing to stage".to_owned());
@@ -124,8 +128,8 @@ impl Item for Candidate {
         Column::new("PROPOSAL", |row| cell(&row.title)),
         Column::new("PLAN", |row| cell(row.name())),
         Column::new("MOVES", |row| cell(row.plan.plan.replicas_moved)),
-        Column::new("BYTES", |row| cell(bytes_for_people(row.plan.plan.bytes))),
-        Column::new("TIME", |row| or_dash(row.plan.plan.estimate_ms().map(duration_for_people))),
+        Column::new("BYTES", |row| cell(format_bytes(row.plan.plan.bytes))),
+        Column::new("TIME", |row| or_dash(row.plan.plan.estimate_ms().map(format_duration))),
         Column::new("SKEW", |row| {
             let (before, after) = (row.plan.plan.skew_before_permille, row.plan.plan.skew_after_permille);
             cell(percent(before.into())).becomes(&cell(percent(after.into())))
@@ -136,7 +140,7 @@ impl Item for Candidate {
         Column::wide("ZONED", |row| {
             cell(row.plan.plan.zoned_before).becomes(&cell(row.plan.plan.zoned_after))
         }),
-        Column::wide("CHANGES", |row| cell(in_words(&row.plan.plan.changes))),
+        Column::wide("CHANGES", |row| cell(describe(&row.plan.plan.changes))),
     ];
 
     fn name(&self) -> String {

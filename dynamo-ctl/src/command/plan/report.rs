@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::exit::Exit;
-use crate::form::change::in_words;
+use crate::form::change::describe;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::output::{Format, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{aligned, becomes, few};
-use crate::units::{bytes_for_people, count, duration_for_people, percent};
+use crate::text::{aligned, becomes, join_truncated};
+use crate::units::{count, format_bytes, format_duration, percent};
 
 /// Maximum node pairs shown without `-o wide`.
 const PAIRS_SHOWN_MAX: usize = 16;
@@ -20,7 +20,7 @@ const EXAMPLES_MAX: usize = 5;
 pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
     let id = plan.plan.as_deref().unwrap_or("without an id");
     let mut lines = vec![format!("plan {id}  from ring version {}", plan.base_ring_version)];
-    lines.extend(plan.changes.iter().map(|change| format!("  {}", in_words(std::slice::from_ref(change)))));
+    lines.extend(plan.changes.iter().map(|change| format!("  {}", describe(std::slice::from_ref(change)))));
     lines.extend(plan.quorum_after.map(|after| format!("resulting quorums: {after} (N is {} now)", plan.n)));
     if plan.partitions > 0 {
         lines.extend(effects(plan));
@@ -28,12 +28,17 @@ pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
     lines
 }
 
+/// What to review before a commit.
+pub(super) fn overview(plan: &PlanForm) -> Vec<String> {
+    [summary(plan), blockers_and_warnings(plan)].concat()
+}
+
 fn effects(plan: &PlanForm) -> [String; 5] {
     let time = match plan.estimate_ms() {
-        Some(ms) => format!("about {} at the current limits", duration_for_people(ms.max(1000))),
+        Some(ms) => format!("about {} at the current limits", format_duration(ms.max(1000))),
         None => "no rate limit".to_owned(),
     };
-    let examples = few(&plan.live_replicas_examples, EXAMPLES_MAX);
+    let examples = join_truncated(&plan.live_replicas_examples, EXAMPLES_MAX);
     let n = plan.quorum_after.map_or(plan.n, |after| after.n.min(plan.n));
     let is_whole = plan.live_replicas_least >= n;
     let examples =
@@ -45,7 +50,7 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     let permille = |permille: u32| percent(permille.into());
     [
         format!("{} will move ({minimum})", count(plan.replicas_moved.into(), "replica")),
-        format!("{} to copy, {time}", bytes_for_people(plan.bytes)),
+        format!("{} to copy, {time}", format_bytes(plan.bytes)),
         format!("live replicas during the change: at least {} of {n}{examples}", plan.live_replicas_least),
         format!(
             "partitions with the best possible zone spread: {} of {}",
@@ -62,18 +67,11 @@ fn effects(plan: &PlanForm) -> [String; 5] {
 /// Lists the transfers by source and target node.
 pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
     let shown = if all { plan.pairs.len() } else { PAIRS_SHOWN_MAX };
-    let rows: Vec<Vec<String>> = plan
-        .pairs
-        .iter()
-        .take(shown)
-        .map(|pair| {
-            vec![
-                format!("  {} -> {}", pair.source, pair.target),
-                count(pair.partitions.into(), "partition"),
-                bytes_for_people(pair.bytes),
-            ]
-        })
-        .collect();
+    let mut rows = Vec::new();
+    for pair in plan.pairs.iter().take(shown) {
+        let route = format!("  {} -> {}", pair.source, pair.target);
+        rows.push(vec![route, count(pair.partitions.into(), "partition"), format_bytes(pair.bytes)]);
+    }
     let mut lines = aligned(&rows);
     let more = plan.pairs.len().saturating_sub(shown);
     if more > 0 {
@@ -83,43 +81,44 @@ pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
 }
 
 /// Lists the blockers by node, followed by the warnings.
-pub(super) fn objections(plan: &PlanForm) -> Vec<String> {
+pub(super) fn blockers_and_warnings(plan: &PlanForm) -> Vec<String> {
     let mut by_node: BTreeMap<Option<&str>, Vec<&BlockerForm>> = BTreeMap::new();
     for blocker in &plan.blockers {
         by_node.entry(blocker.node.as_deref()).or_default().push(blocker);
     }
     let blockers = by_node.into_iter().flat_map(|(node, blockers)| {
         let title = format!("! blockers for {}:", node.unwrap_or("the cluster"));
-        std::iter::once(title).chain(blockers.into_iter().map(|blocker| format!("    {}", one(blocker))))
+        std::iter::once(title)
+            .chain(blockers.into_iter().map(|blocker| format!("    {}", describe_blocker(blocker))))
     });
     blockers.chain(plan.warnings.iter().map(|warning| format!("warning: {warning}"))).collect()
 }
 
-fn one(blocker: &BlockerForm) -> String {
-    let partitions = few(&blocker.partitions, EXAMPLES_MAX);
+fn describe_blocker(blocker: &BlockerForm) -> String {
+    let partitions = join_truncated(&blocker.partitions, EXAMPLES_MAX);
     let partitions = if partitions.is_empty() { partitions } else { format!(" (partitions {partitions})") };
-    let insist = if blocker.may_insist { "; --insist overrides it" } else { "" };
+    let insist = if blocker.may_insist { "; --force overrides it" } else { "" };
     format!("{}: {}{partitions}{insist}", blocker.code, blocker.reason)
 }
 
 /// A blocker's code and node.
-fn in_short(blocker: &BlockerForm) -> String {
+fn short_label(blocker: &BlockerForm) -> String {
     format!("{} ({})", blocker.code, blocker.node.as_deref().unwrap_or("the cluster"))
 }
 
-/// The error for a blocked plan, if it is blocked. [`objections`] has the full reasons.
+/// The error for a blocked plan, if it is blocked. [`blockers_and_warnings`] has the full reasons.
 pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
     let left: Vec<&BlockerForm> =
         plan.blockers.iter().filter(|blocker| !(insists && blocker.may_insist)).collect();
     let first = left.first()?;
-    let reasons: Vec<String> = left.iter().map(|blocker| in_short(blocker)).collect();
+    let reasons: Vec<String> = left.iter().map(|blocker| short_label(blocker)).collect();
     let problem = Problem::new(Exit::Refused, "blocked", "the plan is blocked").because(reasons.join(", "));
     Some(if left.iter().all(|blocker| blocker.may_insist) {
-        problem.try_this("fix the blockers, or override them with `dynamo-ctl plan commit --insist`")
+        problem.with_hint("fix the blockers, or override them with `dynamo-ctl plan commit --force`")
     } else if first.code == "transfer" {
-        problem.try_this("wait for the running operation with `dynamo-ctl op wait`")
+        problem.with_hint("wait for the running operation with `dynamo-ctl op wait`")
     } else {
-        problem.try_this("fix the blockers, then check again with `dynamo-ctl plan show`")
+        problem.with_hint("fix the blockers, then check again with `dynamo-ctl plan show`")
     })
 }
 
@@ -129,8 +128,8 @@ pub(crate) fn print(output: &mut Output, plan: PlanFile, first: Option<&str>) ->
     let mut lines: Vec<String> = first.map(str::to_owned).into_iter().collect();
     lines.extend(summary(&plan.plan));
     lines.extend(pairs(&plan.plan, is_wide));
-    let after = objections(&plan.plan);
-    output.document_then(&plan.into_document(lines), &after)?;
+    let after = blockers_and_warnings(&plan.plan);
+    output.document_with_footer(&plan.into_document(lines), &after)?;
     Ok(())
 }
 
@@ -158,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_pairs_a_few_are_shown_unless_all_are_asked_for() {
+    fn pairs_are_truncated_unless_wide() {
         let mut plan = sample();
         let pair = plan.plan.pairs[0].clone();
         plan.plan.pairs = vec![pair; 40];
@@ -167,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_written_by_hand_shows_what_there_is() {
+    fn a_minimal_plan_shows_only_its_changes() {
         let mut plan = sample();
         let PlanForm { cluster, base_ring_version, changes, .. } = plan.plan;
         plan.plan = PlanForm { cluster, base_ring_version, changes, ..PlanForm::default() };
@@ -179,11 +178,11 @@ mod tests {
     }
 
     #[test]
-    fn blockers_that_may_be_overridden_give_way_to_insistence() {
+    fn insist_overrides_only_overridable_blockers() {
         let mut plan = sample().plan;
         let problem = blocked(&plan, false).unwrap();
         assert_eq!((problem.exit.code(), problem.code), (9, "blocked"));
-        assert!(problem.hint.unwrap().contains("--insist"));
+        assert!(problem.hint.unwrap().contains("--force"));
         assert_eq!(blocked(&plan, true), None);
         plan.blockers[0].may_insist = false;
         assert!(blocked(&plan, true).is_some());

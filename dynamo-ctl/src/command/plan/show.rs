@@ -6,7 +6,8 @@ use shared::wire::background::{BackgroundSettings, JobKind, Limit};
 
 use crate::command::plan::file;
 use crate::command::plan::report::print;
-use crate::command::plan::staging::of_what_is_staged;
+use crate::command::plan::staging::staged_plan;
+use crate::form::operation::OperationForm;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
 
@@ -28,8 +29,9 @@ pub(super) struct PlanShow {
     file: Option<PathBuf>,
 }
 
-impl Verb for PlanShow {
+impl Subcommand for PlanShow {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, exit::PLAN];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl plan show",
         "dynamo-ctl plan show -o wide",
@@ -45,15 +47,15 @@ impl Verb for PlanShow {
         }
         let members = Members::find(app).await?;
         let running = show_running(app, &members).await;
-        let plan = of_what_is_staged(&members).await.map_err(|problem| match running {
+        let plan = staged_plan(&members).await.map_err(|problem| match running {
             Some(id) if problem.exit == Exit::NotFound => {
-                problem.try_this(format!("follow the running change with `dynamo-ctl op wait {id}`"))
+                problem.with_hint(format!("follow the running change with `dynamo-ctl op wait {id}`"))
             }
             _ => problem,
         })?;
-        let tuning = members.tuning_if_supported().await.filter(|_| app.output.format().is_table());
-        let notes = tuning.and_then(|tuning| {
-            explain_estimate(&plan, members.view.limits.bytes_per_second, tuning.background)
+        let settings = members.settings().await.ok().filter(|_| app.output.format().is_table());
+        let notes = settings.and_then(|settings| {
+            explain_estimate(&plan, members.view.limits.bytes_per_second, settings.background?)
         });
         let (id, is_free) = (plan.plan.plan.clone().unwrap_or_default(), plan.plan.blockers.is_empty());
         print(&mut app.output, plan, None)?;
@@ -74,11 +76,11 @@ impl Verb for PlanShow {
 async fn show_running(app: &mut App, members: &Members) -> Option<OperationId> {
     let operation = members.view.operations.iter().find(|operation| !operation.state.is_over())?;
     if app.output.format().is_table() {
-        if let Ok(form) = members.operation_form(operation).await {
-            app.output.tell(&[form.line()]);
+        if let Ok(form) = OperationForm::fetch(operation, members).await {
+            app.output.eprint(&[form.line()]);
         }
         if let Some(activity) = members.activity(JobKind::Transfer).await {
-            app.output.tell(&activity.lines());
+            app.output.eprint(&activity.lines());
         }
     }
     Some(operation.id)
@@ -97,10 +99,10 @@ fn explain_estimate(
     }
     let BackgroundSettings { latency_objective_ms, min_percent, max_percent, .. } = settings;
     let limit = if max_percent < 100 { Limit::Maximum { percent: max_percent } } else { Limit::Hardware };
-    let mut notes = vec![format!("assumes {}/s per node, {}", bytes_for_people(rate), describe(&limit))];
+    let mut notes = vec![format!("assumes {}/s per node, {}", format_bytes(rate), describe(&limit))];
     let loaded_ms = ms.saturating_mul(max_percent.into()).checked_div(min_percent.into())?;
     if loaded_ms.saturating_sub(ms) >= 2_000 {
-        let time = duration_for_people(loaded_ms);
+        let time = format_duration(loaded_ms);
         notes
             .push(format!("about {time} if requests miss the latency objective of {latency_objective_ms}ms"));
         notes.push("to speed it up under load, raise `dynamo-ctl cluster set --background-min`".to_owned());

@@ -1,15 +1,13 @@
 //! Stages changes of the ring, and asks the cluster for their plan.
 
-use shared::wire::admin::Done;
-use shared::wire::cluster::ClusterView;
 use shared::wire::plan::Change;
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::command::plan::report::print;
+use crate::compat::split_hint;
 use crate::form::change::{ChangeForm, StagedForm};
 use crate::form::plan::PlanFile;
 use crate::form::replication::ReplicationForm;
-use crate::members::strange;
 use crate::prelude::*;
 
 /// Everything that is staged.
@@ -24,17 +22,17 @@ pub(super) fn has_plan(view: &ClusterView, report: &ReplicationReport) -> bool {
 }
 
 /// Fetches the plan for the staged changes. Fails if nothing is staged.
-pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {
+pub(super) async fn staged_plan(members: &Members) -> Result<PlanFile, Problem> {
     let report = members.replication().await?;
     if !has_plan(&members.view, &report) {
         return Err(Problem::new(Exit::NotFound, "nothing-staged", "nothing is staged, so there is no plan")
-            .try_this("stage a change, such as `dynamo-ctl node join NAME`; `dynamo-ctl node list` shows waiting nodes"));
+            .with_hint("stage a change, such as `dynamo-ctl node join NAME`; `dynamo-ctl node list` shows waiting nodes"));
     }
     plan(members, PlanQuery::default(), &report).await
 }
 
 /// Fetches the plan for these changes together with the staged ones.
-pub(crate) async fn of_these(members: &Members, changes: PlanQuery) -> Result<PlanFile, Problem> {
+pub(crate) async fn plan_with(members: &Members, changes: PlanQuery) -> Result<PlanFile, Problem> {
     check_protocol(members, &changes)?;
     plan(members, changes, &members.replication().await?).await
 }
@@ -45,20 +43,18 @@ async fn plan(
     report: &ReplicationReport,
 ) -> Result<PlanFile, Problem> {
     let replicas = changes.replicas.or(staged(&members.view, report).replicas);
-    Ok(PlanFile::of_cluster(&members.plan(changes).await?, &members.view, replicas))
+    let plan = members.fetch(&Query::Plan(changes)).await.map_err(split_hint)?;
+    Ok(PlanFile::of_cluster(&plan, &members.view, replicas))
 }
 
 fn check_protocol(members: &Members, changes: &PlanQuery) -> Result<(), Problem> {
-    if changes.replicas.is_none() || members.supports_replica_changes() {
+    if changes.replicas.is_none() {
         return Ok(());
     }
     let error = "changing the replication factor needs a finished upgrade to release 0.3; nothing was staged";
-    Err(Problem::new(Exit::Refused, "refused", error)
-        .because(format!(
-            "the cluster is at protocol {}, and the change needs protocol 3",
-            members.view.protocol
-        ))
-        .try_this("upgrade every node, then run `dynamo-ctl upgrade finish`"))
+    let cause =
+        format!("the cluster is at protocol {}, and the change needs protocol 3", members.view.protocol);
+    members.require(Feature::ReplicaChanges, error).map_err(|problem| problem.because(cause))
 }
 
 /// [`stage_all`] for membership changes.
@@ -80,15 +76,16 @@ pub(crate) async fn stage_all(
 ) -> Result<Exit, Stop> {
     check_protocol(members, &changes)?;
     if dry_run {
-        let plan = of_these(members, changes).await?;
+        let plan = plan_with(members, changes).await?;
         print(&mut app.output, plan, Some("resulting plan:"))?;
         app.output.note("nothing was staged");
         return Ok(Exit::Ok);
     }
     let forms = ChangeForm::all(&changes.changes, changes.replicas);
     let resized = changes.replicas.and_then(|n| members.view.quorum.resized(n).ok());
-    let Done::Staged { numbers, .. } = members.stage(app, changes).await? else {
-        return Err(strange().into());
+    let command = Command::Stage { changes: changes.changes, replicas: changes.replicas };
+    let Done::Staged { numbers, .. } = members.command(app, &command, &["plan show"]).await? else {
+        return Err(unexpected_response().into());
     };
     let staged = numbers.into_iter().zip(forms).map(|(number, change)| StagedForm {
         number,

@@ -14,7 +14,7 @@ use crate::prelude::*;
 /// writes them: NAME.key next to NAME.pem, and ca.pem next to the first certificate. The first profile that
 /// you add becomes the current one. Give several addresses, so that any one node can be down.
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
+#[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
 pub(super) struct ProfileAdd {
     /// The name of the profile.
     #[arg(value_name = "NAME")]
@@ -42,8 +42,9 @@ pub(super) struct ProfileAdd {
     dry_run: bool,
 }
 
-impl Verb for ProfileAdd {
+impl Subcommand for ProfileAdd {
     const EFFECT: Effect = Effect::Configures;
+    const EXITS: Exits = &[&[Exit::Conflict]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl profile add prod --address n1.example:7400 --address n2.example:7400 --cert alice/alice.pem",
         "dynamo-ctl profile add prod --address n1.example:7400 --cert alice/alice.pem --cert app/app.pem --current",
@@ -52,14 +53,11 @@ impl Verb for ProfileAdd {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut profiles = app.profiles()?;
+        let file = profiles.path().display().to_string();
         if !self.force && profiles.get(&self.name).is_ok() {
-            let mut taken = Problem::new(
-                Exit::Conflict,
-                "profile-exists",
-                format!("profile `{}` already exists in {}", self.name, profiles.path().display()),
-            );
-            taken.hint = Some("choose another name, or replace it with --force".to_owned());
-            return Err(taken.into());
+            let error = format!("profile `{}` already exists in {file}", self.name);
+            let taken = Problem::new(Exit::Conflict, "profile-exists", error);
+            return Err(taken.with_hint("choose another name, or replace it with --force").into());
         }
         let profile = self.profile()?;
         profiles.set(self.name.clone(), profile);
@@ -67,15 +65,11 @@ impl Verb for ProfileAdd {
             profiles.set_current(self.name.clone())?;
         }
         if self.dry_run {
-            app.output.note(&format!(
-                "would write the profile {} to {}",
-                self.name,
-                profiles.path().display()
-            ));
+            app.output.note(&format!("would write the profile {} to {file}", self.name));
             return Ok(Exit::Ok);
         }
-        profiles.save()?;
-        app.output.detail(&format!("saved profile {} to {}", self.name, profiles.path().display()));
+        super::edit::save(&profiles)?;
+        app.output.detail(&format!("saved profile {} to {file}", self.name));
         Ok(Exit::Ok)
     }
 }
@@ -96,7 +90,7 @@ impl ProfileAdd {
             let cert = absolute(certificate)?;
             let key = cert.with_extension("key");
             // Check the certificate first, or a wrong path would be reported as a missing CA file next to it.
-            fs::metadata(&cert).map_err(|error| Problem::file("read", certificate, &error))?;
+            fs::metadata(&cert).map_err(|error| Problem::unreadable(certificate, &error))?;
             let credentials = Credentials::read(&profile.ca, &cert, &key)
                 .map_err(|error| Problem::new(Exit::Usage, "certificate", error.to_string()))?;
             let role = credentials.identity().role;
@@ -128,5 +122,5 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Problem> {
-    std::path::absolute(path).map_err(|error| Problem::file("read", path, &error))
+    std::path::absolute(path).map_err(|error| Problem::unreadable(path, &error))
 }

@@ -13,8 +13,9 @@ pub(super) struct ProfileUse {
     dry_run: bool,
 }
 
-impl Verb for ProfileUse {
+impl Subcommand for ProfileUse {
     const EFFECT: Effect = Effect::Configures;
+    const EXITS: Exits = &[&[Exit::NotFound]];
     const EXAMPLES: &[&str] = &["dynamo-ctl profile use prod"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -25,7 +26,7 @@ impl Verb for ProfileUse {
             app.output.note(&format!("would change the current profile from {before} to {}", self.name));
             return Ok(Exit::Ok);
         }
-        profiles.save()?;
+        save(&profiles)?;
         app.output.detail(&format!("changed the current profile from {before} to {}", self.name));
         Ok(Exit::Ok)
     }
@@ -42,8 +43,9 @@ pub(super) struct ProfileRemove {
     dry_run: bool,
 }
 
-impl Verb for ProfileRemove {
+impl Subcommand for ProfileRemove {
     const EFFECT: Effect = Effect::Configures;
+    const EXITS: Exits = &[&[Exit::NotFound]];
     const EXAMPLES: &[&str] = &["dynamo-ctl profile remove old"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -54,8 +56,13 @@ impl Verb for ProfileRemove {
             app.output.note(&format!("would remove profile {} from {file}", self.name));
             return Ok(Exit::Ok);
         }
-        profiles.save()?;
+        save(&profiles)?;
         app.output.detail(&format!("removed profile {} from {file}", self.name));
         Ok(Exit::Ok)
     }
+}
+
+/// Unlike other profile errors, a failed write is not a usage error.
+pub(super) fn save(profiles: &dynamo_client::Profiles) -> Result<(), Problem> {
+    profiles.save().map_err(|error| Problem { exit: Exit::Other, ..error.into() })
 }

@@ -1,6 +1,6 @@
 //! `profile list`.
 
-use dynamo_client::Profile;
+use dynamo_client::{Pair, Profile};
 
 use crate::prelude::*;
 
@@ -8,8 +8,9 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct ProfileList {}
 
-impl Verb for ProfileList {
+impl Subcommand for ProfileList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[];
     const EXAMPLES: &[&str] = &["dynamo-ctl profile list", "dynamo-ctl profile list -o name"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -20,7 +21,7 @@ impl Verb for ProfileList {
                 name: name.to_string(),
                 current: profiles.current() == Some(name),
                 protected: profile.protected,
-                roles: roles(&profile),
+                roles: certificates(&profile).map(|(role, _)| role).collect(),
                 addresses: profile.addresses,
             })
             .collect();
@@ -64,8 +65,8 @@ impl Item for ProfileRow {
     }
 }
 
-/// The roles that a profile has certificates for.
-pub(super) fn roles(profile: &Profile) -> Vec<&'static str> {
+/// The profile's certificates, each with its role.
+pub(super) fn certificates(profile: &Profile) -> impl Iterator<Item = (&'static str, &Pair)> {
     let pairs = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
-    pairs.into_iter().filter(|(_, pair)| pair.is_some()).map(|(role, _)| role).collect()
+    pairs.into_iter().filter_map(|(role, pair)| Some((role, pair.as_ref()?)))
 }

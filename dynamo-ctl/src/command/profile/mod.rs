@@ -5,16 +5,16 @@ mod edit;
 mod list;
 mod show;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "profile",
     "Manage profiles: which cluster to use, with which certificates",
     &[
-        verb::<list::ProfileList>("list"),
-        verb::<show::ProfileShow>("show"),
-        verb::<edit::ProfileUse>("use"),
-        verb::<add::ProfileAdd>("add"),
-        verb::<edit::ProfileRemove>("remove"),
+        subcommand::<list::ProfileList>("list"),
+        subcommand::<show::ProfileShow>("show"),
+        subcommand::<edit::ProfileUse>("use"),
+        subcommand::<add::ProfileAdd>("add"),
+        subcommand::<edit::ProfileRemove>("remove"),
     ],
 );

@@ -12,14 +12,16 @@ pub(super) struct ProfileShow {
     name: Option<Name>,
 }
 
-impl Verb for ProfileShow {
+impl Subcommand for ProfileShow {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[&[Exit::NotFound]];
     const EXAMPLES: &[&str] = &["dynamo-ctl profile show", "dynamo-ctl profile show prod -o json"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
         let (name, profile) = profiles.choose(self.name.as_ref().or(app.global.profile.as_ref()))?;
-        let shown = ProfileForm::new(&name, profile, profiles.current() == Some(&name));
+        let current = profiles.current() == Some(&name);
+        let shown = ProfileOutput { name: name.to_string(), current, protected: profile.protected, profile };
         let lines = shown.lines();
         app.output.document(&Document::plain("profile", shown, lines))?;
         Ok(Exit::Ok)
@@ -28,7 +30,7 @@ impl Verb for ProfileShow {
 
 /// A profile with absolute paths.
 #[derive(Debug, Serialize)]
-struct ProfileForm {
+struct ProfileOutput {
     name: String,
     current: bool,
     protected: bool,
@@ -36,11 +38,7 @@ struct ProfileForm {
     profile: Profile,
 }
 
-impl ProfileForm {
-    fn new(name: &Name, profile: Profile, current: bool) -> Self {
-        Self { name: name.to_string(), current, protected: profile.protected, profile }
-    }
-
+impl ProfileOutput {
     fn lines(&self) -> Vec<String> {
         let profile = &self.profile;
         let current = match (self.current, profile.protected) {
@@ -54,11 +52,8 @@ impl ProfileForm {
             format!("addresses  {}", profile.addresses.join(" ")),
             format!("CA         {}", profile.ca.display()),
         ];
-        let pairs = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
-        for (role, pair) in pairs {
-            if let Some(Pair { cert, key }) = pair {
-                lines.push(format!("{role:<9}  {}, {}", cert.display(), key.display()));
-            }
+        for (role, Pair { cert, key }) in super::list::certificates(profile) {
+            lines.push(format!("{role:<9}  {}, {}", cert.display(), key.display()));
         }
         lines
     }

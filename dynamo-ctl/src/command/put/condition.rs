@@ -7,7 +7,6 @@ use shared::token::Token;
 use shared::wire::client::Written;
 
 use crate::prelude::*;
-use crate::text::preview;
 
 /// A conditional write uses a synced majority and replaces all siblings, so it could not honour these flags.
 pub(crate) const PLAIN_ONLY: [&str; 4] = ["context_in", "w", "sloppy", "durability"];

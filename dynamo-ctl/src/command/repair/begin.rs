@@ -1,16 +1,13 @@
 //! Starts a repair or verify task on several nodes, and reports each outcome.
 
-use shared::wire::admin::{Admin, Done};
-use shared::wire::cluster::NodeView;
 use shared::wire::node::StoreIntegrity;
 use shared::wire::repair::{Task, TaskKind};
 
 use crate::command::op::wait::WaitArgs;
 use crate::command::repair::integrity;
-use crate::command::repair::scope::{Assignment, ScopeArgs, partly};
+use crate::command::repair::scope::{Assignment, ScopeArgs, partial_failure};
 use crate::command::repair::wait::wait;
 use crate::form::repair::{ScopeForm, TaskForm};
-use crate::members::strange;
 use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::units::percent;
@@ -46,49 +43,45 @@ pub(super) async fn begin(
         return Ok(Exit::Ok);
     }
     let change = match kind {
-        TaskKind::Repair => Admin::Repair(scope),
-        TaskKind::Verify => Admin::Verify(scope),
+        TaskKind::Repair => Command::Repair(scope),
+        TaskKind::Verify => Command::Verify(scope),
     };
-    let answers = members.change_each(app, &nodes, &change).await?;
+    let answers = members.command_each(app, &nodes, &change).await?;
     let mut lines = Vec::new();
     let mut begun = Vec::new();
-    for (node, answer) in nodes.into_iter().zip(answers) {
+    for (node, answer) in nodes.iter().zip(answers) {
         match answer {
             Ok(Done::Begun) => {
-                lines.push(TaskRow::new(&node, Outcome::Begun));
-                begun.push(node);
+                lines.push(TaskRow::new(node, Outcome::Begun));
+                begun.push(node.clone());
             }
-            Ok(_) => lines.push(TaskRow::failed(&node, strange())),
-            Err(problem) => lines.push(TaskRow::failed(&node, problem)),
+            Ok(_) => lines.push(TaskRow::failed(node, unexpected_response())),
+            Err(problem) => lines.push(TaskRow::failed(node, problem)),
         }
     }
-    let (observer, verified) =
-        (members.observer().clone(), if kind == TaskKind::Verify { begun.clone() } else { Vec::new() });
-    let ended = if how.wait && !begun.is_empty() {
+    let observer = members.observer().clone();
+    let result = if how.wait && !begun.is_empty() {
         wait(app, members, kind, scope, begun, &how.progress, &mut lines).await?
     } else {
         Ok(())
     };
-    for line in &mut lines {
+    for (node, line) in nodes.iter().zip(&mut lines) {
         line.form = line.task.as_ref().map(|task| TaskForm::new(task, &map));
-        if let Some(node) = verified
-            .iter()
-            .find(|node| node.node == line.id && matches!(line.outcome, Outcome::Done | Outcome::Incomplete))
-        {
+        if kind == TaskKind::Verify && matches!(line.outcome, Outcome::Done | Outcome::Incomplete) {
             match integrity::fetch(&observer, node).await {
                 Ok(integrity) => line.integrity = integrity,
                 Err(_) => line.outcome = Outcome::Silent,
             }
         }
     }
-    let judged = judge(&lines);
+    let checked = check_outcomes(&lines);
     let is_left = !how.wait && lines.iter().any(|line| line.outcome == Outcome::Begun);
     print(&mut app.output, head, lines)?;
     if is_left {
         app.output.note("running in the background; check progress with `dynamo-ctl repair status`");
     }
-    ended?;
-    judged.map(|()| Exit::Ok).map_err(Stop::from)
+    result?;
+    checked.map(|()| Exit::Ok).map_err(Stop::from)
 }
 
 /// The state of the task on one node.
@@ -116,7 +109,7 @@ pub(super) enum Outcome {
 }
 
 impl Outcome {
-    fn in_words(self) -> &'static str {
+    fn describe(self) -> &'static str {
         match self {
             Self::WouldBegin => "would start",
             Self::Begun => "started",
@@ -178,14 +171,14 @@ impl TaskRow {
 }
 
 /// Fails if any node did not start or complete the task, or if corruption remains.
-fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
+fn check_outcomes(lines: &[TaskRow]) -> Result<(), Problem> {
     let failed: Vec<&Problem> = lines.iter().filter_map(|line| line.problem.as_ref()).collect();
     if let Some(first) = failed.first() {
         // If every node failed, the cause is more useful than the count.
         return Err(if failed.len() == lines.len() {
             (*first).clone()
         } else {
-            partly(failed.len(), lines.len(), "failed to start the task", first)
+            partial_failure(failed.len(), lines.len(), "failed to start the task", first)
         });
     }
     let is_gone = |line: &&TaskRow| {
@@ -195,11 +188,11 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
     let gone: Vec<&TaskRow> = lines.iter().filter(is_gone).collect();
     if let Some(first) = gone.first() {
         let is_over = first.outcome == Outcome::Incomplete;
-        let told = first.task.as_ref().filter(|_| is_over).and_then(|task| task.stalled.as_deref());
-        let why = format!("{}: {}", first.node, told.unwrap_or(first.outcome.in_words()));
+        let stall_reason = first.task.as_ref().filter(|_| is_over).and_then(|task| task.stalled.as_deref());
+        let why = format!("{}: {}", first.node, stall_reason.unwrap_or(first.outcome.describe()));
         let why = Problem::new(Exit::Partly, "task-lost", why);
-        return Err(partly(gone.len(), lines.len(), "did not complete the task", &why)
-            .try_this("run the command again; completed repairs are kept"));
+        return Err(partial_failure(gone.len(), lines.len(), "did not complete the task", &why)
+            .with_hint("run the command again; completed repairs are kept"));
     }
     for line in lines {
         line.integrity.iter().try_for_each(|integrity| integrity::check(&line.node, integrity))?;
@@ -213,7 +206,7 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
             format!("corrupt records not repaired: {left}"),
         )
         .because("no reachable replica has a copy")
-        .try_this("retry when all replicas are up; the node's log lists the records"));
+        .with_hint("retry when all replicas are up; the node's log lists the records"));
     }
     Ok(())
 }
@@ -228,7 +221,7 @@ struct TasksHead {
 }
 
 fn print(output: &mut Output, head: TasksHead, items: Vec<TaskRow>) -> Result<(), Stop> {
-    let lines = vec![format!("{} of {}", variant_name(&head.task), head.scope.in_words())];
+    let lines = vec![format!("{} of {}", variant_name(&head.task), head.scope.describe())];
     output.document(&Document { kind: "tasks", head, lines, items })?;
     Ok(())
 }
@@ -238,7 +231,7 @@ impl Item for TaskRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.node)),
         Column::new("OUTCOME", |row| {
-            let words = cell(row.outcome.in_words());
+            let words = cell(row.outcome.describe());
             match row.outcome {
                 Outcome::Done => words.good(),
                 Outcome::WouldBegin | Outcome::Begun => words,
@@ -250,7 +243,7 @@ impl Item for TaskRow {
         }),
         Column::new("DONE", |row| or_dash(row.form.as_ref().map(|form| percent(form.permille())))),
         Column::new("RECORDS", |row| or_dash(row.form.as_ref().map(|form| form.records))),
-        Column::new("BYTES", |row| or_dash(row.form.as_ref().map(|form| bytes_for_people(form.bytes)))),
+        Column::new("BYTES", |row| or_dash(row.form.as_ref().map(|form| format_bytes(form.bytes)))),
         Column::new("FOUND", |row| {
             let found = row.form.as_ref().map(|form| {
                 let mut parts = vec![form.found()];
@@ -272,31 +265,35 @@ mod tests {
     }
 
     #[test]
-    fn what_not_all_did_is_partly_done_and_what_nobody_did_has_a_reason() {
+    fn partial_and_total_failures_are_distinguished() {
         let down =
             || Problem::new(Exit::NoNode, "no-node-reachable", "no node can be reached").because("no answer");
         let failed = |node: usize| TaskRow::failed(&sample::view().nodes[node], down());
-        assert_eq!(judge(&[line(0, Outcome::Begun), line(1, Outcome::Done)]), Ok(()));
-        let partly = judge(&[line(0, Outcome::Begun), failed(1)]).unwrap_err();
-        assert_eq!((partly.exit.code(), partly.error.as_str()), (3, "1 of 2 nodes failed to start the task"));
-        assert_eq!(partly.cause.unwrap(), "no answer");
-        assert_eq!(judge(&[failed(0), failed(1)]).unwrap_err().exit.code(), 12);
-        let lost = judge(&[line(0, Outcome::Done), line(1, Outcome::Lost)]).unwrap_err();
+        assert_eq!(check_outcomes(&[line(0, Outcome::Begun), line(1, Outcome::Done)]), Ok(()));
+        let partial_failure = check_outcomes(&[line(0, Outcome::Begun), failed(1)]).unwrap_err();
+        assert_eq!(
+            (partial_failure.exit.code(), partial_failure.error.as_str()),
+            (3, "1 of 2 nodes failed to start the task")
+        );
+        assert_eq!(partial_failure.cause.unwrap(), "no answer");
+        assert_eq!(check_outcomes(&[failed(0), failed(1)]).unwrap_err().exit.code(), 12);
+        let lost = check_outcomes(&[line(0, Outcome::Done), line(1, Outcome::Lost)]).unwrap_err();
         assert_eq!(lost.cause.unwrap(), "node-2: aborted: the node restarted");
         let half =
             Task { stalled: Some("node-3 does not answer".into()), ..sample::repair().tasks[0].clone() };
-        let half = judge(&[TaskRow { task: Some(half), ..line(0, Outcome::Incomplete) }]).unwrap_err();
+        let half =
+            check_outcomes(&[TaskRow { task: Some(half), ..line(0, Outcome::Incomplete) }]).unwrap_err();
         assert_eq!(half.cause.unwrap(), "node-1: node-3 does not answer");
     }
 
     #[test]
-    fn damage_that_is_left_is_no_success() {
+    fn unrepaired_corruption_is_an_error() {
         let verified = |damaged: u64, refilled: u64| {
             let task = Task { damaged, refilled, ..sample::repair().tasks[0].clone() };
             TaskRow { task: Some(task), ..line(0, Outcome::Done) }
         };
-        assert_eq!(judge(&[verified(3, 3)]), Ok(()));
-        let left = judge(&[verified(3, 3), verified(2, 1)]).unwrap_err();
+        assert_eq!(check_outcomes(&[verified(3, 3)]), Ok(()));
+        let left = check_outcomes(&[verified(3, 3), verified(2, 1)]).unwrap_err();
         assert_eq!((left.exit.code(), left.error.as_str()), (10, "corrupt records not repaired: 1"));
     }
 }

@@ -1,24 +1,19 @@
 //! What `repair verify` cannot find by reading records: discarded blocks, missing files and data loss.
 
 use dynamo_client::Observer;
-use shared::wire::cluster::NodeView;
-use shared::wire::control::{Command, Query, Report};
-use shared::wire::node::StoreIntegrity;
+use shared::wire::node::{NodeReport, StoreIntegrity};
 
 use crate::command::repair::scope::ScopeArgs;
-use crate::members::{not_done_by, strange};
 use crate::prelude::*;
-
-/// The first protocol with [`StoreIntegrity`].
-const PROTOCOL: u16 = 4;
 
 /// `None` if the node's release does not report it.
 pub(super) async fn fetch(observer: &Observer, node: &NodeView) -> Result<Option<StoreIntegrity>, Problem> {
-    match observer.query(node.address, &Query::Node).await {
-        Ok(Report::Node(report)) => Ok(Some(report.integrity)),
-        Ok(_) => Err(strange()),
-        Err(_) if node.program.as_ref().map_or(0, |program| program.speaks.number()) < PROTOCOL => Ok(None),
-        Err(error) => Err(not_done_by(&node.name, error)),
+    let is_supported =
+        node.program.as_ref().is_some_and(|program| program.speaks.supports(Feature::StoreIntegrity));
+    match observer.fetch::<NodeReport>(node.address, &Query::Node).await {
+        Ok(report) => Ok(Some(report.integrity)),
+        Err(_) if !is_supported => Ok(None),
+        Err(error) => Err(node_error(&node.name, error)),
     }
 }
 
@@ -36,10 +31,8 @@ pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool)
     }
     for node in affected {
         if !dry_run {
-            let administrator =
-                app.administrator_at(&[node.address.to_string()]).await?.with_timeout(app.timeout());
-            let done = administrator.command(&[node.address], &Command::AcknowledgeLoss(())).await;
-            done.map_err(|error| not_done_by(&node.name, error))?;
+            let nodes = std::slice::from_ref(&node);
+            members.command_each(app, nodes, &Command::AcknowledgeLoss).await?.pop().transpose()?;
         }
         let verb = if dry_run { "would acknowledge" } else { "acknowledged" };
         app.output.note(&format!("{verb} the data loss on {}", node.name));
@@ -65,12 +58,12 @@ pub(super) fn check(node: &str, integrity: &StoreIntegrity) -> Result<(), Proble
     if let Some(path) = &integrity.missing_path {
         return Err(problem(format!("{node} has lost its data files and is read-only"))
             .because(format!("{path} was removed or replaced"))
-            .try_this("take a backup before restarting the node; `dynamo-ctl doctor` has the steps"));
+            .with_hint("take a backup before restarting the node; `dynamo-ctl doctor` has the steps"));
     }
     if integrity.loss.is_some() {
         return Err(problem(format!("{node} may have lost data permanently"))
             .because("no intact replica was left to rebuild it from")
-            .try_this("restore an earlier backup, then repeat this command with --acknowledge-loss"));
+            .with_hint("restore an earlier backup, then repeat this command with --acknowledge-loss"));
     }
     Ok(())
 }

@@ -3,20 +3,20 @@
 mod begin;
 mod integrity;
 mod quarantine;
-mod scope;
+pub(super) mod scope;
 mod start;
 mod status;
 mod wait;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "repair",
-    "Run anti-entropy repair, verify stored data, and manage quarantined records",
+    "Repair replicas, verify stored data, and manage the quarantine",
     &[
-        verb::<start::RepairStart>("start"),
-        verb::<status::RepairStatus>("status"),
-        verb::<start::RepairVerify>("verify"),
+        subcommand::<start::RepairStart>("start"),
+        subcommand::<status::RepairStatus>("status"),
+        subcommand::<start::RepairVerify>("verify"),
         quarantine::GROUP,
     ],
 );

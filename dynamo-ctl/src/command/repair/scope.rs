@@ -1,11 +1,10 @@
 //! The nodes, buckets and partitions that a repair covers.
 
-use shared::id::BucketId;
 use shared::token::PartitionId;
-use shared::wire::cluster::{NodeView, RingView, Status};
+use shared::wire::cluster::{RingView, Status};
 use shared::wire::repair::Scope;
 
-use crate::command::place::unknown_bucket;
+use crate::command::place::known;
 use crate::prelude::*;
 
 /// What is to be looked at, and by whom.
@@ -37,10 +36,7 @@ impl ScopeArgs {
         map: &ClusterMap,
         peer: Option<&Name>,
     ) -> Result<Assignment, Problem> {
-        let bucket = match &self.bucket {
-            Some(name) => Some(map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))?.0),
-            None => None,
-        };
+        let bucket = self.bucket.as_ref().map(|name| known(map, name)).transpose()?.map(|(id, _)| id);
         let peer = peer.map(|peer| members.member(peer)).transpose()?;
         let named = self.node.iter().map(|name| members.member(name)).collect::<Result<Vec<_>, _>>()?;
         let mut nodes: Vec<NodeView> = if named.is_empty() {
@@ -82,23 +78,18 @@ fn owners_among(
     let holds = |node: &NodeView| {
         here.owners.contains(&node.node) || here.next.as_ref().is_some_and(|next| next.contains(&node.node))
     };
-    if let Some(stranger) = nodes.iter().find(|node| are_named && !holds(node)) {
-        let error = format!("{} does not hold partition {}", stranger.name, partition.0);
+    if let Some(non_owner) = nodes.iter().find(|node| are_named && !holds(node)) {
+        let error = format!("{} does not hold partition {}", non_owner.name, partition.0);
         return Err(Problem::usage(error)
-            .try_this("run `dynamo-ctl ring show -o wide` to list each partition's owners"));
+            .with_hint("run `dynamo-ctl ring show -o wide` to list each partition's owners"));
     }
     Ok(nodes.into_iter().filter(holds).collect())
 }
 
 /// The error for a request that failed on only some nodes.
-pub(super) fn partly(failed: usize, of: usize, what: &str, first: &Problem) -> Problem {
+pub(crate) fn partial_failure(failed: usize, of: usize, what: &str, first: &Problem) -> Problem {
     let error = format!("{failed} of {} {what}", count(of as u64, "node"));
     Problem::new(Exit::Partly, "nodes-missing", error).because(first.why())
-}
-
-/// A bucket's name, or its id if it was deleted.
-pub(super) fn bucket_name(map: &ClusterMap, id: BucketId) -> String {
-    map.buckets.get(&id).map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())
 }
 
 #[cfg(test)]
@@ -107,7 +98,7 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn a_partition_is_asked_of_those_who_hold_it_or_take_it_in() {
+    fn a_partition_selects_current_and_incoming_owners() {
         let (nodes, ring) = (sample::view().nodes, sample::ring());
         let names = |partition: u32| -> Vec<String> {
             let owners = owners_among(nodes.clone(), PartitionId(partition), &ring, false).unwrap();
@@ -116,8 +107,11 @@ mod tests {
         assert_eq!(names(0), ["node-1", "node-2", "node-4"]);
         assert_eq!(names(1), ["node-1", "node-2", "node-3", "node-4"], "it is on the move");
         assert_eq!(names(2), ["node-1", "node-2", "node-3"]);
-        let stranger = owners_among(nodes.clone(), PartitionId(2), &ring, true).unwrap_err();
-        assert_eq!((stranger.exit.code(), stranger.error.as_str()), (2, "node-4 does not hold partition 2"));
+        let non_owner = owners_among(nodes.clone(), PartitionId(2), &ring, true).unwrap_err();
+        assert_eq!(
+            (non_owner.exit.code(), non_owner.error.as_str()),
+            (2, "node-4 does not hold partition 2")
+        );
         let beyond = owners_among(nodes, PartitionId(8), &ring, false).unwrap_err();
         assert_eq!(beyond.cause.unwrap(), "partitions are numbered 0 to 7");
     }

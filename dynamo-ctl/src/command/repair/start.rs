@@ -27,8 +27,10 @@ pub(super) struct RepairStart {
     how: TaskArgs,
 }
 
-impl Verb for RepairStart {
+impl Subcommand for RepairStart {
     const EFFECT: Effect = Effect::changes::<TaskRow>();
+    const EXITS: Exits =
+        &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Partly, Exit::Conflict, Exit::NotFinished]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair start",
         "dynamo-ctl repair start --wait",
@@ -63,8 +65,13 @@ pub(super) struct RepairVerify {
     how: TaskArgs,
 }
 
-impl Verb for RepairVerify {
+impl Subcommand for RepairVerify {
     const EFFECT: Effect = Effect::changes::<TaskRow>();
+    const EXITS: Exits = &[
+        exit::CONNECT,
+        exit::NODE_ACTION,
+        &[Exit::Partly, Exit::Conflict, Exit::NotFinished, Exit::Degraded],
+    ];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair verify --wait",
         "dynamo-ctl repair verify --node node-3 --wait --progress plain",

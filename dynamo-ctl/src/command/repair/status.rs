@@ -2,13 +2,13 @@
 
 use dynamo_client::census;
 
-use crate::command::repair::scope::partly;
+use crate::command::repair::scope::partial_failure;
 use crate::form::repair::{RepairForm, held_up};
 use crate::prelude::*;
 use crate::text::aligned;
 
 /// The default timeout, after which a member is left out.
-const PATIENCE: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Show the state of anti-entropy repair, tombstone collection and quarantine.
 ///
@@ -19,8 +19,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 #[derive(Debug, Args)]
 pub(super) struct RepairStatus {}
 
-impl Verb for RepairStatus {
+impl Subcommand for RepairStatus {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair status",
         "dynamo-ctl repair status -o json | jq '.items[].reaping'",
@@ -28,12 +29,12 @@ impl Verb for RepairStatus {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let within = app.global.timeout.unwrap_or(PATIENCE);
-        let members = Members::find_within(app, within).await?;
+        let timeout = app.global.timeout.unwrap_or(QUERY_TIMEOUT);
+        let members = Members::find_within(app, timeout).await?;
         let map = members.map().await?;
         let mut nodes: Vec<_> = members.members().cloned().collect();
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
-        let answers = members.observer().repair_of_each(&census::each(&nodes, within)).await;
+        let answers = members.observer().repair_of_each(&census::each(&nodes, timeout)).await;
         let (mut items, mut silent) = (Vec::new(), Vec::new());
         for (node, (_, answer)) in nodes.iter().zip(answers) {
             match answer {
@@ -42,11 +43,9 @@ impl Verb for RepairStatus {
             }
         }
         let (document, more) = document(items, &silent);
-        app.output.document_then(&document, &more)?;
-        match silent.first() {
-            None => Ok(Exit::Ok),
-            Some((_, first)) => Err(partly(silent.len(), nodes.len(), "did not respond", first).into()),
-        }
+        app.output.document_with_footer(&document, &more)?;
+        let Some((_, first)) = silent.first() else { return Ok(Exit::Ok) };
+        Err(partial_failure(silent.len(), nodes.len(), "did not respond", first).into())
     }
 }
 
@@ -66,7 +65,7 @@ fn document(
     let held_up = held_up(items.iter().map(|form| &form.reaping));
     let mut lines = Vec::new();
     if let Some(interval_ms) = items.iter().map(|form| form.interval_ms).max() {
-        let every = units::setting_for_people(interval_ms);
+        let every = units::format_duration_exact(interval_ms);
         lines.push(format!("anti-entropy repair runs every {every}"));
     }
     lines.extend(held_up.iter().map(|line| format!("! {line}")));
@@ -77,7 +76,7 @@ fn document(
     lines.extend(silent.iter().map(|(node, problem)| format!("! cannot query {node}: {}", problem.why())));
     let tasks: Vec<Vec<String>> = items.iter().flat_map(RepairForm::task_rows).collect();
     let rounds: Vec<Vec<String>> = items.iter().flat_map(RepairForm::round_rows).collect();
-    let comparing: Vec<Vec<String>> = items.iter().flat_map(RepairForm::comparison_rows).collect();
+    let comparing: Vec<Vec<String>> = items.iter().flat_map(RepairForm::exchange_rows).collect();
     let blocks = [aligned(&tasks), aligned(&rounds), aligned(&comparing)]
         .into_iter()
         .filter(|block| !block.is_empty());

@@ -3,11 +3,9 @@
 use std::time::Instant;
 
 use shared::wire::background::JobKind;
-use shared::wire::cluster::NodeView;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
-use crate::app::Origin;
-use crate::command::op::wait::WaitArgs;
+use crate::command::op::wait::{POLL_TIMEOUT, WaitArgs, timeouts};
 use crate::command::repair::begin::{Outcome, TaskRow};
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -17,11 +15,8 @@ use crate::progress::tasks::{NodeReport, TasksReport};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The timeout of one poll, unless DYNAMO_TIMEOUT is set.
-const LOOK_MAX: Duration = Duration::from_secs(2);
-
 /// Stop waiting for a node that is unreachable for this long, since its task has probably died with it.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Polls the nodes until their tasks end, and records the outcomes in `lines`. The inner error means that the
 /// wait timed out.
@@ -34,16 +29,15 @@ pub(super) async fn wait(
     how: &WaitArgs,
     lines: &mut [TaskRow],
 ) -> Result<Result<(), Stop>, Stop> {
-    let come_back = "check progress with `dynamo-ctl repair status`";
-    app.if_interrupted = Some(format!("the task continues in the background; {come_back}"));
-    let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
-    let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
+    let resume_hint = "check progress with `dynamo-ctl repair status`";
+    app.if_interrupted = Some(format!("the task continues in the background; {resume_hint}"));
+    let (wait_max, poll_timeout) = timeouts(app);
     let mut display = Display::new(how.progress, &app.output);
     let poller = Poller::new(POLL_INTERVAL, wait_max);
     let mut watch = Watch::new(kind, scope, nodes);
-    let members = members.with_timeout(look_max);
-    let ended = loop {
-        watch.look(&members).await;
+    let members = members.with_timeout(poll_timeout);
+    let result = loop {
+        watch.poll(&members).await;
         let is_repairing = kind == TaskKind::Repair && !watch.is_over();
         let activity = if is_repairing { members.activity(JobKind::Repair).await } else { None };
         display.show_with(&watch.report(), activity.as_ref(), &mut app.output)?;
@@ -51,7 +45,7 @@ pub(super) async fn wait(
             break Ok(());
         }
         if !poller.again().await {
-            break Err(watch.not_finished().try_this(come_back).into());
+            break Err(watch.not_finished().with_hint(resume_hint).into());
         }
     };
     display.clear();
@@ -61,35 +55,35 @@ pub(super) async fn wait(
             (line.outcome, line.task) = (watched.outcome, watched.task);
         }
     }
-    Ok(ended)
+    Ok(result)
 }
 
 /// The polling state for the tasks of all nodes.
 struct Watch {
     kind: TaskKind,
     scope: Scope,
-    begun: Instant,
-    nodes: Vec<Watched>,
+    started: Instant,
+    nodes: Vec<WatchedTask>,
     pace: Rate,
 }
 
 /// A node and the last reported state of its task.
-struct Watched {
+struct WatchedTask {
     node: NodeView,
     outcome: Outcome,
     task: Option<Task>,
     /// When the node last responded.
-    told: Instant,
+    last_response: Instant,
 }
 
-impl Watched {
+impl WatchedTask {
     fn is_over(&self) -> bool {
         self.outcome != Outcome::Begun
     }
 
     /// Updates the outcome from the node's repair status.
     fn note(&mut self, kind: TaskKind, scope: &Scope, status: &RepairStatus) {
-        self.told = Instant::now();
+        self.last_response = Instant::now();
         let latest = status.tasks.iter().filter(|task| task.kind == kind).max_by_key(|task| task.started_ms);
         let is_same = |task: &Task| {
             let since = self.task.as_ref().map_or(task.started_ms, |known| known.started_ms);
@@ -108,9 +102,9 @@ impl Watched {
     }
 
     fn report(&self) -> NodeReport {
-        let silent = self.told.elapsed();
-        let is_silent = !self.is_over() && silent > 2 * LOOK_MAX;
-        let told = |read: fn(&Task) -> u64| self.task.as_ref().map_or(0, read);
+        let silent = self.last_response.elapsed();
+        let is_silent = !self.is_over() && silent > 2 * POLL_TIMEOUT;
+        let counter = |read: fn(&Task) -> u64| self.task.as_ref().map_or(0, read);
         let number = |read: fn(&Task) -> u32| self.task.as_ref().map_or(0, read);
         let (total, done) = (number(|task| task.total), number(|task| task.done));
         let of_nothing = if self.is_over() { 1000 } else { 0 };
@@ -120,9 +114,9 @@ impl Watched {
             total,
             done,
             permille: (u64::from(done) * 1000).checked_div(total.into()).unwrap_or(of_nothing),
-            records: told(|task| task.records),
-            bytes: told(|task| task.bytes),
-            damaged: told(|task| task.damaged),
+            records: counter(|task| task.records),
+            bytes: counter(|task| task.bytes),
+            damaged: counter(|task| task.damaged),
             stalled: self.task.as_ref().and_then(|task| task.stalled.clone()),
             silent_ms: is_silent.then(|| in_ms(silent)),
         }
@@ -131,42 +125,38 @@ impl Watched {
 
 impl Watch {
     fn new(kind: TaskKind, scope: Scope, nodes: Vec<NodeView>) -> Self {
-        let begun = Instant::now();
-        let watched = |node| Watched { node, outcome: Outcome::Begun, task: None, told: begun };
+        let started = Instant::now();
+        let watched =
+            |node| WatchedTask { node, outcome: Outcome::Begun, task: None, last_response: started };
         let nodes = nodes.into_iter().map(watched).collect();
-        Self { kind, scope, begun, nodes, pace: Rate::default() }
+        Self { kind, scope, started, nodes, pace: Rate::default() }
     }
 
     fn is_over(&self) -> bool {
-        self.nodes.iter().all(Watched::is_over)
+        self.nodes.iter().all(WatchedTask::is_over)
     }
 
     /// Polls every node whose task is still running.
-    async fn look(&mut self, members: &Members) {
-        let (ids, addresses): (Vec<NodeId>, Vec<_>) = self
-            .nodes
-            .iter()
-            .filter(|watched| !watched.is_over())
-            .map(|watched| (watched.node.node, watched.node.address))
-            .unzip();
+    async fn poll(&mut self, members: &Members) {
+        let running: Vec<_> = self.nodes.iter_mut().filter(|watched| !watched.is_over()).collect();
+        let addresses: Vec<_> = running.iter().map(|watched| watched.node.address).collect();
         let answers = members.observer().repair_of_all(&addresses).await;
-        for (id, (_, answer)) in ids.into_iter().zip(answers) {
-            let Some(watched) = self.nodes.iter_mut().find(|watched| watched.node.node == id) else {
-                continue;
-            };
+        for (watched, (_, answer)) in running.into_iter().zip(answers) {
             match answer {
                 Ok(status) => watched.note(self.kind, &self.scope, &status),
-                Err(_) if watched.told.elapsed() > SILENCE_MAX => watched.outcome = Outcome::Silent,
+                Err(_) if watched.last_response.elapsed() > UNREACHABLE_TIMEOUT => {
+                    watched.outcome = Outcome::Silent;
+                }
                 Err(_) => {}
             }
         }
     }
 
     fn report(&mut self) -> TasksReport {
-        let nodes: Vec<NodeReport> = self.nodes.iter().map(Watched::report).collect();
+        let nodes: Vec<NodeReport> = self.nodes.iter().map(WatchedTask::report).collect();
         let sum = |read: fn(&NodeReport) -> u64| nodes.iter().map(read).sum::<u64>();
         let (total, done) = (sum(|node| node.total.into()), sum(|node| node.done.into()));
-        self.pace.note(in_ms(self.begun.elapsed()), done);
+        self.pace.note(in_ms(self.started.elapsed()), done);
         let is_over = self.is_over();
         TasksReport {
             task: self.kind,
@@ -182,18 +172,14 @@ impl Watch {
     }
 
     fn not_finished(&self) -> Problem {
-        let left: Vec<&Watched> = self.nodes.iter().filter(|watched| !watched.is_over()).collect();
+        let left: Vec<&WatchedTask> = self.nodes.iter().filter(|watched| !watched.is_over()).collect();
         let who = count(left.len() as u64, "node");
         let error = format!("{} is still running on {who}", variant_name(&self.kind));
-        let problem = Problem::new(Exit::NotFinished, "not-finished", error);
         let stalled = left.iter().find_map(|watched| {
             let reason = watched.task.as_ref()?.stalled.as_ref()?;
             Some(format!("{} is stalled: {reason}", watched.node.name))
         });
-        match stalled {
-            Some(stalled) => problem.because(stalled),
-            None => problem,
-        }
+        Problem { cause: stalled, ..Problem::new(Exit::NotFinished, "not-finished", error) }
     }
 }
 
@@ -202,22 +188,22 @@ mod tests {
     use super::*;
     use crate::form::sample;
 
-    fn watched() -> Watched {
+    fn watched() -> WatchedTask {
         let node = sample::view().nodes[0].clone();
-        Watched { node, outcome: Outcome::Begun, task: None, told: Instant::now() }
+        WatchedTask { node, outcome: Outcome::Begun, task: None, last_response: Instant::now() }
     }
 
-    fn told(tasks: Vec<Task>) -> RepairStatus {
+    fn status_with(tasks: Vec<Task>) -> RepairStatus {
         RepairStatus { tasks, ..RepairStatus::default() }
     }
 
     #[test]
-    fn a_task_is_followed_to_its_end_and_no_other_is_taken_for_it() {
+    fn a_task_is_tracked_and_not_confused_with_others() {
         let running = sample::repair().tasks[0].clone();
         let follow = |tasks: &[Vec<Task>]| {
             let mut watched = watched();
             for tasks in tasks {
-                watched.note(TaskKind::Verify, &Scope::default(), &told(tasks.clone()));
+                watched.note(TaskKind::Verify, &Scope::default(), &status_with(tasks.clone()));
             }
             (watched.outcome, watched.report().permille)
         };
@@ -233,10 +219,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_over_says_why() {
+    fn a_timeout_reports_the_stall_reason() {
         let mut watch = Watch::new(TaskKind::Verify, Scope::default(), sample::view().nodes[..2].to_vec());
         let stalled = Task { stalled: Some("node-3 is down".into()), ..sample::repair().tasks[0].clone() };
-        watch.nodes[0].note(TaskKind::Verify, &Scope::default(), &told(vec![stalled]));
+        watch.nodes[0].note(TaskKind::Verify, &Scope::default(), &status_with(vec![stalled]));
         let problem = watch.not_finished();
         assert_eq!((problem.exit.code(), problem.error.as_str()), (8, "verify is still running on 2 nodes"));
         assert_eq!(problem.cause.unwrap(), "node-1 is stalled: node-3 is down");

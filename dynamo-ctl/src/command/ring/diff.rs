@@ -1,8 +1,6 @@
 //! `ring diff`: what changed between two versions of the ring.
 
-use shared::wire::cluster::ClusterView;
-
-use crate::command::plan::diff::{Changed, document as changed_document};
+use crate::command::plan::diff::{Reassignment, document as changed_document};
 use crate::command::ring::past::{self, Lists};
 use crate::members::name_of;
 use crate::prelude::*;
@@ -22,7 +20,7 @@ pub(super) struct RingDiff {
     to: Option<u64>,
 }
 
-impl Verb for RingDiff {
+impl Subcommand for RingDiff {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl ring diff", "dynamo-ctl ring diff 4", "dynamo-ctl ring diff 4 9 -o csv"];
@@ -31,25 +29,29 @@ impl Verb for RingDiff {
         let members = Members::find(app).await?;
         let view = &members.view;
         let ring = members.ring().await?;
-        let called = |version: u64| format!("ring version {version}");
-        let (from, from_called) = if let Some(version) = self.from {
-            (version, called(version))
+        let label = |version: u64| format!("ring version {version}");
+        let (from, from_label) = if let Some(version) = self.from {
+            (version, label(version))
         } else {
             let newest = past::newest_change(view)?;
-            (newest.saturating_sub(1), format!("before {}", called(newest)))
+            (newest.saturating_sub(1), format!("before {}", label(newest)))
         };
         let to = self.to.unwrap_or(view.ring_version);
         let items = compare(view, &past::at(view, &ring, from)?, &past::at(view, &ring, to)?);
-        app.output.document(&changed_document(from_called, called(to), items))?;
+        app.output.document(&changed_document(from_label, label(to), items))?;
         Ok(Exit::Ok)
     }
 }
 
-fn compare(view: &ClusterView, from: &Lists, to: &Lists) -> Vec<Changed> {
+fn compare(view: &ClusterView, from: &Lists, to: &Lists) -> Vec<Reassignment> {
     let named = |nodes: &[_]| nodes.iter().map(|node| name_of(view, *node)).collect();
     let differing = from.iter().zip(to).zip(0..).filter(|((before, after), _)| before != after);
     differing
-        .map(|((before, after), partition)| Changed { partition, before: named(before), after: named(after) })
+        .map(|((before, after), partition)| Reassignment {
+            partition,
+            before: named(before),
+            after: named(after),
+        })
         .collect()
 }
 
@@ -59,7 +61,7 @@ mod tests {
     use crate::form::sample::{ring, view};
 
     #[test]
-    fn only_what_differs_is_shown() {
+    fn only_reassigned_partitions_are_shown() {
         let view = view();
         let rings = [1, 3].map(|version| past::at(&view, &ring(), version).unwrap());
         let changed = compare(&view, &rings[0], &rings[1]);

@@ -3,14 +3,14 @@
 use shared::wire::cluster::RingChange;
 use shared::wire::replication::ReplicationReport;
 
-use crate::form::change::{ChangeForm, in_words};
+use crate::form::change::{ChangeForm, describe};
 use crate::prelude::*;
 
 /// List recent ring changes, newest first.
 #[derive(Debug, Args)]
 pub(super) struct RingHistory {}
 
-impl Verb for RingHistory {
+impl Subcommand for RingHistory {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl ring history", "dynamo-ctl ring history -o json | jq '.items[0].changes'"];
@@ -45,7 +45,7 @@ impl Version {
         let replicas = change.operation.and_then(|operation| ChangeForm::of_operation(operation, report));
         Self {
             number: change.ring_version,
-            at: moment(change.at_ms),
+            at: format_timestamp(change.at_ms),
             author: change.author.clone(),
             operation: change.operation.map(|operation| operation.to_string()),
             changes: change.changes.iter().map(ChangeForm::from).chain(replicas).collect(),
@@ -63,7 +63,7 @@ impl Item for Version {
         Column::new("BY", |row| cell(&row.author)),
         Column::new("MOVED", |row| cell(row.replicas_moved)),
         Column::new("CHANGES", |row| match row.operation {
-            Some(_) => cell(in_words(&row.changes)),
+            Some(_) => cell(describe(&row.changes)),
             None => cell("bootstrap"),
         }),
         Column::wide("OPERATION", |row| or_dash(row.operation.as_ref())),
@@ -76,7 +76,7 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn the_founding_is_the_first_version() {
+    fn the_bootstrap_is_the_first_version() {
         let rows: Vec<String> = sample::view()
             .history
             .iter()

@@ -7,15 +7,15 @@ mod past;
 mod show;
 mod strip;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "ring",
     "Show which nodes own which partitions",
     &[
-        verb::<show::RingShow>("show"),
-        verb::<owners::RingOwners>("owners"),
-        verb::<diff::RingDiff>("diff"),
-        verb::<history::RingHistory>("history"),
+        subcommand::<show::RingShow>("show"),
+        subcommand::<owners::RingOwners>("owners"),
+        subcommand::<diff::RingDiff>("diff"),
+        subcommand::<history::RingHistory>("history"),
     ],
 );

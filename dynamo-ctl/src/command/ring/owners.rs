@@ -1,8 +1,8 @@
 //! `ring owners`: shows a key's preference list.
 
 use shared::token::{PartitionId, Token};
-use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView};
-use shared::wire::look::Liveness;
+use shared::wire::cluster::{PartitionView, Phase, RingView};
+use shared::wire::status::Liveness;
 
 use crate::command::place::{Place, unknown_bucket};
 use crate::form::node::NodeForm;
@@ -22,7 +22,7 @@ pub(super) struct RingOwners {
     place: Place,
 }
 
-impl Verb for RingOwners {
+impl Subcommand for RingOwners {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
         &["dynamo-ctl ring owners cart:42", "dynamo-ctl ring owners cart:42 --bucket carts -o name"];
@@ -62,14 +62,16 @@ impl RingOwners {
             partition: partition.0,
             phase: here.phase,
         };
-        let lines = vec![format!("token {token}  partition {partition}  {}", in_words(here))];
-        let items =
-            places(partition, here, ring).into_iter().map(|place| OwnerRow::new(place, view)).collect();
+        let lines = vec![format!("token {token}  partition {partition}  {}", describe(here))];
+        let items = preference_list(partition, here, ring)
+            .into_iter()
+            .map(|place| OwnerRow::new(place, view))
+            .collect();
         Ok(Document { kind: "owners", head, lines, items })
     }
 }
 
-fn in_words(partition: &PartitionView) -> &'static str {
+fn describe(partition: &PartitionView) -> &'static str {
     match (partition.phase, &partition.next) {
         (Phase::Old, None) => "not moving",
         (Phase::Old, Some(_)) => "queued to move",
@@ -89,19 +91,19 @@ enum Role {
 
 /// The preference list: current owners, incoming owners, then the next distinct nodes clockwise (Dynamo
 /// §4.6).
-fn places(id: PartitionId, here: &PartitionView, ring: &RingView) -> Vec<(Role, NodeId)> {
+fn preference_list(id: PartitionId, here: &PartitionView, ring: &RingView) -> Vec<(Role, NodeId)> {
     let from = (id.0 as usize).min(ring.partitions.len());
     let (before, after) = ring.partitions.split_at(from);
     let clockwise = after.iter().chain(before).flat_map(|partition| &partition.owners);
-    let mut places: Vec<(Role, NodeId)> = Vec::new();
+    let mut preference_list: Vec<(Role, NodeId)> = Vec::new();
     let owners = here.owners.iter().map(|node| (Role::Owner, *node));
     let next = here.next.iter().flatten().map(|node| (Role::Next, *node));
     for place in owners.chain(next).chain(clockwise.map(|node| (Role::Fallback, *node))) {
-        if places.iter().all(|(_, known)| *known != place.1) {
-            places.push(place);
+        if preference_list.iter().all(|(_, known)| *known != place.1) {
+            preference_list.push(place);
         }
     }
-    places
+    preference_list
 }
 
 /// The key's position on the ring.
@@ -167,12 +169,12 @@ mod tests {
     use crate::form::sample::ring;
 
     #[test]
-    fn owners_come_first_then_those_to_come_then_whoever_stands_in() {
+    fn owners_precede_next_owners_and_fallbacks() {
         let ring = ring();
         let of = |number: u32| {
             let here = &ring.partitions[number as usize];
-            let places = places(PartitionId(number), here, &ring);
-            places.into_iter().map(|(role, node)| (role, node.0)).collect::<Vec<_>>()
+            let preference_list = preference_list(PartitionId(number), here, &ring);
+            preference_list.into_iter().map(|(role, node)| (role, node.0)).collect::<Vec<_>>()
         };
         assert_eq!(of(1), [(Owner, 1), (Owner, 2), (Owner, 3), (Next, 4)]);
         assert_eq!(of(2), [(Owner, 1), (Owner, 2), (Owner, 3), (Fallback, 4)], "beyond the end of the ring");

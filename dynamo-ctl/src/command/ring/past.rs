@@ -1,11 +1,11 @@
 //! Reconstructs an earlier ring by undoing the changes in its history.
 
-use shared::wire::cluster::{ClusterView, RingView};
+use shared::wire::cluster::RingView;
 
 use crate::prelude::*;
 
 /// The most ring changes that nodes retain. A shorter history is therefore complete.
-const CHANGES_REMEMBERED: usize = 32;
+const HISTORY_MAX: usize = 32;
 
 /// Replica lists by partition.
 pub(super) type Lists = Vec<Vec<NodeId>>;
@@ -21,28 +21,24 @@ pub(super) fn newest_change(view: &ClusterView) -> Result<u64, Problem> {
     let newest = view.history.iter().find(|change| change.operation.is_some());
     newest
         .map(|change| change.ring_version)
-        .ok_or_else(|| Problem::new(Exit::NotFound, "no-such-ring", "the history contains no ring changes"))
+        .ok_or_else(|| no_such_ring("the history contains no ring changes"))
 }
 
 /// Reconstructs the ring as of `version`, with every change up to it fully applied.
 pub(super) fn at(view: &ClusterView, ring: &RingView, version: u64) -> Result<Lists, Problem> {
     if version == 0 || version > view.ring_version {
-        return Err(Problem::new(
-            Exit::NotFound,
-            "no-such-ring",
-            format!("ring version {version} does not exist"),
-        )
-        .because(format!("the current ring version is {}", view.ring_version))
-        .try_this("run `dynamo-ctl ring history` to list the versions"));
+        return Err(no_such_ring(format!("ring version {version} does not exist"))
+            .because(format!("the current ring version is {}", view.ring_version))
+            .with_hint("run `dynamo-ctl ring history` to list the versions"));
     }
     let oldest = view.history.last().map_or(0, |oldest| oldest.ring_version);
-    if view.history.len() >= CHANGES_REMEMBERED && version + 1 < oldest {
-        return Err(forgotten(version, oldest));
+    if view.history.len() >= HISTORY_MAX && version + 1 < oldest {
+        return Err(discarded(version, oldest));
     }
     let mut lists = present(ring);
     for change in view.history.iter().take_while(|change| change.ring_version > version) {
         if change.before.is_empty() && change.replicas_moved > 0 {
-            return Err(forgotten(version, change.ring_version));
+            return Err(discarded(version, change.ring_version));
         }
         for (partition, before) in &change.before {
             if let Some(list) = lists.get_mut(partition.0 as usize) {
@@ -53,13 +49,13 @@ pub(super) fn at(view: &ClusterView, ring: &RingView, version: u64) -> Result<Li
     Ok(lists)
 }
 
-fn forgotten(version: u64, change: u64) -> Problem {
-    Problem::new(
-        Exit::NotFound,
-        "no-such-ring",
-        format!("ring version {version} is no longer in the history"),
-    )
-    .because(format!("history before version {change} has been discarded"))
+fn discarded(version: u64, change: u64) -> Problem {
+    no_such_ring(format!("ring version {version} is no longer in the history"))
+        .because(format!("history before version {change} has been discarded"))
+}
+
+fn no_such_ring(error: impl Into<String>) -> Problem {
+    Problem::new(Exit::NotFound, "no-such-ring", error)
 }
 
 #[cfg(test)]
@@ -79,18 +75,18 @@ mod tests {
     }
 
     #[test]
-    fn what_never_was_and_what_is_forgotten_is_said_to_be_so() {
+    fn unknown_and_discarded_versions_are_errors() {
         let mut view = view();
         for version in [0, 4] {
             assert_eq!(at(&view, &ring(), version).unwrap_err().exit.code(), 4);
         }
         view.history[0].before.clear();
-        let forgotten = at(&view, &ring(), 1).unwrap_err();
-        assert!(forgotten.error.contains("no longer in the history"), "{forgotten}");
+        let discarded = at(&view, &ring(), 1).unwrap_err();
+        assert!(discarded.error.contains("no longer in the history"), "{discarded}");
         view.history.truncate(1);
         view.history[0].ring_version = 100;
         view.ring_version = 100;
-        let full = vec![view.history[0].clone(); CHANGES_REMEMBERED];
+        let full = vec![view.history[0].clone(); HISTORY_MAX];
         let long_ago = at(&ClusterView { history: full, ..view.clone() }, &ring(), 98).unwrap_err();
         assert!(long_ago.error.contains("no longer in the history"), "{long_ago}");
         view.history.clear();

@@ -1,7 +1,7 @@
 //! `ring show`: shows ownership and moving partitions.
 
 use shared::token::{PartitionId, Partitions};
-use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
+use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
 
 use crate::command::ring::strip::strip;
 use crate::form::node::NodeForm;
@@ -22,7 +22,7 @@ use crate::units::percent;
 #[derive(Debug, Args)]
 pub(super) struct RingShow {}
 
-impl Verb for RingShow {
+impl Subcommand for RingShow {
     const EFFECT: Effect = Effect::Monitors;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl ring show",
@@ -52,22 +52,14 @@ fn print(
         .map(|node| ShareRow::new(node, view, ring))
         .collect();
     let moving = ring.partitions.iter().filter(|partition| partition.next.is_some()).count();
-    let mut lines = vec![format!(
-        "ring version {}  {}  Q={}  {}",
-        ring.ring_version,
-        view.quorum,
-        ring.partitions.len(),
-        if moving == 0 {
-            "no partitions moving".to_owned()
-        } else {
-            format!("{} moving", count(moving as u64, "partition"))
-        }
-    )];
+    let (ring_version, total) = (ring.ring_version, ring.partitions.len());
+    let moves = if moving == 0 { "no partitions".to_owned() } else { count(moving as u64, "partition") };
+    let mut lines = vec![format!("ring version {ring_version}  {}  Q={total}  {moves} moving", view.quorum)];
     lines.extend(replication.lines());
-    let head = RingHead { ring_version: ring.ring_version, partitions: ring.partitions.len(), moving, nodes };
+    let head = RingHead { ring_version, partitions: total, moving, nodes };
     let whole = Document { kind: "ring", head, lines, items: partitions(view, ring) };
     if output.format() == Format::Table {
-        output.judged_by(&whole)?;
+        output.set_condition_input(&whole)?;
         let Document { head: RingHead { nodes, .. }, mut lines, .. } = whole;
         lines.extend(strip(&ring.partitions));
         output.document(&Document { kind: "ring", head: (), lines, items: nodes })?;
@@ -205,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_see_partitions_and_nodes() {
+    fn json_lists_partitions_and_nodes() {
         let json: serde_json::Value = serde_json::from_str(&printed(Format::Json)).unwrap();
         assert_eq!(json["items"][1]["next"][2], "node-4");
         assert_eq!(json["items"][1]["first_token"], "20000000000000000000000000000000");

@@ -2,7 +2,8 @@
 
 use dynamo_client::{ClientError, census};
 use shared::wire::cluster::{ClusterView, NodeView};
-use shared::wire::look::{Liveness, NodeStatus, PeerStatus};
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::status::Liveness;
 
 use crate::prelude::*;
 use crate::text::aligned;
@@ -15,35 +16,35 @@ pub(super) async fn run(
     app: &mut App,
     members: &Members,
     from: &Name,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Exit, Stop> {
     let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let observers: Vec<NodeView> =
         if from.as_str() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
-    let answers = members.observer().status_of_each(&census::each(&observers, within)).await;
-    let told: Vec<Observation> = observers
+    let answers = members.observer().report_of_each(&census::each(&observers, timeout)).await;
+    let observations: Vec<Observation> = observers
         .iter()
         .zip(answers)
         .map(|(node, (_, answer))| Observation { node: node.clone(), answer })
         .collect();
-    let document = document(&nodes, &told, &members.view);
-    print(&mut app.output, &document, &nodes, &told)?;
+    let document = document(&nodes, &observations, &members.view);
+    print(&mut app.output, &document, &nodes, &observations)?;
     Ok(if document.head.amiss == 0 { Exit::Ok } else { Exit::Degraded })
 }
 
 /// One observer's status response.
 struct Observation {
     node: NodeView,
-    answer: Result<NodeStatus, ClientError>,
+    answer: Result<NodeReport, ClientError>,
 }
 
 #[derive(Debug, Serialize)]
-struct OpinionsHead {
+struct PeerViewsHead {
     /// The newest metadata version of any node.
     state_version: u64,
     /// The observers that did not respond, with the errors.
-    silent: Vec<Silent>,
+    silent: Vec<UnreachableNode>,
     /// Observers with an older metadata version.
     behind: Vec<String>,
     /// The number of peer views that are not `up`, plus unreachable and stale observers.
@@ -51,14 +52,14 @@ struct OpinionsHead {
 }
 
 #[derive(Debug, Serialize)]
-struct Silent {
+struct UnreachableNode {
     node: String,
     error: String,
 }
 
 /// One node's view of one peer.
 #[derive(Debug, Serialize)]
-struct Opinion {
+struct PeerView {
     observer: String,
     /// The observer's own metadata version.
     observer_state_version: Option<u64>,
@@ -72,36 +73,41 @@ struct Opinion {
     state_version: Option<u64>,
 }
 
-fn document(nodes: &[NodeView], told: &[Observation], view: &ClusterView) -> Document<OpinionsHead, Opinion> {
-    let versions = told.iter().filter_map(|told| told.answer.as_ref().ok()?.whoami.state_version);
+fn document(
+    nodes: &[NodeView],
+    observations: &[Observation],
+    view: &ClusterView,
+) -> Document<PeerViewsHead, PeerView> {
+    let versions =
+        observations.iter().filter_map(|observation| observation.answer.as_ref().ok()?.whoami.state_version);
     let newest = versions.max().unwrap_or(view.version).max(view.version);
-    let mut head = OpinionsHead { state_version: newest, silent: Vec::new(), behind: Vec::new(), amiss: 0 };
+    let mut head = PeerViewsHead { state_version: newest, silent: Vec::new(), behind: Vec::new(), amiss: 0 };
     let mut items = Vec::new();
-    for Observation { node, answer } in told {
+    for Observation { node, answer } in observations {
         match answer {
             Err(error) => {
                 let error = error.cause().unwrap_or_else(|| error.to_string());
-                head.silent.push(Silent { node: node.name.to_string(), error });
+                head.silent.push(UnreachableNode { node: node.name.to_string(), error });
             }
             Ok(status) => {
                 if status.whoami.state_version.is_none_or(|version| version < newest) {
                     head.behind.push(node.name.to_string());
                 }
-                let of_members = |peer: &&PeerStatus| nodes.iter().any(|node| node.node == peer.node);
+                let of_members = |peer: &&PeerLink| nodes.iter().any(|node| node.node == peer.node);
                 let peers = status.peers.iter().filter(of_members);
-                items.extend(peers.map(|peer| opinion(node, status, peer, nodes)));
+                items.extend(peers.map(|peer| peer_view(node, status, peer, nodes)));
             }
         }
     }
     items.sort_by(|one, other| (&one.observer, &one.node).cmp(&(&other.observer, &other.node)));
-    let not_up = items.iter().filter(|opinion| opinion.liveness != Liveness::Up).count();
+    let not_up = items.iter().filter(|peer_view| peer_view.liveness != Liveness::Up).count();
     head.amiss = (not_up + head.silent.len() + head.behind.len()) as u64;
     Document { kind: "opinions", head, lines: Vec::new(), items }
 }
 
-fn opinion(observer: &NodeView, status: &NodeStatus, peer: &PeerStatus, nodes: &[NodeView]) -> Opinion {
+fn peer_view(observer: &NodeView, status: &NodeReport, peer: &PeerLink, nodes: &[NodeView]) -> PeerView {
     let known = nodes.iter().find(|node| node.node == peer.node);
-    Opinion {
+    PeerView {
         observer: observer.name.to_string(),
         observer_state_version: status.whoami.state_version,
         node: known.map_or_else(|| peer.node.to_string(), |node| node.name.to_string()),
@@ -116,24 +122,24 @@ fn opinion(observer: &NodeView, status: &NodeStatus, peer: &PeerStatus, nodes: &
 /// Prints a matrix, unless another format or table options were requested.
 fn print(
     output: &mut Output,
-    document: &Document<OpinionsHead, Opinion>,
+    document: &Document<PeerViewsHead, PeerView>,
     nodes: &[NodeView],
-    told: &[Observation],
+    observations: &[Observation],
 ) -> Result<(), Stop> {
     if !output.format().is_table() || output.shape != crate::output::Shape::default() {
         return Ok(output.document(document)?);
     }
-    output.judged_by(document)?;
-    let lines = matrix(nodes, told, &document.head);
+    output.set_condition_input(document)?;
+    let lines = matrix(nodes, observations, &document.head);
     Ok(output.document(&Document::plain("opinions", (), lines))?)
 }
 
-fn matrix(nodes: &[NodeView], told: &[Observation], head: &OpinionsHead) -> Vec<String> {
+fn matrix(nodes: &[NodeView], observations: &[Observation], head: &PeerViewsHead) -> Vec<String> {
     let heading = ["SEEN BY".to_owned()].into_iter();
     let heading =
         heading.chain(nodes.iter().map(|node| node.name.to_string())).chain(["METADATA".to_owned()]);
     let mut rows: Vec<Vec<String>> = vec![heading.collect()];
-    for Observation { node, answer } in told {
+    for Observation { node, answer } in observations {
         let cells = nodes.iter().map(|other| matrix_cell(node.node, other.node, answer.as_ref().ok()));
         let ring = match answer.as_ref().map(|status| status.whoami.state_version) {
             Err(_) => "no response".to_owned(),
@@ -157,7 +163,7 @@ fn matrix(nodes: &[NodeView], told: &[Observation], head: &OpinionsHead) -> Vec<
     lines
 }
 
-fn matrix_cell(observer: NodeId, node: NodeId, status: Option<&NodeStatus>) -> String {
+fn matrix_cell(observer: NodeId, node: NodeId, status: Option<&NodeReport>) -> String {
     if observer == node {
         return "-".to_owned();
     }
@@ -165,12 +171,12 @@ fn matrix_cell(observer: NodeId, node: NodeId, status: Option<&NodeStatus>) -> S
     let Some(peer) = status.peers.iter().find(|peer| peer.node == node) else { return "unknown".to_owned() };
     match peer.liveness {
         Liveness::Up => "up".to_owned(),
-        Liveness::Suspect => format!("suspect {}", duration_for_people(peer.since_ms)),
-        Liveness::Down => format!("down {}", duration_for_people(peer.since_ms)),
+        Liveness::Suspect => format!("suspect {}", format_duration(peer.since_ms)),
+        Liveness::Down => format!("down {}", format_duration(peer.since_ms)),
     }
 }
 
-impl Item for Opinion {
+impl Item for PeerView {
     const KIND: &str = "opinion";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SEEN BY", |row| cell(&row.observer)),
@@ -180,7 +186,7 @@ impl Item for Opinion {
             Liveness::Suspect => cell("suspect").warning(),
             Liveness::Down => cell("down").bad(),
         }),
-        Column::new("FOR", |row| cell(duration_for_people(row.since_ms))),
+        Column::new("FOR", |row| cell(format_duration(row.since_ms))),
         Column::new("HINTS", |row| cell(row.hints)),
         Column::new("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
     ];
@@ -194,7 +200,7 @@ impl Item for Opinion {
 mod tests {
     use dynamo_client::Attempts;
 
-    use super::super::tests::status;
+    use super::super::tests::{peer, status};
     use super::*;
     use crate::form::sample;
 
@@ -202,14 +208,6 @@ mod tests {
     fn who_sees_whom_is_a_matrix_with_the_silent_and_those_behind_below() {
         let view = sample::view();
         let nodes: Vec<NodeView> = view.nodes[..3].to_vec();
-        let peer = |node: u64, liveness, since_ms| PeerStatus {
-            node: NodeId(node),
-            liveness,
-            since_ms,
-            hints: 0,
-            state_version: Some(5),
-            machines: None,
-        };
         let mut one = status(1, 0);
         one.whoami.state_version = Some(5);
         one.peers = vec![peer(2, Liveness::Up, 0), peer(3, Liveness::Down, 61_000)];
@@ -217,10 +215,10 @@ mod tests {
         two.whoami.state_version = Some(4);
         two.peers = vec![peer(1, Liveness::Up, 0), peer(3, Liveness::Suspect, 2_000)];
         let answers = [Ok(one), Ok(two), Err(ClientError::NoNodeReachable { attempts: Attempts::default() })];
-        let told: Vec<Observation> =
+        let observations: Vec<Observation> =
             nodes.iter().cloned().zip(answers).map(|(node, answer)| Observation { node, answer }).collect();
-        let document = document(&nodes, &told, &view);
+        let document = document(&nodes, &observations, &view);
         assert_eq!((document.items.len(), document.head.amiss), (4, 4));
-        insta::assert_snapshot!(matrix(&nodes, &told, &document.head).join("\n"));
+        insta::assert_snapshot!(matrix(&nodes, &observations, &document.head).join("\n"));
     }
 }

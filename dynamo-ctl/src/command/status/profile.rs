@@ -7,7 +7,7 @@ use dynamo_client::shell::quoted;
 use dynamo_client::{Pair, Profile};
 use futures_util::future::join_all;
 use shared::wire::cluster::NodeView;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 use tokio::time::timeout;
 
 use crate::app::Origin;
@@ -15,45 +15,46 @@ use crate::prelude::*;
 
 /// The timeout for DNS lookups and for probing non-member addresses. It is short because usually nothing
 /// listens there.
-const PATIENCE: Duration = Duration::from_millis(500);
+const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Enough addresses to find the cluster even if some nodes are down.
-const ADDRESSES_LEAST: usize = 3;
+const ADDRESSES_MIN: usize = 3;
 
 /// A one-line warning about stale profile addresses; `None` if there are none.
 pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     let (name, profile) = app.profile().ok()?;
-    let mut gone: Vec<(&String, Vec<SocketAddr>)> = Vec::new();
-    let looked_up = join_all(profile.addresses.chunks(1).map(|text| timeout(PATIENCE, resolve(text)))).await;
+    let mut stale: Vec<(&String, Vec<SocketAddr>)> = Vec::new();
+    let looked_up =
+        join_all(profile.addresses.chunks(1).map(|text| timeout(QUERY_TIMEOUT, resolve(text)))).await;
     for (text, found) in profile.addresses.iter().zip(looked_up) {
         // A DNS timeout does not show that the address is stale.
         let Ok(found) = found else { continue };
         let found = found.unwrap_or_default();
         if !members.view.nodes.iter().any(|node| found.contains(&node.address)) {
-            gone.push((text, found));
+            stale.push((text, found));
         }
     }
     // This host may reach a member at a different address than its peers do.
-    let asked: Vec<SocketAddr> = gone.iter().flat_map(|(_, found)| found).copied().collect();
-    let answers = members.observer().clone().with_timeout(PATIENCE).whoami_of_all(&asked).await;
+    let asked: Vec<SocketAddr> = stale.iter().flat_map(|(_, found)| found).copied().collect();
+    let answers = members.observer().clone().with_timeout(QUERY_TIMEOUT).whoami_of_all(&asked).await;
     let is_member = |node| members.members().any(|member| member.node == node);
     for (address, _) in
         answers.iter().filter(|(_, answer)| answer.as_ref().is_ok_and(|it| is_member(it.node)))
     {
-        gone.retain(|(_, found)| !found.contains(address));
+        stale.retain(|(_, found)| !found.contains(address));
     }
-    let gone: Vec<&String> = gone.into_iter().map(|(text, _)| text).collect();
+    let stale: Vec<&String> = stale.into_iter().map(|(text, _)| text).collect();
     let config = app.global.config.as_ref().filter(|_| app.origin("config") == Origin::Flag);
     let program = config.map_or_else(
         || "dynamo-ctl".to_owned(),
         |config| format!("dynamo-ctl --config {}", quoted(&config.to_string_lossy())),
     );
-    (!gone.is_empty()).then(|| {
-        let mended = Profile { addresses: addresses(&profile, &gone, members.members()), ..profile.clone() };
+    (!stale.is_empty()).then(|| {
+        let fixed = Profile { addresses: addresses(&profile, &stale, members.members()), ..profile.clone() };
         format!(
             "profile {name} has stale addresses ({}): the cluster cannot be found if the remaining ones are down; fix with `{program} {}`",
-            few(&gone, 8),
-            adding(&name, &mended)
+            join_truncated(&stale, 8),
+            add_command(&name, &fixed)
         )
     })
 }
@@ -61,14 +62,14 @@ pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
 /// The profile's valid addresses, topped up with those of live members.
 fn addresses<'a>(
     profile: &Profile,
-    gone: &[&String],
+    stale: &[&String],
     members: impl Iterator<Item = &'a NodeView>,
 ) -> Vec<String> {
     let mut good: Vec<String> =
-        profile.addresses.iter().filter(|text| !gone.contains(text)).cloned().collect();
-    let there = members.filter(|node| node.liveness != Some(Liveness::Down));
-    for address in there.map(|node| node.address.to_string()) {
-        if good.len() < profile.addresses.len().max(ADDRESSES_LEAST) && !good.contains(&address) {
+        profile.addresses.iter().filter(|text| !stale.contains(text)).cloned().collect();
+    let live = members.filter(|node| node.liveness != Some(Liveness::Down));
+    for address in live.map(|node| node.address.to_string()) {
+        if good.len() < profile.addresses.len().max(ADDRESSES_MIN) && !good.contains(&address) {
             good.push(address);
         }
     }
@@ -76,7 +77,7 @@ fn addresses<'a>(
 }
 
 /// The `profile add` command that overwrites the named profile with this one.
-fn adding(name: &Name, profile: &Profile) -> String {
+fn add_command(name: &Name, profile: &Profile) -> String {
     let mut words = vec![format!("profile add {name} --force")];
     words.extend(profile.addresses.iter().map(|address| format!("--address {}", quoted(address))));
     let pairs = [&profile.admin, &profile.operator, &profile.client].into_iter().flatten();

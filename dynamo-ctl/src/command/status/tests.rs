@@ -5,15 +5,18 @@ use std::net::SocketAddr;
 
 use dynamo_client::Answers;
 use dynamo_client::Attempts;
-use dynamo_client::findings::{Criteria, Evidence, Thresholds, Viewpoint};
+use dynamo_client::findings::{Criteria, Viewpoint};
+use dynamo_client::observe::Collector;
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::level::Durability;
 use shared::map::Member;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::cluster::{PartitionView, Phase, RingView};
-use shared::wire::look::{Counters, Liveness, Look, PeerStatus, Seen, StoreStatus, Whoami};
+use shared::wire::control::Report;
+use shared::wire::node::PeerLink;
 use shared::wire::plan::{Change, Staged};
+use shared::wire::status::{Liveness, StoreStatus, Whoami};
 
 use super::*;
 use crate::fake::FakeCluster;
@@ -45,38 +48,34 @@ fn map() -> ClusterMap {
     }
 }
 
-pub(super) fn status(number: u64, uncompared: u32) -> NodeStatus {
+pub(super) fn status(number: u64, uncompared: u32) -> NodeReport {
     let map = map();
     let member = &map.members[&NodeId(number)];
-    NodeStatus {
-        whoami: Whoami {
-            cluster: map.cluster,
-            node: NodeId(number),
-            name: member.name.clone(),
-            address: member.address,
-            zone: member.zone.clone(),
-            boot: Boot(2),
-            state_version: Some(3),
-            program: "0.1.0".into(),
-            serial: None,
-            speaks: shared::wire::Protocol::NEWEST,
-        },
-        uptime_ms: 61_000,
-        peers: Vec::new(),
-        partitions_owned: 6,
-        partitions_compared: 6 - uncompared,
-        reaping: shared::wire::repair::Reaping::default(),
-        store: StoreStatus { records: 100 * number, hints: number, ..StoreStatus::default() },
-        counters: Counters::default(),
-        drain: None,
-        comparisons: Vec::new(),
-        lacking: Vec::new(),
-        background_percent: None,
-        vitals: None,
-    }
+    let mut status = NodeReport::default();
+    status.whoami = Whoami {
+        cluster: map.cluster,
+        node: NodeId(number),
+        name: member.name.clone(),
+        address: member.address,
+        zone: member.zone.clone(),
+        boot: Boot(2),
+        state_version: Some(3),
+        program: "0.1.0".into(),
+        serial: None,
+        speaks: shared::wire::Protocol::NEWEST,
+    };
+    (status.uptime_ms, status.partitions_owned, status.partitions_compared) = (61_000, 6, 6 - uncompared);
+    status.store = StoreStatus { records: 100 * number, hints: number, ..StoreStatus::default() };
+    status
 }
 
-fn answers(of: Vec<Result<NodeStatus, ClientError>>) -> Answers<NodeStatus> {
+pub(super) fn peer(node: u64, liveness: Liveness, since_ms: u64) -> PeerLink {
+    let mut peer = PeerLink::new(NodeId(node), format!("n{node}"));
+    (peer.liveness, peer.since_ms, peer.state_version) = (liveness, since_ms, Some(3));
+    peer
+}
+
+fn answers(of: Vec<Result<NodeReport, ClientError>>) -> Answers<NodeReport> {
     of.into_iter().map(|answer| (SocketAddr::from(([127, 0, 0, 1], 1)), answer)).collect()
 }
 
@@ -100,32 +99,33 @@ fn ring() -> RingView {
     RingView { partitions: map().replicas.iter().map(partition).collect(), ..sample::ring() }
 }
 
-fn result(answers: Answers<NodeStatus>) -> Document<StatusHead, StatusRow> {
+fn result(answers: Answers<NodeReport>) -> Document<StatusHead, StatusRow> {
     result_of(answers, &view(), ring())
 }
 
 fn result_of(
-    statuses: Answers<NodeStatus>,
+    statuses: Answers<NodeReport>,
     view: &ClusterView,
     ring: RingView,
 ) -> Document<StatusHead, StatusRow> {
     const NOW_MS: u64 = 1_795_348_800_000;
-    let (mut evidence, nodes) = (Evidence::default(), self::view().nodes);
+    let (mut collector, nodes) = (Collector::default(), self::view().nodes);
     let view = ClusterView { version: map().version, ..view.clone() };
-    for seen in [Seen::Map(map().into()), Seen::Cluster(view.clone().into()), Seen::Ring(ring.into())] {
-        evidence.hear(NOW_MS, nodes[0].address, &seen);
+    for report in [Report::Map(map().into()), Report::Cluster(view.clone().into()), Report::Ring(ring.into())]
+    {
+        collector.record(NOW_MS, nodes[0].address, &report);
     }
     for (node, (_, status)) in nodes.iter().zip(&statuses) {
         match status {
-            Ok(status) => evidence.hear(NOW_MS, node.address, &Seen::Status(status.clone().into())),
-            Err(error) => evidence.miss(NOW_MS, node.address, &error.to_string()),
+            Ok(status) => _ = collector.record(NOW_MS, node.address, &Report::Status(status.clone().into())),
+            Err(error) => collector.record_failure(NOW_MS, node.address, &error.to_string()),
         }
     }
-    let facts = evidence.facts(NOW_MS, &Thresholds::default(), &Viewpoint::default()).unwrap();
-    document(&Survey::of(&evidence, facts, &Criteria::default(), map(), nodes, statuses), &view)
+    let snapshot = collector.snapshot(NOW_MS, &Criteria::default(), &Viewpoint::default()).unwrap();
+    document(&Survey::of(snapshot, map(), nodes, statuses), &view)
 }
 
-fn printed(answers: Answers<NodeStatus>, format: Format) -> String {
+fn printed(answers: Answers<NodeReport>, format: Format) -> String {
     let (mut output, out, _) = captured(Some(format), false);
     output.document(&result(answers)).unwrap();
     out.text()
@@ -140,12 +140,12 @@ fn a_healthy_cluster_is_one_line_a_node() {
 }
 
 #[test]
-fn what_is_amiss_is_said_and_stands_in_the_line() {
+fn problems_appear_in_findings_and_rows() {
     let down = ClientError::NoNodeReachable { attempts: Attempts::default() };
     let mut behind = status(4, 0);
     behind.whoami.state_version = Some(2);
-    let amiss = answers(vec![Ok(status(1, 0)), Ok(status(2, 5)), Err(down), Ok(behind)]);
-    let json: serde_json::Value = serde_json::from_str(&printed(amiss, Format::Json)).unwrap();
+    let degraded = answers(vec![Ok(status(1, 0)), Ok(status(2, 5)), Err(down), Ok(behind)]);
+    let json: serde_json::Value = serde_json::from_str(&printed(degraded, Format::Json)).unwrap();
     assert_eq!(json["health"], "degraded");
     let wanted = [
         "n3 has not responded",
@@ -169,29 +169,22 @@ fn a_cluster_without_a_quorum_is_not_only_degraded() {
 }
 
 /// The statuses of four nodes when the given links are cut in both directions.
-fn divided(unheard: &[(u64, u64)]) -> Answers<NodeStatus> {
-    let sees = |observer: u64, node: u64| PeerStatus {
-        node: NodeId(node),
-        liveness: if unheard.contains(&(observer, node)) || unheard.contains(&(node, observer)) {
-            Liveness::Down
-        } else {
-            Liveness::Up
-        },
-        since_ms: 60_000,
-        state_version: Some(3),
-        hints: 0,
-        machines: None,
+fn partitioned(cut_links: &[(u64, u64)]) -> Answers<NodeReport> {
+    let sees = |observer: u64, node: u64| {
+        let is_cut = cut_links.contains(&(observer, node)) || cut_links.contains(&(node, observer));
+        peer(node, if is_cut { Liveness::Down } else { Liveness::Up }, 60_000)
     };
-    let tells = |observer: u64| {
-        let peers = (1..=4).filter(|node| *node != observer).map(|node| sees(observer, node)).collect();
-        Ok(NodeStatus { peers, ..status(observer, 0) })
+    let status_of = |observer: u64| {
+        let mut status = status(observer, 0);
+        status.peers = (1..=4).filter(|node| *node != observer).map(|node| sees(observer, node)).collect();
+        Ok(status)
     };
-    answers((1..=4).map(tells).collect())
+    answers((1..=4).map(status_of).collect())
 }
 
 #[test]
-fn a_node_that_answers_here_and_not_to_the_other_members_is_down() {
-    let alone = result(divided(&[(1, 2), (3, 2), (4, 2)]));
+fn a_node_cut_off_from_its_peers_is_down() {
+    let alone = result(partitioned(&[(1, 2), (3, 2), (4, 2)]));
     assert_eq!((alone.head.health, alone.head.exit().code()), ("degraded", 10));
     let why = "n2 responds to this host, but is cut off from its peers";
     assert_eq!(
@@ -204,7 +197,7 @@ fn a_node_that_answers_here_and_not_to_the_other_members_is_down() {
 }
 
 #[test]
-fn while_the_ring_changes_targets_are_what_it_changes_to() {
+fn targets_follow_a_running_ring_change() {
     // n4 was declared lost, so its partitions move to the other nodes.
     let next = |partition: &PartitionView| {
         partition.owners.contains(&NodeId(4)).then(|| (1..=3).map(NodeId).collect::<Vec<NodeId>>())
@@ -212,16 +205,16 @@ fn while_the_ring_changes_targets_are_what_it_changes_to() {
     let partitions = ring().partitions.into_iter();
     let partitions = partitions.map(|partition| PartitionView { next: next(&partition), ..partition });
     let ring = RingView { partitions: partitions.collect(), ..ring() };
-    let told = || answers((1..=4).map(|number| Ok(status(number, 0))).collect());
-    let changing = result_of(told(), &view(), ring);
+    let reported = || answers((1..=4).map(|number| Ok(status(number, 0))).collect());
+    let changing = result_of(reported(), &view(), ring);
     let targets: Vec<u64> = changing.items.iter().map(|line| line.target_permille).collect();
     assert_eq!(targets, [1000, 1000, 1000, 0]);
-    assert!(result(told()).items.iter().all(|line| line.target_permille == 750), "by weight");
+    assert!(result(reported()).items.iter().all(|line| line.target_permille == 750), "by weight");
 }
 
 #[test]
-fn halves_that_do_not_hear_each_other_are_not_healthy() {
-    let halves = result(divided(&[(1, 3), (1, 4), (2, 3), (2, 4)]));
+fn a_network_partition_is_degraded() {
+    let halves = result(partitioned(&[(1, 3), (1, 4), (2, 3), (2, 4)]));
     assert_eq!((halves.head.health, halves.head.findings.len()), ("degraded", 1));
     assert!(halves.head.findings[0].starts_with("network partition: 4 pairs"));
     assert_eq!(halves.items[0].code, "UN");
@@ -229,10 +222,11 @@ fn halves_that_do_not_hear_each_other_are_not_healthy() {
 
 #[test]
 fn a_node_that_is_to_replace_another_need_not_join() {
-    let waiting = || sample::view().nodes.into_iter().find(|node| node.status == Standing::Waiting).unwrap();
+    let waiting =
+        || sample::view().nodes.into_iter().find(|node| node.status == MemberStatus::Waiting).unwrap();
     let mut view = view();
     view.nodes.push(NodeView { node: NodeId(9), ..waiting() });
-    let notices = |view: &ClusterView| result_of(divided(&[]), view, ring()).head.notices;
+    let notices = |view: &ClusterView| result_of(partitioned(&[]), view, ring()).head.notices;
     assert_eq!(notices(&view), ["node-4 is waiting to join"]);
     let change = Change::Replace { node: "node-3".parse().unwrap(), by: "node-4".parse().unwrap() };
     view.staged = vec![Staged { change, ..sample::view().staged[0].clone() }];
@@ -240,7 +234,7 @@ fn a_node_that_is_to_replace_another_need_not_join() {
 }
 
 #[test]
-fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded() {
+fn notices_do_not_degrade_the_cluster() {
     let mut one = status(1, 0);
     one.reaping = sample::repair().reaping;
     one.reaping.held_up[0].reason = "n3 does not answer".into();
@@ -252,14 +246,14 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
     assert_eq!(json["health"], "healthy");
     assert_eq!(json["notices"][1], "7 tombstones cannot be purged; the oldest has waited 1h0m");
     assert!(json["notices"][0].as_str().unwrap().contains("2 records in quarantine"), "{json}");
-    let told = json["items"].as_array().unwrap().iter().find(|node| node["quarantined"] == 2).unwrap();
-    assert_eq!(told["reaping"]["waiting"], 7);
+    let reported = json["items"].as_array().unwrap().iter().find(|node| node["quarantined"] == 2).unwrap();
+    assert_eq!(reported["reaping"]["waiting"], 7);
     assert!(printed(waiting(), Format::Table).contains("\n! 2 records in quarantine, "));
 }
 
 /// Makes both fixture nodes report the previous metadata version in their status. With `catch_up`, a later
 /// query returns the newest.
-fn tell(fixture: &FakeCluster, catch_up: bool) {
+fn serve_stale_status(fixture: &FakeCluster, catch_up: bool) {
     fixture.with(|fake| {
         let newest = fake.view.version;
         let nodes = fake.view.nodes.clone();
@@ -268,12 +262,14 @@ fn tell(fixture: &FakeCluster, catch_up: bool) {
             let version = Some(state_version);
             Whoami { node, name, address, zone, state_version: version, ..status(1, 0).whoami }
         };
-        fake.looks = Box::new(move |number, look| {
-            Some(Ok(match look {
-                Look::Status => {
-                    Seen::Status(Box::new(NodeStatus { whoami: whoami(number, newest - 1), ..status(1, 0) }))
+        fake.queries = Box::new(move |number, query| {
+            Some(Ok(match query {
+                Query::Status => {
+                    let mut status = status(1, 0);
+                    status.whoami = whoami(number, newest - 1);
+                    Report::Status(Box::new(status))
                 }
-                Look::Whoami => Seen::Whoami(whoami(number, if catch_up { newest } else { newest - 1 })),
+                Query::Whoami => Report::Whoami(whoami(number, if catch_up { newest } else { newest - 1 })),
                 _ => return None,
             }))
         });
@@ -281,9 +277,9 @@ fn tell(fixture: &FakeCluster, catch_up: bool) {
 }
 
 #[tokio::test]
-async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
+async fn stale_profile_addresses_are_reported_with_a_fix() {
     let fixture = FakeCluster::new();
-    tell(&fixture, true);
+    serve_stale_status(&fixture, true);
     assert!(!fixture.run("status").await.out.contains("has stale addresses"));
     let old = fixture.with(|fake| {
         let old = fake.view.nodes[0].address;
@@ -291,8 +287,8 @@ async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
         fake.view.nodes[0].address = ([127, 0, 0, 1], 9).into();
         old
     });
-    let said = fixture.run("status -o json").await.json()["notices"].to_string();
-    assert!(said.contains(&format!("profile fixture has stale addresses ({old})")), "{said}");
+    let notices = fixture.run("status -o json").await.json()["notices"].to_string();
+    assert!(notices.contains(&format!("profile fixture has stale addresses ({old})")), "{notices}");
     let other = fixture.with(|fake| fake.view.nodes[1].address);
     let home = fixture.path("");
     let home = home.display();
@@ -302,7 +298,7 @@ async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
          --ca {home}ca.pem`",
         config.display()
     );
-    assert!(said.contains(&command), "{said} has no {command}");
+    assert!(notices.contains(&command), "{notices} has no {command}");
     let line = command.trim_matches('`').split_once(" profile ").unwrap().1.to_owned();
     assert_eq!(fixture.run(&format!("profile {line}")).await.code, 0);
     assert!(!fixture.run("status").await.out.contains("has stale addresses"));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use dynamo_client::Answers;
 use serde::Serialize;
-use shared::wire::look::Whoami;
+use shared::wire::status::Whoami;
 
 use crate::output::{Column, Document, Item, cell, or_dash};
 

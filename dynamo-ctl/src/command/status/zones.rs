@@ -18,7 +18,7 @@ pub(super) fn summary(topology: &Topology) -> Option<String> {
     zones.sort_by_key(|zone| zone.nodes_up == zone.nodes.len());
     let zones: Vec<String> =
         zones.iter().map(|zone| format!("{} {}/{} up", zone.name, zone.nodes_up, zone.nodes.len())).collect();
-    (zones.len() > 1).then(|| format!("zones: {}", few(&zones, ZONES_SHOWN)))
+    (zones.len() > 1).then(|| format!("zones: {}", join_truncated(&zones, ZONES_SHOWN)))
 }
 
 /// The table of links, after an empty line.
@@ -47,9 +47,9 @@ fn row(link: &ZoneLink) -> Vec<String> {
         link.state.as_str().to_owned(),
         time(link.rtt_us),
         time(link.base_rtt_us),
-        known(link.sent_bytes_per_second.map(|rate| format!("{}/s", bytes_for_people(rate)))),
+        known(link.sent_bytes_per_second.map(|rate| format!("{}/s", format_bytes(rate)))),
         link.hints.to_string(),
-        known(link.hints_age_ms.map(duration_for_people)),
+        known(link.hints_age_ms.map(format_duration)),
         link.catch_up_partitions.to_string(),
     ]
 }
@@ -57,7 +57,7 @@ fn row(link: &ZoneLink) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use dynamo_client::zones::Observation;
-    use shared::wire::look::Liveness;
+    use shared::wire::status::Liveness;
     use shared::wire::telemetry::{OtherSample, StateSample};
 
     use super::*;

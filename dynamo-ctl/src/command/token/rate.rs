@@ -1,13 +1,10 @@
 //! `token set`: the rate limit of a token.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
-use shared::wire::control::{Command, Query, Report};
 use shared::wire::options::TokenOptions;
 
-use crate::members::strange;
 use crate::prelude::*;
 
 /// Set or remove a token's rate limit.
@@ -37,7 +34,7 @@ struct Limited<'a> {
     dry_run: bool,
 }
 
-impl Verb for TokenSet {
+impl Subcommand for TokenSet {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl token set reports --rate 100", "dynamo-ctl token set reports --rate off"];
@@ -56,7 +53,7 @@ impl Verb for TokenSet {
             None => "unlimited".to_owned(),
         };
         let line = format!("the token {name} {} {limit}", if dry_run { "would be" } else { "is" });
-        app.output.fact(
+        app.output.summary(
             "token-set",
             Limited { name, rate: self.rate.0, dry_run },
             vec![line],
@@ -86,29 +83,13 @@ impl Rate {
     pub(super) async fn apply(self, app: &mut App, members: &Members, name: &Name) -> Result<(), Stop> {
         let mut options = TokenOptions::default();
         options.requests_per_second = self.0;
-        super::command(app, members, &Command::SetToken { name: name.clone(), options }).await
+        members
+            .apply(app, &Command::SetToken { name: name.clone(), options }, &["token list"])
+            .await
+            .map(drop)
     }
 }
 
 pub(super) fn require_support(members: &Members) -> Result<(), Problem> {
-    if members.supports_tuning() {
-        return Ok(());
-    }
-    let problem =
-        Problem::new(Exit::Refused, "refused", "rate limits require release 0.3; nothing was changed");
-    Err(problem.try_this("upgrade every node, then run `dynamo-ctl upgrade finish`"))
-}
-
-pub(super) async fn options(members: &Members) -> Result<BTreeMap<Name, TokenOptions>, Problem> {
-    if !members.supports_tuning() {
-        return Ok(BTreeMap::new());
-    }
-    match members
-        .observer()
-        .query(*members.order().first().ok_or_else(strange)?, &Query::TokenOptions)
-        .await?
-    {
-        Report::TokenOptions(options) => Ok(options),
-        _ => Err(strange()),
-    }
+    members.require(Feature::ControlRequests, "rate limits require release 0.3; nothing was changed")
 }

@@ -1,9 +1,7 @@
 //! `transfer limit`, `pause` and `resume`: throttle the transfers of ring changes.
 
-use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::TransferLimits;
 
-use crate::members::strange;
 use crate::prelude::*;
 use crate::units::size;
 
@@ -13,7 +11,7 @@ use crate::units::size;
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
     /// Maximum incoming rate per node; `none` for no limit.
-    #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
+    #[arg(long = "rate-bytes", alias = "bytes-per-second", value_name = "SIZE", value_parser = size_or_none)]
     bytes_per_second: Option<u64>,
     /// Maximum number of partitions moving at once, cluster-wide; at least 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
@@ -23,41 +21,37 @@ pub(super) struct TransferLimit {
     dry_run: bool,
 }
 
-impl Verb for TransferLimit {
+impl Subcommand for TransferLimit {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl transfer limit",
-        "dynamo-ctl transfer limit --bytes-per-second 20MiB",
-        "dynamo-ctl transfer limit --bytes-per-second none --partitions 8",
+        "dynamo-ctl transfer limit --rate-bytes 20MiB",
+        "dynamo-ctl transfer limit --rate-bytes none --partitions 8",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let mut limits = members.view.limits;
         if self.bytes_per_second.is_none() && self.partitions.is_none() {
-            print(&mut app.output, limits, "")?;
-            return Ok(Exit::Ok);
+            return print(&mut app.output, limits, "");
         }
         limits.bytes_per_second = self.bytes_per_second.unwrap_or(limits.bytes_per_second);
         limits.partitions_at_once = self.partitions.unwrap_or(limits.partitions_at_once);
         let change =
-            Admin::Limit { bytes_per_second: self.bytes_per_second, partitions_at_once: self.partitions };
+            Command::Limit { bytes_per_second: self.bytes_per_second, partitions_at_once: self.partitions };
         set(app, &members, change, limits, self.dry_run).await
     }
 }
 
 /// A number of bytes, or zero for `none`.
 fn size_or_none(text: &str) -> Result<u64, String> {
-    match text {
-        "none" => Ok(0),
-        // Accept the `/s` suffix that the output uses.
-        _ => {
-            match size(text.trim_end_matches("/s"))? {
-                0 => Err("must be greater than zero; use `none` for no limit, or `transfer pause` to pause"
-                    .to_owned()),
-                bytes => Ok(bytes),
-            }
-        }
+    if text == "none" {
+        return Ok(0);
+    }
+    // Accept the `/s` suffix that the output uses.
+    match size(text.trim_end_matches("/s"))? {
+        0 => Err("must be greater than zero; use `none` for no limit, or `transfer pause` to pause".into()),
+        bytes => Ok(bytes),
     }
 }
 
@@ -72,14 +66,14 @@ pub(super) struct TransferPause {
     dry_run: bool,
 }
 
-impl Verb for TransferPause {
+impl Subcommand for TransferPause {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &["dynamo-ctl transfer pause", "dynamo-ctl transfer pause --dry-run"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let limits = TransferLimits { is_paused: true, ..members.view.limits };
-        set(app, &members, Admin::Pause { pause: true }, limits, self.dry_run).await
+        set(app, &members, Command::Pause { pause: true }, limits, self.dry_run).await
     }
 }
 
@@ -91,29 +85,14 @@ pub(super) struct TransferResume {
     dry_run: bool,
 }
 
-impl Verb for TransferResume {
+impl Subcommand for TransferResume {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &["dynamo-ctl transfer resume", "dynamo-ctl transfer resume --dry-run"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let limits = TransferLimits { is_paused: false, ..members.view.limits };
-        set(app, &members, Admin::Pause { pause: false }, limits, self.dry_run).await
-    }
-}
-
-/// Machine-readable transfer limits. A rate of 0 bytes per second means unlimited.
-#[derive(Debug, Serialize)]
-pub(super) struct LimitsForm {
-    bytes_per_second: u64,
-    partitions_at_once: u32,
-    is_paused: bool,
-}
-
-impl From<TransferLimits> for LimitsForm {
-    fn from(limits: TransferLimits) -> Self {
-        let TransferLimits { bytes_per_second, partitions_at_once, is_paused } = limits;
-        Self { bytes_per_second, partitions_at_once, is_paused }
+        set(app, &members, Command::Pause { pause: false }, limits, self.dry_run).await
     }
 }
 
@@ -121,38 +100,33 @@ impl From<TransferLimits> for LimitsForm {
 pub(crate) fn line(limits: TransferLimits) -> String {
     let bytes = match limits.bytes_per_second {
         0 => "no rate limit".to_owned(),
-        bytes => format!("up to {}/s into each node", bytes_for_people(bytes)),
+        bytes => format!("up to {}/s into each node", format_bytes(bytes)),
     };
-    let at_once = count(limits.partitions_at_once.into(), "partition");
+    let concurrent = count(limits.partitions_at_once.into(), "partition");
     let paused = if limits.is_paused { "; paused" } else { "" };
-    format!("{bytes}, {at_once} at once in the cluster{paused}")
+    format!("{bytes}, {concurrent} at once in the cluster{paused}")
 }
 
-fn print(output: &mut Output, limits: TransferLimits, first: &str) -> Result<(), Stop> {
-    output.fact(
-        "transfer-limits",
-        LimitsForm::from(limits),
-        vec![format!("{first}{}", line(limits))],
-        "limits",
-    )?;
-    Ok(())
+fn print(output: &mut Output, limits: TransferLimits, first: &str) -> Result<Exit, Stop> {
+    output.summary("transfer-limits", limits, vec![format!("{first}{}", line(limits))], "limits")?;
+    Ok(Exit::Ok)
 }
 
 /// Applies the change unless this is a dry run, and prints the resulting limits.
 async fn set(
     app: &mut App,
     members: &Members,
-    change: Admin,
+    change: Command,
     limits: TransferLimits,
     dry_run: bool,
 ) -> Result<Exit, Stop> {
     if dry_run {
-        print(&mut app.output, limits, "would be: ")?;
-        return Ok(Exit::Ok);
+        return print(&mut app.output, limits, "would be: ");
     }
-    let Done::Set { .. } = members.change(app, &change).await? else { return Err(strange().into()) };
-    print(&mut app.output, limits, "")?;
-    Ok(Exit::Ok)
+    let Done::Set { .. } = members.command(app, &change, &["plan show", "op list"]).await? else {
+        return Err(unexpected_response().into());
+    };
+    print(&mut app.output, limits, "")
 }
 
 #[cfg(test)]

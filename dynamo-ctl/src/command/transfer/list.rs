@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::findings::background::Activity;
-use shared::wire::cluster::{ClusterView, NodeView};
+use shared::wire::cluster::TransferLimits;
 use shared::wire::operation::{Transfer, TransferStage};
 
-use crate::command::transfer::limits::{LimitsForm, line};
+use crate::command::transfer::limits::line;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
 
 /// The timeout after which a member is left out.
-const PATIENCE: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// List the running transfers, by pair of nodes.
 ///
@@ -25,8 +25,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 #[derive(Debug, Args)]
 pub(super) struct TransferList {}
 
-impl Verb for TransferList {
+impl Subcommand for TransferList {
     const EFFECT: Effect = Effect::Monitors;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl transfer list",
         "dynamo-ctl transfer list -o wide",
@@ -36,7 +37,7 @@ impl Verb for TransferList {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let (mut transfers, mut silent) = (Vec::new(), Vec::new());
-        for (address, answer) in members.transfers_of(PATIENCE, |_| true).await {
+        for (address, answer) in members.transfers_of(QUERY_TIMEOUT, |_| true).await {
             match answer {
                 Ok(answer) => transfers.extend(answer),
                 Err(error) => silent.push(error.cause().unwrap_or_else(|| format!("{address}: {error}"))),
@@ -45,20 +46,16 @@ impl Verb for TransferList {
         transfers.sort_by_key(|transfer| (transfer.target, transfer.partition));
         let is_busy = |node: &NodeView| transfers.iter().any(|transfer| transfer.target == node.node);
         let (statuses, background) =
-            tokio::join!(members.statuses_of(PATIENCE, is_busy), members.activities());
+            tokio::join!(members.statuses_of(QUERY_TIMEOUT, is_busy), members.activities());
         let shares = statuses.into_iter().filter_map(|(_, status)| {
             let status = status.ok()?;
             Some((status.whoami.node, status.background_percent?))
         });
         print(&mut app.output, &members.view, &transfers, &shares.collect(), background)?;
-        match silent.first() {
-            None => Ok(Exit::Ok),
-            Some(first) => {
-                let who = count(silent.len() as u64, "member");
-                let error = format!("{who} did not report transfers");
-                Err(Problem::new(Exit::Partly, "members-missing", error).because(first.clone()).into())
-            }
-        }
+        let Some(first) = silent.first() else { return Ok(Exit::Ok) };
+        let who = count(silent.len() as u64, "member");
+        let error = format!("{who} did not report transfers");
+        Err(Problem::new(Exit::Partly, "members-missing", error).because(first).into())
     }
 }
 
@@ -72,17 +69,17 @@ fn print(
     shares: &Shares,
     background: Vec<Activity>,
 ) -> Result<(), Stop> {
-    let form = |one: &Transfer| TransferForm::new(one, view, shares.get(&one.target).copied());
-    let items: Vec<TransferForm> = transfers.iter().map(form).collect();
+    let form = |one: &Transfer| TransferRow::new(one, view, shares.get(&one.target).copied());
+    let items: Vec<TransferRow> = transfers.iter().map(form).collect();
     let mut lines = vec![line(view.limits)];
     lines.extend(background.iter().flat_map(Activity::lines));
     if items.is_empty() && background.is_empty() {
         lines.push("no active transfers".to_owned());
     }
-    let head = TransfersHead { limits: view.limits.into(), background };
+    let head = TransfersHead { limits: view.limits, background };
     let whole = Document { kind: "transfers", head, lines, items };
     if output.format() == Format::Table {
-        output.judged_by(&whole)?;
+        output.set_condition_input(&whole)?;
         let (head, items, lines) = ((), by_pair(&whole.items), whole.lines);
         output.document(&Document { kind: "transfers", head, lines, items })?;
     } else {
@@ -94,13 +91,13 @@ fn print(
 #[derive(Debug, Serialize)]
 struct TransfersHead {
     #[serde(flatten)]
-    limits: LimitsForm,
+    limits: TransferLimits,
     background: Vec<Activity>,
 }
 
 /// The transfer of one partition.
 #[derive(Debug, Clone, Serialize)]
-struct TransferForm {
+struct TransferRow {
     partition: u32,
     operation: String,
     source: Option<String>,
@@ -114,7 +111,7 @@ struct TransferForm {
     background_percent: Option<u8>,
 }
 
-impl TransferForm {
+impl TransferRow {
     fn new(transfer: &Transfer, view: &ClusterView, background_percent: Option<u8>) -> Self {
         let (stage, reason) = stage(&transfer.stage);
         Self {
@@ -152,14 +149,14 @@ fn percent(percent: Option<u8>) -> String {
 }
 
 /// Formats "copied of expected", or only the copied bytes once they reach the estimate.
-fn of(bytes: u64, expected: u64) -> String {
+fn format_progress(bytes: u64, expected: u64) -> String {
     if expected <= bytes {
-        return bytes_for_people(bytes);
+        return format_bytes(bytes);
     }
-    format!("{} of {}", bytes_for_people(bytes), bytes_for_people(expected))
+    format!("{} of {}", format_bytes(bytes), format_bytes(expected))
 }
 
-impl Item for TransferForm {
+impl Item for TransferRow {
     const KIND: &str = "transfer";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITION", |row| cell(row.partition)),
@@ -170,16 +167,16 @@ impl Item for TransferForm {
             "filled" => cell(row.stage).good(),
             _ => cell(row.stage),
         }),
-        Column::new("FOR", |row| cell(duration_for_people(row.stage_ms))),
+        Column::new("FOR", |row| cell(format_duration(row.stage_ms))),
         Column::new("RECORDS", |row| cell(row.records)),
-        Column::new("BYTES", |row| cell(of(row.bytes, row.bytes_expected))),
+        Column::new("BYTES", |row| cell(format_progress(row.bytes, row.bytes_expected))),
         Column::new("TIME", |row| cell(percent(row.background_percent))),
         Column::new("OPERATION", |row| cell(&row.operation)),
         Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())).formerly("WHY"),
     ];
 }
 
-impl TransferForm {
+impl TransferRow {
     /// The source and target to display. An old copy that is being verified or dropped has no target.
     fn ends(&self) -> (String, String) {
         let dash = || "-".to_owned();
@@ -204,15 +201,12 @@ struct PairRow {
     reason: Option<String>,
 }
 
-fn by_pair(transfers: &[TransferForm]) -> Vec<PairRow> {
+fn by_pair(transfers: &[TransferRow]) -> Vec<PairRow> {
     let mut pairs: BTreeMap<(String, String), PairRow> = BTreeMap::new();
     for transfer in transfers {
         let (source, target) = transfer.ends();
-        let pair = pairs.entry((source.clone(), target.clone())).or_insert_with(|| PairRow {
-            source,
-            target,
-            ..PairRow::default()
-        });
+        let pair = pairs.entry((source.clone(), target.clone())).or_default();
+        (pair.source, pair.target) = (source, target);
         pair.partitions += 1;
         pair.bytes += transfer.bytes;
         pair.bytes_expected += transfer.bytes_expected;
@@ -231,7 +225,7 @@ impl Item for PairRow {
         Column::new("FROM", |row| cell(&row.source)),
         Column::new("TO", |row| cell(&row.target)),
         Column::new("PARTITIONS", |row| cell(row.partitions)),
-        Column::new("BYTES", |row| cell(of(row.bytes, row.bytes_expected))),
+        Column::new("BYTES", |row| cell(format_progress(row.bytes, row.bytes_expected))),
         Column::new("TIME", |row| cell(percent(row.background_percent))),
         Column::new("STAGES", |row| {
             let stages = row.stages.iter().map(|(stage, count)| format!("{count} {stage}"));

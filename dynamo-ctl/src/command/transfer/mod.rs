@@ -3,15 +3,15 @@
 pub(crate) mod limits;
 mod list;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "transfer",
     "Monitor and throttle partition transfers",
     &[
-        verb::<list::TransferList>("list"),
-        verb::<limits::TransferLimit>("limit"),
-        verb::<limits::TransferPause>("pause"),
-        verb::<limits::TransferResume>("resume"),
+        subcommand::<list::TransferList>("list"),
+        subcommand::<limits::TransferLimit>("limit"),
+        subcommand::<limits::TransferPause>("pause"),
+        subcommand::<limits::TransferResume>("resume"),
     ],
 );

@@ -4,17 +4,16 @@ use dynamo_client::conditional::Precondition;
 use dynamo_client::types::{Contents, DataType, Element, Inspection, Operation};
 use dynamo_client::{Client, GetOptions};
 use shared::key::Value;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use super::errors::{check, of_operation};
-use super::read::{Found, Source, check_type};
+use super::read::{Source, TypedRead, check_type};
 use super::write::Target;
 use crate::command::get::not_found;
 use crate::command::place::Place;
 use crate::command::put::condition;
 use crate::prelude::*;
 use crate::stdio;
-use crate::text::preview;
 
 /// Room for a number and the white space around it.
 const AMOUNT_BYTES_MAX: usize = 1024;
@@ -36,7 +35,7 @@ pub(super) struct CounterAdd {
     amount: String,
 }
 
-impl Verb for CounterAdd {
+impl Subcommand for CounterAdd {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl counter add -b shop visits",
@@ -74,23 +73,26 @@ pub(super) struct CounterGet {
 #[derive(Debug, Serialize)]
 struct CounterValue<'a> {
     #[serde(flatten)]
-    found: &'a Found,
+    found: &'a TypedRead,
     /// A string, because JSON numbers lose precision beyond 53 bits.
     value: &'a str,
 }
 
-impl Verb for CounterGet {
+impl Subcommand for CounterGet {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl counter get -b shop visits", "dynamo-ctl counter get -b shop refunds --or-zero"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let found = self.source.read(app, DataType::String).await?;
         if !self.or_zero {
-            found.must_exist().map_err(|problem| problem.try_this("--or-zero prints 0 for a missing key"))?;
+            found
+                .must_exist()
+                .map_err(|problem| problem.with_hint("--or-zero prints 0 for a missing key"))?;
         }
         let value = digits(&found.contents);
-        app.output.fact(
+        app.output.summary(
             "counter",
             CounterValue { found: &found, value: &value },
             vec![value.clone()],
@@ -139,14 +141,14 @@ struct Compacted {
     dry_run: bool,
 }
 
-impl Verb for CounterCompact {
+impl Subcommand for CounterCompact {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] =
         &["dynamo-ctl counter compact -b shop visits --dry-run", "dynamo-ctl counter compact -b shop visits"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let inspection = client.inspect(bucket, &key, Some(app.timeout())).await?;
         if !self.force {
             check_nothing_is_pending(app, &client.map(), &inspection).await?;
@@ -192,7 +194,7 @@ impl CounterCompact {
         let updated =
             client.apply(bucket, key, vec![Precondition::Present], rewrite, &condition::options(app)).await;
         let updated = updated.map_err(|error| match Problem::from(error) {
-            problem if problem.exit == Exit::Unknown => problem.try_this("it is safe to compact again"),
+            problem if problem.exit == Exit::Unknown => problem.with_hint("it is safe to compact again"),
             problem => problem,
         })?;
         if updated.is_applied { check(bucket, key, &updated) } else { Err(not_found(key, bucket)) }
@@ -218,7 +220,7 @@ async fn check_nothing_is_pending(
     }
     // Any member may be a fallback on the other side of a partition. A client certificate cannot see which are down.
     if cause.is_none()
-        && app.may_see_nodes().is_ok()
+        && app.check_may_monitor().is_ok()
         && let Ok(members) = Members::find(app).await
     {
         let down = members.members().find(|node| node.liveness == Some(Liveness::Down));
@@ -227,6 +229,6 @@ async fn check_nothing_is_pending(
     cause.map_or(Ok(()), |cause| {
         Err(Problem::new(Exit::Refused, "increments-pending", "compacting now could lose increments")
             .because(cause)
-            .try_this("wait until all nodes are up and `dynamo-ctl hint list` is empty, or pass --force"))
+            .with_hint("wait until all nodes are up and `dynamo-ctl hint list` is empty, or pass --force"))
     })
 }

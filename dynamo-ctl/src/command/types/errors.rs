@@ -1,10 +1,10 @@
 //! Why an operation on a counter, set or map failed, and what to try.
 
 use dynamo_client::types::{DataType, Operation, OperationError, Updated};
+use shared::error::ErrorCode;
 
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::preview;
 
 /// Fails if any operation of the update failed.
 pub(crate) fn check(bucket: &Name, key: &Key, updated: &Updated) -> Result<(), Problem> {
@@ -16,7 +16,7 @@ pub(crate) fn check(bucket: &Name, key: &Key, updated: &Updated) -> Result<(), P
 
 /// The problem for an operation that changed nothing.
 pub(crate) fn of_operation(bucket: &Name, key: &Key, error: OperationError) -> Problem {
-    let key = preview(key.as_bytes(), 80);
+    let (key, code) = (preview(key.as_bytes(), 80), error.code());
     match error {
         OperationError::WrongType(held) => {
             let command = match held {
@@ -25,36 +25,34 @@ pub(crate) fn of_operation(bucket: &Name, key: &Key, error: OperationError) -> P
                 _ => "get",
             };
             let held = if held.is_collection() { held.name() } else { "string or counter" };
-            Problem::new(Exit::Conflict, "wrong-type", format!("wrong type: `{key}` holds a {held}"))
-                .try_this(format!("read it with `dynamo-ctl {command}`; to change its type, delete it first"))
+            Problem::new(Exit::Conflict, code, format!("wrong type: `{key}` holds a {held}"))
+                .with_hint(format!("read it with `dynamo-ctl {command}`; to change its type, delete it first"))
         }
         OperationError::NotAnInteger => {
-            Problem::new(Exit::Conflict, "not-an-integer", format!("`{key}` does not hold a 64-bit integer"))
-                .try_this("read it with `dynamo-ctl get`; to start over, use `dynamo-ctl put KEY 0 --update`")
+            Problem::new(Exit::Conflict, code, format!("`{key}` does not hold a 64-bit integer"))
+                .with_hint("read it with `dynamo-ctl get`; to start over, use `dynamo-ctl put KEY 0 --update`")
         }
         OperationError::Overflow => {
-            Problem::new(Exit::Refused, "overflow", format!("`{key}` would overflow 64 bits; nothing was added"))
+            Problem::new(Exit::Refused, code, format!("`{key}` would overflow 64 bits; nothing was added"))
         }
         OperationError::Siblings(siblings) => {
-            Problem::new(Exit::Conflict, "siblings", format!("`{key}` has {siblings} siblings"))
-                .try_this("merge them with `dynamo-ctl conflict resolve`")
+            Problem::new(Exit::Conflict, code, format!("`{key}` has {siblings} siblings"))
+                .with_hint("merge them with `dynamo-ctl conflict resolve`")
         }
         OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
-            Problem::new(Exit::Refused, "collection-too-large", format!("`{key}` would be too large; nothing was written"))
+            Problem::new(Exit::Refused, code, format!("`{key}` would be too large; nothing was written"))
                 .because(error.to_string())
-                .try_this("remove members or fields, or spread them over several keys")
+                .with_hint("remove members or fields, or spread them over several keys")
         }
-        OperationError::BucketKeepsSiblings => Problem::new(
-            Exit::Refused,
-            "bucket-keeps-siblings",
+        OperationError::BucketKeepsSiblings => Problem::new(Exit::Refused, code,
             format!("bucket {bucket} keeps siblings, so it cannot store sets or maps"),
         )
-        .try_this(format!(
+        .with_hint(format!(
             "create a last-writer-wins bucket with `dynamo-ctl bucket set NAME --create --conflicts lww`, and \
              pass --bucket NAME; `dynamo-ctl bucket set {bucket} --conflicts lww` converts this one, whose \
              concurrent puts then overwrite each other"
         )),
-        _ => Problem::new(Exit::Refused, "refused", format!("cannot update `{key}`: {error}")),
+        _ => Problem::new(Exit::Refused, code, format!("cannot update `{key}`: {error}")),
     }
 }
 
@@ -64,11 +62,11 @@ pub(crate) fn with_advice(problem: Problem, operations: &[Operation], r: Option<
     let needs_read = r != Some(1) && operations.iter().any(Operation::is_removal);
     let hint = match problem.exit {
         // The node refused the request by its size, before it looked at the key.
-        _ if problem.code == "value-too-long" => {
+        _ if problem.code == ErrorCode::ValueTooLong.as_str() => {
             let error = "too many members or fields for one update; nothing was written";
             return Problem::new(Exit::Refused, "collection-too-large", error)
                 .because(problem.error)
-                .try_this("a set or map can hold 4,096 entries and 256KiB; spread them over several keys");
+                .with_hint("a set or map can hold 4,096 entries and 256KiB; spread them over several keys");
         }
         Exit::Unknown if is_increment => {
             "do not repeat it, or it may count twice; `dynamo-ctl inspect` shows what each replica has counted"
@@ -84,7 +82,7 @@ pub(crate) fn with_advice(problem: Problem, operations: &[Operation], r: Option<
         }
         _ => return problem,
     };
-    problem.try_this(hint)
+    problem.with_hint(hint)
 }
 
 #[cfg(test)]

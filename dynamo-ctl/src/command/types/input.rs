@@ -33,7 +33,7 @@ impl Input {
                 return Err(Problem::usage(
                     "`-` reads standard input, and must be the only argument after the key",
                 )
-                .try_this("pass --literal to use `-` as it is"));
+                .with_hint("pass --literal to use `-` as it is"));
             }
             None => arguments.iter().map(|argument| self.lines.decode(argument.as_bytes())).collect(),
         };

@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use shared::key::Value;
 
 use crate::prelude::*;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 /// Byte order marks: UTF-8, then UTF-16.
 const MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
@@ -100,8 +100,8 @@ impl Lines {
                 "use -0 to separate them with NUL, or -o jsonl, which can print any bytes",
             )
         };
-        let error = format!("skipped {}", few(&skipped, 3));
-        Err(Problem::new(Exit::Partly, "entries-left-out", error).because(cause).try_this(hint).into())
+        let error = format!("skipped {}", join_truncated(&skipped, 3));
+        Err(Problem::new(Exit::Partly, "entries-left-out", error).because(cause).with_hint(hint).into())
     }
 
     /// Prints one entry. Returns false if it had to be skipped.
@@ -157,7 +157,7 @@ mod tests {
     use crate::output::tests::captured;
 
     #[test]
-    fn a_list_is_read_however_an_editor_saved_it() {
+    fn reads_all_text_encodings_and_line_endings() {
         let utf16: Vec<u8> = "\u{feff}milk\r\nkäse\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for saved in ["milk\nkäse".as_bytes(), "\u{feff}milk\r\n\r\nkäse\r\n".as_bytes(), &utf16] {
             assert_eq!(Lines::new(false).parse_names(saved).unwrap(), ["milk".into(), "käse".into()]);
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_printed_is_parsed_back_or_reported_as_skipped() {
+    fn output_round_trips_or_is_reported_as_skipped() {
         const PIECES: [&str; 8] = ["a", "ä", " ", "\t", "\n", "\r", "\0", "\u{feff}"];
         let mut printed = 0;
         for seed in 0..4_000_u32 {

@@ -5,23 +5,17 @@ use shared::key::Value;
 
 use super::input::Input;
 use super::lines::Lines;
-use super::read::{Found, Source};
+use super::read::{Source, TypedRead};
 use super::text::Text;
 use super::write::Target;
 use crate::command::get::print_value;
 use crate::prelude::*;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 #[derive(Debug, Serialize)]
 struct FieldRow {
     field: Text,
     value: Option<Text>,
-}
-
-impl FieldRow {
-    fn new(field: Text, value: Option<Text>) -> Self {
-        Self { field, value }
-    }
 }
 
 impl Item for FieldRow {
@@ -63,7 +57,7 @@ pub(super) struct MapSet {
     input: Input,
 }
 
-impl Verb for MapSet {
+impl Subcommand for MapSet {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl map set -b shop user:7 name Ada city London",
@@ -99,13 +93,14 @@ pub(super) struct MapGet {
 #[derive(Debug, Serialize)]
 struct FieldValue<'a> {
     #[serde(flatten)]
-    found: &'a Found,
+    found: &'a TypedRead,
     #[serde(flatten)]
     row: FieldRow,
 }
 
-impl Verb for MapGet {
+impl Subcommand for MapGet {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl map get -b shop user:7 name", "dynamo-ctl map get -b shop avatars ada > ada.jpg"];
 
@@ -122,15 +117,16 @@ impl Verb for MapGet {
                 "no-such-field",
                 format!("map `{key}` has no field `{field}`"),
             )
-            .try_this("`dynamo-ctl map fields` lists its fields")
+            .with_hint("`dynamo-ctl map fields` lists its fields")
             .into());
         };
         if self.raw || app.output.format.is_none() {
             return print_value(&mut app.output, &self.encoding.encode(value.as_bytes()), self.raw);
         }
         let text = |bytes| Text::new(bytes, self.encoding, &app.output);
-        let (row, text) = (FieldRow::new(text(&field), Some(text(value))), text(value).cell().text);
-        app.output.fact("map-field", FieldValue { found: &found, row }, vec![text.clone()], &text)?;
+        let (row, text) =
+            (FieldRow { field: text(&field), value: Some(text(value)) }, text(value).cell().text);
+        app.output.summary("map-field", FieldValue { found: &found, row }, vec![text.clone()], &text)?;
         Ok(Exit::Ok)
     }
 }
@@ -154,7 +150,7 @@ pub(super) struct MapRemove {
     input: Input,
 }
 
-impl Verb for MapRemove {
+impl Subcommand for MapRemove {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl map remove -b shop user:7 city",
@@ -180,7 +176,7 @@ struct Listing {
 }
 
 impl Listing {
-    async fn read(&self, app: &mut App) -> Result<Found, Stop> {
+    async fn read(&self, app: &mut App) -> Result<TypedRead, Stop> {
         let found = self.source.read(app, DataType::Map).await?;
         found.must_exist_unless(self.or_empty)?;
         Ok(found)
@@ -197,14 +193,16 @@ pub(super) struct MapList {
     listing: Listing,
 }
 
-impl Verb for MapList {
+impl Subcommand for MapList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ, &[Exit::Partly]];
     const EXAMPLES: &[&str] =
         &["dynamo-ctl map list -b shop user:7", "dynamo-ctl map list -b shop user:7 -o csv"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let found = self.listing.read(app).await?;
-        found.list(&mut app.output, "map-fields", self.listing.lines, found.entries(), FieldRow::new)?;
+        let row = |field, value| FieldRow { field, value };
+        found.list(&mut app.output, "map-fields", self.listing.lines, found.entries(), row)?;
         Ok(Exit::Ok)
     }
 }
@@ -219,8 +217,9 @@ pub(super) struct MapFields {
     listing: Listing,
 }
 
-impl Verb for MapFields {
+impl Subcommand for MapFields {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &["dynamo-ctl map fields -b shop user:7"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -239,8 +238,9 @@ pub(super) struct MapCount {
     source: Source,
 }
 
-impl Verb for MapCount {
+impl Subcommand for MapCount {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ];
     const EXAMPLES: &[&str] = &["dynamo-ctl map count -b shop user:7"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {

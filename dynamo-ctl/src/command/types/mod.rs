@@ -11,15 +11,15 @@ mod text;
 pub(super) mod totals;
 pub(crate) mod write;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const COUNTER: Entry = group(
     "counter",
     "Add to counters, and read them",
     &[
-        verb::<counter::CounterAdd>("add"),
-        verb::<counter::CounterGet>("get"),
-        verb::<counter::CounterCompact>("compact"),
+        subcommand::<counter::CounterAdd>("add"),
+        subcommand::<counter::CounterGet>("get"),
+        subcommand::<counter::CounterCompact>("compact"),
     ],
 );
 
@@ -27,11 +27,11 @@ pub(super) const SET: Entry = group(
     "set",
     "Add, remove and read the members of sets",
     &[
-        verb::<set::SetAdd>("add"),
-        verb::<set::SetRemove>("remove"),
-        verb::<set::SetMembers>("members"),
-        verb::<set::SetContains>("contains"),
-        verb::<set::SetCount>("count"),
+        subcommand::<set::SetAdd>("add"),
+        subcommand::<set::SetRemove>("remove"),
+        subcommand::<set::SetMembers>("members"),
+        subcommand::<set::SetContains>("contains"),
+        subcommand::<set::SetCount>("count"),
     ],
 );
 
@@ -39,11 +39,11 @@ pub(super) const MAP: Entry = group(
     "map",
     "Set, remove and read the fields of maps",
     &[
-        verb::<map::MapSet>("set"),
-        verb::<map::MapGet>("get"),
-        verb::<map::MapRemove>("remove"),
-        verb::<map::MapList>("list"),
-        verb::<map::MapFields>("fields"),
-        verb::<map::MapCount>("count"),
+        subcommand::<map::MapSet>("set"),
+        subcommand::<map::MapGet>("get"),
+        subcommand::<map::MapRemove>("remove"),
+        subcommand::<map::MapList>("list"),
+        subcommand::<map::MapFields>("fields"),
+        subcommand::<map::MapCount>("count"),
     ],
 );

@@ -9,7 +9,7 @@ use super::text::Text;
 use crate::command::get::not_found;
 use crate::command::place::{Place, ReadArgs};
 use crate::prelude::*;
-use crate::units::until;
+use crate::units::finite_expiry;
 
 // The key to read.
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub(super) struct Source {
 
 /// The result of a read. Its fields form the header of the machine output.
 #[derive(Debug, Serialize)]
-pub(super) struct Found {
+pub(super) struct TypedRead {
     bucket: Name,
     key: JsonBytes,
     exists: bool,
@@ -38,17 +38,17 @@ pub(super) struct Found {
 
 impl Source {
     /// Fails if the key has another type. A counter is a [`DataType::String`].
-    pub(super) async fn read(&self, app: &mut App, wanted: DataType) -> Result<Found, Stop> {
+    pub(super) async fn read(&self, app: &mut App, wanted: DataType) -> Result<TypedRead, Stop> {
         let (bucket, key) = (&self.place.bucket, self.place.key(&self.key)?);
         let got = app.client().await?.get_any(bucket, &key, &self.read.options(app)).await?;
         super::totals::warn_of_read(&mut app.output, bucket, &key, &got);
         let contents = Contents::of(&got.siblings);
         check_type(&contents, wanted).map_err(|error| of_operation(bucket, &key, error))?;
-        Ok(Found {
+        Ok(TypedRead {
             bucket: bucket.clone(),
             key: key.as_bytes().into(),
             exists: contents != Contents::Absent,
-            expires_ms: until(contents.expires_ms()),
+            expires_ms: finite_expiry(contents.expires_ms()),
             name: key,
             contents,
         })
@@ -71,7 +71,7 @@ fn is_integer(value: &Value) -> bool {
     text.parse::<i128>().is_ok_and(|number| number.to_string() == text)
 }
 
-impl Found {
+impl TypedRead {
     pub(super) fn collection(&self) -> Option<&Collection> {
         if let Contents::Collection(collection, _) = &self.contents { Some(collection) } else { None }
     }
@@ -89,7 +89,7 @@ impl Found {
     /// Fails if the key is missing, unless --or-empty was given.
     pub(super) fn must_exist_unless(&self, or_empty: bool) -> Result<(), Problem> {
         let hint = "a set or map exists only while it is not empty; --or-empty accepts a missing key";
-        if or_empty { Ok(()) } else { self.must_exist().map_err(|problem| problem.try_this(hint)) }
+        if or_empty { Ok(()) } else { self.must_exist().map_err(|problem| problem.with_hint(hint)) }
     }
 
     /// Prints members or fields: plainly, or as rows in the format that was asked for.
@@ -113,7 +113,7 @@ impl Found {
     pub(super) fn print_count(&self, output: &mut Output) -> Result<Exit, Stop> {
         let count = self.collection().map_or(0, Collection::len);
         let (bytes, text) = (self.collection().map_or(0, Collection::bytes), count.to_string());
-        output.fact("count", Counted { found: self, count, bytes }, vec![text.clone()], &text)?;
+        output.summary("count", Counted { found: self, count, bytes }, vec![text.clone()], &text)?;
         Ok(Exit::Ok)
     }
 }
@@ -121,7 +121,7 @@ impl Found {
 #[derive(Debug, Serialize)]
 struct Counted<'a> {
     #[serde(flatten)]
-    found: &'a Found,
+    found: &'a TypedRead,
     count: usize,
     /// The size that counts against the limit.
     bytes: usize,

@@ -9,7 +9,6 @@ use super::read::Source;
 use super::text::Text;
 use super::write::Target;
 use crate::prelude::*;
-use crate::text::preview;
 
 // The members that a command is about.
 #[derive(Debug, Args)]
@@ -61,7 +60,7 @@ pub(super) struct SetAdd {
     members: MemberArgs,
 }
 
-impl Verb for SetAdd {
+impl Subcommand for SetAdd {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl set add -b shop cart:7 milk eggs",
@@ -91,7 +90,7 @@ pub(super) struct SetRemove {
     members: MemberArgs,
 }
 
-impl Verb for SetRemove {
+impl Subcommand for SetRemove {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl set remove -b shop cart:7 eggs",
@@ -119,8 +118,9 @@ pub(super) struct SetMembers {
     or_empty: bool,
 }
 
-impl Verb for SetMembers {
+impl Subcommand for SetMembers {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl set members -b shop cart:7",
         "dynamo-ctl set members -b shop cart:9 --or-empty -o json",
@@ -149,8 +149,9 @@ pub(super) struct SetContains {
     quiet: bool,
 }
 
-impl Verb for SetContains {
+impl Subcommand for SetContains {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl set contains -b shop cart:7 milk",
         "if dynamo-ctl set contains -b shop cart:7 caviar -q; then echo expensive; fi",
@@ -173,8 +174,11 @@ impl Verb for SetContains {
         app.output.flush()?;
         let missing: Vec<_> =
             missing.iter().map(|member| format!("`{}`", preview(member.as_bytes(), 40))).collect();
-        let error =
-            format!("set `{}` does not contain {}", preview(found.name.as_bytes(), 80), few(&missing, 3));
+        let error = format!(
+            "set `{}` does not contain {}",
+            preview(found.name.as_bytes(), 80),
+            join_truncated(&missing, 3)
+        );
         Err(Problem::new(Exit::NotFound, "no-such-member", error).into())
     }
 }
@@ -186,8 +190,9 @@ pub(super) struct SetCount {
     source: Source,
 }
 
-impl Verb for SetCount {
+impl Subcommand for SetCount {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, exit::TYPED_READ];
     const EXAMPLES: &[&str] = &["dynamo-ctl set count -b shop cart:7"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {

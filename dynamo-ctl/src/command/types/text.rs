@@ -5,7 +5,7 @@ use shared::key::Value;
 
 use crate::output::Format;
 use crate::prelude::*;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 /// JSON has the bytes. Tables and CSV have them in the chosen encoding, as for `keys`.
 #[derive(Debug)]

@@ -18,17 +18,11 @@ pub(crate) fn warn(output: &mut Output, bucket: &Name, key: &Key, totals: usize)
     if totals < COUNTER_TOTALS_WARNING {
         return;
     }
-    let text = std::str::from_utf8(key.as_bytes()).ok();
-    let argument =
-        text.filter(|text| !text.contains(char::is_control) && !text.starts_with('-')).map_or_else(
-            || {
-                format!(
-                    "--key-encoding hex {}",
-                    String::from_utf8_lossy(&KeyEncoding::Hex.encode(key.as_bytes()))
-                )
-            },
-            quoted,
-        );
+    let hex = KeyEncoding::Hex.encode(key.as_bytes());
+    let argument = match str::from_utf8(key.as_bytes()) {
+        Ok(text) if !text.contains(char::is_control) && !text.starts_with('-') => quoted(text),
+        _ => format!("--key-encoding hex {}", String::from_utf8_lossy(&hex)),
+    };
     output.note(&format!(
         "the counter has up to {totals} per-node totals, and every update copies them all; fold them with \
          `dynamo-ctl counter compact -b {bucket} {argument}`"
@@ -49,8 +43,11 @@ mod tests {
         };
         assert_eq!(warning("views", COUNTER_TOTALS_WARNING - 1), "");
         for (key, argument) in [("page views", "'page views'"), ("a\n", "--key-encoding hex 610a")] {
-            let said = warning(key, COUNTER_TOTALS_WARNING);
-            assert!(said.ends_with(&format!("`dynamo-ctl counter compact -b shop {argument}`\n")), "{said}");
+            let message = warning(key, COUNTER_TOTALS_WARNING);
+            assert!(
+                message.ends_with(&format!("`dynamo-ctl counter compact -b shop {argument}`\n")),
+                "{message}"
+            );
         }
     }
 }

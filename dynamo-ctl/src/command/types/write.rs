@@ -10,8 +10,8 @@ use shared::map::ConflictPolicy;
 use super::errors::{check, of_operation, with_advice};
 use super::read::check_type;
 use crate::command::place::{KeyLocation, Place, WriteArgs, known, linearizable_buckets};
+use crate::dump::collection::noun;
 use crate::prelude::*;
-use crate::text::preview;
 use crate::units::duration_or_none;
 
 // The key to update, and how.
@@ -41,7 +41,7 @@ pub(super) struct Target {
 
 /// Machine-readable result of an update.
 #[derive(Debug, Serialize)]
-struct Done {
+struct UpdateReport {
     bucket: Name,
     key: JsonBytes,
     #[serde(rename = "type")]
@@ -66,7 +66,7 @@ enum Outcome {
 struct WouldUpdate {
     verb: &'static str,
     #[serde(flatten)]
-    whereabouts: KeyLocation,
+    location: KeyLocation,
 }
 
 impl Target {
@@ -76,7 +76,7 @@ impl Target {
     }
 
     pub(super) async fn update(&self, app: &mut App, key: &Key, operation: Operation) -> Result<Exit, Stop> {
-        let (client, bucket) = (app.client_to_change(self.dry_run).await?, &self.place.bucket);
+        let (client, bucket) = (app.client_for_writes(self.dry_run).await?, &self.place.bucket);
         let options = options(app, self.r, &self.write);
         if self.dry_run {
             return dry_run(app, &client, bucket, key, &[operation], &options).await;
@@ -88,27 +88,22 @@ impl Target {
         let updated = updated.map_err(|error| with_advice(error.into(), &operations, self.r))?;
         check(bucket, key, &updated)?;
         let Some(&Ok(Reply::Integer(number))) = updated.results.first() else {
-            return Err(crate::members::strange().after_a_change().into());
+            return Err(unexpected_response().after_change().into());
         };
-        let (noun, name) = (noun(data_type), preview(key.as_bytes(), 80));
+        let (entries, name) = (count(number.unsigned_abs(), noun(data_type)), preview(key.as_bytes(), 80));
         let (result, line) = match data_type {
             DataType::Counter => (Outcome::Value(number.to_string()), number.to_string()),
-            _ if is_removal => (
-                Outcome::Removed(number),
-                format!("removed {} from `{name}`", count(number.unsigned_abs(), noun)),
-            ),
-            _ => {
-                (Outcome::Added(number), format!("added {} to `{name}`", count(number.unsigned_abs(), noun)))
-            }
+            _ if is_removal => (Outcome::Removed(number), format!("removed {entries} from `{name}`")),
+            _ => (Outcome::Added(number), format!("added {entries} to `{name}`")),
         };
         if app.output.format.is_some() || data_type == DataType::Counter {
-            let done = Done {
+            let done = UpdateReport {
                 bucket: bucket.clone(),
                 key: key.as_bytes().into(),
                 data_type: data_type.name(),
                 result,
             };
-            app.output.fact("updated", done, vec![line], &number.to_string())?;
+            app.output.summary("updated", done, vec![line], &number.to_string())?;
         } else if is_removal && number == 0 {
             app.output.note(&line);
         } else {
@@ -155,10 +150,10 @@ pub(crate) async fn dry_run(
             return Err(of_operation(bucket, key, OperationError::BucketKeepsSiblings).into());
         }
     }
-    let whereabouts = KeyLocation::of(client, bucket, key)?;
+    let location = KeyLocation::of(client, bucket, key)?;
     let steps: Vec<String> = operations.iter().map(describe).collect();
-    let lines = vec![format!("would {} in {}", steps.join(" and "), whereabouts.line())];
-    app.output.document(&Document::plain("dry-run", WouldUpdate { verb: "update", whereabouts }, lines))?;
+    let lines = vec![format!("would {} in {}", steps.join(" and "), location.line())];
+    app.output.document(&Document::plain("dry-run", WouldUpdate { verb: "update", location }, lines))?;
     Ok(Exit::Ok)
 }
 
@@ -179,9 +174,4 @@ fn describe(operation: &Operation) -> String {
         _ => return "update the key".to_owned(),
     };
     format!("{verb} {}", count(number as u64, noun(type_of(operation))))
-}
-
-/// The noun for a collection's entries.
-pub(crate) fn noun(data_type: DataType) -> &'static str {
-    if data_type == DataType::Map { "field" } else { "member" }
 }

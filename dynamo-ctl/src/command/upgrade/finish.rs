@@ -1,10 +1,7 @@
 //! `upgrade finish`: raises the cluster's protocol, which rules out a downgrade.
 
-use shared::wire::admin::{Admin, Done};
-
-use crate::command::upgrade::running::{behind, newest, releases, spoken_by_all};
+use crate::command::upgrade::running::{behind, common_protocol, newest, releases};
 use crate::consent::Confirm;
-use crate::members::{strange, until_known};
 use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.
@@ -21,7 +18,7 @@ pub(super) struct UpgradeFinish {
     dry_run: bool,
 }
 
-impl Verb for UpgradeFinish {
+impl Subcommand for UpgradeFinish {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl upgrade finish",
@@ -33,15 +30,15 @@ impl Verb for UpgradeFinish {
         let members = Members::find(app).await?;
         let running = releases(app, &members).await;
         let (before, newest) = (members.view.protocol, newest(&running));
-        let Some(after) = spoken_by_all(&running).filter(|spoken| *spoken == newest) else {
-            let in_the_way = behind(&running, newest).join("; ");
+        let Some(after) = common_protocol(&running).filter(|spoken| *spoken == newest) else {
+            let blockers = behind(&running, newest).join("; ");
             return Err(Problem::new(
                 Exit::Refused,
                 "blocked",
                 "the upgrade cannot be finished yet; nothing was changed",
             )
-            .because(in_the_way)
-            .try_this("run `dynamo-ctl upgrade show` to see each member's release")
+            .because(blockers)
+            .with_hint("run `dynamo-ctl upgrade show` to see each member's release")
             .into());
         };
         let name = &members.view.name;
@@ -55,11 +52,8 @@ impl Verb for UpgradeFinish {
         if finished.changed && !self.dry_run {
             app.output.note("older releases will no longer be able to join or open a member's data; this cannot be undone");
             self.confirm.wait(&mut app.output, name).await?;
-            let Done::Set { version } = members.change(app, &Admin::FinishUpgrade(after)).await? else {
-                return Err(strange().into());
-            };
-            finished.version = Some(version);
-            until_known(app, &members, version).await;
+            finished.version =
+                Some(members.apply(app, &Command::FinishUpgrade(after), &["upgrade show"]).await?);
         }
         let line = match (finished.changed, self.dry_run) {
             (false, _) => format!("{name} is already at protocol {after}: there is no upgrade to finish"),
@@ -69,7 +63,7 @@ impl Verb for UpgradeFinish {
             (true, false) => format!("upgrade finished: {name} is at protocol {after}"),
         };
         let name = name.to_string();
-        app.output.fact("upgrade-finished", finished, vec![line], &name)?;
+        app.output.summary("upgrade-finished", finished, vec![line], &name)?;
         Ok(Exit::Ok)
     }
 }
@@ -88,40 +82,39 @@ struct Finished {
 #[cfg(test)]
 mod tests {
     use shared::wire::Protocol;
-    use shared::wire::admin::Admin;
-    use shared::wire::look::{Look, Seen};
+    use shared::wire::control::{Command, Query, Report};
 
     use crate::fake::FakeCluster;
     use crate::form::sample::whoami;
 
     #[tokio::test]
-    async fn an_upgrade_is_finished_by_whoever_says_the_name_of_the_cluster() {
-        let stage = FakeCluster::new();
-        stage.with(|fake| {
+    async fn finishing_needs_the_cluster_name_as_confirmation() {
+        let cluster = FakeCluster::new();
+        cluster.with(|fake| {
             fake.view.protocol = Protocol::FIRST;
             fake.view.nodes.truncate(2);
-            fake.looks = Box::new(|number, look| match look {
-                Look::Whoami => Some(Ok(Seen::Whoami(whoami(number as u64 + 1)))),
+            fake.queries = Box::new(|number, query| match query {
+                Query::Whoami => Some(Ok(Report::Whoami(whoami(number as u64 + 1)))),
                 _ => None,
             });
         });
-        let unsaid = stage.run("upgrade finish").await;
-        assert_eq!(unsaid.code, 2, "{unsaid:?}");
+        let unconfirmed = cluster.run("upgrade finish").await;
+        assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
         assert!(
-            unsaid.err.contains("cannot be undone") && unsaid.err.contains("--confirm=prod"),
-            "{unsaid:?}"
+            unconfirmed.err.contains("cannot be undone") && unconfirmed.err.contains("--confirm=prod"),
+            "{unconfirmed:?}"
         );
-        let dry = stage.run("upgrade finish --dry-run").await;
+        let dry = cluster.run("upgrade finish --dry-run").await;
         let newest = u64::from(Protocol::NEWEST.number());
         assert!(
             dry.out.starts_with(&format!("would raise the protocol of prod from 1 to {newest}")),
             "{dry:?}"
         );
-        assert!(stage.with(|fake| fake.told.is_empty()));
+        assert!(cluster.with(|fake| fake.commands.is_empty()));
 
-        let finished = stage.run("upgrade finish --confirm=prod -o json").await;
+        let finished = cluster.run("upgrade finish --confirm=prod -o json").await;
         assert_eq!((finished.code, finished.json()["after"].as_u64()), (0, Some(newest)), "{finished:?}");
-        let told = stage.with(|fake| std::mem::take(&mut fake.told));
-        assert_eq!(told, [Admin::FinishUpgrade(Protocol::NEWEST)]);
+        let requests = cluster.with(|fake| std::mem::take(&mut fake.commands));
+        assert_eq!(requests, [Command::FinishUpgrade(Protocol::NEWEST)]);
     }
 }

@@ -4,10 +4,10 @@ mod finish;
 mod running;
 mod show;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "upgrade",
     "Show the members' releases, and finish an upgrade",
-    &[verb::<show::UpgradeShow>("show"), verb::<finish::UpgradeFinish>("finish")],
+    &[subcommand::<show::UpgradeShow>("show"), subcommand::<finish::UpgradeFinish>("finish")],
 );

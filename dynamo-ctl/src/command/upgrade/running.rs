@@ -8,10 +8,10 @@ use crate::app::App;
 use crate::members::Members;
 
 /// The release of a member, or why it is not known.
-pub(super) type Running = (NodeView, Result<Program, String>);
+pub(super) type MemberRelease = (NodeView, Result<Program, String>);
 
 /// Fetches every member's release, sorted by node name.
-pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
+pub(super) async fn releases(app: &App, members: &Members) -> Vec<MemberRelease> {
     let mut nodes: Vec<NodeView> = members.members().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let answers = members.observer().whoami_of_each(&census::each(&nodes, app.timeout())).await;
@@ -23,13 +23,13 @@ pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
 }
 
 /// The newest protocol that every member supports; `None` if any did not respond.
-pub(super) fn spoken_by_all(running: &[Running]) -> Option<Protocol> {
+pub(super) fn common_protocol(running: &[MemberRelease]) -> Option<Protocol> {
     running.iter().map(|(_, program)| program.as_ref().ok().map(|program| program.speaks)).min().flatten()
 }
 
 /// One line for each member that blocks the upgrade to `newest`.
-pub(super) fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
-    let line = |(node, program): &Running| match program {
+pub(super) fn behind(running: &[MemberRelease], newest: Protocol) -> Vec<String> {
+    let line = |(node, program): &MemberRelease| match program {
         Err(error) => Some(format!("{} is unreachable: {error}", node.name)),
         Ok(Program { version, speaks }) if *speaks < newest => {
             Some(format!("{} still runs release {version}", node.name))
@@ -40,6 +40,6 @@ pub(super) fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
 }
 
 /// The newest protocol that any member supports.
-pub(super) fn newest(running: &[Running]) -> Protocol {
+pub(super) fn newest(running: &[MemberRelease]) -> Protocol {
     running.iter().filter_map(|(_, program)| Some(program.as_ref().ok()?.speaks)).max().unwrap_or_default()
 }

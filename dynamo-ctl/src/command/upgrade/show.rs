@@ -1,6 +1,6 @@
 //! `upgrade show`: shows each member's release and the next upgrade step.
 
-use crate::command::upgrade::running::{Running, behind, newest, releases};
+use crate::command::upgrade::running::{MemberRelease, behind, newest, releases};
 use crate::prelude::*;
 
 /// Show each member's release and the next step of an upgrade.
@@ -11,7 +11,7 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct UpgradeShow {}
 
-impl Verb for UpgradeShow {
+impl Subcommand for UpgradeShow {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl upgrade show",
@@ -72,7 +72,7 @@ struct ReleaseRow {
 }
 
 impl ReleaseRow {
-    fn new((node, program): &Running) -> Self {
+    fn new((node, program): &MemberRelease) -> Self {
         let known = program.as_ref().ok();
         Self {
             name: node.name.to_string(),

@@ -4,17 +4,16 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::Command;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::{await_until, patience::PATIENCE};
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::{Fixture, LONG};
+use super::fixture::{Fixture, WAIT_TIMEOUT};
 
 /// Makes past findings expire after one second.
 const NOW: &str = "recent=1s";
 
-pub(crate) const PROVOKES: &[Check] = &[
+pub(crate) const TRIGGERS: &[Check] = &[
     Check::Objective,
     Check::AuthorityChange,
     Check::AuthorityEnds,
@@ -32,9 +31,9 @@ pub(crate) const PROVOKES: &[Check] = &[
 ];
 
 #[test]
-fn findings_where_everybody_is_there() {
+fn findings_with_all_members_up() {
     let mut fixture = Fixture::new("16", "");
-    nothing(&fixture);
+    healthy_baseline(&fixture);
     overlap(&mut fixture);
     siblings(&mut fixture);
     load(&mut fixture);
@@ -43,11 +42,11 @@ fn findings_where_everybody_is_there() {
     certificates(&mut fixture);
     clock(&mut fixture);
     refused(&mut fixture);
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 /// A healthy cluster has no findings, apart from those that a busy test machine can cause.
-fn nothing(fixture: &Fixture) {
+fn healthy_baseline(fixture: &Fixture) {
     let line = [
         "doctor",
         "--except",
@@ -56,11 +55,11 @@ fn nothing(fixture: &Fixture) {
         ".items == []",
         "--watch=200ms",
         "--timeout",
-        LONG,
+        WAIT_TIMEOUT,
     ];
-    fixture.patient(&line).expect_code(0);
-    let told = fixture.expect(0, "doctor --except late,slow-replica,objective,lossy-link");
-    assert!(told.text().starts_with("no ") && told.text().contains(" (3 nodes checked"), "{told:?}");
+    fixture.run_with_retries(&line).expect_code(0);
+    let report = fixture.expect(0, "doctor --except late,slow-replica,objective,lossy-link");
+    assert!(report.text().starts_with("no ") && report.text().contains(" (3 nodes checked"), "{report:?}");
 }
 
 fn overlap(fixture: &mut Fixture) {
@@ -69,7 +68,7 @@ fn overlap(fixture: &mut Fixture) {
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "bucket set fast --w 3"));
     fixture.expect(0, "doctor --only no-overlap");
     fixture.expect(0, &found.command);
-    fixture.gone(Check::NoOverlap, None, &[]);
+    fixture.await_cleared(Check::NoOverlap, None, &[]);
 }
 
 fn siblings(fixture: &mut Fixture) {
@@ -80,7 +79,7 @@ fn siblings(fixture: &mut Fixture) {
     let many = fixture.find(Check::ManySiblings, None, &["conflicts-least=1"]);
     assert_eq!(many.severity, "warning");
     fixture.expect(0, &many.command);
-    fixture.gone(Check::ManySiblings, None, &[]);
+    fixture.await_cleared(Check::ManySiblings, None, &[]);
     fixture.expect(5, "put shared three --bucket tight");
     let limit = fixture.find_as("critical", Check::SiblingLimit, None, &[]);
     assert_eq!(
@@ -98,8 +97,8 @@ fn siblings(fixture: &mut Fixture) {
         "what lost is saved"
     );
     fixture.expect(0, "put shared three --bucket tight --update");
-    fixture.gone(Check::ManySiblings, None, &["conflicts-least=1"]);
-    fixture.gone(Check::SiblingLimit, None, &[NOW]);
+    fixture.await_cleared(Check::ManySiblings, None, &["conflicts-least=1"]);
+    fixture.await_cleared(Check::SiblingLimit, None, &[NOW]);
 }
 
 /// Light load on many keys, and heavy load on one.
@@ -108,7 +107,7 @@ fn load(fixture: &mut Fixture) {
     let hot = "bench --prefix hot: --keys 1 --count 1200 --warm-up 0s --reads 100 --concurrency 16";
     let rates = ["hot-rate=1/s", "hot-range=8x", "hot-key=20%"];
     // At such a low threshold, the key from the previous step may be reported first.
-    assert!(await_until(4 * PATIENCE, || {
+    assert!(await_until(4 * TIMEOUT, || {
         let key = fixture.find_by(Check::HotKey, None, &rates, |fixture| _ = fixture.expect(0, hot));
         fixture.expect(0, &key.command);
         key.shows("`hot:0` in bucket ")
@@ -120,8 +119,8 @@ fn load(fixture: &mut Fixture) {
     assert!(range.shows("ops/s") && range.shows("replicas of its first partition: "), "{range:?}");
     fixture.expect(0, &range.command);
     fixture.find_by(Check::Objective, None, &["objective=0"], |fixture| _ = fixture.expect(0, hot));
-    fixture.gone(Check::HotKey, None, &[NOW, "hot-rate=1/s"]);
-    fixture.gone(Check::HotRange, None, &[NOW, "hot-rate=1/s"]);
+    fixture.await_cleared(Check::HotKey, None, &[NOW, "hot-rate=1/s"]);
+    fixture.await_cleared(Check::HotRange, None, &[NOW, "hot-rate=1/s"]);
 }
 
 /// Triggers the finding by requiring 100% free space, instead of filling the disk.
@@ -129,7 +128,7 @@ fn disk(fixture: &mut Fixture) {
     let found = fixture.find(Check::Disk, Some("node-1"), &["disk-free=100%"]);
     assert!(found.shows("used by the store") && found.what.contains("only"), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Check::Disk, None, &[]);
+    fixture.await_cleared(Check::Disk, None, &[]);
 }
 
 /// Freezes a node during writes. The others meet the quorum, and it responds late.
@@ -145,7 +144,7 @@ fn frozen(fixture: &mut Fixture) {
     let found = fixture.find_by(Check::Late, Some("node-3"), &late, pulse);
     assert!(found.shows("scheduling delay") || found.what.contains("stalled from"), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Check::Late, Some("node-3"), &[NOW]);
+    fixture.await_cleared(Check::Late, Some("node-3"), &[NOW]);
     fixture.await_healthy();
 }
 
@@ -153,16 +152,16 @@ fn frozen(fixture: &mut Fixture) {
 fn certificates(fixture: &mut Fixture) {
     let (authority, node) = (fixture.authority(), fixture.cluster.node(2));
     symlink(&authority, fixture.lab.path().join("authority")).unwrap();
-    let given_out = fixture.lab.path().join("node-2");
-    fs::create_dir(&given_out).unwrap();
+    let issued = fixture.lab.path().join("node-2");
+    fs::create_dir(&issued).unwrap();
     let copied = |from: &Path, of: &str, to: &Path, called: &str| {
         for kind in ["pem", "key"] {
             fs::copy(from.join(format!("{of}.{kind}")), to.join(format!("{called}.{kind}"))).unwrap();
         }
     };
-    copied(&node, "node", &given_out, "node-2");
+    copied(&node, "node", &issued, "node-2");
     fixture.expect(0, "cert renew node-2/node-2.pem --dir authority --days 10");
-    copied(&given_out, "node-2", &node, "node");
+    copied(&issued, "node-2", &node, "node");
     fixture.cluster.reload(2);
     let found = fixture.find(Check::CertificateEnds, Some("node-2"), &[]);
     assert_eq!(
@@ -170,33 +169,21 @@ fn certificates(fixture: &mut Fixture) {
         ("warning", "the certificate of node-2 expires in 9d23h")
     );
     fixture.expect(0, &found.command);
-    copied(&given_out, "node-2", &node, "node");
+    copied(&issued, "node-2", &node, "node");
     fixture.cluster.reload(2);
-    fixture.gone(Check::CertificateEnds, Some("node-2"), &[]);
+    fixture.await_cleared(Check::CertificateEnds, Some("node-2"), &[]);
 
     fixture.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
     let own = fixture.find(Check::CertificateEnds, None, &[]);
     assert_eq!(own.severity, "critical");
     assert!(own.what.starts_with("the certificate of the operator in profile dev expires in 1d"), "{own:?}");
     fixture.expect(0, &own.command);
-    fixture.gone(Check::CertificateEnds, None, &[]);
-}
-
-/// Builds the library that shifts the clock and slows down syncs.
-pub(super) fn preload_library(fixture: &Fixture) -> String {
-    let (source, library) = (
-        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/doctor/clock.c"),
-        fixture.lab.path().join("clock.so"),
-    );
-    let compiled =
-        Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
-    assert!(compiled.unwrap().success(), "whatever links the nodes compiles a page of C");
-    library.display().to_string()
+    fixture.await_cleared(Check::CertificateEnds, None, &[]);
 }
 
 /// Restarts a node with a slow disk and a clock that is a minute ahead.
 fn clock(fixture: &mut Fixture) {
-    let library = preload_library(fixture);
+    let library = fixture.lab.clock_library();
     fixture.cluster.kill9(3);
     fixture.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
     // The finding may report slow responses before it identifies the disk.
@@ -204,7 +191,7 @@ fn clock(fixture: &mut Fixture) {
         _ = fixture.run("put slow again --update --w 3");
         fixture.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
     };
-    assert!(await_until(4 * PATIENCE, names_the_disk), "{:?}", fixture.run("doctor"));
+    assert!(await_until(4 * TIMEOUT, names_the_disk), "{:?}", fixture.run("doctor"));
     fixture.find_by(Check::SlowReplica, Some("node-3"), &[], |fixture| {
         _ = fixture.run("put slow again --update --w 3");
     });
@@ -215,19 +202,19 @@ fn clock(fixture: &mut Fixture) {
     assert!(own.text().contains("this machine's clock is about "), "{own:?}");
     // The same skew is far below this threshold, and counts only once a bucket is last-writer-wins.
     let lenient = ["clock-difference=10m"];
-    fixture.gone(Check::Clock, Some("node-3"), &lenient);
+    fixture.await_cleared(Check::Clock, Some("node-3"), &lenient);
     fixture.expect(0, "bucket set latest --create --conflicts lww");
     let found = fixture.find(Check::Clock, Some("node-3"), &lenient);
     assert!(found.what.contains("is at least "), "{found:?}");
     fixture.cluster.kill9(3);
-    believe_only_the_old_authority(fixture);
+    pin_old_ca(fixture);
     fixture.cluster.restart(3);
-    fixture.gone(Check::Clock, Some("node-3"), &[]);
+    fixture.await_cleared(Check::Clock, Some("node-3"), &[]);
     fixture.await_healthy();
 }
 
 /// Gives node-3 a private copy of `ca.pem` from its next start, so that it misses the CA rotation.
-fn believe_only_the_old_authority(fixture: &Fixture) {
+fn pin_old_ca(fixture: &Fixture) {
     let (shared, own) = (fixture.authority().join("ca.pem"), fixture.cluster.node(3).join("ca.pem"));
     fs::copy(&shared, &own).unwrap();
     let file = fixture.cluster.node(3).join("node.toml");
@@ -270,5 +257,5 @@ fn refused(fixture: &mut Fixture) {
     assert_eq!((ends.severity.as_str(), ends.what.as_str()), ("warning", "the cluster CA expires in 29d23h"));
     fs::copy(successor.join("ca.pem"), fixture.cluster.node(3).join("ca.pem")).unwrap();
     fixture.cluster.reload(3);
-    fixture.gone(Check::Unreachable, Some("node-3"), &[]);
+    fixture.await_cleared(Check::Unreachable, Some("node-3"), &[]);
 }

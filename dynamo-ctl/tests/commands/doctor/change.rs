@@ -3,14 +3,14 @@
 use std::fs;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::{await_until, patience::PATIENCE};
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::{Fixture, LONG};
+use super::fixture::{Fixture, WAIT_TIMEOUT};
 
 /// Runs anti-entropy often enough that the test can wait for three rounds.
-const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";
+const FREQUENT_REPAIR: &str = "[core]\nrepair_interval_ms = 1000\n";
 
-pub(crate) const PROVOKES: &[Check] = &[
+pub(crate) const TRIGGERS: &[Check] = &[
     Check::Staged,
     Check::Operation,
     Check::Refill,
@@ -27,22 +27,22 @@ pub(crate) const PROVOKES: &[Check] = &[
 ];
 
 #[test]
-fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
-    let mut fixture = Fixture::new("16", COMPARES_OFTEN);
+fn findings_during_ring_change_and_revocation() {
+    let mut fixture = Fixture::new("16", FREQUENT_REPAIR);
     // With W=1, a new owner must sync with every old owner.
     fixture.expect(0, "bucket set fast --create --r 3 --w 1");
     fixture.expect(0, "bench --prefix move: --keys 30 --value-size 4KiB --count 1 --warm-up 0s --reads 0");
-    waits(&mut fixture);
+    pending_node(&mut fixture);
     stalls(&mut fixture);
     skew(&mut fixture);
-    shut_out(&mut fixture);
+    revoked_member(&mut fixture);
     empty(&mut fixture);
     let refill = fixture.find(Check::Refill, Some("node-4"), &[]);
     assert!(refill.what.contains("restarted with an empty store"), "{refill:?}");
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
-fn waits(fixture: &mut Fixture) {
+fn pending_node(fixture: &mut Fixture) {
     assert_eq!(fixture.cluster.add(None), 4);
     let found = fixture.find(Check::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
@@ -50,7 +50,7 @@ fn waits(fixture: &mut Fixture) {
     fixture.find(Check::Staged, None, &[]);
     fixture.expect(0, "transfer pause");
     fixture.expect(0, "plan commit --yes --insist");
-    fixture.gone(Check::NotAdmitted, None, &[]);
+    fixture.await_cleared(Check::NotAdmitted, None, &[]);
 }
 
 /// An old owner fails before the new owner has synced with it.
@@ -68,9 +68,9 @@ fn stalls(fixture: &mut Fixture) {
         "any(.items[]; .stage == \"filling\")",
         "--watch=100ms",
         "--timeout",
-        LONG,
+        WAIT_TIMEOUT,
     ];
-    fixture.patient(&is_filling).expect_code(0);
+    fixture.run_with_retries(&is_filling).expect_code(0);
     fixture.cluster.kill9(3);
     fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
     fixture.expect(0, "transfer limit --bytes-per-second none");
@@ -80,11 +80,11 @@ fn stalls(fixture: &mut Fixture) {
     assert!(listed.text().contains("node-4"), "{listed:?}");
     let stalled = fixture.find(Check::Stalled, None, &[]);
     let is_shown = || fixture.run(&stalled.command).text().contains("stalled: ");
-    assert!(await_until(PATIENCE, is_shown));
+    assert!(await_until(TIMEOUT, is_shown));
     fixture.cluster.restart(3);
-    fixture.gone(Check::StalledTransfer, None, &[]);
-    fixture.gone(Check::Stalled, None, &[]);
-    fixture.expect(0, &format!("op wait --progress none --timeout {LONG}"));
+    fixture.await_cleared(Check::StalledTransfer, None, &[]);
+    fixture.await_cleared(Check::Stalled, None, &[]);
+    fixture.expect(0, &format!("op wait --progress none --timeout {WAIT_TIMEOUT}"));
     fixture.await_healthy();
 }
 
@@ -95,12 +95,12 @@ fn skew(fixture: &mut Fixture) {
     let found = fixture.find(Check::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
     assert!(found.what.contains("times its share") && found.node.is_some(), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Check::Skew, None, &[]);
+    fixture.await_cleared(Check::Skew, None, &[]);
 }
 
 /// Revokes a member's certificate while it is down. Its peers reject it without a reason, but `doctor` gives
 /// one.
-fn shut_out(fixture: &mut Fixture) {
+fn revoked_member(fixture: &mut Fixture) {
     let certificate = fixture.cluster.node(4).join("node-4.pem");
     let serial = fixture.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
         .as_str()
@@ -123,10 +123,10 @@ fn shut_out(fixture: &mut Fixture) {
         cut_off.command,
         format!("cert renew {} --dir {}", certificate.display(), fixture.authority().display())
     );
-    fixture.gone(Check::CutOff, Some("node-1"), &[]);
+    fixture.await_cleared(Check::CutOff, Some("node-1"), &[]);
     let overdue = fixture.find(Check::ComparisonOverdue, None, &[]);
     assert!(overdue.what.contains("node-4") && overdue.shows("the repair interval is 1s"), "{overdue:?}");
-    let compared = fixture.run(&format!("{} --progress none --timeout {LONG}", overdue.command));
+    let compared = fixture.run(&format!("{} --progress none --timeout {WAIT_TIMEOUT}", overdue.command));
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
 }
 
@@ -141,10 +141,10 @@ fn empty(fixture: &mut Fixture) {
     let (node, authority) = (fixture.cluster.node(4), fixture.authority());
     fixture.expect(0, &format!("cert renew {}/node-4.pem --dir {}", node.display(), authority.display()));
     fixture.cluster.reload(4);
-    let is_let_in = await_until(PATIENCE, || fixture.run("doctor --only empty-member").code == 0);
-    assert!(is_let_in, "{}", fixture.cluster.log(4));
+    let has_rejoined = await_until(TIMEOUT, || fixture.run("doctor --only empty-member").code == 0);
+    assert!(has_rejoined, "{}", fixture.cluster.log(4));
     for code in [Check::EmptyMember, Check::OldState, Check::CutOff, Check::ComparisonOverdue, Check::Down] {
-        fixture.gone(code, None, &[]);
+        fixture.await_cleared(code, None, &[]);
     }
     fixture.await_healthy();
 }

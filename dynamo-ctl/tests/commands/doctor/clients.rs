@@ -5,11 +5,11 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 
 use super::fixture::Fixture;
 
-pub(crate) const PROVOKES: &[Check] = &[
+pub(crate) const TRIGGERS: &[Check] = &[
     Check::RejectedTokens,
     Check::RejectedRequests,
     Check::ClientErrors,
@@ -20,7 +20,7 @@ pub(crate) const PROVOKES: &[Check] = &[
 /// Sends a request to a gateway port of node-1, and waits for the reply to begin.
 fn send(fixture: &Fixture, protocol: &str, request: &str) -> TcpStream {
     let mut stream = TcpStream::connect(fixture.cluster.gateway(1, protocol)).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     // The node may reject it before reading all of it.
     _ = stream.write_all(request.as_bytes());
     _ = BufReader::new(&stream).read_line(&mut String::new());
@@ -76,10 +76,10 @@ fn application_faults_are_named_first() {
         repeat("http", &read),
     );
     fixture.expect(0, "token set shop --rate off");
-    fixture.gone(Check::RejectedRequests, None, &[]);
+    fixture.await_cleared(Check::RejectedRequests, None, &[]);
 
     leak(&mut fixture, &read, client);
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 fn leak(fixture: &mut Fixture, request: &str, client: &str) {

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
+use dynamo_testkit::{Cluster, Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
 /// The timeout of one waiting command. It must stay below the testkit's time limit for a program.
-pub(crate) const LONG: &str = "50s";
+pub(crate) const WAIT_TIMEOUT: &str = "50s";
 
 /// The number of attempts for a waiting command.
 const TRIES: usize = 4;
@@ -17,12 +17,12 @@ const TRIES: usize = 4;
 pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     pub(crate) cluster: Cluster,
-    provoked: Vec<Check>,
+    triggered: Vec<Check>,
 }
 
 /// A finding reported by `doctor`.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct Finding {
     pub(crate) severity: String,
     pub(crate) what: String,
     pub(crate) node: Option<String>,
@@ -30,7 +30,7 @@ pub(crate) struct Found {
     pub(crate) command: String,
 }
 
-impl Found {
+impl Finding {
     fn of(finding: &Value) -> Self {
         let text = |field: &str| finding[field].as_str().unwrap().to_owned();
         let evidence = finding["evidence"].as_array().unwrap().iter();
@@ -59,7 +59,7 @@ impl Fixture {
             (1..=3).for_each(|n| append(&cluster.node(n).join("node.toml"), lines));
             (1..=3).for_each(|n| cluster.restart(n));
         }
-        let fixture = Self { lab, cluster, provoked: Vec::new() };
+        let fixture = Self { lab, cluster, triggered: Vec::new() };
         fixture.await_healthy();
         fixture
     }
@@ -67,18 +67,19 @@ impl Fixture {
     /// A cluster that `dynamo-node dev` starts with these arguments.
     pub(crate) fn of(arguments: &[&str]) -> Self {
         let lab = Lab::new();
-        let fixture = Self { cluster: lab.dev(arguments), lab, provoked: Vec::new() };
+        let fixture = Self { cluster: lab.dev(arguments), lab, triggered: Vec::new() };
         fixture.await_healthy();
         fixture
     }
 
     pub(crate) fn await_healthy(&self) {
         let whole = ".health == \"healthy\" and ([.uncompared[]] | add // 0) == 0";
-        self.patient(&["health", "--until", whole, "--watch=200ms", "--timeout", LONG]).expect_code(0);
+        self.run_with_retries(&["health", "--until", whole, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
+            .expect_code(0);
     }
 
     /// Runs a waiting command, and retries if it times out.
-    pub(crate) fn patient(&self, line: &[&str]) -> Output {
+    pub(crate) fn run_with_retries(&self, line: &[&str]) -> Output {
         let tries = (1..TRIES).map(|_| self.ctl(line)).find(|output| !matches!(output.code, 7 | 8));
         tries.unwrap_or_else(|| self.ctl(line))
     }
@@ -108,9 +109,9 @@ impl Fixture {
     }
 
     /// Waits for a finding, and checks that it has a summary, evidence and an explanation.
-    pub(crate) fn find(&mut self, code: Check, node: Option<&str>, thresholds: &[&str]) -> Found {
-        let told = self.doctor(code, &format!("any(.items[]; {})", about(node)), thresholds);
-        self.note(code, node, &told)
+    pub(crate) fn find(&mut self, code: Check, node: Option<&str>, thresholds: &[&str]) -> Finding {
+        let report = self.doctor(code, &format!("any(.items[]; {})", about(node)), thresholds);
+        self.record(code, node, &report)
     }
 
     /// Like [`Self::find`], but waits until the finding escalates to `severity`.
@@ -120,13 +121,13 @@ impl Fixture {
         code: Check,
         node: Option<&str>,
         thresholds: &[&str],
-    ) -> Found {
-        let told = self.doctor(
+    ) -> Finding {
+        let report = self.doctor(
             code,
             &format!("any(.items[]; {} and .severity == \"{severity}\")", about(node)),
             thresholds,
         );
-        self.note(code, node, &told)
+        self.record(code, node, &report)
     }
 
     /// Repeats `act` until the finding appears.
@@ -136,37 +137,37 @@ impl Fixture {
         node: Option<&str>,
         thresholds: &[&str],
         act: impl Fn(&Self),
-    ) -> Found {
-        let mut told = Value::Null;
-        let is_found = await_until(4 * PATIENCE, || {
+    ) -> Finding {
+        let mut report = Value::Null;
+        let is_found = await_until(4 * TIMEOUT, || {
             act(self);
-            let line =
-                [&["doctor", "--only", code.as_str(), "-o", "json"], &adjusted(thresholds)[..]].concat();
-            told = serde_json::from_slice(&self.ctl(&line).stdout).unwrap_or_default();
-            told["items"]
+            let line = [&["doctor", "--only", code.as_str(), "-o", "json"], &threshold_args(thresholds)[..]]
+                .concat();
+            report = serde_json::from_slice(&self.ctl(&line).stdout).unwrap_or_default();
+            report["items"]
                 .as_array()
                 .into_iter()
                 .flatten()
                 .any(|one| is_about(one, node) && (code == Check::Late || one["until_ms"].is_null()))
         });
         assert!(is_found, "{code}: {:?}", self.ctl(&["doctor"]));
-        self.note(code, node, &told)
+        self.record(code, node, &report)
     }
 
-    pub(crate) fn note(&mut self, code: Check, node: Option<&str>, told: &Value) -> Found {
+    pub(crate) fn record(&mut self, code: Check, node: Option<&str>, report: &Value) -> Finding {
         let finding =
-            told["items"].as_array().unwrap().iter().find(|finding| is_about(finding, node)).unwrap();
+            report["items"].as_array().unwrap().iter().find(|finding| is_about(finding, node)).unwrap();
         assert_eq!(finding["code"], code.as_str());
-        let found = Found::of(finding);
+        let found = Finding::of(finding);
         assert!(!found.what.is_empty() && !found.evidence.is_empty(), "{code}: {found:?}");
         let explained = self.expect(0, &format!("explain {code}"));
         assert!(explained.text().contains(code.meaning()), "{explained:?}");
-        self.provoked.push(code);
+        self.triggered.push(code);
         found
     }
 
     /// Waits until a finding clears.
-    pub(crate) fn gone(&self, code: Check, node: Option<&str>, thresholds: &[&str]) {
+    pub(crate) fn await_cleared(&self, code: Check, node: Option<&str>, thresholds: &[&str]) {
         self.doctor(code, &format!("all(.items[]; .until_ms or ({} | not))", about(node)), thresholds);
     }
 
@@ -179,11 +180,11 @@ impl Fixture {
             condition,
             "--watch=200ms",
             "--timeout",
-            LONG,
+            WAIT_TIMEOUT,
             "-o",
             "json",
         ];
-        let output = self.patient(&[&line[..], &adjusted(thresholds)[..]].concat());
+        let output = self.run_with_retries(&[&line[..], &threshold_args(thresholds)[..]].concat());
         if output.code != 0 {
             let logs: Vec<String> =
                 (1..=self.cluster.addresses().len()).map(|n| self.cluster.log(n)).collect();
@@ -198,13 +199,13 @@ impl Fixture {
     }
 
     /// Asserts that all the given findings were triggered.
-    pub(crate) fn end(self, promised: &[Check]) {
-        let missing: Vec<&Check> = promised.iter().filter(|code| !self.provoked.contains(code)).collect();
+    pub(crate) fn end(self, expected: &[Check]) {
+        let missing: Vec<&Check> = expected.iter().filter(|code| !self.triggered.contains(code)).collect();
         assert!(missing.is_empty(), "nobody has provoked {missing:?}");
     }
 }
 
-fn adjusted<'a>(thresholds: &[&'a str]) -> Vec<&'a str> {
+fn threshold_args<'a>(thresholds: &[&'a str]) -> Vec<&'a str> {
     thresholds.iter().flat_map(|threshold| ["--threshold", threshold]).collect()
 }
 

@@ -1,10 +1,10 @@
 //! Checks that `doctor` and `dynamo-top --batch` both name an incident first.
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::{await_until, patience::PATIENCE};
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 use serde_json::Value;
 
-use super::fixture::{Fixture, Found, append};
+use super::fixture::{Finding, Fixture, append};
 
 /// A busy test machine is not the incident, and one incident's errors should clear before the next.
 pub(super) const THRESHOLDS: &str =
@@ -18,10 +18,10 @@ impl Fixture {
     }
 
     /// Repeats `act` until each tool has had `words` in its first finding, and the finding could raise an alert.
-    pub(crate) fn first(&mut self, code: Check, words: &str, mut act: impl FnMut(&Self)) -> Found {
+    pub(crate) fn first(&mut self, code: Check, words: &str, mut act: impl FnMut(&Self)) -> Finding {
         let mut until = |line: &str, is_named: &dyn Fn(&str) -> bool| {
             let mut text = String::new();
-            let is_found = await_until(2 * PATIENCE, || {
+            let is_found = await_until(2 * TIMEOUT, || {
                 act(self);
                 text = self.lab.bash(line).text().into();
                 is_named(&text)
@@ -45,12 +45,12 @@ impl Fixture {
                 |line: &str| line.contains("symptom=\"false\"") && !line.contains("severity=\"note\"");
             text.lines().any(|line| line.contains(&format!("code=\"{code}\"")) && alerts(line))
         });
-        self.note(code, None, &json(&report))
+        self.record(code, None, &json(&report))
     }
 
     /// Runs the command of a finding, which must print `words`.
-    pub(crate) fn follow(&self, found: &Found, words: &str) {
+    pub(crate) fn follow(&self, found: &Finding, words: &str) {
         let prints = || self.run(&found.command).text().contains(words);
-        assert!(await_until(PATIENCE, prints), "{found:?}: {:?}", self.run(&found.command));
+        assert!(await_until(TIMEOUT, prints), "{found:?}: {:?}", self.run(&found.command));
     }
 }

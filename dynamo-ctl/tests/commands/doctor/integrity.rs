@@ -5,12 +5,12 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::{await_until, patience::PATIENCE};
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::{Fixture, LONG, append};
+use super::fixture::{Fixture, WAIT_TIMEOUT, append};
 use super::incident::THRESHOLDS;
 
-pub(crate) const PROVOKES: &[Check] = &[Check::DataLoss];
+pub(crate) const TRIGGERS: &[Check] = &[Check::DataLoss];
 
 const VALUE: &str = "a-value-to-find-in-the-journal";
 
@@ -35,7 +35,7 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
     }
 
     fixture.expect(0, "bucket set newer --linearizable");
-    assert!(await_until(PATIENCE, || first_line(&fixture, 1, "redis", "PING").starts_with("-LOADING")));
+    assert!(await_until(TIMEOUT, || first_line(&fixture, 1, "redis", "PING").starts_with("-LOADING")));
     for key in 0..6 {
         fixture.expect(0, &format!("put --bucket newer late{key} {VALUE}"));
     }
@@ -55,7 +55,9 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
         fixture.cluster.terminate(n);
         fixture.cluster.restart(n);
         let has_all = format!(".items[{}].records == ([.items[].records] | max)", n - 1);
-        fixture.patient(&["status", "--until", &has_all, "--watch=200ms", "--timeout", LONG]).expect_code(0);
+        fixture
+            .run_with_retries(&["status", "--until", &has_all, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
+            .expect_code(0);
     }
     fixture.await_healthy();
     assert_eq!(fixture.expect(0, "get kept").text().trim(), VALUE);
@@ -86,12 +88,12 @@ fn a_loss_without_replicas_is_reported_until_it_is_acknowledged() {
     fixture.expect(0, &found.command);
     crash(&mut fixture);
     fixture.expect(0, &verify());
-    fixture.gone(Check::DataLoss, None, &[]);
-    fixture.end(PROVOKES);
+    fixture.await_cleared(Check::DataLoss, None, &[]);
+    fixture.end(TRIGGERS);
 }
 
 fn verify() -> String {
-    format!("repair verify --wait --progress none --timeout {LONG}")
+    format!("repair verify --wait --progress none --timeout {WAIT_TIMEOUT}")
 }
 
 fn crash(fixture: &mut Fixture) {
@@ -117,7 +119,7 @@ fn corrupt_journals(fixture: &mut Fixture) {
 /// The first line of a gateway's response.
 fn first_line(fixture: &Fixture, n: usize, protocol: &str, request: &str) -> String {
     let mut stream = TcpStream::connect(fixture.cluster.gateway(n, protocol)).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(format!("{request}\r\n").as_bytes()).unwrap();
     BufReader::new(stream).lines().next().unwrap().unwrap()
 }

@@ -5,9 +5,9 @@ use std::fs;
 use dynamo_client::findings::Check;
 use dynamo_testkit::Lab;
 
-use super::fixture::{Fixture, LONG, append};
+use super::fixture::{Fixture, WAIT_TIMEOUT, append};
 
-pub(crate) const PROVOKES: &[Check] =
+pub(crate) const TRIGGERS: &[Check] =
     &[Check::Quota, Check::StaleBackup, Check::PendingRestart, Check::ReplicationFactor];
 
 #[test]
@@ -21,11 +21,11 @@ fn faults_of_data_and_settings_are_named_first() {
     let over = fixture.first(Check::Quota, "bucket tight is over its quota (7 of 5 keys)", |_| ());
     fixture.follow(&over, "key:7");
     fixture.expect(0, "delete --bucket tight --prefix key: --yes");
-    fixture.gone(Check::Quota, None, &[]);
+    fixture.await_cleared(Check::Quota, None, &[]);
 
     let never = fixture.find(Check::StaleBackup, None, &["backup-age=1d"]);
     fixture.expect(0, &never.command);
-    fixture.gone(Check::StaleBackup, None, &["backup-age=1d"]);
+    fixture.await_cleared(Check::StaleBackup, None, &["backup-age=1d"]);
     let stale = fixture.find(Check::StaleBackup, None, &["backup-age=1ms"]);
     assert!(stale.what.starts_with("the last full backup is "), "{stale:?}");
 
@@ -41,7 +41,7 @@ fn faults_of_data_and_settings_are_named_first() {
     let hot = "bench --prefix hot: --keys 1 --count 500 --warm-up 0s --reads 100 --concurrency 8";
     fixture.first(Check::HotKey, "`hot:0` in default", |fixture| _ = fixture.run(hot));
     fixture.find(Check::ReplicationFactor, None, &["replicas-least=5"]);
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 fn siblings(fixture: &mut Fixture) {
@@ -65,7 +65,7 @@ fn one_replica_fails_no_check_until_the_cluster_grows() {
     assert!(doctor(0).text().contains("the replication factor is 1"));
     lab.ctl(&["health"]).expect_code(0);
     cluster.add(None);
-    lab.ctl(&["node", "list", "--until", ".items | length == 2", "--timeout", LONG]).expect_code(0);
+    lab.ctl(&["node", "list", "--until", ".items | length == 2", "--timeout", WAIT_TIMEOUT]).expect_code(0);
     lab.ctl(&["node", "join", "node-2"]).expect_code(0);
     lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
     assert!(doctor(10).text().contains("cluster set --replicas 3"));

@@ -8,7 +8,7 @@
 //! | `calm` | load, siblings, certificates and clocks, with all members up |
 //! | `quorums` | nodes fail and recover |
 //! | `change` | the ring changes, and a member's certificate is revoked |
-//! | `rot` | blocked tombstone collection, a stale store and corruption |
+//! | `storage` | blocked tombstone collection, a stale store and corruption |
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
@@ -22,7 +22,7 @@ mod integrity;
 mod maintenance;
 mod network;
 mod quorums;
-mod rot;
+mod storage;
 mod zones;
 
 use std::collections::BTreeSet;
@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use dynamo_client::findings::Check;
 
 /// Findings without a scenario here, and the reason for each.
-const NOT_PROVOKED: [(Check, &str); 8] = [
+const NOT_TRIGGERED: [(Check, &str); 8] = [
     (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
     (
         Check::Failures,
@@ -52,24 +52,24 @@ const NOT_PROVOKED: [(Check, &str); 8] = [
 
 /// The lists are reliable, because each scenario fails unless it triggers all the findings in its list.
 #[test]
-fn every_finding_there_is_has_a_scene_that_provokes_it() {
-    let scenes = [
-        calm::PROVOKES,
-        change::PROVOKES,
-        quorums::PROVOKES,
-        rot::PROVOKES,
-        integrity::PROVOKES,
-        clients::PROVOKES,
-        maintenance::PROVOKES,
-        network::PROVOKES,
-        zones::PROVOKES,
+fn every_finding_has_a_scenario() {
+    let scenarios = [
+        calm::TRIGGERS,
+        change::TRIGGERS,
+        quorums::TRIGGERS,
+        storage::TRIGGERS,
+        integrity::TRIGGERS,
+        clients::TRIGGERS,
+        maintenance::TRIGGERS,
+        network::TRIGGERS,
+        zones::TRIGGERS,
     ]
     .concat();
-    let provoked: BTreeSet<Check> = scenes.into_iter().collect();
-    let excused: BTreeSet<Check> = NOT_PROVOKED.iter().map(|(code, _)| *code).collect();
-    let is_missing = |code: &&Check| !provoked.contains(code) && !excused.contains(code);
+    let triggered: BTreeSet<Check> = scenarios.into_iter().collect();
+    let excused: BTreeSet<Check> = NOT_TRIGGERED.iter().map(|(code, _)| *code).collect();
+    let is_missing = |code: &&Check| !triggered.contains(code) && !excused.contains(code);
     let missing: Vec<&str> = Check::ALL.iter().filter(is_missing).map(|code| code.as_str()).collect();
     assert!(missing.is_empty(), "nobody provokes {missing:?}");
-    let needless: Vec<&str> = excused.intersection(&provoked).map(|code| code.as_str()).collect();
+    let needless: Vec<&str> = excused.intersection(&triggered).map(|code| code.as_str()).collect();
     assert!(needless.is_empty(), "these are provoked, and excused all the same: {needless:?}");
 }

@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use dynamo_client::findings::Check;
 use dynamo_testkit::relay::Relay;
-use dynamo_testkit::{await_until, patience::PATIENCE};
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::calm::preload_library;
 use super::fixture::Fixture;
 
-pub(crate) const PROVOKES: &[Check] = &[Check::LossyLink, Check::MtuBlackHole, Check::Flapping];
+pub(crate) const TRIGGERS: &[Check] = &[Check::LossyLink, Check::MtuBlackHole, Check::Flapping];
 
 /// Longer than it takes to mark a node down.
 const OUTAGE: Duration = Duration::from_secs(7);
@@ -37,7 +36,7 @@ fn network_faults_are_named_first() {
         _ = fixture.run(&write);
     });
     relay.heal();
-    fixture.gone(Check::MtuBlackHole, None, &[]);
+    fixture.await_cleared(Check::MtuBlackHole, None, &[]);
 
     fixture.find_by(Check::Flapping, Some("node-3"), &[], |fixture| {
         relay.drop_if(|nodes, _| nodes.contains(&3));
@@ -48,7 +47,7 @@ fn network_faults_are_named_first() {
     });
     let flapping = fixture.first(Check::Flapping, "node-3 is flapping: it went down ", |_| ());
     fixture.follow(&flapping, "node-3");
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 #[test]
@@ -71,7 +70,7 @@ fn node_failures_are_named_first_and_planned_restarts_are_not_crashes() {
     fixture.first(Check::Down, "node-2 is down", |_| ());
     fixture.find_as("warning", Check::Restarts, Some("node-2"), &[]);
 
-    let library = preload_library(&fixture);
+    let library = fixture.lab.clock_library();
     fixture.cluster.terminate(3);
     fixture.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("SYNC_MS", "200")]);
     // Syncs must continue while a tool waits for the frozen node.
@@ -84,6 +83,6 @@ fn node_failures_are_named_first_and_planned_restarts_are_not_crashes() {
                 .split_once("node-2 is down")
                 .is_some_and(|(_, rest)| rest.contains("the disk of node-3 is slow"))
         };
-        assert!(await_until(2 * PATIENCE, shows_both), "{:?}", fixture.lab.bash(tool));
+        assert!(await_until(2 * TIMEOUT, shows_both), "{:?}", fixture.lab.bash(tool));
     }
 }

@@ -13,7 +13,7 @@ const SHORT_CLOCKS: &str = "[core]\nclock_entries_max = 1\nclock_entry_age_min_m
 const WRITE_AGAIN: &str =
     "bench --prefix key: --keys 24 --no-fill --count 96 --warm-up 0s --reads 0 --concurrency 4";
 
-pub(crate) const PROVOKES: &[Check] = &[
+pub(crate) const TRIGGERS: &[Check] = &[
     Check::Restarts,
     Check::Down,
     Check::Drained,
@@ -26,15 +26,15 @@ pub(crate) const PROVOKES: &[Check] = &[
 ];
 
 #[test]
-fn findings_while_nodes_die_and_come_back() {
+fn findings_while_nodes_fail_and_recover() {
     let mut fixture = Fixture::new("16", SHORT_CLOCKS);
     drained(&mut fixture);
     one_is_down(&mut fixture);
     one_is_alone(&mut fixture);
-    no_room(&mut fixture);
+    disk_full(&mut fixture);
     crashes(&mut fixture);
     all_are_down(&mut fixture);
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 fn drained(fixture: &mut Fixture) {
@@ -42,7 +42,7 @@ fn drained(fixture: &mut Fixture) {
     let found = fixture.find(Check::Drained, Some("node-2"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node drain node-2 --undo"));
     fixture.expect(0, &found.command);
-    fixture.gone(Check::Drained, None, &[]);
+    fixture.await_cleared(Check::Drained, None, &[]);
 }
 
 fn one_is_down(fixture: &mut Fixture) {
@@ -60,21 +60,21 @@ fn one_is_down(fixture: &mut Fixture) {
         lost.severity == "critical" && lost.what.contains("for bucket whole (N=3 R=3 W=3, strict)"),
         "{lost:?}"
     );
-    let told = fixture.json(11, "doctor");
+    let report = fixture.json(11, "doctor");
     assert_eq!(
-        (&told["items"][0]["code"], &told["items"][1]["symptom"]),
+        (&report["items"][0]["code"], &report["items"][1]["symptom"]),
         (&"down".into(), &true.into()),
-        "{told}"
+        "{report}"
     );
     let config = fixture.cluster.node(3).join("node.toml");
     assert!(
-        told["items"][0]["steps"][0]["line"].as_str().unwrap().ends_with(config.to_str().unwrap()),
-        "{told}"
+        report["items"][0]["steps"][0]["line"].as_str().unwrap().ends_with(config.to_str().unwrap()),
+        "{report}"
     );
     for tool in ["status", "health"] {
         let findings = &fixture.json(10, tool)["findings"];
         assert!(findings[0].as_str().unwrap().starts_with("node-3 is down"), "{tool}: {findings}");
-        assert_eq!(findings[1], told["items"][1]["what"], "{tool}");
+        assert_eq!(findings[1], report["items"][1]["what"], "{tool}");
     }
     fixture.expect(11, &lost.command);
     fixture.expect(10, "doctor --node node-3");
@@ -90,7 +90,7 @@ fn one_is_down(fixture: &mut Fixture) {
     let listed = fixture.run(&hints.command);
     assert!(listed.text().contains("node-3"), "{listed:?}");
     fixture.expect(0, "bucket delete whole --confirm=whole");
-    fixture.gone(Check::NoQuorum, None, &[]);
+    fixture.await_cleared(Check::NoQuorum, None, &[]);
 }
 
 /// Kills node-2 as well, and restarts node-1 with no peer to catch up from. Then all nodes recover.
@@ -107,15 +107,15 @@ fn one_is_alone(fixture: &mut Fixture) {
     fixture.cluster.restart(2);
     fixture.cluster.restart(3);
     fixture.run(&alone.command);
-    fixture.gone(Check::Uncompared, None, &["compared-within=1s"]);
+    fixture.await_cleared(Check::Uncompared, None, &["compared-within=1s"]);
     for code in [Check::NoQuorum, Check::ShortQuorum, Check::Down] {
-        fixture.gone(code, None, &[]);
+        fixture.await_cleared(code, None, &[]);
     }
-    fixture.gone(Check::Hints, None, &["hints-age=0"]);
+    fixture.await_cleared(Check::Hints, None, &["hints-age=0"]);
     fixture.await_healthy();
 }
 
-fn no_room(fixture: &mut Fixture) {
+fn disk_full(fixture: &mut Fixture) {
     let file = fixture.cluster.node(3).join("node.toml");
     let roomy = fs::read_to_string(&file).unwrap();
     append(&file, &format!("[store]\ndisk_free_bytes_min = {}\n", i64::MAX));
@@ -127,7 +127,7 @@ fn no_room(fixture: &mut Fixture) {
     fs::write(&file, roomy).unwrap();
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
-    fixture.gone(Check::Refuses, None, &[]);
+    fixture.await_cleared(Check::Refuses, None, &[]);
 }
 
 fn crashes(fixture: &mut Fixture) {
@@ -143,9 +143,9 @@ fn crashes(fixture: &mut Fixture) {
 fn all_are_down(fixture: &mut Fixture) {
     fixture.await_healthy();
     (1..=3).for_each(|n| fixture.cluster.kill9(n));
-    let told = fixture.expect(12, "doctor").stderr;
+    let report = fixture.expect(12, "doctor").stderr;
     for words in ["start the nodes in any order", "node-2 at 127.0.0.1:", "last seen at", "node-3/node.toml"]
     {
-        assert!(told.contains(words), "{told}");
+        assert!(report.contains(words), "{report}");
     }
 }

@@ -2,10 +2,10 @@
 
 use dynamo_client::findings::Check;
 
-use super::fixture::{Fixture, LONG, append};
+use super::fixture::{Fixture, WAIT_TIMEOUT, append};
 use super::incident::THRESHOLDS;
 
-pub(crate) const PROVOKES: &[Check] = &[Check::ZoneDown, Check::ZoneIsolated];
+pub(crate) const TRIGGERS: &[Check] = &[Check::ZoneDown, Check::ZoneIsolated];
 
 fn three_zones() -> Fixture {
     let fixture = Fixture::of(&["--nodes", "6", "--zones", "3", "--latency", "10ms", "--partitions", "16"]);
@@ -14,7 +14,9 @@ fn three_zones() -> Fixture {
 }
 
 fn await_status(fixture: &Fixture, condition: &str) {
-    fixture.patient(&["status", "--until", condition, "--watch=200ms", "--timeout", LONG]).expect_code(0);
+    fixture
+        .run_with_retries(&["status", "--until", condition, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
+        .expect_code(0);
 }
 
 #[test]
@@ -28,7 +30,7 @@ fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
         "reads, writes, conditional writes and metadata changes still work",
         |_| (),
     );
-    fixture.patient(&["put", "cart", "milk"]).expect_code(0);
+    fixture.run_with_retries(&["put", "cart", "milk"]).expect_code(0);
     await_status(&fixture, "(.findings | length) == 1 and .zones[2].nodes_up == 0 and .zones[2].hints > 0");
     fixture.find(Check::Down, Some("node-6"), &[]);
 
@@ -38,7 +40,7 @@ fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
 
     fixture.cluster.heal();
     await_status(&fixture, ".health == \"healthy\" and all(.zones[]; .hints == 0)");
-    fixture.end(PROVOKES);
+    fixture.end(TRIGGERS);
 }
 
 #[test]
@@ -48,7 +50,7 @@ fn one_zone_can_be_drained_and_a_second_cannot() {
     assert_eq!(fixture.json(11, "health --if-lost b,c")["metadata_majority"], false);
     assert!(fixture.expect(4, "node drain d").stderr.contains("the zones are a, b, c"));
 
-    let drained = fixture.patient(&["node", "drain", "c", "--timeout", LONG]).expect_code(0);
+    let drained = fixture.run_with_retries(&["node", "drain", "c", "--timeout", WAIT_TIMEOUT]).expect_code(0);
     assert!(drained.text().contains("zone c (node-3, node-6) is drained: it can be stopped"), "{drained:?}");
     let refused = fixture.expect(9, "node drain --zone b");
     assert!(refused.stderr.contains("node-3 is draining, node-6 is draining"), "{refused:?}");

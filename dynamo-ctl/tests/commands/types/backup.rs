@@ -24,7 +24,7 @@ fn back_up(shop: &Shop) -> Value {
 }
 
 #[test]
-fn later_changes_are_kept_unless_told_otherwise_and_a_second_restore_changes_nothing() {
+fn restore_keeps_later_changes_by_default_and_is_idempotent() {
     let shop = Shop::open();
     shop.fill("shop");
     shop.fill("exact");

@@ -1,7 +1,7 @@
 //! Making a bucket linearizable in place.
 
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 
 use super::Shop;
 
@@ -14,7 +14,7 @@ fn a_bucket_becomes_linearizable_with_its_data_once_all_nodes_have_it() {
     shop.ok("put greeting hello");
     shop.fails("bucket set shop --linearizable", 9, "retry when all nodes are up");
     shop.cluster.restart(3);
-    assert!(await_until(PATIENCE, || shop.run("bucket set shop --linearizable").text().contains("changed:")));
+    assert!(await_until(TIMEOUT, || shop.run("bucket set shop --linearizable").text().contains("changed:")));
 
     assert_eq!(shop.json("bucket show shop")["linearizable"], true);
     shop.assert_filled("shop");

@@ -53,11 +53,11 @@ fn a_bucket_that_keeps_siblings_refuses_each_collection() {
     let shop = Shop::open();
     shop.fill("shop");
     for options in ["--dry-run", ""] {
-        let said =
+        let stderr =
             shop.fails(&format!("export | dynamo-ctl import -b default {options}"), 3, "3 of 4 lines failed");
         assert!(
-            said.contains("`cart`: bucket default keeps siblings") && said.contains("--conflicts lww"),
-            "{said}"
+            stderr.contains("`cart`: bucket default keeps siblings") && stderr.contains("--conflicts lww"),
+            "{stderr}"
         );
     }
     assert_eq!(shop.ok("keys -b default"), "visits\n");

@@ -9,7 +9,7 @@ mod others;
 mod partition;
 mod quarantine;
 
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, Output, await_until};
 use serde_json::Value;
 
@@ -40,11 +40,11 @@ impl Shop {
         self.run(line).expect_code(0).text().to_owned()
     }
 
-    /// Returns standard error, which must contain `said`.
+    /// Returns standard error, which must contain `expected`.
     #[track_caller]
-    fn fails(&self, line: &str, code: i32, said: &str) -> String {
+    fn fails(&self, line: &str, code: i32, expected: &str) -> String {
         let output = self.run(line).expect_code(code);
-        assert!(output.stderr.contains(said), "{line}: {output:?}");
+        assert!(output.stderr.contains(expected), "{line}: {output:?}");
         output.stderr
     }
 
@@ -85,7 +85,7 @@ impl Shop {
 
     #[track_caller]
     fn await_output(&self, line: &str, wanted: &str) {
-        assert!(await_until(PATIENCE, || self.run(line).text() == wanted), "{:?}", self.run(line));
+        assert!(await_until(TIMEOUT, || self.run(line).text() == wanted), "{:?}", self.run(line));
     }
 
     #[track_caller]

@@ -66,7 +66,7 @@ fn a_single_node_takes_additions_and_explains_a_failed_removal() {
 }
 
 #[test]
-fn inspect_tells_the_starts_of_a_node_apart() {
+fn inspect_distinguishes_incarnations() {
     let lab = Lab::new();
     let mut shop = Shop { cluster: lab.dev(&["--nodes", "1", "--partitions", "8"]), lab };
     shop.ok("bucket set shop --create --conflicts lww");

@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_testkit::await_until;
 
 use super::Shop;
-use crate::repair::{OVER, REAPS_SOON, copy, records};
+use crate::repair::{FAST_PURGE, LONG_TIMEOUT, copy, records};
 
 #[test]
 fn quarantined_keys_are_listed_and_restored_by_type() {
@@ -13,7 +13,7 @@ fn quarantined_keys_are_listed_and_restored_by_type() {
     for n in 1..=3 {
         shop.cluster.terminate(n);
         let file = shop.cluster.node(n).join("node.toml");
-        fs::write(&file, format!("{}\n{REAPS_SOON}", fs::read_to_string(&file).unwrap())).unwrap();
+        fs::write(&file, format!("{}\n{FAST_PURGE}", fs::read_to_string(&file).unwrap())).unwrap();
         shop.cluster.restart(n);
     }
     let await_up = |shop: &Shop| shop.await_output("status >/dev/null && echo up", "up\n");
@@ -29,13 +29,13 @@ fn quarantined_keys_are_listed_and_restored_by_type() {
     shop.cluster.restart(1);
     await_up(&shop);
     shop.ok("keys | grep -v kept | dynamo-ctl delete --from - --yes");
-    assert!(await_until(OVER, || records(&shop.lab) == 3), "{:?}", shop.run("repair status"));
+    assert!(await_until(LONG_TIMEOUT, || records(&shop.lab) == 3), "{:?}", shop.run("repair status"));
 
     shop.cluster.kill9(1);
     copy(&copied, &data);
     shop.cluster.restart(1);
     let listed = || shop.run("repair quarantine list").text().to_owned();
-    assert!(await_until(OVER, || listed().lines().count() == 5), "{}", listed());
+    assert!(await_until(LONG_TIMEOUT, || listed().lines().count() == 5), "{}", listed());
     await_up(&shop);
     assert!(listed().contains("(set, 2 members)") && listed().contains("(map, 2 fields)"), "{}", listed());
 

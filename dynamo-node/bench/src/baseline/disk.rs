@@ -9,7 +9,7 @@ use fjall::config::{BlockSizePolicy, CompressionPolicy};
 use fjall::{CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 
 use super::parts;
-use crate::Problem;
+use crate::BoxError;
 
 /// The same batch limit as the store's.
 const BATCH_MAX: usize = 1024;
@@ -27,7 +27,7 @@ pub(super) struct Put<D> {
 pub(super) fn start<D: Send + 'static>(
     directory: &Path,
     done: impl Fn(D) + Send + 'static,
-) -> Result<(Keyspace, Sender<Put<D>>), Problem> {
+) -> Result<(Keyspace, Sender<Put<D>>), BoxError> {
     // Like the store, it compresses tables but not journals.
     let database = Database::builder(directory)
         .journal_compression(CompressionType::None)
@@ -52,7 +52,7 @@ fn work<D>(
     rows: &Keyspace,
     puts: &Receiver<Put<D>>,
     done: impl Fn(D),
-) -> Result<(), Problem> {
+) -> Result<(), BoxError> {
     while let Ok(first) = puts.recv() {
         let batch: Vec<Put<D>> = std::iter::once(first).chain(puts.try_iter().take(BATCH_MAX - 1)).collect();
         let mut writes = database.batch().durability(Some(PersistMode::SyncData));

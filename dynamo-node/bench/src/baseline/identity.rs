@@ -12,7 +12,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::version::TLS13;
 
-use crate::Problem;
+use crate::BoxError;
 
 /// The name in the certificate.
 pub(crate) const NAME: &str = "baseline";
@@ -22,16 +22,16 @@ const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 
 /// Generates a certificate and key in `directory`.
-pub(crate) fn write(directory: &Path) -> Result<(), Problem> {
+pub(crate) fn write(directory: &Path) -> Result<(), BoxError> {
     fs::create_dir_all(directory)?;
-    let made = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
-    fs::write(directory.join("cert.der"), made.cert.der())?;
-    fs::write(directory.join("key.der"), made.signing_key.serialize_der())?;
+    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
+    fs::write(directory.join("cert.der"), generated.cert.der())?;
+    fs::write(directory.join("key.der"), generated.signing_key.serialize_der())?;
     Ok(())
 }
 
 /// Loads the server and client configurations.
-pub(crate) fn read(directory: &Path) -> Result<(quinn::ServerConfig, quinn::ClientConfig), Problem> {
+pub(crate) fn read(directory: &Path) -> Result<(quinn::ServerConfig, quinn::ClientConfig), BoxError> {
     let certificate = CertificateDer::from(fs::read(directory.join("cert.der"))?);
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(directory.join("key.der"))?));
     let mut roots = RootCertStore::empty();

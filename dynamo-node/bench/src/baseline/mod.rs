@@ -23,7 +23,7 @@ use std::sync::Arc;
 use dynamo_transport::settings::taking_long_datagrams;
 use quinn::{Endpoint, EndpointConfig, ServerConfig, TokioRuntime};
 
-use crate::Problem;
+use crate::BoxError;
 use crate::options::BaselineNode;
 
 /// The first byte on a stream: whether a client or another node has opened it.
@@ -41,7 +41,7 @@ pub(crate) fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> std
 }
 
 /// Runs one node until its standard input closes, so that it cannot outlive its parent.
-pub(crate) fn run(options: &BaselineNode) -> Result<(), Problem> {
+pub(crate) fn run(options: &BaselineNode) -> Result<(), BoxError> {
     // Matches `dynamo-node`.
     #[cfg(target_os = "linux")]
     rustix::thread::disable_transparent_huge_pages(true)?;
@@ -61,16 +61,16 @@ pub(crate) fn run(options: &BaselineNode) -> Result<(), Problem> {
 }
 
 /// Encodes an opcode, a length-prefixed key and a value.
-pub(crate) fn payload(wanted: u8, key: &[u8], value: &[u8]) -> bytes::Bytes {
+pub(crate) fn payload(opcode: u8, key: &[u8], value: &[u8]) -> bytes::Bytes {
     let length = u8::try_from(key.len()).unwrap_or(u8::MAX);
-    [&[wanted, length], key, value].concat().into()
+    [&[opcode, length], key, value].concat().into()
 }
 
 /// The inverse of [`payload`].
 fn parts(payload: &[u8]) -> Option<(u8, &[u8], &[u8])> {
-    let (&[wanted, length], rest) = payload.split_first_chunk::<2>()?;
+    let (&[opcode, length], rest) = payload.split_first_chunk::<2>()?;
     let (key, value) = rest.split_at_checked(usize::from(length))?;
-    Some((wanted, key, value))
+    Some((opcode, key, value))
 }
 
 #[cfg(test)]
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_payload_is_read_as_it_was_made() {
+    fn payload_round_trips() {
         assert_eq!(parts(&payload(PUT, b"key", b"value")), Some((PUT, &b"key"[..], &b"value"[..])));
         assert_eq!(parts(&payload(GET, b"key", b"")), Some((GET, &b"key"[..], &b""[..])));
         assert_eq!(parts(&[PUT, 9, b'k']), None);

@@ -14,7 +14,7 @@ use shared::wire::frame::{Frame, Kind};
 use super::disk::{self, Put};
 use super::outbox::{self, Outbox};
 use super::{CLIENT, GET, NODE, identity, parts};
-use crate::Problem;
+use crate::BoxError;
 use crate::options::BaselineNode;
 
 /// The number of replicas that must finish before the client gets a response.
@@ -23,14 +23,14 @@ const REPLICAS: u8 = 3;
 
 struct Node {
     others: Vec<Arc<Outbox>>,
-    under_way: Arc<UnderWay>,
+    pending: Arc<PendingRequests>,
     rows: Keyspace,
-    disk: Sender<Put<Done>>,
+    disk: Sender<Put<Completion>>,
 }
 
 /// Client requests that are waiting for replicas.
 #[derive(Default)]
-struct UnderWay(Mutex<Requests>);
+struct PendingRequests(Mutex<Requests>);
 
 #[derive(Default)]
 struct Requests {
@@ -47,53 +47,53 @@ struct Request {
 }
 
 /// Where to report that a put is synced.
-enum Done {
+enum Completion {
     /// To the local coordinator, by request number.
-    Here(u64),
+    Local(u64),
     /// To the peer that sent it, by correlation id.
-    There(Arc<Outbox>, u64),
+    Remote(Arc<Outbox>, u64),
 }
 
 /// Serves requests until the endpoint fails.
-pub(super) async fn serve(options: &BaselineNode) -> Result<(), Problem> {
+pub(super) async fn serve(options: &BaselineNode) -> Result<(), BoxError> {
     let (server, client) = identity::read(&options.identity)?;
     let mut endpoint = super::endpoint(options.listen, Some(server))?;
     endpoint.set_default_client_config(client);
-    let under_way = Arc::<UnderWay>::default();
-    let confirming = Arc::clone(&under_way);
+    let pending = Arc::<PendingRequests>::default();
+    let confirming = Arc::clone(&pending);
     let (rows, disk) = disk::start(&options.data, move |done| match done {
-        Done::Here(request) => confirming.confirm(request),
-        Done::There(outbox, correlation) => outbox.send(Kind::Answer, correlation, Bytes::new()),
+        Completion::Local(request) => confirming.confirm(request),
+        Completion::Remote(outbox, correlation) => outbox.send(Kind::Answer, correlation, Bytes::new()),
     })?;
-    let others = options.others.iter().map(|&other| reach(&endpoint, other, &under_way)).collect();
-    let node = Arc::new(Node { others, under_way, rows, disk });
+    let others = options.others.iter().map(|&other| connect_peer(&endpoint, other, &pending)).collect();
+    let node = Arc::new(Node { others, pending, rows, disk });
     while let Some(incoming) = endpoint.accept().await {
         let node = Arc::clone(&node);
-        tokio::spawn(async move { node.converse(incoming.await?).await });
+        tokio::spawn(async move { node.serve_connection(incoming.await?).await });
     }
     Ok(())
 }
 
 /// Dials a peer, and counts its responses as acknowledgements.
-fn reach(endpoint: &Endpoint, other: SocketAddr, under_way: &Arc<UnderWay>) -> Arc<Outbox> {
+fn connect_peer(endpoint: &Endpoint, other: SocketAddr, pending: &Arc<PendingRequests>) -> Arc<Outbox> {
     let outbox = Arc::<Outbox>::default();
-    let under_way = Arc::clone(under_way);
-    let confirm = move |frame: Frame| under_way.confirm(frame.correlation);
+    let pending = Arc::clone(pending);
+    let confirm = move |frame: Frame| pending.confirm(frame.correlation);
     tokio::spawn(outbox::dial(endpoint.clone(), other, NODE, Arc::clone(&outbox), confirm));
     outbox
 }
 
 impl Node {
-    async fn converse(&self, connection: Connection) -> Result<(), Problem> {
+    async fn serve_connection(&self, connection: Connection) -> Result<(), BoxError> {
         let (writing, mut reading) = connection.accept_bi().await?;
         let mut caller = [0];
         reading.read_exact(&mut caller).await?;
         let outbox = Arc::<Outbox>::default();
-        let take = |frame: Frame| match caller {
+        let on_frame = |frame: Frame| match caller {
             [CLIENT] => self.coordinate(&outbox, frame),
             _ => self.replicate(&outbox, frame),
         };
-        tokio::try_join!(outbox.write(writing), outbox::read(reading, take))?;
+        tokio::try_join!(outbox.write(writing), outbox::read(reading, on_frame))?;
         Ok(())
     }
 
@@ -104,15 +104,15 @@ impl Node {
         let answer = found.unwrap_or_default();
         let asked = if is_get { QUORUM } else { REPLICAS };
         let request = Request { client: Arc::clone(client), correlation, answer, confirmed: 0, asked };
-        let request = self.under_way.begin(request);
+        let request = self.pending.begin(request);
         for other in self.others.iter().take(usize::from(asked - 1)) {
             other.send(Kind::Ask, request, payload.clone());
         }
         if is_get {
-            self.under_way.confirm(request);
+            self.pending.confirm(request);
         } else {
             // The channel closes only if the disk has failed.
-            let _ = self.disk.send(Put { payload, done: Done::Here(request) });
+            let _ = self.disk.send(Put { payload, done: Completion::Local(request) });
         }
     }
 
@@ -122,19 +122,19 @@ impl Node {
         if self.found(&payload).is_some() {
             node.send(Kind::Answer, correlation, Bytes::new());
         } else {
-            let _ = self.disk.send(Put { payload, done: Done::There(Arc::clone(node), correlation) });
+            let _ = self.disk.send(Put { payload, done: Completion::Remote(Arc::clone(node), correlation) });
         }
     }
 
     /// Runs a get, and returns empty bytes for a missing key. `None` if the payload is not a get.
     fn found(&self, payload: &[u8]) -> Option<Bytes> {
-        let (_, key, _) = parts(payload).filter(|(wanted, ..)| *wanted == GET)?;
+        let (_, key, _) = parts(payload).filter(|(opcode, ..)| *opcode == GET)?;
         let row = self.rows.get(key).ok().flatten();
         Some(row.map_or_else(Bytes::new, |row| Bytes::copy_from_slice(&row)))
     }
 }
 
-impl UnderWay {
+impl PendingRequests {
     fn begin(&self, request: Request) -> u64 {
         let mut requests = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         requests.last += 1;

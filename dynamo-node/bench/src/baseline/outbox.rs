@@ -10,10 +10,10 @@ use shared::wire::frame::{Frame, FrameDecoder, Kind, PAYLOAD_BYTES_MAX};
 use tokio::sync::Notify;
 
 use super::identity::NAME;
-use crate::Problem;
+use crate::BoxError;
 
 /// The delay between attempts to connect to a node that is still starting.
-const DIAL_PAUSE: Duration = Duration::from_millis(50);
+const DIAL_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// A send buffer. Frames can be queued before the connection exists.
 #[derive(Debug, Default)]
@@ -38,7 +38,7 @@ impl Outbox {
     }
 
     /// Writes queued frames until the connection is lost.
-    pub(crate) async fn write(&self, mut stream: SendStream) -> Result<(), Problem> {
+    pub(crate) async fn write(&self, mut stream: SendStream) -> Result<(), BoxError> {
         loop {
             let batch = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).split().freeze();
             if batch.is_empty() {
@@ -51,12 +51,12 @@ impl Outbox {
 }
 
 /// Passes incoming frames to the callback until the connection is lost.
-pub(crate) async fn read(mut stream: RecvStream, mut take: impl FnMut(Frame)) -> Result<(), Problem> {
+pub(crate) async fn read(mut stream: RecvStream, mut on_frame: impl FnMut(Frame)) -> Result<(), BoxError> {
     let mut decoder = FrameDecoder::new(PAYLOAD_BYTES_MAX);
     while let Some(chunk) = stream.read_chunk(usize::MAX, true).await? {
         decoder.push(&chunk.bytes);
         while let Some(frame) = decoder.next_frame()? {
-            take(frame);
+            on_frame(frame);
         }
     }
     Ok(())
@@ -69,16 +69,16 @@ pub(crate) async fn dial(
     address: SocketAddr,
     caller: u8,
     outbox: Arc<Outbox>,
-    take: impl FnMut(Frame),
-) -> Result<(), Problem> {
+    on_frame: impl FnMut(Frame),
+) -> Result<(), BoxError> {
     let connection = loop {
         match endpoint.connect(address, NAME)?.await {
             Ok(connection) => break connection,
-            Err(_) => tokio::time::sleep(DIAL_PAUSE).await,
+            Err(_) => tokio::time::sleep(DIAL_RETRY_DELAY).await,
         }
     };
     let (mut writing, reading) = connection.open_bi().await?;
     writing.write_all(&[caller]).await?;
-    tokio::try_join!(outbox.write(writing), read(reading, take))?;
+    tokio::try_join!(outbox.write(writing), read(reading, on_frame))?;
     Ok(())
 }

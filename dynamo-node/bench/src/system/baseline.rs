@@ -11,7 +11,7 @@ use shared::wire::frame::{Frame, Kind};
 use tokio::sync::oneshot;
 
 use super::servers::{self, Servers};
-use crate::Problem;
+use crate::BoxError;
 use crate::baseline::outbox::{self, Outbox};
 use crate::baseline::{CLIENT, GET, PUT, endpoint, identity, payload};
 
@@ -19,16 +19,16 @@ use crate::baseline::{CLIENT, GET, PUT, endpoint, identity, payload};
 pub(super) struct Connections(Vec<Arc<Node>>);
 
 /// One worker's connection.
-pub(crate) struct Hand(Arc<Node>);
+pub(crate) struct WorkerSession(Arc<Node>);
 
 #[derive(Default)]
 struct Node {
     outbox: Arc<Outbox>,
-    asked: AtomicU64,
+    next_correlation: AtomicU64,
     waiting: Arc<Mutex<HashMap<u64, oneshot::Sender<Bytes>>>>,
 }
 
-pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
+pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), BoxError> {
     let certificate = directory.join("baseline");
     identity::write(&certificate)?;
     let addresses = servers::free_udp::<3>()?;
@@ -51,9 +51,9 @@ pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), P
         let node = Arc::<Node>::default();
         let waiting = Arc::clone(&node.waiting);
         let take = move |frame: Frame| {
-            let asked = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.correlation);
+            let caller = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.correlation);
             // The caller may have timed out.
-            let _ = asked.map(|asked| asked.send(frame.payload));
+            let _ = caller.map(|caller| caller.send(frame.payload));
         };
         tokio::spawn(outbox::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.outbox), take));
         node
@@ -62,25 +62,25 @@ pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), P
 }
 
 impl Connections {
-    pub(super) fn hand(&self, worker: usize) -> Result<Hand, Problem> {
+    pub(super) fn session(&self, worker: usize) -> Result<WorkerSession, BoxError> {
         let node = self.0.get(worker % self.0.len().max(1)).ok_or("the baseline has no nodes")?;
-        Ok(Hand(Arc::clone(node)))
+        Ok(WorkerSession(Arc::clone(node)))
     }
 }
 
-impl Hand {
-    pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), Problem> {
+impl WorkerSession {
+    pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         self.0.ask(payload(PUT, key.as_bytes(), value)).await.map(|_| ())
     }
 
-    pub(super) async fn get(&self, key: &str) -> Result<usize, Problem> {
+    pub(super) async fn get(&self, key: &str) -> Result<usize, BoxError> {
         Ok(self.0.ask(payload(GET, key.as_bytes(), &[])).await?.len())
     }
 }
 
 impl Node {
-    async fn ask(&self, payload: Bytes) -> Result<Bytes, Problem> {
-        let correlation = self.asked.fetch_add(1, Relaxed);
+    async fn ask(&self, payload: Bytes) -> Result<Bytes, BoxError> {
+        let correlation = self.next_correlation.fetch_add(1, Relaxed);
         let (sender, answer) = oneshot::channel();
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).insert(correlation, sender);
         self.outbox.send(Kind::Ask, correlation, payload);

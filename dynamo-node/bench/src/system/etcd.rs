@@ -14,9 +14,9 @@ use http::Request;
 use tokio::net::TcpStream;
 
 use super::protobuf::{bytes_at, integer_at, message, put_integer};
-use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
-use crate::Problem;
-use crate::workload::How;
+use super::servers::{self, POLL_INTERVAL, STARTUP_TIMEOUT, Servers};
+use crate::BoxError;
+use crate::workload::KeyUsage;
 
 /// The flow control window of streams and connections.
 const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
@@ -34,14 +34,14 @@ const KEYS_ONLY: u64 = 8;
 pub(super) struct Connections(Vec<SendRequest<Bytes>>);
 
 /// One worker's connections, and the revisions that it has seen.
-pub(crate) struct Hand {
+pub(crate) struct WorkerSession {
     members: Vec<SendRequest<Bytes>>,
     worker: usize,
     shared_swaps: usize,
     revisions: HashMap<String, u64>,
 }
 
-pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
+pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), BoxError> {
     let (clients, peers) = (servers::free_tcp::<3>()?, servers::free_tcp::<3>()?);
     let cluster = peers.map(|peer| format!("{}=http://{peer}", peer.port())).join(",");
     let mut children = Vec::new();
@@ -60,47 +60,48 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
         let mut connections = Vec::new();
         for client in clients {
             loop {
-                if let Ok(line) = connect(client).await
-                    && let hand = Connections(vec![line.clone()]).hand(0)
-                    && hand.put("ready", &Bytes::from_static(b"yes")).await.is_ok()
-                    && let Ok(is_leader) = hand.is_leader().await
+                if let Ok(sender) = connect(client).await
+                    && let session = Connections(vec![sender.clone()]).session(0)
+                    && session.put("ready", &Bytes::from_static(b"yes")).await.is_ok()
+                    && let Ok(is_leader) = session.is_leader().await
                 {
-                    connections.insert(if is_leader { 0 } else { connections.len() }, line);
+                    connections.insert(if is_leader { 0 } else { connections.len() }, sender);
                     break;
                 }
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
         connections
     };
-    let connections = tokio::time::timeout(UNTIL_READY, serving).await.map_err(|_| "etcd does not serve")?;
+    let connections =
+        tokio::time::timeout(STARTUP_TIMEOUT, serving).await.map_err(|_| "etcd does not serve")?;
     Ok((servers, super::Connections::Etcd(Connections(connections))))
 }
 
-async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, Problem> {
+async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, BoxError> {
     let stream = TcpStream::connect(member).await?;
     stream.set_nodelay(true)?;
     let mut builder = h2::client::Builder::new();
     builder.initial_window_size(WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES);
-    let (line, connection) = builder.handshake(stream).await?;
+    let (sender, connection) = builder.handshake(stream).await?;
     tokio::spawn(connection);
-    Ok(line)
+    Ok(sender)
 }
 
 impl Connections {
-    pub(super) fn hand(&self, worker: usize) -> Hand {
-        Hand { members: self.0.clone(), worker, shared_swaps: 0, revisions: HashMap::new() }
+    pub(super) fn session(&self, worker: usize) -> WorkerSession {
+        WorkerSession { members: self.0.clone(), worker, shared_swaps: 0, revisions: HashMap::new() }
     }
 }
 
-impl Hand {
-    pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), Problem> {
+impl WorkerSession {
+    pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         let put = message(&[(1, key.as_bytes()), (2, value)]);
         self.call(self.worker, "/etcdserverpb.KV/Put", &put).await.map(|_| ())
     }
 
     /// A transaction that replaces the revision that it saw last. A conflict returns the current one.
-    pub(super) async fn swap(&mut self, key: &str, value: &Bytes, how: How) -> Result<bool, Problem> {
+    pub(super) async fn swap(&mut self, key: &str, value: &Bytes, usage: KeyUsage) -> Result<bool, BoxError> {
         let mut compare = message(&[(3, key.as_bytes())]);
         put_integer(&mut compare, 2, TARGET_MOD);
         put_integer(&mut compare, 6, self.revisions.get(key).copied().unwrap_or(0));
@@ -108,7 +109,7 @@ impl Hand {
         let mut range = message(&[(1, key.as_bytes())]);
         put_integer(&mut range, KEYS_ONLY, 1);
         let mut member = self.worker;
-        if how == How::Shared {
+        if usage == KeyUsage::Shared {
             // Round robin, so that no client has the advantage of always asking the leader.
             self.shared_swaps += 1;
             member += self.shared_swaps;
@@ -116,7 +117,7 @@ impl Hand {
         let transaction = message(&[(1, &compare), (2, &put), (3, &message(&[(1, &range)]))]);
         let answer = self.call(member, "/etcdserverpb.KV/Txn", &transaction).await?;
         let succeeded = integer_at(&answer, &[2]) == Some(1);
-        if how != How::New {
+        if usage != KeyUsage::New {
             // header.revision, or responses.response_range.kvs.mod_revision
             let revision = integer_at(&answer, if succeeded { &[1, 3] } else { &[3, 1, 2, 3] });
             self.revisions.insert(key.to_owned(), revision.ok_or("etcd returned no revision")?);
@@ -126,20 +127,20 @@ impl Hand {
         Ok(succeeded)
     }
 
-    async fn is_leader(&self) -> Result<bool, Problem> {
+    async fn is_leader(&self) -> Result<bool, BoxError> {
         let status = self.call(self.worker, "/etcdserverpb.Maintenance/Status", &[]).await?;
         let (member, leader) = (integer_at(&status, &[1, 2]), integer_at(&status, &[4]));
         Ok(member.ok_or("etcd returned no member id")? == leader.ok_or("etcd has no leader")?)
     }
 
     /// The length of the key-value pair, or 0 if there is none.
-    pub(super) async fn get(&self, key: &str) -> Result<usize, Problem> {
+    pub(super) async fn get(&self, key: &str) -> Result<usize, BoxError> {
         let answer =
             self.call(self.worker, "/etcdserverpb.KV/Range", &message(&[(1, key.as_bytes())])).await?;
         Ok(bytes_at(&answer, &[2]).map_or(0, <[u8]>::len))
     }
 
-    async fn call(&self, member: usize, method: &str, message: &[u8]) -> Result<Bytes, Problem> {
+    async fn call(&self, member: usize, method: &str, message: &[u8]) -> Result<Bytes, BoxError> {
         let request = Request::post(format!("http://etcd{method}"))
             .header("content-type", "application/grpc")
             .header("te", "trailers")
@@ -149,8 +150,8 @@ impl Hand {
         framed.put_u32(u32::try_from(message.len())?);
         framed.put_slice(message);
         let member = self.members.get(member % self.members.len().max(1)).ok_or("etcd has no members")?;
-        let mut line = member.clone().ready().await?;
-        let (response, mut body) = line.send_request(request, false)?;
+        let mut sender = member.clone().ready().await?;
+        let (response, mut body) = sender.send_request(request, false)?;
         body.send_data(framed.freeze(), true)?;
         let mut response = response.await?;
         let mut answer = BytesMut::new();
@@ -161,10 +162,10 @@ impl Hand {
         }
         let trailers = response.body_mut().trailers().await?;
         // A response without a body carries its status in the headers.
-        let said = trailers.as_ref().unwrap_or(response.headers());
-        match said.get("grpc-status").map(http::HeaderValue::as_bytes) {
+        let metadata = trailers.as_ref().unwrap_or(response.headers());
+        match metadata.get("grpc-status").map(http::HeaderValue::as_bytes) {
             Some(b"0") if answer.len() >= 5 => Ok(answer.freeze().slice(5..)),
-            _ => Err(format!("etcd refuses: {:?}", said.get("grpc-message")).into()),
+            _ => Err(format!("etcd refuses: {:?}", metadata.get("grpc-message")).into()),
         }
     }
 }

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_are_those_of_protobuf() {
+    fn encodes_protobuf_fields() {
         assert_eq!(&message(&[(1, b"key")])[..], b"\x0a\x03key");
         assert_eq!(&message(&[(2, &[7; 300])])[..4], [0x12, 0xac, 0x02, 7]);
     }

@@ -9,72 +9,90 @@ use bytes::Bytes;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
-use crate::Problem;
+use super::process::Process;
+use super::servers::{self, POLL_INTERVAL, STARTUP_TIMEOUT, Servers};
+use crate::BoxError;
 use crate::workload::Change;
 
 pub(super) struct Connections {
     pub(super) address: SocketAddr,
     /// Whether a put needs `WAIT` to reach a replica before it counts.
-    pub(super) asks_to_wait: bool,
+    pub(super) needs_wait: bool,
 }
 
 /// Each worker has its own connection, because a `WAIT` blocks the commands behind it.
-pub(crate) struct Hand {
+pub(crate) struct WorkerSession {
     stream: BufReader<TcpStream>,
-    asks_to_wait: bool,
+    needs_wait: bool,
 }
 
-pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
+pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), BoxError> {
     let [primary, one, two] = servers::free_tcp()?;
     let mut children = Vec::new();
     for address in [primary, one, two] {
-        let mut command = Command::new("redis-server");
-        command.args(["--bind", "127.0.0.1", "--port", &address.port().to_string()]);
+        let mut command = server(address);
         command.args(["--appendonly", "yes", "--appendfsync", "always", "--save", ""]);
-        command.args(["--repl-diskless-sync-delay", "0", "--maxclients", "5000"]);
+        command.args(["--maxclients", "5000"]);
         if address != primary {
             command.args(["--replicaof", "127.0.0.1", &primary.port().to_string()]);
         }
         children.push(servers::spawn(&mut command, &directory.join(format!("redis-{}", address.port())))?);
     }
     let servers = Servers::new(children);
-    let connections = Connections { address: primary, asks_to_wait: true };
+    let connections = Connections { address: primary, needs_wait: true };
     let replicated = async {
         loop {
-            if let Ok(mut hand) = connections.hand().await
-                && hand.ask(&[b"SET", b"ready", b"yes"]).await.is_ok()
-                && matches!(hand.ask(&[b"WAIT", b"2", b"100"]).await, Ok(Reply::Number(2)))
+            if let Ok(mut session) = connections.session().await
+                && session.ask(&[b"SET", b"ready", b"yes"]).await.is_ok()
+                && matches!(session.ask(&[b"WAIT", b"2", b"100"]).await, Ok(Reply::Number(2)))
             {
                 return;
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    let waited = tokio::time::timeout(UNTIL_READY, replicated).await;
+    let waited = tokio::time::timeout(STARTUP_TIMEOUT, replicated).await;
     waited.map_err(|_| "Redis' replicas do not follow their primary")?;
     Ok((servers, super::Connections::Redis(connections)))
 }
 
 impl Connections {
-    pub(super) async fn hand(&self) -> Result<Hand, Problem> {
-        Ok(Hand { asks_to_wait: self.asks_to_wait, ..Hand::connect(self.address).await? })
+    pub(super) async fn session(&self) -> Result<WorkerSession, BoxError> {
+        Ok(WorkerSession { needs_wait: self.needs_wait, ..WorkerSession::connect(self.address).await? })
     }
 
-    pub(super) async fn benchmark(&self, depth: u32) -> Result<String, Problem> {
-        let arguments =
-            format!("-p {} -P {depth} -t set,get -d 1024 -c 64 -n 50000 -r 10000 --csv", self.address.port());
-        let ran = tokio::process::Command::new("redis-benchmark")
-            .args(arguments.split(' '))
-            .kill_on_drop(true)
-            .output()
-            .await;
-        let ran = ran.map_err(|error| format!("redis-benchmark: {error} (Debian: redis-tools)"))?;
-        if !ran.status.success() {
-            return Err(format!("redis-benchmark: {}", String::from_utf8_lossy(&ran.stderr)).into());
-        }
-        Ok(String::from_utf8(ran.stdout)?)
+    pub(super) async fn benchmark(&self, depth: u32) -> Result<String, BoxError> {
+        benchmark(self.address, &format!("-P {depth} -t set,get -d 1024 -c 64 -n 50000 -r 10000")).await
     }
+}
+
+/// Starts one server with Redis' default persistence, and connects to it.
+pub(crate) async fn start_standalone(
+    directory: &Path,
+) -> Result<(Process, SocketAddr, WorkerSession), BoxError> {
+    let [address] = servers::free_tcp()?;
+    let mut process = servers::spawn(&mut server(address), directory)?;
+    process.await_log("Ready to accept connections", STARTUP_TIMEOUT).await?;
+    Ok((process, address, WorkerSession::connect(address).await?))
+}
+
+fn server(address: SocketAddr) -> Command {
+    let mut command = Command::new("redis-server");
+    command.args(["--bind", "127.0.0.1", "--port", &address.port().to_string()]);
+    command.args(["--repl-diskless-sync-delay", "0"]);
+    command
+}
+
+/// Runs `redis-benchmark` against a loopback port, and returns its CSV.
+pub(crate) async fn benchmark(address: SocketAddr, arguments: &str) -> Result<String, BoxError> {
+    let mut command = tokio::process::Command::new("redis-benchmark");
+    command.args(["-p", &address.port().to_string(), "--csv"]).args(arguments.split(' '));
+    let output = command.kill_on_drop(true).output().await;
+    let output = output.map_err(|error| format!("redis-benchmark: {error} (Debian: redis-tools)"))?;
+    if !output.status.success() {
+        return Err(format!("redis-benchmark: {}", String::from_utf8_lossy(&output.stderr)).into());
+    }
+    Ok(String::from_utf8(output.stdout)?)
 }
 
 /// The reply types that the benchmark's commands can get.
@@ -86,15 +104,15 @@ enum Reply {
     Value(Option<usize>),
 }
 
-impl Hand {
-    pub(crate) async fn connect(address: SocketAddr) -> Result<Self, Problem> {
+impl WorkerSession {
+    pub(crate) async fn connect(address: SocketAddr) -> Result<Self, BoxError> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream: BufReader::new(stream), asks_to_wait: false })
+        Ok(Self { stream: BufReader::new(stream), needs_wait: false })
     }
 
     /// Sends the words of a line as a command. Returns the strings and numbers of the reply, with arrays flattened.
-    pub(crate) async fn call(&mut self, line: &str) -> Result<Vec<String>, Problem> {
+    pub(crate) async fn call(&mut self, line: &str) -> Result<Vec<String>, BoxError> {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
         self.stream.get_mut().write_all(&command(&words)).await?;
         let (mut all, mut pending) = (Vec::new(), 1_usize);
@@ -120,11 +138,11 @@ impl Hand {
         Ok(all)
     }
 
-    pub(crate) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
+    pub(crate) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         self.write(&[b"SET", key.as_bytes(), value]).await
     }
 
-    pub(super) async fn update(&mut self, key: &str, change: &Change) -> Result<(), Problem> {
+    pub(super) async fn update(&mut self, key: &str, change: &Change) -> Result<(), BoxError> {
         let (name, members) = match change {
             Change::Increment => ("INCR", [].as_slice()),
             Change::Add(members) => ("SADD", members.as_slice()),
@@ -134,8 +152,8 @@ impl Hand {
         self.write(&words.collect::<Vec<_>>()).await
     }
 
-    async fn write(&mut self, words: &[&[u8]]) -> Result<(), Problem> {
-        if !self.asks_to_wait {
+    async fn write(&mut self, words: &[&[u8]]) -> Result<(), BoxError> {
+        if !self.needs_wait {
             return self.ask(words).await.map(drop);
         }
         let wait = command(&[b"WAIT", b"1", b"10000"]);
@@ -146,19 +164,19 @@ impl Hand {
         }
     }
 
-    pub(crate) async fn get(&mut self, key: &str) -> Result<usize, Problem> {
+    pub(crate) async fn get(&mut self, key: &str) -> Result<usize, BoxError> {
         match self.ask(&[b"GET", key.as_bytes()]).await? {
             Reply::Value(bytes) => Ok(bytes.unwrap_or_default()),
             other => Err(format!("Redis answers a get with {other:?}").into()),
         }
     }
 
-    async fn ask(&mut self, words: &[&[u8]]) -> Result<Reply, Problem> {
+    async fn ask(&mut self, words: &[&[u8]]) -> Result<Reply, BoxError> {
         self.stream.get_mut().write_all(&command(words)).await?;
         self.reply().await
     }
 
-    async fn reply(&mut self) -> Result<Reply, Problem> {
+    async fn reply(&mut self) -> Result<Reply, BoxError> {
         let mut line = String::new();
         self.stream.read_line(&mut line).await?;
         let reply = reply(line.trim_end())?;
@@ -182,7 +200,7 @@ fn command(words: &[&[u8]]) -> Vec<u8> {
 }
 
 /// Parses the first line of a reply.
-fn reply(line: &str) -> Result<Reply, Problem> {
+fn reply(line: &str) -> Result<Reply, BoxError> {
     match line.split_at_checked(1) {
         Some(("+", _)) => Ok(Reply::Done),
         Some((":", number)) => Ok(Reply::Number(number.parse()?)),
@@ -196,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_and_replies_are_those_of_resp() {
+    fn encodes_commands_and_parses_replies() {
         assert_eq!(command(&[b"GET", b"k:1"]), b"*2\r\n$3\r\nGET\r\n$3\r\nk:1\r\n");
         assert_eq!(reply("+OK").unwrap(), Reply::Done);
         assert_eq!(reply(":2").unwrap(), Reply::Number(2));

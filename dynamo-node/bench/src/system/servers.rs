@@ -1,110 +1,100 @@
 //! Starts and stops server processes, and finds free ports for them.
 
-use std::fs::{self, File};
+use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
-use crate::Problem;
+use super::process::{Process, signal};
+use crate::BoxError;
 
-pub(super) const UNTIL_READY: Duration = Duration::from_mins(1);
+pub(super) const STARTUP_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(super) const LOOK_EVERY: Duration = Duration::from_millis(50);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The processes of one system. Dropping this terminates them.
+#[derive(Default)]
 pub(crate) struct Servers {
-    children: Vec<Child>,
+    children: Vec<Process>,
     /// The pids whose resource usage is measured.
     pub(super) processes: Vec<u32>,
 }
 
 impl Servers {
     /// Measures the children themselves.
-    pub(super) fn new(children: Vec<Child>) -> Self {
-        let processes = children.iter().map(Child::id).collect();
+    pub(super) fn new(children: Vec<Process>) -> Self {
+        let processes = children.iter().map(Process::id).collect();
         Self { children, processes }
     }
 
     /// Pins all server threads to these CPUs.
-    pub(super) fn pin(&self, cpus: &str) -> Result<(), Problem> {
+    pub(super) fn pin(&self, cpus: &str) -> Result<(), BoxError> {
         for process in &self.processes {
-            let ran = Command::new("taskset").args(["-acp", cpus, &process.to_string()]).output();
-            let ran = ran.map_err(|error| format!("--server-cpus needs taskset: {error}"))?;
-            if !ran.status.success() {
-                return Err(
-                    format!("--server-cpus {cpus}: {}", String::from_utf8_lossy(&ran.stderr).trim()).into()
-                );
+            let output = Command::new("taskset").args(["-acp", cpus, &process.to_string()]).output();
+            let output = output.map_err(|error| format!("--server-cpus needs taskset: {error}"))?;
+            if !output.status.success() {
+                return Err(format!(
+                    "--server-cpus {cpus}: {}",
+                    String::from_utf8_lossy(&output.stderr).trim()
+                )
+                .into());
             }
         }
         Ok(())
-    }
-
-    /// The processes that were started directly.
-    pub(super) fn children(&mut self) -> &mut [Child] {
-        &mut self.children
     }
 }
 
 impl Drop for Servers {
     fn drop(&mut self) {
-        for child in &mut self.children {
-            let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-            // The process may have exited already.
-            let _ = pid.map(|pid| kill_process(pid, Signal::TERM));
-        }
-        for child in &mut self.children {
-            let _ = child.wait();
-        }
+        // Signal all before waiting for any, so that they shut down in parallel.
+        self.children.iter_mut().for_each(Process::terminate);
     }
 }
 
 /// A process that is stopped until this is dropped.
-pub(crate) struct Frozen(Option<Pid>);
+pub(crate) struct Frozen(Option<u32>);
 
 impl Frozen {
     pub(super) fn new(process: Option<u32>) -> Self {
-        let pid = process.and_then(|process| Pid::from_raw(i32::try_from(process).ok()?));
-        Self(pid.filter(|&pid| kill_process(pid, Signal::STOP).is_ok()))
+        Self(process.filter(|&pid| signal(pid, Signal::STOP).is_ok()))
     }
 }
 
 impl Drop for Frozen {
     fn drop(&mut self) {
-        let _ = self.0.map(|pid| kill_process(pid, Signal::CONT));
+        let _ = self.0.map(|pid| signal(pid, Signal::CONT));
     }
 }
 
-/// Whether the program can be run. Tries `--version`, since Debian installs some outside a user's `PATH`.
+/// Whether the program is on `PATH` and can be started.
 pub(super) fn is_installed(program: &str) -> bool {
-    let asked = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
-    asked.is_ok()
+    let status = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
+    status.is_ok()
 }
 
 /// Creates `directory` and starts a server in it, with its output in the file `log`.
-pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Child, Problem> {
+pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Process, BoxError> {
     fs::create_dir_all(directory)?;
-    let log = File::create(directory.join("log"))?;
-    let child = command.current_dir(directory).stdout(log.try_clone()?).stderr(log).spawn();
-    child.map_err(|error| format!("cannot start {}: {error}", command.get_program().display()).into())
+    Process::spawn(command.current_dir(directory), &directory.join("log"))
 }
 
 /// Finds unused loopback TCP addresses.
-pub(super) fn free_tcp<const N: usize>() -> Result<[SocketAddr; N], Problem> {
+pub(super) fn free_tcp<const N: usize>() -> Result<[SocketAddr; N], BoxError> {
     // All sockets stay open until the last is bound, so that the ports are distinct.
     free(|address| TcpListener::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
 }
 
 /// Finds unused loopback UDP addresses.
-pub(super) fn free_udp<const N: usize>() -> Result<[SocketAddr; N], Problem> {
+pub(super) fn free_udp<const N: usize>() -> Result<[SocketAddr; N], BoxError> {
     free(|address| UdpSocket::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
 }
 
 fn free<const N: usize, T>(
     bind: impl Fn(SocketAddr) -> std::io::Result<(SocketAddr, T)>,
-) -> Result<[SocketAddr; N], Problem> {
+) -> Result<[SocketAddr; N], BoxError> {
     let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let held: Vec<(SocketAddr, T)> = (0..N).map(|_| bind(any)).collect::<Result<_, _>>()?;
     let addresses: Vec<SocketAddr> = held.iter().map(|(address, _)| *address).collect();
@@ -124,8 +114,9 @@ mod tests {
     }
 
     #[test]
-    fn servers_end_with_what_holds_them() {
-        let child = Command::new("sleep").arg("600").spawn().unwrap();
+    fn drop_terminates_servers() {
+        let directory = tempfile::tempdir().unwrap();
+        let child = spawn(Command::new("sleep").arg("600"), directory.path()).unwrap();
         let pid = child.id();
         drop(Servers::new(vec![child]));
         assert!(!Path::new(&format!("/proc/{pid}")).exists());

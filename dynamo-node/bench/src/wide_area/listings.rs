@@ -8,9 +8,9 @@ use shared::id::Name;
 use shared::key::{Key, Value};
 
 use super::session::http;
-use super::{LOCAL_NODES, begin_table, random_value, row};
-use crate::Problem;
-use crate::report::rounded;
+use super::{LOCAL_NODES, random_value};
+use crate::BoxError;
+use crate::report::{begin_table, rounded, row};
 use crate::system::dev::DevCluster;
 use crate::system::redis;
 
@@ -19,13 +19,13 @@ const DATABASE: u8 = 2;
 const PREFIX: &str = "listed:";
 const WRITERS: u32 = 64;
 
-pub(super) async fn measure(cluster: &DevCluster, keys: u32) -> Result<(), Problem> {
+pub(super) async fn measure(cluster: &DevCluster, keys: u32) -> Result<(), BoxError> {
     let bucket: Name = format!("redis-{DATABASE}").parse()?;
     cluster.ctl(&format!("bucket set {bucket} --create --conflicts lww")).await?;
     let client = Client::connect(&cluster.profile).await?;
     fill(&client, &bucket, keys).await?;
     let [address, redis] = cluster.gateways(LOCAL_NODES[0])?;
-    let mut redis = redis::Hand::connect(redis).await?;
+    let mut redis = redis::WorkerSession::connect(redis).await?;
     redis.call(&format!("SELECT {DATABASE}")).await?;
 
     begin_table(&format!("Listing and backup of {keys} keys of 1 KiB"), &["operation", "seconds"]);
@@ -56,13 +56,13 @@ pub(super) async fn measure(cluster: &DevCluster, keys: u32) -> Result<(), Probl
     Ok(())
 }
 
-async fn fill(client: &Client, bucket: &Name, keys: u32) -> Result<(), Problem> {
+async fn fill(client: &Client, bucket: &Name, keys: u32) -> Result<(), BoxError> {
     let writers = (0..WRITERS).map(async |first| {
         for number in (first..keys).step_by(WRITERS as usize) {
             let (key, value) = (Key::new(format!("{PREFIX}{number}"))?, Value(random_value(1024)?));
             client.put(bucket, &key, value, &PutOptions::default()).await?;
         }
-        Ok::<_, Problem>(())
+        Ok::<_, BoxError>(())
     });
     try_join_all(writers).await.map(drop)
 }
@@ -71,15 +71,15 @@ async fn fill(client: &Client, bucket: &Name, keys: u32) -> Result<(), Problem> 
 async fn timed(
     name: &str,
     expected: usize,
-    listing: impl Future<Output = Result<usize, Problem>>,
-) -> Result<(), Problem> {
+    listing: impl Future<Output = Result<usize, BoxError>>,
+) -> Result<(), BoxError> {
     let began = Instant::now();
     check(name, expected, listing.await?)?;
     row(&[name, &rounded(began.elapsed().as_secs_f64())]);
     Ok(())
 }
 
-fn check(name: &str, expected: usize, found: usize) -> Result<(), Problem> {
+fn check(name: &str, expected: usize, found: usize) -> Result<(), BoxError> {
     if found == expected { Ok(()) } else { Err(format!("{name} has {found} keys, not {expected}").into()) }
 }
 
@@ -87,7 +87,7 @@ fn lines_with_keys(text: &str) -> usize {
     text.lines().filter(|line| line.contains(PREFIX)).count()
 }
 
-async fn list(client: &Client, bucket: &Name) -> Result<usize, Problem> {
+async fn list(client: &Client, bucket: &Name) -> Result<usize, BoxError> {
     let (mut keys, mut count) = (client.keys(bucket, &KeysOptions::default()).await?, 0);
     while let Some(key) = keys.next().await {
         key.map_err(|missing| format!("{missing:?}"))?;
@@ -96,7 +96,7 @@ async fn list(client: &Client, bucket: &Name) -> Result<usize, Problem> {
     Ok(count)
 }
 
-async fn scan(redis: &mut redis::Hand) -> Result<usize, Problem> {
+async fn scan(redis: &mut redis::WorkerSession) -> Result<usize, BoxError> {
     let (mut cursor, mut count) = ("0".to_owned(), 0);
     loop {
         let mut reply = redis.call(&format!("SCAN {cursor}")).await?.into_iter();

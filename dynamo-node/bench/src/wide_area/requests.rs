@@ -9,9 +9,9 @@ use futures_util::future::try_join_all;
 use tokio::time::sleep;
 
 use super::session::Session;
-use super::{LOCAL_NODES, begin_table, random_value, row};
-use crate::Problem;
-use crate::report::{rounded, say};
+use super::{LOCAL_NODES, random_value};
+use crate::BoxError;
+use crate::report::{begin_table, print_line, rounded, row};
 use crate::system::dev::DevCluster;
 use crate::system::redis;
 
@@ -46,7 +46,7 @@ enum Step {
     Get,
 }
 
-pub(super) async fn measure(cluster: &DevCluster, requests: u32, settle: Duration) -> Result<(), Problem> {
+pub(super) async fn measure(cluster: &DevCluster, requests: u32, settle: Duration) -> Result<(), BoxError> {
     for Level { quorum, bucket, database } in [MAJORITY, ONE] {
         let flags = format!("--create --r {quorum} --w {quorum}");
         cluster.ctl(&format!("bucket set {bucket} {flags}")).await?;
@@ -86,7 +86,7 @@ pub(super) async fn measure(cluster: &DevCluster, requests: u32, settle: Duratio
         }
         row(&cells);
     }
-    say(&format!(
+    print_line(&format!(
         "\nThe counts include protocol overhead, but not the idle traffic of {} kB/s.",
         rounded(idle_per_second / 1000.0)
     ));
@@ -106,7 +106,7 @@ impl Sessions {
         interface: Interface,
         level: &Level,
         requests: u32,
-    ) -> Result<Self, Problem> {
+    ) -> Result<Self, BoxError> {
         let mut sessions = Vec::new();
         for node in LOCAL_NODES.into_iter().cycle().take(SESSIONS) {
             let ([address, redis], bucket) = (cluster.gateways(node)?, level.bucket.parse()?);
@@ -114,7 +114,7 @@ impl Sessions {
                 Interface::Quic => Session::Quic { client: client.clone(), bucket, contexts: HashMap::new() },
                 Interface::Http => Session::Http { address, bucket, contexts: HashMap::new() },
                 Interface::Redis => {
-                    let mut connection = redis::Hand::connect(redis).await?;
+                    let mut connection = redis::WorkerSession::connect(redis).await?;
                     connection.call(&format!("SELECT {}", level.database)).await?;
                     Session::Redis(connection)
                 }
@@ -124,7 +124,7 @@ impl Sessions {
     }
 
     /// Sends one request for each key with this prefix, and returns the latencies.
-    async fn run(&mut self, step: Step, prefix: &str, value: &Bytes) -> Result<Vec<Duration>, Problem> {
+    async fn run(&mut self, step: Step, prefix: &str, value: &Bytes) -> Result<Vec<Duration>, BoxError> {
         let requests = self.requests;
         let work = self.sessions.iter_mut().zip(0..).map(async |(session, first)| {
             let mut latencies = Vec::new();
@@ -134,7 +134,7 @@ impl Sessions {
                     Step::Put => session.put(&key, value).await?,
                     Step::Get if session.get(&key).await? == value.len() => {}
                     Step::Get => {
-                        return Err(Problem::from(format!("{key} does not hold the value that was put")));
+                        return Err(BoxError::from(format!("{key} does not hold the value that was put")));
                     }
                 }
                 latencies.push(began.elapsed());
@@ -155,7 +155,7 @@ fn percentiles(mut latencies: Vec<Duration>) -> String {
 }
 
 /// Bytes per second between zones without requests.
-async fn idle_rate(cluster: &DevCluster, period: Duration) -> Result<f64, Problem> {
+async fn idle_rate(cluster: &DevCluster, period: Duration) -> Result<f64, BoxError> {
     let meter = Meter::start(cluster).await?;
     sleep(period).await;
     let (bytes, seconds) = meter.read().await?;
@@ -170,13 +170,13 @@ struct Meter<'a> {
 }
 
 impl<'a> Meter<'a> {
-    async fn start(cluster: &'a DevCluster) -> Result<Self, Problem> {
+    async fn start(cluster: &'a DevCluster) -> Result<Self, BoxError> {
         Ok(Self { cluster, bytes: cluster.bytes_between_zones().await?, began: Instant::now() })
     }
 
     /// Bytes and seconds.
     #[expect(clippy::cast_precision_loss, reason = "the result is a ratio")]
-    async fn read(self) -> Result<(f64, f64), Problem> {
+    async fn read(self) -> Result<(f64, f64), BoxError> {
         let bytes = self.cluster.bytes_between_zones().await? - self.bytes;
         Ok((bytes as f64, self.began.elapsed().as_secs_f64()))
     }

@@ -11,17 +11,17 @@ use shared::key::{Key, Value};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::Problem;
+use crate::BoxError;
 use crate::system::redis;
 
 pub(super) enum Session {
     Quic { client: Client, bucket: Name, contexts: HashMap<String, Context> },
     Http { address: SocketAddr, bucket: Name, contexts: HashMap<String, String> },
-    Redis(redis::Hand),
+    Redis(redis::WorkerSession),
 }
 
 impl Session {
-    pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
+    pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         match self {
             Self::Quic { client, bucket, contexts } => {
                 let options = PutOptions { context: contexts.remove(key), ..PutOptions::default() };
@@ -43,7 +43,7 @@ impl Session {
     }
 
     /// Returns the size of the key's values.
-    pub(super) async fn get(&mut self, key: &str) -> Result<usize, Problem> {
+    pub(super) async fn get(&mut self, key: &str) -> Result<usize, BoxError> {
         match self {
             Self::Quic { client, bucket, .. } => {
                 let got = client.get(bucket, &Key::new(key.to_owned())?, &GetOptions::default()).await?;
@@ -64,7 +64,7 @@ pub(super) async fn http(
     request: &str,
     headers: &str,
     body: &[u8],
-) -> Result<(String, Vec<u8>), Problem> {
+) -> Result<(String, Vec<u8>), BoxError> {
     let mut stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     let head =

@@ -8,6 +8,7 @@ use shared::wire::admin::Done;
 use shared::wire::options::TokenOptions;
 use shared::wire::plan::Author;
 
+use super::refuse;
 use crate::state::ClusterState;
 use crate::time::Timestamp;
 
@@ -20,17 +21,16 @@ pub(super) fn issue(
     next: &mut ClusterState,
     author: &Author,
     at: Timestamp,
-    (hash, grant): &(SecretHash, Grant),
+    (hash, grant, options): &(SecretHash, Grant, TokenOptions),
 ) -> Result<Done, Failure> {
     if exists(next, &grant.name) || next.access_tokens.contains_key(hash) {
         let reason = format!("token {} already exists; revoke it or choose another name", grant.name);
         return Err(Failure::Conflict { reason });
     }
     if next.access_tokens.len() >= TOKENS_MAX || grant.buckets.len() > BUCKETS_MAX {
-        let reason = format!(
-            "a cluster has at most {TOKENS_MAX} tokens, each for at most {BUCKETS_MAX} buckets; nothing was changed"
-        );
-        return Err(Failure::Refused { reason });
+        return refuse(format!(
+            "a cluster has at most {TOKENS_MAX} tokens, each for at most {BUCKETS_MAX} buckets"
+        ));
     }
     if let Some(name) =
         grant.buckets.iter().find(|name| next.buckets.values().all(|bucket| bucket.name != **name))
@@ -39,7 +39,7 @@ pub(super) fn issue(
     }
     next.access_tokens
         .insert(*hash, AccessToken { grant: grant.clone(), issued_ms: at.0, issued_by: author.name.clone() });
-    Ok(Done::Set { version: next.version })
+    set_options(next, &grant.name, *options)
 }
 
 /// Removes a token from the next version.
@@ -56,7 +56,7 @@ pub(super) fn set_options(
     options: TokenOptions,
 ) -> Result<Done, Failure> {
     if !exists(next, name) {
-        return Err(Failure::Refused { reason: format!("token {name} does not exist; nothing was changed") });
+        return refuse(format!("token {name} does not exist"));
     }
     if options == TokenOptions::default() {
         next.token_options.remove(name);

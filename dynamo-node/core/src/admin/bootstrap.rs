@@ -19,47 +19,47 @@ use shared::wire::protocol::Protocol;
 use crate::context::Context;
 use crate::effect::{Effect, Reply};
 use crate::ids::{CallId, OpId};
-use crate::message::{Body, Founding as Said};
+use crate::message::{Body, BootstrapMessage};
 use crate::metadata::durable_state::DurableState;
 use crate::pending::Origin;
 use crate::ring::placement::{Candidate, place};
-use crate::state::{Declared, First, Member, Status};
+use crate::state::{ClusterMetadata, InitialState, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
 
 /// The timeout of a bootstrap, and the lifetime of a promise to its initiator.
-const BOOTSTRAP_MS: u64 = 20_000;
+const BOOTSTRAP_TIMEOUT_MS: u64 = 20_000;
 
 /// The timeout for collecting promises. It is shorter than the administrator's, so that the error can name
 /// the missing nodes.
-const PROMISES_MS: u64 = 7_000;
+const PROMISE_TIMEOUT_MS: u64 = 7_000;
 
 /// The initial resend interval. It doubles once the metadata is being sent: a large ring is slow to store,
 /// and copies must not arrive faster than nodes can process them.
-const AGAIN_MS: u64 = 300;
+const RESEND_MS: u64 = 300;
 
 /// The bootstrap that this node coordinates, and the promise that it has given.
 #[derive(Debug, Default)]
 pub(crate) struct Bootstrap {
-    own: Option<Own>,
+    attempt: Option<Attempt>,
     promised: Option<(OpId, Instant)>,
 }
 
 #[derive(Debug)]
-struct Own {
+struct Attempt {
     call: CallId,
     op: OpId,
     others: Vec<NodeId>,
-    declared: Box<Declared>,
+    metadata: Box<ClusterMetadata>,
     waiting: BTreeSet<NodeId>,
     /// The newest protocol that all responding nodes support.
     speaks: Protocol,
     adopted: BTreeSet<NodeId>,
     is_stored: bool,
-    again_at: Instant,
-    pause_ms: u64,
+    retry_at: Instant,
+    resend_ms: u64,
     promised_until: Instant,
-    until: Instant,
+    expires_at: Instant,
 }
 
 impl Bootstrap {
@@ -73,87 +73,93 @@ impl Bootstrap {
         belongs_to: Option<&Name>,
     ) {
         match self.begin(cx, call, init, belongs_to) {
-            Ok(own) => self.own = Some(own),
-            Err(failure) => cx.reply(call, Reply::Admin(Err(failure))),
+            Ok(attempt) => self.attempt = Some(attempt),
+            Err(failure) => cx.reply(call, Reply::Command(Err(failure))),
         }
-        self.say_again(cx);
+        self.send_requests(cx);
         self.proceed(cx, durable_state);
     }
 
     /// Handles a bootstrap request or response from a peer.
-    pub(crate) fn hear(
+    pub(crate) fn on_message(
         &mut self,
         cx: &mut Context<'_>,
         durable_state: &mut DurableState,
         from: NodeId,
-        said: Said,
-        current: Option<&Declared>,
+        message: BootstrapMessage,
+        current: Option<&ClusterMetadata>,
     ) {
-        match said {
-            Said::Ask { op, address } => {
-                cx.effects.push(Effect::Introduce(from, address));
+        match message {
+            BootstrapMessage::Ask { op, address } => {
+                cx.effects.push(Effect::SetAddress(from, address));
                 let answer = self.promise(cx, op, current);
-                cx.send(from, Body::Founding(answer));
+                cx.send(from, Body::Bootstrap(answer));
             }
-            Said::Adopt { op, declared } => self.adopt(cx, durable_state, (from, op), declared, current),
-            Said::Waiting { op, speaks } => self.note(cx, durable_state, op, |own| {
-                own.speaks = own.speaks.min(speaks);
-                own.waiting.insert(from)
-            }),
-            Said::Adopted { op } => self.note(cx, durable_state, op, |own| own.adopted.insert(from)),
-            Said::Refused { op, .. } if self.is_promised_to(op) => self.promised = None,
-            Said::Refused { op, failure } => self.refused(cx, op, failure),
+            BootstrapMessage::Adopt { op, metadata } => {
+                self.adopt(cx, durable_state, (from, op), metadata, current);
+            }
+            BootstrapMessage::Waiting { op, speaks } => {
+                self.record_response(cx, durable_state, op, |attempt| {
+                    attempt.speaks = attempt.speaks.min(speaks);
+                    attempt.waiting.insert(from)
+                });
+            }
+            BootstrapMessage::Adopted { op } => {
+                self.record_response(cx, durable_state, op, |attempt| attempt.adopted.insert(from));
+            }
+            BootstrapMessage::Refused { op, .. } if self.is_promised_to(op) => self.promised = None,
+            BootstrapMessage::Refused { op, failure } => self.refused(cx, op, failure),
         }
     }
 
     /// Called when the initiator has synced the metadata.
     pub(crate) fn stored(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
-        if let Some(own) = &mut self.own {
-            own.is_stored = true;
+        if let Some(attempt) = &mut self.attempt {
+            attempt.is_stored = true;
         }
-        self.say_again(cx);
+        self.send_requests(cx);
         self.proceed(cx, durable_state);
     }
 
     /// Resends unanswered messages, and fails the bootstrap on timeout.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.monotonic;
-        if let Some(own) = self.own.as_ref().filter(|own| !own.is_storing() && now >= own.promised_until) {
+        let Some(attempt) = &self.attempt else { return };
+        if !attempt.is_storing() && now >= attempt.promised_until {
             let reason = format!(
                 "{} cannot reach {}: no cluster was created; check the addresses, and that firewalls \
                  allow UDP",
                 cx.me.name,
-                own.silent(cx)
+                attempt.unresponsive(cx)
             );
             let failure = Failure::Refused { reason };
             // Release the promises, so that another attempt can start immediately.
-            for &node in &own.waiting {
-                cx.send(node, Body::Founding(Said::Refused { op: own.op, failure: failure.clone() }));
+            for &node in &attempt.waiting {
+                cx.send(
+                    node,
+                    Body::Bootstrap(BootstrapMessage::Refused { op: attempt.op, failure: failure.clone() }),
+                );
             }
             return self.end(cx, Err(failure));
         }
-        if self.own.as_ref().is_some_and(|own| now >= own.until) {
-            let silent = self.own.as_ref().map(|own| own.silent(cx)).unwrap_or_default();
-            self.end(
-                cx,
-                Err(Failure::Refused {
-                    reason: format!("no response from {silent}; the cluster is not serving requests yet"),
-                }),
-            );
+        if now >= attempt.expires_at {
+            let unresponsive = attempt.unresponsive(cx);
+            let reason = format!("no response from {unresponsive}; the cluster is not serving requests yet");
+            return self.end(cx, Err(Failure::Refused { reason }));
         }
-        if self.own.as_ref().is_some_and(|own| now >= own.again_at) {
-            self.say_again(cx);
+        if now >= attempt.retry_at {
+            self.send_requests(cx);
         }
     }
 
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.own.as_ref().map(|own| own.again_at.min(own.until))
+        self.attempt.as_ref().map(|attempt| attempt.retry_at.min(attempt.expires_at))
     }
 
     /// Whether an initiator has this node's promise.
     pub(crate) fn is_promised(&self, now: Instant) -> bool {
-        self.promised.is_some_and(|(_, until)| now < until)
+        self.promised.is_some_and(|(_, expires_at)| now < expires_at)
     }
 
     fn begin(
@@ -162,54 +168,54 @@ impl Bootstrap {
         call: CallId,
         init: &Init,
         belongs_to: Option<&Name>,
-    ) -> Result<Own, Failure> {
+    ) -> Result<Attempt, Failure> {
         if let Some(name) = belongs_to {
             let reason = format!("{} already belongs to cluster {name}", cx.me.name);
             return Err(Failure::Conflict { reason });
         }
-        if self.own.is_some() {
+        if self.attempt.is_some() {
             return Err(Failure::Conflict {
                 reason: format!("{} is already bootstrapping a cluster", cx.me.name),
             });
         }
-        let declared = Box::new(declare(cx, init)?);
+        let metadata = Box::new(initial_metadata(cx, init)?);
         let op = cx.ids.operation();
-        self.promised = Some((op, cx.now.monotonic.plus_ms(BOOTSTRAP_MS)));
+        self.promised = Some((op, cx.now.monotonic.plus_ms(BOOTSTRAP_TIMEOUT_MS)));
         let others: Vec<&InitMember> =
             init.members.iter().filter(|member| member.node != cx.me.node).collect();
         for member in &others {
-            cx.effects.push(Effect::Introduce(member.node, member.address));
+            cx.effects.push(Effect::SetAddress(member.node, member.address));
         }
-        Ok(Own {
+        Ok(Attempt {
             call,
             op,
             others: others.iter().map(|member| member.node).collect(),
-            declared,
+            metadata,
             waiting: BTreeSet::new(),
             speaks: cx.me.program.speaks,
             adopted: BTreeSet::new(),
             is_stored: false,
-            again_at: cx.now.monotonic,
-            pause_ms: AGAIN_MS,
-            promised_until: cx.now.monotonic.plus_ms(PROMISES_MS),
-            until: cx.now.monotonic.plus_ms(BOOTSTRAP_MS),
+            retry_at: cx.now.monotonic,
+            resend_ms: RESEND_MS,
+            promised_until: cx.now.monotonic.plus_ms(PROMISE_TIMEOUT_MS),
+            expires_at: cx.now.monotonic.plus_ms(BOOTSTRAP_TIMEOUT_MS),
         })
     }
 
     /// Promises this node to an initiator, unless it belongs to a cluster or is promised to another.
-    fn promise(&mut self, cx: &Context<'_>, op: OpId, current: Option<&Declared>) -> Said {
+    fn promise(&mut self, cx: &Context<'_>, op: OpId, current: Option<&ClusterMetadata>) -> BootstrapMessage {
         let now = cx.now.monotonic;
-        let refuse = |reason| Said::Refused { op, failure: Failure::Conflict { reason } };
+        let refuse = |reason| BootstrapMessage::Refused { op, failure: Failure::Conflict { reason } };
         if let Some(current) = current {
             return refuse(format!("{} already belongs to cluster {}", cx.me.name, current.state.name));
         }
         match self.promised {
-            Some((other, until)) if other != op && now < until => {
+            Some((other, expires_at)) if other != op && now < expires_at => {
                 refuse(format!("{} is reserved by another bootstrap in progress", cx.me.name))
             }
             _ => {
-                self.promised = Some((op, now.plus_ms(BOOTSTRAP_MS)));
-                Said::Waiting { op, speaks: cx.me.program.speaks }
+                self.promised = Some((op, now.plus_ms(BOOTSTRAP_TIMEOUT_MS)));
+                BootstrapMessage::Waiting { op, speaks: cx.me.program.speaks }
             }
         }
     }
@@ -219,33 +225,33 @@ impl Bootstrap {
         cx: &mut Context<'_>,
         durable_state: &mut DurableState,
         (initiator, op): (NodeId, OpId),
-        declared: Box<Declared>,
-        current: Option<&Declared>,
+        metadata: Box<ClusterMetadata>,
+        current: Option<&ClusterMetadata>,
     ) {
         let answer = match current {
-            Some(current) if *current == *declared => Said::Adopted { op },
+            Some(current) if *current == *metadata => BootstrapMessage::Adopted { op },
             Some(_) => self.promise(cx, op, current),
             None if self.promised.is_some_and(|(promised, _)| promised == op) => {
                 let origin = Origin::Bootstrapped { initiator, op };
-                return durable_state.adopt(cx, Arc::new(*declared), false, origin);
+                return durable_state.adopt(cx, Arc::new(*metadata), false, origin);
             }
             None => {
                 let reason = format!("{} is not reserved for this bootstrap", cx.me.name);
-                Said::Refused { op, failure: Failure::Conflict { reason } }
+                BootstrapMessage::Refused { op, failure: Failure::Conflict { reason } }
             }
         };
-        cx.send(initiator, Body::Founding(answer));
+        cx.send(initiator, Body::Bootstrap(answer));
     }
 
-    fn note(
+    fn record_response(
         &mut self,
         cx: &mut Context<'_>,
         durable_state: &mut DurableState,
         op: OpId,
-        note: impl FnOnce(&mut Own) -> bool,
+        record: impl FnOnce(&mut Attempt) -> bool,
     ) {
-        if let Some(own) = self.own.as_mut().filter(|own| own.op == op)
-            && note(own)
+        if let Some(attempt) = self.attempt.as_mut().filter(|attempt| attempt.op == op)
+            && record(attempt)
         {
             self.proceed(cx, durable_state);
         }
@@ -253,67 +259,72 @@ impl Bootstrap {
 
     /// Whether `op` is another node's bootstrap that holds this node's promise.
     fn is_promised_to(&self, op: OpId) -> bool {
-        self.own.is_none() && self.promised.is_some_and(|(promised, _)| promised == op)
+        self.attempt.is_none() && self.promised.is_some_and(|(promised, _)| promised == op)
     }
 
     fn refused(&mut self, cx: &mut Context<'_>, op: OpId, failure: Failure) {
-        if self.own.as_ref().is_some_and(|own| own.op == op) {
+        if self.attempt.as_ref().is_some_and(|attempt| attempt.op == op) {
             self.end(cx, Err(failure));
         }
     }
 
     /// Stores the metadata locally once all nodes have promised, and succeeds once all have stored it.
     fn proceed(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
-        let Some(own) = &mut self.own else { return };
-        let all = own.others.len();
-        if own.adopted.len() == all && own.is_stored {
-            let version = own.declared.state.version;
+        let Some(attempt) = &mut self.attempt else { return };
+        let all = attempt.others.len();
+        if attempt.adopted.len() == all && attempt.is_stored {
+            let version = attempt.metadata.state.version;
             self.end(cx, Ok(Done::Initialised { version }));
-        } else if own.waiting.len() == all && !own.is_storing() {
-            own.again_at = cx.now.monotonic.plus_ms(AGAIN_MS);
-            own.waiting.insert(cx.me.node);
-            own.declared.state.protocol = own.speaks;
-            durable_state.adopt(cx, Arc::new(Declared::clone(&own.declared)), false, Origin::Initiator);
+        } else if attempt.waiting.len() == all && !attempt.is_storing() {
+            attempt.retry_at = cx.now.monotonic.plus_ms(RESEND_MS);
+            attempt.waiting.insert(cx.me.node);
+            attempt.metadata.state.protocol = attempt.speaks;
+            durable_state.adopt(
+                cx,
+                Arc::new(ClusterMetadata::clone(&attempt.metadata)),
+                false,
+                Origin::Initiator,
+            );
         }
     }
 
-    fn say_again(&mut self, cx: &mut Context<'_>) {
+    fn send_requests(&mut self, cx: &mut Context<'_>) {
         let address = cx.me.address;
-        let Some(own) = &mut self.own else { return };
-        own.again_at = cx.now.monotonic.plus_ms(own.pause_ms);
-        own.pause_ms *= if own.is_stored { 2 } else { 1 };
-        let op = own.op;
-        for &node in &own.others {
-            let said = if own.is_stored && !own.adopted.contains(&node) {
-                Said::Adopt { op, declared: own.declared.clone() }
-            } else if !own.waiting.contains(&node) {
-                Said::Ask { op, address }
+        let Some(attempt) = &mut self.attempt else { return };
+        attempt.retry_at = cx.now.monotonic.plus_ms(attempt.resend_ms);
+        attempt.resend_ms *= if attempt.is_stored { 2 } else { 1 };
+        let op = attempt.op;
+        for &node in &attempt.others {
+            let message = if attempt.is_stored && !attempt.adopted.contains(&node) {
+                BootstrapMessage::Adopt { op, metadata: attempt.metadata.clone() }
+            } else if !attempt.waiting.contains(&node) {
+                BootstrapMessage::Ask { op, address }
             } else {
                 continue;
             };
-            cx.send(node, Body::Founding(said));
+            cx.send(node, Body::Bootstrap(message));
         }
     }
 
     fn end(&mut self, cx: &mut Context<'_>, result: Result<Done, Failure>) {
-        if let Some(own) = self.own.take() {
-            cx.reply(own.call, Reply::Admin(result));
+        if let Some(attempt) = self.attempt.take() {
+            cx.reply(attempt.call, Reply::Command(result));
         }
         self.promised = None;
     }
 }
 
-impl Own {
+impl Attempt {
     /// The initiator adds itself to the promised nodes when it submits the metadata to its store.
     fn is_storing(&self) -> bool {
         self.waiting.len() > self.others.len()
     }
 
-    fn silent(&self, cx: &Context<'_>) -> String {
-        let members = &self.declared.state.members;
+    fn unresponsive(&self, cx: &Context<'_>) -> String {
+        let members = &self.metadata.state.members;
         let answered = if self.is_stored { &self.adopted } else { &self.waiting };
-        let silent = self.others.iter().filter(|node| !answered.contains(node));
-        let names: Vec<String> = silent
+        let unresponsive = self.others.iter().filter(|node| !answered.contains(node));
+        let names: Vec<String> = unresponsive
             .filter_map(|node| members.get(node))
             .map(|member| format!("{} ({})", member.name, member.address))
             .collect();
@@ -322,27 +333,24 @@ impl Own {
 }
 
 /// Builds the first metadata version from the administrator's request.
-fn declare(cx: &mut Context<'_>, init: &Init) -> Result<Declared, Failure> {
+fn initial_metadata(cx: &mut Context<'_>, init: &Init) -> Result<ClusterMetadata, Failure> {
     check(cx, init)?;
-    let candidates: Vec<Candidate> = init
-        .members
-        .iter()
-        .map(|member| Candidate { node: member.node, zone: member.zone.clone(), weight: member.weight })
-        .collect();
-    let ring = place(&candidates, init.partitions, init.quorum.n())
-        .map_err(|refused| Failure::Refused { reason: refused.to_string() })?;
-    let declared = |member: &InitMember| Member {
+    let member_of = |member: &InitMember| Member {
         name: member.name.clone(),
         address: member.address,
         zone: member.zone.clone(),
         weight: member.weight,
         status: Status::Active,
     };
-    let state = First {
+    let candidates: Vec<Candidate> =
+        init.members.iter().map(|member| member_of(member).candidate(member.node)).collect();
+    let ring = place(&candidates, init.partitions, init.quorum.n())
+        .map_err(|refused| Failure::Refused { reason: refused.to_string() })?;
+    let state = InitialState {
         cluster: cx.me.cluster,
         name: init.name.clone(),
         lineage: cx.entropy.draw_u64(),
-        members: init.members.iter().map(|member| (member.node, declared(member))).collect(),
+        members: init.members.iter().map(|member| (member.node, member_of(member))).collect(),
         partitions: init.partitions,
         ring,
         quorum: init.quorum,
@@ -351,7 +359,7 @@ fn declare(cx: &mut Context<'_>, init: &Init) -> Result<Declared, Failure> {
         value_bytes_max: init.value_bytes_max,
         buckets: buckets(cx, init),
     };
-    Ok(Declared { state: state.into(), secret: Secret(cx.entropy.draw_block()) })
+    Ok(ClusterMetadata { state: state.into(), secret: Secret(cx.entropy.draw_block()) })
 }
 
 fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
@@ -366,10 +374,10 @@ fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
     if !init.members.iter().any(|member| member.node == cx.me.node) {
         return refuse(format!("{} runs the bootstrap, so it must be one of the members", cx.me.name));
     }
-    let mut nodes: BTreeMap<NodeId, &Name> = BTreeMap::new();
+    let mut nodes: BTreeSet<NodeId> = BTreeSet::new();
     let mut names: BTreeSet<&Name> = BTreeSet::new();
     for member in &init.members {
-        if nodes.insert(member.node, &member.name).is_some() {
+        if !nodes.insert(member.node) {
             return refuse(format!("{} is listed twice", member.name));
         }
         if !names.insert(&member.name) {
@@ -381,7 +389,7 @@ fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
 
 /// Assigns each bucket a random id. The `default` bucket is always included.
 fn buckets(cx: &mut Context<'_>, init: &Init) -> BTreeMap<BucketId, Bucket> {
-    let default: Name = "default".parse().expect("a plain word is a name");
+    let default: Name = "default".parse().expect("a valid name");
     let names: BTreeSet<Name> = init.buckets.iter().cloned().chain([default]).collect();
     names.into_iter().map(|name| (BucketId(cx.entropy.draw_u64()), Bucket::plain(name))).collect()
 }

@@ -8,31 +8,33 @@
 
 use shared::error::Failure;
 use shared::id::{BucketId, Name};
-use shared::map::{Bucket, SIBLINGS_MAX_MOST};
-use shared::wire::admin::{BucketExpects, BucketPatch, Done};
-use shared::wire::options::{BucketOptions, BucketOptionsPatch};
+use shared::map::ConflictPolicy;
+use shared::wire::admin::{BucketExpects, Done};
+use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
+use super::refuse;
 use crate::entropy::Entropy;
 use crate::state::ClusterState;
+use crate::view::View;
 
 /// Bounded because the metadata is sent whole, and every node iterates over all buckets for each version.
 const BUCKETS_MAX: usize = 1_024;
 
 /// The limit including deleted buckets, whose ids stay in the metadata forever.
-const BUCKETS_EVER_MAX: usize = 16_384;
+const BUCKET_IDS_MAX: usize = 16_384;
 
 /// The bucket that every cluster has.
 const DEFAULT: &str = "default";
 
-/// Creates or updates a bucket in the next version.
+/// Creates or updates a bucket in the next version. Returns its id, and whether it is new.
 pub(super) fn set(
     entropy: &mut Entropy,
     next: &mut ClusterState,
     name: &Name,
     expects: BucketExpects,
-    patch: &BucketPatch,
-) -> Result<Done, Failure> {
-    let existing = named(next, name);
+    patch: &BucketConfigPatch,
+) -> Result<(BucketId, bool), Failure> {
+    let existing = next.buckets.iter().find(|(_, bucket)| bucket.name == *name).map(|(&id, _)| id);
     let is_new = existing.is_none();
     match (existing, expects) {
         (Some(_), BucketExpects::Absent) => {
@@ -43,39 +45,37 @@ pub(super) fn set(
         _ => {}
     }
     check(next, patch)?;
-    let (id, before) = match existing {
-        Some((id, bucket)) => (id, bucket.clone()),
-        None => (fresh(entropy, next)?, Bucket::plain(name.clone())),
-    };
-    next.buckets.insert(id, patched(before, patch));
+    let id = existing.map_or_else(|| unused_id(entropy, next), Ok)?;
+    let before = next.bucket_config(id).unwrap_or_else(|| BucketConfig::new(name.clone()));
+    let after = patch.apply(&before);
+    next.set_bucket(id, after.clone());
     super::replicas::check_mixed(next)?;
-    Ok(Done::BucketSet { version: next.version, id, is_new })
+    if !is_new && after.linearizable != before.linearizable {
+        check_conversion(next, before.linearizable, after.conflict_policy)?;
+        check_conversion(next, before.linearizable, before.conflict_policy)?;
+    }
+    Ok((id, is_new))
 }
 
-/// Changes the options of a bucket that [`set`] has just created or changed.
-pub(super) fn set_options(
-    next: &mut ClusterState,
-    id: BucketId,
-    is_new: bool,
-    patch: BucketOptionsPatch,
-) -> Result<(), Failure> {
-    let after = patch.apply(next.options_of(id));
-    if !is_new && after.linearizable != next.is_linearizable(id) {
-        check_conversion(next, id)?;
-    }
-    if after == BucketOptions::default() {
-        next.bucket_options.remove(&id);
-    } else {
-        next.bucket_options.insert(id, after);
-    }
-    Ok(())
+/// A member that misses the conversion of a bucket would go on accepting plain writes.
+pub(super) fn check_all_up(view: View<'_>) -> Result<(), Failure> {
+    let down = view.state().members.iter().find(|(node, _)| !view.members.is_up(**node));
+    down.map_or(Ok(()), |(_, member)| {
+        let name = &member.name;
+        let reason = format!("a bucket cannot become linearizable while {name} is unreachable; nothing was changed: retry when all nodes are up");
+        Err(Failure::Refused { reason })
+    })
 }
 
 /// Refuses to change whether a bucket is linearizable, unless it is last-writer-wins and becomes so.
-pub(super) fn check_conversion(state: &ClusterState, id: BucketId) -> Result<(), Failure> {
-    let (what, remedy) = if state.is_linearizable(id) {
+fn check_conversion(
+    state: &ClusterState,
+    was_linearizable: bool,
+    policy: ConflictPolicy,
+) -> Result<(), Failure> {
+    let (what, remedy) = if was_linearizable {
         ("a linearizable bucket stays linearizable", "create a new bucket and import the data")
-    } else if !state.is_convergent(id) {
+    } else if policy != ConflictPolicy::Lww {
         (
             "a bucket that keeps siblings cannot become linearizable",
             "make it last-writer-wins and resolve its conflicts first",
@@ -100,41 +100,33 @@ pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, 
     let name = next.buckets.get(&bucket).map(|bucket| bucket.name.clone());
     let name = name.ok_or_else(|| Failure::NoSuchBucket { name: bucket.to_string() })?;
     if name.as_str() == DEFAULT {
-        let reason = format!(
-            "bucket {DEFAULT} cannot be deleted, because it serves requests that name no bucket; \
-             nothing was changed"
-        );
-        return Err(Failure::Refused { reason });
+        return refuse(format!(
+            "bucket {DEFAULT} cannot be deleted, because it serves requests that name no bucket"
+        ));
     }
-    next.buckets.remove(&bucket);
-    next.bucket_options.remove(&bucket);
+    next.remove_bucket(bucket);
     next.retired.insert(bucket, name);
     Ok(Done::BucketDeleted { version: next.version })
 }
 
 /// Whether `state` reflects this creation or update, which another proposer may have completed.
-pub(super) fn is_set(state: &ClusterState, id: BucketId, is_new: bool, patch: &BucketPatch) -> bool {
+pub(super) fn is_set(state: &ClusterState, id: BucketId, is_new: bool, patch: &BucketConfigPatch) -> bool {
     if is_new {
         // The random id identifies the creation, even if the bucket has since been changed or deleted.
         return state.buckets.contains_key(&id) || state.retired.contains_key(&id);
     }
-    state.buckets.get(&id).is_some_and(|bucket| patched(bucket.clone(), patch) == *bucket)
-}
-
-fn named<'a>(state: &'a ClusterState, name: &Name) -> Option<(BucketId, &'a Bucket)> {
-    state.buckets.iter().find(|(_, bucket)| bucket.name == *name).map(|(&id, bucket)| (id, bucket))
+    state.bucket_config(id).is_some_and(|bucket| patch.apply(&bucket) == bucket)
 }
 
 /// Draws a bucket id that has never been used.
-fn fresh(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failure> {
+fn unused_id(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failure> {
     let (now, ever) = (state.buckets.len(), state.buckets.len() + state.retired.len());
-    if now >= BUCKETS_MAX || ever >= BUCKETS_EVER_MAX {
-        let reason = format!(
+    if now >= BUCKETS_MAX || ever >= BUCKET_IDS_MAX {
+        return refuse(format!(
             "too many buckets ({now} exist, {} deleted): the limit is {BUCKETS_MAX}, or \
-             {BUCKETS_EVER_MAX} including deleted ones; nothing was changed",
+             {BUCKET_IDS_MAX} including deleted ones",
             ever - now
-        );
-        return Err(Failure::Refused { reason });
+        ));
     }
     loop {
         let id = BucketId(entropy.draw_u64());
@@ -144,8 +136,7 @@ fn fresh(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failur
     }
 }
 
-fn check(state: &ClusterState, patch: &BucketPatch) -> Result<(), Failure> {
-    let refuse = |reason: String| Err(Failure::Refused { reason: format!("{reason}; nothing was changed") });
+fn check(state: &ClusterState, patch: &BucketConfigPatch) -> Result<(), Failure> {
     state.quorum.with(patch.r.flatten(), patch.w.flatten())?;
     let value_bytes_max = patch.value_bytes_max.flatten();
     if let Some(bytes) = value_bytes_max.filter(|bytes| !(1..=state.value_bytes_max).contains(bytes)) {
@@ -155,29 +146,9 @@ fn check(state: &ClusterState, patch: &BucketPatch) -> Result<(), Failure> {
         ));
     }
     if patch.time_to_live_ms.flatten() == Some(0) {
-        return refuse("invalid TTL of 0 ms: must be at least 1 ms, or unset".to_owned());
+        return refuse("invalid TTL of 0 ms: must be at least 1 ms, or unset");
     }
-    let siblings_max = patch.siblings_max.flatten();
-    if let Some(siblings) = siblings_max.filter(|siblings| !(1..=SIBLINGS_MAX_MOST).contains(siblings)) {
-        return refuse(format!(
-            "invalid sibling limit {siblings}: must be between 1 and {SIBLINGS_MAX_MOST}"
-        ));
-    }
-    Ok(())
-}
-
-fn patched(bucket: Bucket, patch: &BucketPatch) -> Bucket {
-    Bucket {
-        r: patch.r.unwrap_or(bucket.r),
-        w: patch.w.unwrap_or(bucket.w),
-        strict: patch.strict.unwrap_or(bucket.strict),
-        durability: patch.durability.unwrap_or(bucket.durability),
-        conflict_policy: patch.conflict_policy.unwrap_or(bucket.conflict_policy),
-        value_bytes_max: patch.value_bytes_max.unwrap_or(bucket.value_bytes_max),
-        time_to_live_ms: patch.time_to_live_ms.unwrap_or(bucket.time_to_live_ms),
-        siblings_max: patch.siblings_max.unwrap_or(bucket.siblings_max),
-        name: bucket.name,
-    }
+    patch.siblings_max.flatten().map_or(Ok(()), super::cluster::check_sibling_limit)
 }
 
 #[cfg(test)]
@@ -185,13 +156,21 @@ mod tests {
 
     use shared::id::ClusterId;
     use shared::level::Durability;
-    use shared::map::ConflictPolicy;
+    use shared::map::{Bucket, SIBLINGS_MAX_MOST};
     use shared::quorum::Quorum;
     use shared::token::Partitions;
 
     use super::*;
     use crate::ring::Ring;
-    use crate::state::First;
+    use crate::state::InitialState;
+
+    macro_rules! patch {
+        ($($field:ident: $value:expr),+) => {{
+            let mut patch = BucketConfigPatch::default();
+            $(patch.$field = $value;)+
+            patch
+        }};
+    }
 
     fn name(text: &str) -> Name {
         text.parse().unwrap()
@@ -199,7 +178,7 @@ mod tests {
 
     /// A cluster with only the default bucket.
     fn state() -> ClusterState {
-        First {
+        InitialState {
             cluster: ClusterId(1),
             name: name("c"),
             lineage: 1,
@@ -223,23 +202,20 @@ mod tests {
         state: &mut ClusterState,
         bucket: &str,
         expects: BucketExpects,
-        patch: &BucketPatch,
+        patch: &BucketConfigPatch,
     ) -> Result<(BucketId, bool), Failure> {
-        match set(&mut entropy(), state, &name(bucket), expects, patch)? {
-            Done::BucketSet { id, is_new, .. } => Ok((id, is_new)),
-            other => panic!("{other:?}"),
-        }
+        set(&mut entropy(), state, &name(bucket), expects, patch)
     }
 
     #[test]
-    fn a_bucket_is_created_once_changed_and_deleted_and_its_id_is_never_used_again() {
+    fn bucket_ids_are_never_reused() {
         let mut state = state();
-        let plain = BucketPatch::default();
+        let plain = BucketConfigPatch::default();
         let (id, is_new) = set_in(&mut state, "carts", BucketExpects::Absent, &plain).unwrap();
         assert!(is_new);
         let again = set_in(&mut state, "carts", BucketExpects::Absent, &plain);
         assert!(matches!(&again, Err(Failure::Conflict { reason }) if reason.contains("carts")), "{again:?}");
-        let lww = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..plain.clone() };
+        let lww = patch!(conflict_policy: Some(ConflictPolicy::Lww));
         assert_eq!(set_in(&mut state, "carts", BucketExpects::Present, &lww), Ok((id, false)));
         assert_eq!(set_in(&mut state, "carts", BucketExpects::Either, &plain), Ok((id, false)));
         assert_eq!(state.buckets[&id].conflict_policy, ConflictPolicy::Lww, "what is not said stays");
@@ -256,17 +232,16 @@ mod tests {
 
     #[test]
     fn options_need_protocol_3_survive_old_tools_and_go_with_their_bucket() {
-        let (mut state, plain) = (state(), BucketPatch::default());
-        let (id, _) = set_in(&mut state, "locks", BucketExpects::Absent, &plain).unwrap();
-        let mut patch = BucketOptionsPatch::default();
-        patch.linearizable = Some(true);
-        assert!(set_options(&mut state, id, false, patch).is_err());
-        set_options(&mut state, id, true, patch).unwrap();
-        assert_eq!(state.form().0.number(), 3);
+        let (mut state, plain) = (state(), BucketConfigPatch::default());
+        let [on, off] = [true, false].map(|linearizable| patch!(linearizable: Some(linearizable)));
+        assert!(set_in(&mut state.clone(), DEFAULT, BucketExpects::Present, &on).is_err());
+        set_in(&mut state, "carts", BucketExpects::Absent, &off).unwrap();
+        assert_eq!(state.protocol_and_hash().0.number(), 1);
+        let (id, _) = set_in(&mut state, "locks", BucketExpects::Absent, &on).unwrap();
+        assert_eq!(state.protocol_and_hash().0.number(), 3);
 
         set_in(&mut state, "locks", BucketExpects::Present, &plain).unwrap();
-        patch.linearizable = Some(false);
-        assert!(set_options(&mut state, id, false, patch).is_err());
+        assert!(set_in(&mut state.clone(), "locks", BucketExpects::Present, &off).is_err());
         assert!(state.is_linearizable(id));
         delete(&mut state, id).unwrap();
         assert!(state.bucket_options.is_empty());
@@ -275,24 +250,24 @@ mod tests {
     #[test]
     fn the_default_bucket_can_be_changed_and_not_deleted() {
         let mut state = state();
-        let patch = BucketPatch { w: Some(Some(3)), ..BucketPatch::default() };
+        let patch = patch!(w: Some(Some(3)));
         assert_eq!(set_in(&mut state, DEFAULT, BucketExpects::Either, &patch), Ok((BucketId(1), false)));
         assert!(matches!(delete(&mut state, BucketId(1)), Err(Failure::Refused { .. })));
-        let unheard_of = delete(&mut state, BucketId(0xab));
-        assert_eq!(unheard_of, Err(Failure::NoSuchBucket { name: "00000000000000ab".to_owned() }));
+        let unknown = delete(&mut state, BucketId(0xab));
+        assert_eq!(unknown, Err(Failure::NoSuchBucket { name: "00000000000000ab".to_owned() }));
     }
 
     #[test]
-    fn settings_that_no_request_could_be_served_with_are_refused_and_change_nothing() {
+    fn invalid_settings_change_nothing() {
         let before = state();
         let refused = [
-            BucketPatch { r: Some(Some(0)), ..BucketPatch::default() },
-            BucketPatch { w: Some(Some(4)), ..BucketPatch::default() },
-            BucketPatch { value_bytes_max: Some(Some(0)), ..BucketPatch::default() },
-            BucketPatch { value_bytes_max: Some(Some(1_025)), ..BucketPatch::default() },
-            BucketPatch { time_to_live_ms: Some(Some(0)), ..BucketPatch::default() },
-            BucketPatch { siblings_max: Some(Some(0)), ..BucketPatch::default() },
-            BucketPatch { siblings_max: Some(Some(SIBLINGS_MAX_MOST + 1)), ..BucketPatch::default() },
+            patch!(r: Some(Some(0))),
+            patch!(w: Some(Some(4))),
+            patch!(value_bytes_max: Some(Some(0))),
+            patch!(value_bytes_max: Some(Some(1_025))),
+            patch!(time_to_live_ms: Some(Some(0))),
+            patch!(siblings_max: Some(Some(0))),
+            patch!(siblings_max: Some(Some(SIBLINGS_MAX_MOST + 1))),
         ];
         for patch in refused {
             let mut state = before.clone();
@@ -303,7 +278,7 @@ mod tests {
             );
             assert_eq!(state, before, "{patch:?}");
         }
-        let loose = BucketPatch { r: Some(Some(1)), w: Some(Some(1)), ..BucketPatch::default() };
+        let loose = patch!(r: Some(Some(1)), w: Some(Some(1)));
         assert!(
             set_in(&mut before.clone(), "carts", BucketExpects::Either, &loose).is_ok(),
             "R+W<=N is allowed"
@@ -311,13 +286,13 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_another_proposer_finished_is_known_for_done() {
+    fn a_change_completed_by_another_proposer_is_detected() {
         let mut after = state();
-        let patch = BucketPatch { siblings_max: Some(Some(8)), ..BucketPatch::default() };
+        let patch = patch!(siblings_max: Some(Some(8)));
         let before = after.clone();
         let (id, _) = set_in(&mut after, "carts", BucketExpects::Absent, &patch).unwrap();
         assert!(is_set(&after, id, true, &patch) && !is_set(&before, id, true, &patch));
-        let another = BucketPatch { siblings_max: Some(None), ..BucketPatch::default() };
+        let another = patch!(siblings_max: Some(None));
         assert!(!is_set(&after, id, false, &another));
         delete(&mut after, id).unwrap();
         assert!(is_set(&after, id, true, &patch), "it was made, whatever became of it");
@@ -325,14 +300,14 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_the_number_of_buckets_deleted_ones_included() {
+    fn the_bucket_limit_includes_deleted_buckets() {
         let mut state = state();
-        for id in 2..=BUCKETS_EVER_MAX as u64 {
+        for id in 2..=BUCKET_IDS_MAX as u64 {
             state.retired.insert(BucketId(id), name("gone"));
         }
-        let refused = set_in(&mut state, "carts", BucketExpects::Either, &BucketPatch::default());
+        let refused = set_in(&mut state, "carts", BucketExpects::Either, &BucketConfigPatch::default());
         assert!(matches!(refused, Err(Failure::Refused { .. })), "{refused:?}");
-        let patch = BucketPatch { w: Some(Some(1)), ..BucketPatch::default() };
+        let patch = patch!(w: Some(Some(1)));
         assert!(
             set_in(&mut state, DEFAULT, BucketExpects::Present, &patch).is_ok(),
             "changing is another thing"

@@ -7,6 +7,7 @@ use shared::wire::admin::{Done, RevokedCertificate};
 use shared::wire::cluster::Revoked;
 use shared::wire::plan::Author;
 
+use super::refuse;
 use crate::state::ClusterState;
 use crate::time::Timestamp;
 
@@ -23,7 +24,6 @@ pub(super) fn revoke(
     at: Timestamp,
     certificates: &[RevokedCertificate],
 ) -> Result<Done, Failure> {
-    let refuse = |reason: String| Err(Failure::Refused { reason: format!("{reason}; nothing was changed") });
     if certificates.is_empty() || next.revoked.len() + certificates.len() > REVOKED_MAX {
         return refuse(format!("between 1 and {REVOKED_MAX} certificates can be revoked"));
     }
@@ -34,12 +34,11 @@ pub(super) fn revoke(
             ));
         }
         if holder.as_ref().is_some_and(|holder| holder.len() > TEXT_BYTES_MAX) {
-            return refuse("the certificate holder's name is too long".to_owned());
+            return refuse("the certificate holder's name is too long");
         }
         if *serial == author.serial {
             return refuse(
-                "cannot revoke the certificate you are using: ask another administrator to revoke it"
-                    .to_owned(),
+                "cannot revoke the certificate you are using: ask another administrator to revoke it",
             );
         }
         let revoked =

@@ -5,40 +5,38 @@
 
 use shared::error::Failure;
 use shared::key::VALUE_BYTES_MAX;
-use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
+use shared::map::SIBLINGS_MAX_MOST;
 use shared::wire::admin::Done;
-use shared::wire::control::Tuning;
+use shared::wire::settings::ClusterConfig;
 
+use super::refuse;
 use crate::state::ClusterState;
 
-pub(super) fn settings(state: &ClusterState) -> ClusterSettings {
-    ClusterSettings {
-        r: state.quorum.r(),
-        w: state.quorum.w(),
-        strict: state.strict,
-        durability: state.durability,
-        value_bytes_max: state.value_bytes_max,
-        siblings_max: state.siblings_max,
-    }
+/// Whether the cluster has these settings. A missing pacing matches any.
+pub(super) fn is_current(state: &ClusterState, mut config: ClusterConfig) -> bool {
+    config.background.get_or_insert(state.background());
+    config == state.config()
 }
 
 /// Changes the settings in the next version by compare-and-set.
 pub(super) fn set(
     next: &mut ClusterState,
-    before: ClusterSettings,
+    before: ClusterConfig,
     version: Option<u64>,
-    after: ClusterSettings,
+    after: ClusterConfig,
 ) -> Result<Done, Failure> {
-    let is = next.version - 1;
-    if let Some(read) = version.filter(|&read| read != is) {
+    let current = next.version - 1;
+    if let Some(read) = version.filter(|&read| read != current) {
         let reason = format!(
-            "the cluster metadata is now at version {is}, not {read}; nothing was changed: review it \
+            "the cluster metadata is now at version {current}, not {read}; nothing was changed: review it \
              and try again"
         );
         return Err(Failure::Conflict { reason });
     }
-    if settings(next) != before {
-        return Err(changed_meanwhile());
+    if !is_current(next, before) {
+        let reason =
+            "the cluster settings were changed concurrently; nothing was changed: review them and try again";
+        return Err(Failure::Conflict { reason: reason.to_owned() });
     }
     check(next, after)?;
     next.quorum = next.quorum.with(Some(after.r), Some(after.w))?;
@@ -47,29 +45,15 @@ pub(super) fn set(
     next.durability = after.durability;
     next.value_bytes_max = after.value_bytes_max;
     next.siblings_max = after.siblings_max;
+    if let Some(background) = after.background {
+        background.validate().or_else(refuse)?;
+        next.set_background(background);
+    }
     Ok(Done::Set { version: next.version })
 }
 
-/// Like [`set`], for the settings of protocol 3 and later.
-pub(super) fn tune(next: &mut ClusterState, before: Tuning, after: Tuning) -> Result<(), Failure> {
-    if next.tuning != before {
-        return Err(changed_meanwhile());
-    }
-    let refuse = |reason| Failure::Refused { reason: format!("{reason}; nothing was changed") };
-    after.background.validate().map_err(refuse)?;
-    next.tuning = after;
-    Ok(())
-}
-
-fn changed_meanwhile() -> Failure {
-    let reason =
-        "the cluster settings were changed concurrently; nothing was changed: review them and try again";
-    Failure::Conflict { reason: reason.to_owned() }
-}
-
-fn check(state: &ClusterState, after: ClusterSettings) -> Result<(), Failure> {
-    let refuse = |reason: String| Err(Failure::Refused { reason: format!("{reason}; nothing was changed") });
-    let ClusterSettings { value_bytes_max, siblings_max, .. } = after;
+fn check(state: &ClusterState, after: ClusterConfig) -> Result<(), Failure> {
+    let ClusterConfig { value_bytes_max, siblings_max, .. } = after;
     if !(1..=VALUE_BYTES_MAX as u64).contains(&value_bytes_max) {
         return refuse(format!(
             "invalid value limit of {value_bytes_max} bytes: must be between 1 and {VALUE_BYTES_MAX}"
@@ -80,10 +64,12 @@ fn check(state: &ClusterState, after: ClusterSettings) -> Result<(), Failure> {
         let reason = format!("bucket {} allows values larger than {value_bytes_max} bytes", bucket.name);
         return refuse(reason);
     }
-    if !(1..=SIBLINGS_MAX_MOST).contains(&siblings_max) {
-        return refuse(format!(
-            "invalid sibling limit {siblings_max}: must be between 1 and {SIBLINGS_MAX_MOST}"
-        ));
+    check_sibling_limit(siblings_max)
+}
+
+pub(super) fn check_sibling_limit(limit: u32) -> Result<(), Failure> {
+    if !(1..=SIBLINGS_MAX_MOST).contains(&limit) {
+        return refuse(format!("invalid sibling limit {limit}: must be between 1 and {SIBLINGS_MAX_MOST}"));
     }
     Ok(())
 }

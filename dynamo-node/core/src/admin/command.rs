@@ -1,88 +1,99 @@
-//! Applies a [`Command`] to the cluster metadata.
+//! Applies a [`Command`] to the cluster metadata. A new metadata command needs an arm in both functions.
 
 use shared::error::Failure;
 use shared::wire::admin::Done;
 use shared::wire::control::Command;
 use shared::wire::plan::Author;
 
-use super::draft::{Drafted, are_staged, stage};
-use super::{access, buckets, cluster};
+use super::{access, buckets, certificates, cluster, staging, upgrade};
 use crate::context::Context;
 use crate::state::ClusterState;
 use crate::view::View;
 
-/// The next version of the metadata, or why the command is refused.
+/// Validates a command and applies it to `next`. Returns the response to send once that version is adopted.
+///
+/// The caller refuses a version that the cluster's protocol cannot encode, so no command has to check that.
 pub(super) fn draft(
     cx: &mut Context<'_>,
     view: View<'_>,
+    next: &mut ClusterState,
     author: &Author,
     command: &Command,
-) -> Result<Drafted, Failure> {
-    let mut next = view.state().successor(view.base.hash);
-    let done = match command {
-        &Command::Configure { version, before, after } => {
-            let done = cluster::set(&mut next, before.0, version, after.0)?;
-            cluster::tune(&mut next, before.1, after.1)?;
-            done
+) -> Result<Done, Failure> {
+    let version = next.version;
+    Ok(match command {
+        Command::Stage { changes, replicas } => {
+            Done::Staged { version, numbers: staging::stage(cx, view, next, author, changes, *replicas)? }
         }
-        Command::SetBucket { name, expects, patch, options } => {
-            let done = buckets::set(cx.entropy, &mut next, name, *expects, patch)?;
-            if let Done::BucketSet { id, is_new, .. } = done {
-                buckets::set_options(&mut next, id, is_new, *options)?;
-                if !is_new && next.is_linearizable(id) && !view.state().is_linearizable(id) {
-                    buckets::check_conversion(view.state(), id)?;
-                    check_all_up(view)?;
-                }
+        Command::Clear { numbers } => Done::Cleared { version, numbers: staging::clear(next, numbers)? },
+        Command::Commit(commit) => {
+            let operation = staging::commit(cx, view, next, author, commit)?;
+            Done::Committed { version: next.version, operation }
+        }
+        &Command::Cancel { operation } => {
+            next.cancel(operation)?;
+            Done::Cancelling { version }
+        }
+        &Command::Limit { bytes_per_second, partitions_at_once } => {
+            if partitions_at_once == Some(0) {
+                let reason = "the limit on concurrent transfers must be at least 1 partition (use `transfer \
+                     pause` to stop them all); nothing was changed"
+                    .to_owned();
+                return Err(Failure::Refused { reason });
             }
-            done
+            let limits = &mut next.limits;
+            limits.bytes_per_second = bytes_per_second.unwrap_or(limits.bytes_per_second);
+            limits.partitions_at_once = partitions_at_once.unwrap_or(limits.partitions_at_once);
+            Done::Set { version }
         }
+        &Command::Pause { pause } => {
+            next.limits.is_paused = pause;
+            Done::Set { version }
+        }
+        Command::ConfigureBucket { name, expects, patch } => {
+            let (id, is_new) = buckets::set(cx.entropy, next, name, *expects, patch)?;
+            if !is_new && next.is_linearizable(id) && !view.state().is_linearizable(id) {
+                buckets::check_all_up(view)?;
+            }
+            Done::BucketSet { version, id, is_new }
+        }
+        &Command::DeleteBucket { bucket } => buckets::delete(next, bucket)?,
+        &Command::SetCluster { before, version, after } => cluster::set(next, before, version, after)?,
+        Command::Revoke { certificates } => certificates::revoke(next, author, cx.now.wall, certificates)?,
+        Command::IssueToken(token) => access::issue(next, author, cx.now.wall, token)?,
         Command::SetToken { name, options } => {
-            access::set_options(&mut next, name, access::changed_options(view.state(), name, *options))?
+            access::set_options(next, name, access::changed_options(view.state(), name, *options))?
         }
-        Command::IssueToken((hash, grant, options)) => {
-            access::issue(&mut next, author, cx.now.wall, &(*hash, grant.clone()))?;
-            access::set_options(&mut next, &grant.name, *options)?
-        }
-        Command::StageReplicas { changes, replicas } => {
-            let numbers = stage(cx, view, &mut next, author, changes, Some(*replicas))?;
-            Done::Staged { version: next.version, numbers }
-        }
+        Command::RevokeToken(name) => access::revoke(next, name)?,
+        &Command::FinishUpgrade(to) => upgrade::finish(cx, view, next, to)?,
         _ => return Err(Failure::Malformed { reason: "unsupported command".to_owned() }),
-    };
-    Ok(Drafted { next, done })
-}
-
-/// A member that misses the conversion of a bucket would go on accepting plain writes.
-fn check_all_up(view: View<'_>) -> Result<(), Failure> {
-    let away = view.state().members.iter().find(|(node, _)| !view.members.is_up(**node));
-    away.map_or(Ok(()), |(_, member)| {
-        let name = &member.name;
-        let reason = format!("a bucket cannot become linearizable while {name} is unreachable; nothing was changed: retry when all nodes are up");
-        Err(Failure::Refused { reason })
     })
 }
 
-/// Whether the metadata shows the effect of a command that was drafted as `done`.
+/// Whether the metadata shows the effect of a command that was drafted as `done`. If not, it is drafted again.
 pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Command, done: &Done) -> bool {
     match (command, done) {
-        (Command::Configure { after, .. }, _) => *after == (cluster::settings(state), state.tuning),
-        (Command::SetBucket { patch, options, .. }, &Done::BucketSet { id, is_new, .. }) => {
-            let current = state.options_of(id);
-            buckets::is_set(state, id, is_new, patch) && (is_new || options.apply(current) == current)
+        (Command::Stage { changes, replicas }, Done::Staged { numbers, .. }) => {
+            staging::are_staged(state, author, numbers, changes, *replicas)
         }
+        (Command::Commit(_), &Done::Committed { operation, .. }) => {
+            state.history.iter().any(|change| change.operation == Some(operation))
+                || state.operations.iter().any(|ended| ended.id == operation)
+        }
+        (Command::ConfigureBucket { patch, .. }, &Done::BucketSet { id, is_new, .. }) => {
+            buckets::is_set(state, id, is_new, patch)
+        }
+        (Command::DeleteBucket { bucket }, _) => state.retired.contains_key(bucket),
+        (&Command::SetCluster { after, .. }, _) => cluster::is_current(state, after),
+        (Command::Revoke { certificates }, _) => certificates::are_revoked(state, certificates),
+        (Command::IssueToken((hash, ..)), _) => state.access_tokens.contains_key(hash),
         (Command::SetToken { name, options }, _) => {
             access::exists(state, name)
                 && state.token_options.get(name).copied().unwrap_or_default()
                     == access::changed_options(state, name, *options)
         }
-        (Command::IssueToken((hash, ..)), _) => state.access_tokens.contains_key(hash),
-        (Command::StageReplicas { changes, replicas }, Done::Staged { numbers, .. }) => {
-            are_staged(state, author, numbers, changes)
-                && state.replication.staged.as_ref().is_some_and(|staged| {
-                    (Some(&staged.number), staged.replicas, &staged.author)
-                        == (numbers.last(), *replicas, author)
-                })
-        }
+        (Command::RevokeToken(name), _) => !access::exists(state, name),
+        (&Command::FinishUpgrade(to), _) => state.protocol >= to,
         _ => false,
     }
 }

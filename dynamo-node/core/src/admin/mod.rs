@@ -1,7 +1,8 @@
 //! Administrative operations: cluster bootstrap and changes to the cluster metadata.
 //!
-//! `plan` previews ring changes, `draft` turns a request into the next metadata version, and `proposals` runs
-//! that through consensus. `rebalance` then drives the steps defined in `state/transition`.
+//! `command` turns a command into the next metadata version, and `proposals` runs that through consensus. For
+//! ring changes, `plan` previews them, `staging` commits them, and `rebalance` then drives the steps defined in
+//! `state/transition`.
 
 mod access;
 pub(crate) mod bootstrap;
@@ -9,9 +10,15 @@ mod buckets;
 mod certificates;
 mod cluster;
 mod command;
-pub(crate) mod draft;
 pub(crate) mod plan;
 pub(crate) mod proposals;
 pub(crate) mod rebalance;
 mod replicas;
+pub(crate) mod staging;
 mod upgrade;
+
+use shared::error::Failure;
+
+fn refuse<T>(reason: impl std::fmt::Display) -> Result<T, Failure> {
+    Err(Failure::Refused { reason: format!("{reason}; nothing was changed") })
+}

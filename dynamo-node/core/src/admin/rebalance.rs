@@ -11,7 +11,7 @@ use shared::wire::cluster::Phase;
 
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
-use crate::state::transition::{Facts, Remainder};
+use crate::state::transition::{Cleanup, Participants};
 use crate::state::{ClusterState, Status};
 use crate::time::Instant;
 use crate::view::View;
@@ -34,22 +34,29 @@ pub(crate) struct Rebalance {
 
 impl Rebalance {
     /// Whether this node is the rebalance coordinator.
-    pub(crate) fn is_first(view: View<'_>, me: NodeId) -> bool {
+    pub(crate) fn is_coordinator(view: View<'_>, me: NodeId) -> bool {
         let mut voters = view.state().voters();
         voters.find(|&voter| view.members.is_up(voter)) == Some(me)
     }
 
     /// Records a progress report.
-    pub(crate) fn hear(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId, mut progress: Progress) {
+    pub(crate) fn on_message(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        from: NodeId,
+        mut progress: Progress,
+    ) {
         let version = view.version_of(from);
         // A late report may belong to an earlier admission. Recording its storage id would invalidate the
         // node's votes.
-        if version < view.state().version && view.state().memories.contains_key(&from) {
+        if version < view.state().version && view.state().storage_ids.contains_key(&from) {
             let is_newest = self
                 .reports
                 .get(&from)
-                .is_some_and(|(known, last)| *known <= version && last.memory.is_some());
-            progress.memory = progress.memory.filter(|_| is_newest || cx.config.flaws.trusts_late_reports);
+                .is_some_and(|(known, last)| *known <= version && last.storage_id.is_some());
+            progress.storage_id =
+                progress.storage_id.filter(|_| is_newest || flaw!(cx.config, trusts_late_reports));
         }
         let report = (version, progress);
         if self.reports.get(&from) != Some(&report) {
@@ -60,21 +67,21 @@ impl Rebalance {
 
     /// Why the ring change is stalled, if this node knows.
     pub(crate) fn stalled(&self, view: View<'_>) -> Option<String> {
-        let told = self.reports.iter().find_map(|(&node, (_, progress))| {
+        let reported = self.reports.iter().find_map(|(&node, (_, progress))| {
             progress.stalled.as_ref().map(|reason| format!("{}: {reason}", view.state().name_of(node)))
         });
-        told.or_else(|| away(view))
+        reported.or_else(|| blocking_node(view))
     }
 
-    /// Polls the participants, and drafts the next step if one is due. `own` returns this node's progress.
+    /// Polls the participants, and drafts the next step if one is due. `own_progress` returns this node's progress.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
-        own: impl FnOnce() -> Progress,
+        own_progress: impl FnOnce() -> Progress,
     ) -> Option<ClusterState> {
         let state = view.state();
-        if state.transition.is_none() || !Self::is_first(view, cx.me.node) {
+        if state.transition.is_none() || !Self::is_coordinator(view, cx.me.node) {
             self.reports.clear();
             (self.polled, self.idle_polls) = (None, 0);
             return None;
@@ -91,10 +98,10 @@ impl Rebalance {
         // Every member stores each version whole, so under load fewer and larger steps are taken.
         let throttled_ms = state.pause_ms() * 100 / u64::from(cx.background_percent());
         self.step_ms = throttled_ms.min(POLL_MS_MAX).max(state.pause_ms());
-        for node in taking_part(state).into_iter().filter(|&node| node != cx.me.node) {
+        for node in participants(state).into_iter().filter(|&node| node != cx.me.node) {
             cx.send(node, Body::Transfer(Transfer::Ask));
         }
-        self.reports.insert(cx.me.node, (state.version, own()));
+        self.reports.insert(cx.me.node, (state.version, own_progress()));
         let next = self.step(cx, view);
         self.idle_polls = if next.is_some() { 0 } else { self.idle_polls.saturating_add(1) };
         next
@@ -116,36 +123,34 @@ impl Rebalance {
             .filter(|(_, (partition, epoch))| state.placed(*partition).epoch == *epoch)
             .map(|(node, (partition, _))| (node, *partition))
             .collect();
-        let remainder = |node: NodeId, since: u64| {
+        let cleanup = |node: NodeId, since: u64| {
             let is_leaving = state.is_leaving(node);
             let report = self.reports.get(&node).filter(|(version, _)| *version >= since);
             match report {
                 Some((_, progress)) if progress.hints > 0 && is_leaving => {
-                    let has_gone = progress.copies == progress.copies_waiting;
-                    let is_stuck = has_gone && progress.stalled.is_some();
-                    if is_stuck { Remainder::NobodyTakes } else { Remainder::Something }
+                    let are_copies_done = progress.copies == progress.copies_waiting;
+                    let is_stuck = are_copies_done && progress.stalled.is_some();
+                    if is_stuck { Cleanup::UndeliverableHints } else { Cleanup::Pending }
                 }
-                Some((_, progress)) if progress.copies == 0 => Remainder::Nothing,
-                Some((_, progress)) if progress.copies == progress.copies_waiting => {
-                    Remainder::WaitsForOthers
-                }
-                _ => Remainder::Something,
+                Some((_, progress)) if progress.copies == 0 => Cleanup::Done,
+                Some((_, progress)) if progress.copies == progress.copies_waiting => Cleanup::AwaitingOwners,
+                _ => Cleanup::Pending,
             }
         };
-        let facts = Facts {
+        let participants = Participants {
             is_filled: &|partition, node| filled.contains(&(node, partition)),
             version_of: &|node| view.version_of(node),
-            remainder: &remainder,
+            cleanup: &cleanup,
             is_down: &|node| !view.members.is_not_down(node),
             wall_ms: cx.now.wall.0,
         };
         let mut next = state.successor(view.base.hash);
-        if !next.advance(&facts) {
+        if !next.advance(&participants) {
             return None;
         }
         for (&node, (_, progress)) in &self.reports {
-            if let Some(memory) = progress.memory.filter(|_| next.members.contains_key(&node)) {
-                next.remember_votes(node, memory);
+            if let Some(storage_id) = progress.storage_id.filter(|_| next.members.contains_key(&node)) {
+                next.set_storage_id(node, storage_id);
             }
         }
         Some(next)
@@ -153,7 +158,7 @@ impl Rebalance {
 }
 
 /// The nodes to poll: new owners that are receiving data, and nodes with old copies to drop.
-fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
+fn participants(state: &ClusterState) -> BTreeSet<NodeId> {
     let Some(transition) = &state.transition else { return BTreeSet::new() };
     let joint = transition.moves.values().filter(|moving| moving.phase == Phase::Joint);
     let filling = joint.flat_map(|moving| moving.next.iter().copied());
@@ -161,7 +166,7 @@ fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
 }
 
 /// Describes a down node that blocks the ring change, if there is one.
-fn away(view: View<'_>) -> Option<String> {
+fn blocking_node(view: View<'_>) -> Option<String> {
     let state = view.state();
     let transition = state.transition.as_ref()?;
     // A member that stays may drop its old copies later.
@@ -172,7 +177,7 @@ fn away(view: View<'_>) -> Option<String> {
         let new = moving.next.iter().filter(move |&&node| placed.must_fill(node));
         let missing = owners.iter().filter(|&&node| !view.members.is_not_down(node));
         // A write is on W owners: with fewer than W missing, the others have all of them.
-        let are_needed = missing.clone().count() >= usize::from(state.write_quorum_least(owners));
+        let are_needed = missing.clone().count() >= usize::from(state.min_write_quorum(owners));
         let is_kept =
             |node: &&NodeId| state.members.get(node).is_some_and(|member| member.status != Status::Lost);
         new.chain(missing.filter(move |_| are_needed).filter(is_kept)).copied()

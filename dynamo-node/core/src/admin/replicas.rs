@@ -10,14 +10,14 @@ use shared::quorum::Quorum;
 use crate::state::ClusterState;
 
 /// The first bucket whose own R or W would exceed the N of `other`, or would stop overlapping under it, and why.
-pub(super) fn unsuited(
+pub(super) fn incompatible_bucket(
     buckets: &BTreeMap<BucketId, Bucket>,
     cluster: Quorum,
     other: Quorum,
 ) -> Option<(&Bucket, String)> {
     buckets.values().find_map(|bucket| {
         let why = match other.with(bucket.r, bucket.w) {
-            Err(wrong) => format!("has {}={}, above", wrong.name.to_uppercase(), wrong.given),
+            Err(error) => format!("has {}={}, above", error.name.to_uppercase(), error.given),
             Ok(own) if !own.overlaps() && cluster.with(bucket.r, bucket.w).is_ok_and(Quorum::overlaps) => {
                 format!("would have R={} and W={}, so reads could miss writes at", own.r(), own.w())
             }
@@ -30,7 +30,7 @@ pub(super) fn unsuited(
 /// Refuses new settings that suit only some of the partitions.
 pub(super) fn check_mixed(next: &ClusterState) -> Result<(), Failure> {
     for &n in &next.replication.other_factors {
-        if let Some((_, why)) = unsuited(&next.buckets, next.quorum, next.quorum.resized(n)?) {
+        if let Some((_, why)) = incompatible_bucket(&next.buckets, next.quorum, next.quorum.resized(n)?) {
             let reason = format!(
                 "{why}, which some partitions have or are moving to; nothing was changed: choose R and W \
                  that suit both factors, or finish the change of the replication factor first (`op list`)"

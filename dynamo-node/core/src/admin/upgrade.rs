@@ -28,7 +28,7 @@ pub(super) fn finish(
     }
     let members = next.members.iter().filter(|(_, member)| member.status != Status::Lost);
     let reasons: Vec<String> =
-        members.filter_map(|(&node, member)| hindrance(cx, view, node, &member.name, to)).collect();
+        members.filter_map(|(&node, member)| blocker(cx, view, node, &member.name, to)).collect();
     if !reasons.is_empty() {
         return Err(Failure::Blocked { reasons });
     }
@@ -37,7 +37,7 @@ pub(super) fn finish(
 }
 
 /// Why this member blocks the upgrade, if it does.
-fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
+fn blocker(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
     let program = if node == cx.me.node { Some(&cx.me.program) } else { view.members.programs.get(&node) };
     let Some(Program { version, speaks }) = program else {
         return Some(format!("{name} has not reported its release yet: check that it is up"));

@@ -47,7 +47,7 @@ pub(super) struct Controller {
     /// The share that latency allows, before the minimum and maximum are applied.
     allowed_percent: u8,
     window: Latencies,
-    window_began: Instant,
+    window_start: Instant,
     p99_us: Option<u64>,
     urgent_until: Option<Instant>,
 }
@@ -59,7 +59,7 @@ impl Controller {
             node_min_percent,
             allowed_percent: 100,
             window: Latencies::default(),
-            window_began: Instant::default(),
+            window_start: Instant::default(),
             p99_us: None,
             urgent_until: None,
         }
@@ -76,10 +76,10 @@ impl Controller {
     /// Adjusts the share if a window has ended.
     pub(super) fn adjust(&mut self, now: Instant) {
         self.urgent_until.take_if(|until| *until <= now);
-        if now.since_ms(self.window_began) < WINDOW_MS {
+        if now.since_ms(self.window_start) < WINDOW_MS {
             return;
         }
-        self.window_began = now;
+        self.window_start = now;
         let p99_us = self.window.take_p99();
         let is_missed = p99_us > Some(u64::from(self.settings.latency_objective_ms) * 1_000);
         self.allowed_percent = if is_missed {

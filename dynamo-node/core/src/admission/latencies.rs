@@ -1,8 +1,8 @@
 //! A histogram of the request latencies of one window.
 
 /// Buckets per power of two, which makes a bucket about 4% wide.
-const PARTS: u64 = 16;
-const PARTS_BITS: u32 = PARTS.trailing_zeros();
+const SUB_BUCKETS: u64 = 16;
+const SUB_BUCKET_BITS: u32 = SUB_BUCKETS.trailing_zeros();
 
 /// Enough for latencies of up to about 15 minutes.
 const BUCKETS: usize = 448;
@@ -36,26 +36,26 @@ impl Latencies {
         }
         let mut slower = std::mem::take(&mut self.count) / 100;
         let at = self.counts.iter().rposition(|&count| {
-            let is_it = count > slower;
+            let contains_p99 = count > slower;
             slower = slower.saturating_sub(count);
-            is_it
+            contains_p99
         });
         self.counts.fill(0);
-        at.map(first_of)
+        at.map(lower_bound)
     }
 }
 
 fn bucket_of(us: u64) -> usize {
-    let doublings = us.max(PARTS).ilog2() - PARTS_BITS;
+    let doublings = us.max(SUB_BUCKETS).ilog2() - SUB_BUCKET_BITS;
     let part = us >> doublings;
-    usize::try_from(u64::from(doublings) * PARTS + part).unwrap_or(usize::MAX)
+    usize::try_from(u64::from(doublings) * SUB_BUCKETS + part).unwrap_or(usize::MAX)
 }
 
 /// The lower bound of a bucket, in microseconds.
-fn first_of(bucket: usize) -> u64 {
+fn lower_bound(bucket: usize) -> u64 {
     let bucket = bucket as u64;
-    let doublings = (bucket / PARTS).saturating_sub(1);
-    (bucket - doublings * PARTS) << doublings
+    let doublings = (bucket / SUB_BUCKETS).saturating_sub(1);
+    (bucket - doublings * SUB_BUCKETS) << doublings
 }
 
 #[cfg(test)]
@@ -63,9 +63,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_found_again_within_a_sixteenth() {
+    fn bucket_error_is_at_most_one_sixteenth() {
         for us in [0, 1, 15, 16, 17, 31, 32, 33, 1_000, 4_095, 4_096, 123_456, 900_000_000] {
-            let found = first_of(bucket_of(us));
+            let found = lower_bound(bucket_of(us));
             assert!(found <= us && us - found <= us / 16, "{us} became {found}");
         }
         assert!(bucket_of(900_000_000) < BUCKETS);

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use shared::wire::background::BackgroundSettings;
 
 use crate::effect::{Effect, Effects};
-use crate::store::{Query, StoreOp, Ticket};
+use crate::store::{StoreOp, StoreQuery, Ticket};
 use crate::time::Instant;
 
 use controller::Controller;
@@ -42,7 +42,7 @@ pub(crate) enum Priority {
 #[derive(Debug)]
 pub(crate) struct Admission {
     controller: Controller,
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<QueuedRead>,
     /// The read that was admitted last, until it completes.
     running: Option<(Ticket, Instant)>,
     pause_until: Instant,
@@ -50,9 +50,9 @@ pub(crate) struct Admission {
 }
 
 #[derive(Debug)]
-struct Waiting {
+struct QueuedRead {
     ticket: Ticket,
-    query: Query,
+    query: StoreQuery,
     priority: Priority,
     since: Instant,
 }
@@ -96,16 +96,16 @@ impl Admission {
 
     /// Briefly lifts the throttle after a read failed because an owner has not caught up. Slow responses are
     /// better than none.
-    pub(crate) fn hurry(&mut self, now: Instant) {
+    pub(crate) fn lift_throttle(&mut self, now: Instant) {
         self.controller.suspend(now);
     }
 
     /// Queues the read of a page.
-    pub(crate) fn ask(&mut self, now: Instant, ticket: Ticket, query: Query, priority: Priority) {
+    pub(crate) fn ask(&mut self, now: Instant, ticket: Ticket, query: StoreQuery, priority: Priority) {
         if priority == Priority::Redundancy {
             self.restoring_until = Some(now.plus_ms(RESTORING_MS));
         }
-        self.waiting.push_back(Waiting { ticket, query, priority, since: now });
+        self.waiting.push_back(QueuedRead { ticket, query, priority, since: now });
     }
 
     /// Accounts for a completed store operation, if it is the admitted read.
@@ -136,7 +136,9 @@ impl Admission {
             let next = self.waiting.iter().position(|read| {
                 read.priority == Priority::Redundancy || read.since.plus_ms(wait_ms_max) <= now
             });
-            let Some(Waiting { ticket, query, .. }) = self.waiting.remove(next.unwrap_or(0)) else { break };
+            let Some(QueuedRead { ticket, query, .. }) = self.waiting.remove(next.unwrap_or(0)) else {
+                break;
+            };
             // The rest of an interrupted pause is dropped, or the debt would grow without bound.
             (self.running, self.pause_until) = (Some((ticket, now)), now);
             effects.push(Effect::Store(ticket, StoreOp::Query(query)));

@@ -37,7 +37,7 @@ impl Bench {
                 self.admission.ask(
                     self.now,
                     *ticket.insert(self.ids.ticket()),
-                    Query::HintedOwners,
+                    StoreQuery::HintedOwners,
                     *priority,
                 );
             }
@@ -89,7 +89,7 @@ fn settings_apply_while_a_job_runs() {
 }
 
 #[test]
-fn the_minimum_of_the_node_file_raises_the_share() {
+fn the_configured_node_minimum_raises_the_share() {
     assert_eq!(Bench::new(50, &[Priority::Maintenance]).rates(SLOW), [10_000]);
     let mut bench = Bench::new(200, &[Priority::Maintenance]);
     assert_eq!(bench.rates(SLOW), bench.rates(None));
@@ -99,7 +99,7 @@ fn the_minimum_of_the_node_file_raises_the_share() {
 fn a_failed_read_suspends_the_objective_for_a_while() {
     let mut bench = Bench::new(1, &[Priority::Redundancy]);
     let (idle, throttled) = (bench.rates(None), bench.rates(SLOW));
-    bench.admission.hurry(bench.now);
+    bench.admission.lift_throttle(bench.now);
     assert_eq!(bench.run(1_000, SLOW), idle);
     assert_eq!(bench.rates(SLOW), throttled);
 }

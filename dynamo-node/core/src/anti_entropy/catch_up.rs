@@ -6,9 +6,9 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::exchange::{Exchange, Plan};
-use super::{AntiEntropy, at_once};
-use crate::comparison::Purpose;
+use super::{AntiEntropy, roots_per_message};
 use crate::context::Context;
+use crate::exchange::Purpose;
 use crate::view::View;
 
 impl AntiEntropy {
@@ -46,23 +46,24 @@ impl AntiEntropy {
     ) -> bool {
         let (caught_up, is_far) = (&view.members.caught_up, view.members.is_far(peer));
         let wanting_of =
-            |peer| caught_up.wanting((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
-        let wanting = || wanting_of(peer);
-        if wanting().next().is_none() {
+            |peer| caught_up.needing_exchange((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
+        let needing_exchange = || wanting_of(peer);
+        if needing_exchange().next().is_none() {
             return false;
         }
         // Use one peer per partition at a time, or both would send the same records. The second peer's root
         // then usually matches.
         let reserves = |exchange: &&Exchange| exchange.peer == peer || !self.stalled.contains(&exchange.peer);
         let mut taken: BTreeSet<PartitionId> =
-            self.catching_up().filter(reserves).flat_map(Exchange::left).collect();
+            self.catching_up().filter(reserves).flat_map(Exchange::remaining).collect();
         if is_far {
             // Skip partitions that a near owner can send.
             let is_near = |other: &NodeId| !view.members.is_far(*other) && !self.stalled.contains(other);
             taken.extend(peers.iter().copied().filter(is_near).flat_map(wanting_of));
         }
-        let free = wanting().filter(|partition| !taken.contains(partition));
-        let mut partitions: Vec<PartitionId> = free.take(at_once(cx).saturating_mul(slots)).collect();
+        let free = needing_exchange().filter(|partition| !taken.contains(partition));
+        let mut partitions: Vec<PartitionId> =
+            free.take(roots_per_message(cx).saturating_mul(slots)).collect();
         // Batches shrink towards the end, so that all slots stay busy.
         partitions.truncate(partitions.len().div_ceil(slots));
         if partitions.is_empty() {
@@ -70,9 +71,13 @@ impl AntiEntropy {
                 return false;
             }
             // Little is missing, and the other peer may be slow.
-            partitions.extend(wanting().take(at_once(cx)));
+            partitions.extend(needing_exchange().take(roots_per_message(cx)));
         }
-        self.start(cx, view, Plan { peer, purpose: Purpose::CatchUp, partitions, want: None, bucket: None });
+        self.start(
+            cx,
+            view,
+            Plan { peer, purpose: Purpose::CatchUp, partitions, request: None, bucket: None },
+        );
         true
     }
 }

@@ -10,23 +10,23 @@ pub(super) const SPANS_MAX: usize = 256;
 /// How many spans one step takes.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Width {
-    opened: usize,
+    expanded: usize,
     listed: usize,
 }
 
 impl Width {
     /// 256 sums take about 5 KiB.
-    pub(super) const NEAR: Self = Self { opened: 16, listed: 64 };
+    pub(super) const NEAR: Self = Self { expanded: 16, listed: 64 };
 
     /// Round trips to a distant peer cost more than longer messages.
-    pub(super) const FAR: Self = Self { opened: 64, listed: SPANS_MAX };
+    pub(super) const FAR: Self = Self { expanded: 64, listed: SPANS_MAX };
 }
 
 /// The spans that remain to be visited.
 #[derive(Debug, Default)]
 pub(super) struct Descent {
     /// Spans whose children are to be compared.
-    to_open: Vec<Span>,
+    to_expand: Vec<Span>,
     /// Spans whose rows are to be compared. They wait until they fill a step.
     to_list: Vec<Span>,
     width: Width,
@@ -35,9 +35,9 @@ pub(super) struct Descent {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum DescentStep {
     /// Compare the children of these spans.
-    Open(Vec<Span>),
+    Expand(Vec<Span>),
     /// Compare the rows of these spans.
     List(Vec<Span>),
     Done,
@@ -52,19 +52,19 @@ impl Descent {
     }
 
     /// Removes and returns the next step. Its spans are in ring order.
-    pub(super) fn step(&mut self) -> Way {
-        if self.to_list.len() < self.width.listed && !self.to_open.is_empty() {
-            Way::Open(take_first(&mut self.to_open, self.width.opened))
+    pub(super) fn step(&mut self) -> DescentStep {
+        if self.to_list.len() < self.width.listed && !self.to_expand.is_empty() {
+            DescentStep::Expand(take_first(&mut self.to_expand, self.width.expanded))
         } else if self.to_list.is_empty() {
-            Way::Done
+            DescentStep::Done
         } else {
-            Way::List(take_first(&mut self.to_list, self.width.listed))
+            DescentStep::List(take_first(&mut self.to_list, self.width.listed))
         }
     }
 
     /// Queues the differing children of expanded spans, given the local sums of all children and the indices
     /// of those that differ.
-    pub(super) fn apart(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
+    pub(super) fn push_differing(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
         let mut places: Vec<u16> = places.to_vec();
         places.sort_unstable();
         let mut sums = (0_u16..).zip(own).map(|(place, &own)| (own, places.binary_search(&place).is_ok()));
@@ -84,14 +84,14 @@ impl Descent {
 
     /// Queues a span. A locally empty one is listed without descending, since all its rows are missing.
     fn push(&mut self, span: Span, own: u128) {
-        if span.is_leaf() || own == 0 { &mut self.to_list } else { &mut self.to_open }.push(span);
+        if span.is_leaf() || own == 0 { &mut self.to_list } else { &mut self.to_expand }.push(span);
     }
 }
 
 /// Removes the spans that come first on the ring. Children precede their parent's successors, so this is depth first.
-fn take_first(spans: &mut Vec<Span>, most: usize) -> Vec<Span> {
+fn take_first(spans: &mut Vec<Span>, max: usize) -> Vec<Span> {
     spans.sort_unstable();
-    spans.drain(..most.min(spans.len())).collect()
+    spans.drain(..max.min(spans.len())).collect()
 }
 
 /// A child of an expanded span.
@@ -130,59 +130,59 @@ mod tests {
             leaves[from..from + span.leaves as usize].iter().sum()
         };
         let mut descent = Descent::from(WHOLE, sum(own, WHOLE), Width::NEAR, false);
-        let mut most = 0;
+        let mut max = 0;
         loop {
             match descent.step() {
-                Way::Done => return most,
-                Way::List(spans) => {
+                DescentStep::Done => return max,
+                DescentStep::List(spans) => {
                     assert!(spans.is_sorted() && spans.len() <= SPANS_MAX);
                     for span in spans {
                         listed.extend(span.first..=span.last());
                     }
                 }
-                Way::Open(under) => {
+                DescentStep::Expand(under) => {
                     let spans: Vec<Span> = children(&under).collect();
                     assert!(spans.len() <= 256);
                     let ours: Vec<u128> = spans.iter().map(|&span| sum(own, span)).collect();
                     let differs = |&place: &usize| ours[place] != sum(theirs, spans[place]);
                     let places = (0..spans.len()).filter(differs).map(|place| u16::try_from(place).unwrap());
-                    descent.apart(&under, &ours, &places.collect::<Vec<u16>>());
+                    descent.push_differing(&under, &ours, &places.collect::<Vec<u16>>());
                 }
             }
-            most = most.max(descent.to_open.len() + descent.to_list.len());
+            max = max.max(descent.to_expand.len() + descent.to_list.len());
         }
     }
 
     proptest! {
         /// No local span is empty here, so equal leaves are never listed.
         #[test]
-        fn the_way_down_leads_to_exactly_what_differs(
-            apart in proptest::collection::btree_set(0_usize..4_096, 1..400),
+        fn lists_exactly_the_differing_leaves(
+            push_differing in proptest::collection::btree_set(0_usize..4_096, 1..400),
         ) {
             let own: Vec<u128> = (0..4_096).map(|leaf| leaf + 1).collect();
             let mut theirs = own.clone();
-            apart.iter().for_each(|&leaf| theirs[leaf] += 1 << 20);
+            push_differing.iter().for_each(|&leaf| theirs[leaf] += 1 << 20);
             let mut listed = BTreeSet::new();
             walk(&own, &theirs, &mut listed);
             let wanted: BTreeSet<u32> = (WHOLE.first..=WHOLE.last())
-                .filter(|leaf| apart.contains(&((leaf - WHOLE.first) as usize)))
+                .filter(|leaf| push_differing.contains(&((leaf - WHOLE.first) as usize)))
                 .collect();
             prop_assert_eq!(listed, wanted);
         }
     }
 
     #[test]
-    fn what_is_ahead_stays_small_though_everything_differs() {
+    fn queue_stays_bounded_when_every_leaf_differs() {
         let own: Vec<u128> = (0..4_096).map(|leaf| leaf + 1).collect();
         let theirs: Vec<u128> = own.iter().map(|leaf| leaf + (1 << 20)).collect();
         let mut listed = BTreeSet::new();
-        let most = walk(&own, &theirs, &mut listed);
+        let max = walk(&own, &theirs, &mut listed);
         assert_eq!(listed.len(), 4_096);
-        assert!(most <= 512, "{most}");
+        assert!(max <= 512, "{max}");
     }
 
     #[test]
-    fn one_who_has_nothing_asks_for_everything_at_once() {
+    fn empty_replica_lists_the_whole_span() {
         let mut listed = BTreeSet::new();
         let (own, theirs) = (vec![0; 4_096], (0..4_096).map(|leaf| leaf + 1).collect::<Vec<u128>>());
         assert_eq!(walk(&own, &theirs, &mut listed), 0, "the whole span is listed");

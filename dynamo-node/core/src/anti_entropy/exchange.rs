@@ -12,15 +12,15 @@ use shared::id::{BucketId, NodeId};
 use shared::token::PartitionId;
 use shared::wire::repair::Comparison;
 
-use super::descent::{Descent, Way, Width, children};
-use crate::comparison::{Compared, Course, Equal, Purpose, Verdict, Want};
+use super::descent::{Descent, DescentStep, Width, children};
 use crate::context::Context;
+use crate::exchange::{Compared, ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose, Verdict};
 use crate::ids::OpId;
-use crate::message::{Body, Compare};
+use crate::message::{AntiEntropyMessage, Body};
 use crate::pending::{ExchangeStep, Pending};
 use crate::record::Record;
 use crate::row::Row;
-use crate::store::{Found, NextPage, OpKind, Query, Span};
+use crate::store::{Found, NextPage, OpKind, Span, StoreQuery};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -30,18 +30,31 @@ use stream::PageState;
 #[derive(Debug)]
 enum ExchangeState {
     /// The local roots, then the peer's list of those that differ.
-    Roots { partitions: Vec<PartitionId> },
+    Roots {
+        partitions: Vec<PartitionId>,
+    },
     /// The local sums of these spans' children, then the peer's list of those that differ.
-    Sums { under: Vec<Span>, own: Vec<u128> },
+    Sums {
+        under: Vec<Span>,
+        own: Vec<u128>,
+    },
     /// The peer's listing of some spans, then the local check for missing rows.
     Rows,
     /// Permission to fetch the missing records, since transfers are rate-limited.
-    Held { wanted: Vec<Row> },
+    Held {
+        wanted: Vec<Row>,
+    },
     /// The `wanted` records to arrive, and the `unsynced` ones to become durable.
-    Records { wanted: Vec<Row>, unsynced: usize },
+    Records {
+        wanted: Vec<Row>,
+        unsynced: usize,
+    },
     /// A streamed page of at most `bytes`.
-    Page { state: PageState, bytes: usize },
-    Over,
+    Page {
+        state: PageState,
+        bytes: usize,
+    },
+    Done,
 }
 
 #[derive(Debug)]
@@ -49,7 +62,7 @@ enum ExchangeState {
 pub(super) struct Exchange {
     pub(super) peer: NodeId,
     pub(super) purpose: Purpose,
-    want: Option<Want>,
+    request: Option<ExchangeRequest>,
     /// If set, only rows of this bucket are pulled.
     bucket: Option<BucketId>,
     /// Tags store operations, so that completions for an earlier exchange are ignored.
@@ -74,7 +87,7 @@ pub(super) struct Exchange {
     may_hold_rows: bool,
     /// Partitions whose result does not count: the local copy was quarantined meanwhile, or the peer's is
     /// incomplete.
-    void: BTreeSet<PartitionId>,
+    invalidated: BTreeSet<PartitionId>,
     /// Partitions in which the peer listed records that it did not send.
     gaps: BTreeSet<PartitionId>,
     /// Whether the peer has lost data, in which case matching it proves nothing.
@@ -82,12 +95,12 @@ pub(super) struct Exchange {
     /// False once the peer has reported missing data, even if a rebuild accepts that.
     is_peer_intact: bool,
     peer_version: u64,
-    course: Course,
+    progress: ExchangeProgress,
     /// The memory of completed pages, until the flow-control window accounts for it.
     pub(super) completed_bytes: usize,
-    begun: Instant,
+    started_at: Instant,
     /// The time of the last progress.
-    moved: Instant,
+    last_progress_at: Instant,
     pub(super) timeouts: Timeouts,
 }
 
@@ -95,7 +108,7 @@ pub(super) struct Exchange {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Timeouts {
     /// For responses without records.
-    pub(super) answer_ms: u64,
+    pub(super) response_ms: u64,
     /// For responses with records, which may be large.
     pub(super) records_ms: u64,
     /// How many times backoff has doubled `records_ms`.
@@ -109,21 +122,24 @@ pub(super) struct Plan {
     pub(super) purpose: Purpose,
     pub(super) partitions: Vec<PartitionId>,
     /// Set if another module requested the exchange, which then covers one partition.
-    pub(super) want: Option<Want>,
+    pub(super) request: Option<ExchangeRequest>,
     pub(super) bucket: Option<BucketId>,
 }
 
 impl Exchange {
     /// Starts by reading the local roots.
     pub(super) fn begin(cx: &mut Context<'_>, view: View<'_>, plan: Plan, timeouts: Timeouts) -> Self {
-        let Plan { peer, purpose, partitions, want, bucket } = plan;
+        let Plan { peer, purpose, partitions, request, bucket } = plan;
         let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
         let id = cx.ids.operation();
-        cx.query(Query::Roots { partitions: arcs }, Pending::Exchange(ExchangeStep::Own { exchange: id }));
+        cx.query(
+            StoreQuery::Roots { partitions: arcs },
+            Pending::Exchange(ExchangeStep::Own { exchange: id }),
+        );
         Self {
             peer,
             purpose,
-            want,
+            request,
             bucket,
             id,
             op: id,
@@ -136,22 +152,22 @@ impl Exchange {
             after: None,
             streams: false,
             may_hold_rows: true,
-            void: BTreeSet::new(),
+            invalidated: BTreeSet::new(),
             gaps: BTreeSet::new(),
             peer_lacks_data: false,
             is_peer_intact: true,
             peer_version: view.version_of(peer),
-            course: Course::default(),
+            progress: ExchangeProgress::default(),
             completed_bytes: 0,
-            begun: cx.now.monotonic,
-            moved: cx.now.monotonic,
+            started_at: cx.now.monotonic,
+            last_progress_at: cx.now.monotonic,
             timeouts,
         }
     }
 
     /// The request, if another module asked for this exchange.
-    pub(super) fn want(&self) -> Option<Want> {
-        self.want
+    pub(super) fn request(&self) -> Option<ExchangeRequest> {
+        self.request
     }
 
     /// Whether the exchange is limited to one bucket.
@@ -160,16 +176,16 @@ impl Exchange {
     }
 
     /// Returns the progress since the last call.
-    pub(super) fn take_course(&mut self) -> Course {
-        std::mem::take(&mut self.course)
+    pub(super) fn take_progress(&mut self) -> ExchangeProgress {
+        std::mem::take(&mut self.progress)
     }
 
-    pub(super) fn is_over(&self) -> bool {
-        matches!(self.stage, ExchangeState::Over)
+    pub(super) fn is_done(&self) -> bool {
+        matches!(self.stage, ExchangeState::Done)
     }
 
     /// The partitions that are not yet complete.
-    pub(super) fn left(&self) -> Vec<PartitionId> {
+    pub(super) fn remaining(&self) -> Vec<PartitionId> {
         match &self.stage {
             ExchangeState::Roots { partitions } => partitions.clone(),
             _ => self.differing.iter().copied().collect(),
@@ -191,35 +207,35 @@ impl Exchange {
         let partition = self.differing.remove(place.filter(|&place| place > 0 && self.streams)?)?;
         self.differed.retain(|&differed| differed != partition);
         let (peer, purpose, bucket) = (self.peer, self.purpose, self.bucket);
-        Some(Plan { peer, purpose, partitions: vec![partition], want: None, bucket })
+        Some(Plan { peer, purpose, partitions: vec![partition], request: None, bucket })
     }
 
     /// The exchange as shown in status reports.
-    pub(super) fn show(&self, now: Instant) -> Comparison {
+    pub(super) fn status(&self, now: Instant) -> Comparison {
         Comparison {
             peer: self.peer,
             purpose: self.purpose.shown(),
-            partitions: u32::try_from(self.left().len()).unwrap_or(u32::MAX),
-            age_ms: now.since_ms(self.begun),
+            partitions: u32::try_from(self.remaining().len()).unwrap_or(u32::MAX),
+            age_ms: now.since_ms(self.started_at),
         }
     }
 
     /// Invalidates the result for a partition whose local copy is being quarantined.
     pub(super) fn forget(&mut self, partition: PartitionId) {
-        self.void.insert(partition);
+        self.invalidated.insert(partition);
     }
 
     /// Turns a partition's result into proof that this node has all of the peer's records, if the result
     /// counts.
-    pub(super) fn proof(&self, compared: Compared) -> Option<Equal> {
+    pub(super) fn proof(&self, compared: Compared) -> Option<ExchangeResult> {
         let Compared { partition, verdict } = compared;
         let is_proof = verdict != Verdict::Absent
             && !self.peer_lacks_data
             && !self.is_partial()
-            && !self.void.contains(&partition);
-        let epoch = self.want.map_or(0, |want| want.epoch);
+            && !self.invalidated.contains(&partition);
+        let epoch = self.request.map_or(0, |request| request.epoch);
         let has_gaps = self.gaps.contains(&partition);
-        is_proof.then_some(Equal {
+        is_proof.then_some(ExchangeResult {
             partition,
             peer: self.peer,
             purpose: self.purpose,
@@ -232,20 +248,20 @@ impl Exchange {
 
     /// Handles the result of a local store query.
     pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, found: Found) -> Vec<Compared> {
-        self.moved = cx.now.monotonic;
+        self.last_progress_at = cx.now.monotonic;
         match (&mut self.stage, found) {
             (ExchangeState::Roots { partitions }, Found::Roots(found)) => {
                 self.own = partitions.iter().copied().zip(found).collect();
                 let own = self.own.iter();
-                let roots = own.map(|(&partition, &(root, stands))| (partition, root, stands)).collect();
+                let roots = own.map(|(&partition, &(root, epoch))| (partition, root, epoch)).collect();
                 let is_fill = self.purpose == Purpose::Fill;
-                self.say(cx, |op| Compare::Roots { op, roots, is_fill });
+                self.send_request(cx, |op| AntiEntropyMessage::Roots { op, roots, is_fill });
             }
             (ExchangeState::Sums { under, own }, Found::Sums(sums)) => {
                 own.clone_from(&sums);
                 let under = under.clone();
                 if let Some(&partition) = self.differing.front() {
-                    self.say(cx, |op| Compare::Sums { op, partition, under, sums });
+                    self.send_request(cx, |op| AntiEntropyMessage::Sums { op, partition, under, sums });
                 }
             }
             (ExchangeState::Rows, Found::Lacking(rows)) if rows.is_empty() => {
@@ -262,17 +278,22 @@ impl Exchange {
     }
 
     /// Handles a response from the peer.
-    pub(super) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, said: Compare) -> Vec<Compared> {
-        self.moved = cx.now.monotonic;
-        if said.op() != Some(self.op) {
+    pub(super) fn on_message(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        message: AntiEntropyMessage,
+    ) -> Vec<Compared> {
+        self.last_progress_at = cx.now.monotonic;
+        if message.op() != Some(self.op) {
             return Vec::new();
         }
         // Retire the request id, so that a duplicate response is ignored.
         self.op = cx.ids.operation();
-        match (&mut self.stage, said) {
+        match (&mut self.stage, message) {
             (
                 ExchangeState::Roots { .. },
-                Compare::Differ { partitions, lacks_data, absent, epochs, streams, .. },
+                AntiEntropyMessage::RootsReply { partitions, lacks_data, absent, epochs, streams, .. },
             ) => {
                 let is_bulk = matches!(self.purpose, Purpose::CatchUp | Purpose::Fill);
                 // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
@@ -285,14 +306,14 @@ impl Exchange {
                     // it may have rebuilt.
                     return Vec::new();
                 }
-                self.differ(cx, view, partitions, absent, epochs)
+                self.on_differing_roots(cx, view, partitions, absent, epochs)
             }
-            (ExchangeState::Sums { under, own }, Compare::Apart { places, .. }) => {
+            (ExchangeState::Sums { under, own }, AntiEntropyMessage::SumsReply { places, .. }) => {
                 let (under, own) = (std::mem::take(under), std::mem::take(own));
-                self.descent.apart(&under, &own, &places);
-                self.go_down(cx, view)
+                self.descent.push_differing(&under, &own, &places);
+                self.descend(cx, view)
             }
-            (ExchangeState::Rows, Compare::Rows { mut rows, next, .. }) => {
+            (ExchangeState::Rows, AntiEntropyMessage::Rows { mut rows, next, .. }) => {
                 // A cursor that does not advance would loop forever.
                 self.after = next.filter(|next| self.after.as_ref().is_none_or(|after| next > after));
                 // Ignore rows of deleted buckets that the peer has yet to sweep.
@@ -301,13 +322,16 @@ impl Exchange {
                 if rows.is_empty() {
                     return self.page_done(cx, view);
                 }
-                cx.query(Query::Lacking { rows }, Pending::Exchange(ExchangeStep::Own { exchange: self.id }));
+                cx.query(
+                    StoreQuery::Lacking { rows },
+                    Pending::Exchange(ExchangeStep::Own { exchange: self.id }),
+                );
                 Vec::new()
             }
-            (ExchangeState::Records { .. }, Compare::Records { records, stamped, .. }) => {
-                self.take_in(cx, view, records, stamped)
+            (ExchangeState::Records { .. }, AntiEntropyMessage::Records { records, purge_epoch, .. }) => {
+                self.merge_records(cx, view, records, purge_epoch)
             }
-            (ExchangeState::Page { state: PageState::Requested, .. }, Compare::Page(reply)) => {
+            (ExchangeState::Page { state: PageState::Requested, .. }, AntiEntropyMessage::Page(reply)) => {
                 self.merge_page(cx, view, *reply)
             }
             // On `Unable`, the exchange times out and is retried.
@@ -320,7 +344,7 @@ impl Exchange {
     }
 
     /// Handles the peer's list of differing roots.
-    fn differ(
+    fn on_differing_roots(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -328,12 +352,12 @@ impl Exchange {
         mut absent: Vec<PartitionId>,
         epochs: Vec<(PartitionId, u64)>,
     ) -> Vec<Compared> {
-        for (partition, stands_there) in epochs {
-            let stood = self.own.get(&partition).map_or(0, |&(_, stood)| stood);
-            if stands_there > stood {
-                cx.follow_epoch(view.raise(partition, stands_there));
+        for (partition, peer_epoch) in epochs {
+            let local_epoch = self.own.get(&partition).map_or(0, |&(_, local_epoch)| local_epoch);
+            if peer_epoch > local_epoch {
+                cx.follow_epoch(view.raise(partition, peer_epoch));
             }
-            if stands_there + 1 < stood {
+            if peer_epoch + 1 < local_epoch {
                 // The peer was restored from a copy, so its data is ignored (rule P9).
                 differing.retain(|differs| *differs != partition);
                 absent.push(partition);
@@ -356,31 +380,31 @@ impl Exchange {
     }
 
     /// Merges fetched records into the store.
-    fn take_in(
+    fn merge_records(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         records: Vec<(Row, Arc<Record>)>,
-        stamped: u64,
+        purge_epoch: u64,
     ) -> Vec<Compared> {
         let (me, exchange) = (cx.me.node, self.id);
         let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
-        let come: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
-        wanted.retain(|row| !come.iter().any(|(came, _)| came == row));
+        let received: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
+        wanted.retain(|row| !received.iter().any(|(arrived, _)| arrived == row));
         // A late response must not recreate a partition that this node has since dropped.
         let is_taken = |row: &Row| view.is_holder(row, me) && !view.is_retired(row);
-        let taken: Vec<_> = come.into_iter().filter(|(row, _)| is_taken(row)).collect();
+        let taken: Vec<_> = received.into_iter().filter(|(row, _)| is_taken(row)).collect();
         let missing = wanted.len() as u64;
         *unsynced = taken.len();
-        self.course.records += taken.len() as u64;
-        self.course.bytes += taken.iter().map(|(_, record)| record.value_bytes() as u64).sum::<u64>();
+        self.progress.records += taken.len() as u64;
+        self.progress.bytes += taken.iter().map(|(_, record)| record.value_bytes() as u64).sum::<u64>();
         if taken.is_empty() {
             self.note_missing(missing);
             return self.page_done(cx, view);
         }
         for (row, record) in taken {
             let pending = Pending::Exchange(ExchangeStep::Merge { exchange, row: row.clone() });
-            cx.lane(view.synced(row, OpKind::Merge { record, stamped }), pending);
+            cx.lane(view.synced(row, OpKind::Merge { record, purge_epoch }), pending);
         }
         Vec::new()
     }
@@ -391,14 +415,14 @@ impl Exchange {
         if missing > 0 && self.purpose == Purpose::Fill {
             // The peer cannot read them, or has just dropped them. While it is an owner, readers see its
             // error, but its successor would report "not found" (invariant C4).
-            self.void.extend(self.differing.front());
-            self.course.missing += missing;
+            self.invalidated.extend(self.differing.front());
+            self.progress.missing += missing;
         }
     }
 
     /// Counts one synced record. Returns true if it was the last of its page.
     pub(super) fn merged(&mut self, now: Instant) -> bool {
-        self.moved = now;
+        self.last_progress_at = now;
         match &mut self.stage {
             ExchangeState::Records { unsynced, .. }
             | ExchangeState::Page { state: PageState::Merging { unsynced, .. }, .. } => {
@@ -434,9 +458,9 @@ impl Exchange {
 
     /// When the exchange times out, unless it makes progress first.
     pub(super) fn deadline(&self) -> Instant {
-        let Timeouts { answer_ms, records_ms, .. } = self.timeouts;
+        let Timeouts { response_ms, records_ms, .. } = self.timeouts;
         let records_ms = records_ms + self.oversize_ms();
-        self.moved.plus_ms(if self.awaits_records() { records_ms } else { answer_ms })
+        self.last_progress_at.plus_ms(if self.awaits_records() { records_ms } else { response_ms })
     }
 
     /// Whether the exchange is waiting for [`Self::release`].
@@ -453,9 +477,9 @@ impl Exchange {
         if let ExchangeState::Held { wanted } = &mut self.stage {
             let rows = std::mem::take(wanted);
             self.stage = ExchangeState::Records { wanted: rows.clone(), unsynced: 0 };
-            self.moved = cx.now.monotonic;
+            self.last_progress_at = cx.now.monotonic;
             if let Some(&partition) = self.differing.front() {
-                self.say(cx, |op| Compare::Fetch { op, partition, rows });
+                self.send_request(cx, |op| AntiEntropyMessage::Fetch { op, partition, rows });
             }
         }
     }
@@ -474,39 +498,42 @@ impl Exchange {
             self.list(cx);
             return Vec::new();
         }
-        self.go_down(cx, view)
+        self.descend(cx, view)
     }
 
     fn list(&mut self, cx: &mut Context<'_>) {
         self.stage = ExchangeState::Rows;
         if let Some(&partition) = self.differing.front() {
             let (spans, after) = (self.listed.clone(), self.after.clone());
-            self.say(cx, |op| Compare::List { op, partition, spans, after });
+            self.send_request(cx, |op| AntiEntropyMessage::List { op, partition, spans, after });
         }
     }
 
     /// Takes the next step of the descent, or moves to the next partition when it is complete.
-    fn go_down(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
+    fn descend(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         match self.descent.step() {
-            Way::Open(under) => {
+            DescentStep::Expand(under) => {
                 let spans = children(&under).collect();
                 self.stage = ExchangeState::Sums { under, own: Vec::new() };
-                cx.query(Query::Sums { spans }, Pending::Exchange(ExchangeStep::Own { exchange: self.id }));
+                cx.query(
+                    StoreQuery::Sums { spans },
+                    Pending::Exchange(ExchangeStep::Own { exchange: self.id }),
+                );
                 Vec::new()
             }
-            Way::List(spans) if self.streams => {
+            DescentStep::List(spans) if self.streams => {
                 let own = self.differing.front().and_then(|partition| self.own.get(partition));
                 (self.listed, self.may_hold_rows) = (spans, own.is_some_and(|&(root, _)| root != 0));
                 self.begin_page(cx, NextPage { after: None, bytes_min: 0 });
                 Vec::new()
             }
-            Way::List(spans) => {
+            DescentStep::List(spans) => {
                 self.listed = spans;
                 self.after = None;
                 self.list(cx);
                 Vec::new()
             }
-            Way::Done => {
+            DescentStep::Done => {
                 let done = self.differing.pop_front();
                 self.next_partition(cx, view);
                 let compared = |partition| Compared { partition, verdict: Verdict::Differed };
@@ -519,19 +546,19 @@ impl Exchange {
         let me = cx.me.node;
         self.differing.retain(|&partition| view.state().placed(partition).is_holder(me));
         let Some(&partition) = self.differing.front() else {
-            self.stage = ExchangeState::Over;
+            self.stage = ExchangeState::Done;
             return;
         };
         let own = self.own.get(&partition).map_or(0, |&(root, _)| root);
         let width = if view.members.is_far(self.peer) { Width::FAR } else { Width::NEAR };
         self.descent = Descent::from(Span::of(view.arc(partition)), own, width, self.streams);
-        self.go_down(cx, view);
+        self.descend(cx, view);
     }
 
     /// Sends a request under a new id, so that responses to earlier ones are ignored.
-    fn say(&mut self, cx: &mut Context<'_>, question: impl FnOnce(OpId) -> Compare) {
+    fn send_request(&mut self, cx: &mut Context<'_>, request: impl FnOnce(OpId) -> AntiEntropyMessage) {
         self.op = cx.ids.operation();
-        let said = question(self.op);
-        cx.send(self.peer, Body::Compare(said));
+        let message = request(self.op);
+        cx.send(self.peer, Body::AntiEntropy(message));
     }
 }

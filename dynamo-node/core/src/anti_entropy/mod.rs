@@ -25,11 +25,13 @@ use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
 use crate::backoff::{Backoff, timeout_ms};
-use crate::comparison::{Compared, Course, Demand, Equal, Purpose, Report, Want};
 use crate::context::Context;
+use crate::exchange::{
+    Compared, ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose, RepairRequest, Report,
+};
 use crate::ids::OpId;
 use crate::in_transit::InTransit;
-use crate::message::{Body, Compare};
+use crate::message::{AntiEntropyMessage, Body};
 use crate::pending::{ExchangeStep, Pending};
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
@@ -49,7 +51,7 @@ pub(crate) struct AntiEntropy {
     exchanges: BTreeMap<OpId, Exchange>,
     schedule: Schedule,
     /// Peers whose scheduled exchanges are deferred.
-    put_off: BTreeSet<NodeId>,
+    defer: BTreeSet<NodeId>,
     /// Per-peer timeouts.
     backoff: Backoff,
     /// Peers whose last catch-up exchange failed. No partitions are reserved for them.
@@ -58,9 +60,9 @@ pub(crate) struct AntiEntropy {
     streaming: BTreeSet<NodeId>,
     bytes_in_transit: InTransit,
     /// Unreported catch-up progress.
-    received: Course,
+    received: ExchangeProgress,
     /// Unreported transfer progress.
-    taken: Vec<(NodeId, PartitionId, Purpose, Course)>,
+    taken: Vec<(NodeId, PartitionId, Purpose, ExchangeProgress)>,
     /// Unreported results of operator-requested repairs.
     reports: BTreeMap<NodeId, Report>,
 }
@@ -70,8 +72,8 @@ impl AntiEntropy {
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         let is_stuck = |exchange: &Exchange| {
-            let moves = exchange.is_held() || now < exchange.deadline();
-            !moves || !view.members.is_not_down(exchange.peer)
+            let is_alive = exchange.is_held() || now < exchange.deadline();
+            !is_alive || !view.members.is_not_down(exchange.peer)
         };
         let exchanges = self.exchanges.values();
         let stuck: Vec<OpId> =
@@ -82,23 +84,23 @@ impl AntiEntropy {
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
                 && exchange.timeouts.doublings >= self.backoff.doublings(exchange.peer)
             {
-                self.backoff.gave_up(exchange.peer);
+                self.backoff.timed_out(exchange.peer);
             }
-            self.give_up_on(cx, id);
+            self.abort(cx, id);
         }
         let peers = self.schedule.peers(view, cx.me.node);
         let peers: Vec<NodeId> = peers.filter(|&peer| view.members.is_up(peer)).collect();
         let repairing = self.exchanges.values().filter(|exchange| exchange.purpose.is_repair());
         let repairing: BTreeSet<NodeId> = repairing.map(|exchange| exchange.peer).collect();
         // Active transfers take priority over scheduled exchanges.
-        let is_moving =
+        let is_transferring =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
         self.catch_up(cx, view, &peers);
         self.release(cx, || false);
         for peer in peers {
-            let waits = is_moving || repairing.contains(&peer) || self.put_off.contains(&peer);
-            if !waits && self.schedule.may_go(now, peer) {
-                self.keep_to_schedule(cx, view, peer);
+            let waits = is_transferring || repairing.contains(&peer) || self.defer.contains(&peer);
+            if !waits && self.schedule.may_start(now, peer) {
+                self.start_scheduled(cx, view, peer);
             }
         }
     }
@@ -106,36 +108,36 @@ impl AntiEntropy {
     /// Schedules an immediate round with a peer that is up again, unless the peer is deferred.
     pub(crate) fn returned(&mut self, peer: NodeId) {
         self.backoff.succeeded(peer);
-        self.schedule.hurry(peer);
+        self.schedule.expedite(peer);
         self.streaming.remove(&peer);
     }
 
     /// Defers scheduled rounds with peers that are receiving their hints. A round would find differences
     /// almost everywhere.
-    pub(crate) fn put_off(&mut self, peers: impl Iterator<Item = NodeId>) {
-        self.put_off = peers.collect();
+    pub(crate) fn defer(&mut self, peers: impl Iterator<Item = NodeId>) {
+        self.defer = peers.collect();
     }
 
     /// Starts an exchange for another module, unless it is already running.
-    pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, want: Want) {
-        if !self.is_under_way(want) {
-            let Want { peer, partition, purpose, .. } = want;
+    pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, request: ExchangeRequest) {
+        if !self.is_running(request) {
+            let ExchangeRequest { peer, partition, purpose, .. } = request;
             let partitions = vec![partition];
-            self.start(cx, view, Plan { peer, purpose, partitions, want: Some(want), bucket: None });
+            self.start(cx, view, Plan { peer, purpose, partitions, request: Some(request), bucket: None });
         }
     }
 
     /// Starts an operator-requested exchange. The caller checks [`Self::is_free`] first.
-    pub(crate) fn demand(&mut self, cx: &mut Context<'_>, view: View<'_>, demand: Demand) {
-        let Demand { peer, partitions, bucket } = demand;
-        self.start(cx, view, Plan { peer, purpose: Purpose::Demanded, partitions, want: None, bucket });
+    pub(crate) fn demand(&mut self, cx: &mut Context<'_>, view: View<'_>, demand: RepairRequest) {
+        let RepairRequest { peer, partitions, bucket } = demand;
+        self.start(cx, view, Plan { peer, purpose: Purpose::Demanded, partitions, request: None, bucket });
     }
 
     /// Whether a repair exchange with this peer may start.
     pub(crate) fn is_free(&self, now: Instant, view: View<'_>, peer: NodeId) -> bool {
         let is_busy = |exchange: &Exchange| exchange.peer == peer && exchange.purpose.is_repair();
         view.members.liveness.is_up(peer)
-            && self.schedule.may_go(now, peer)
+            && self.schedule.may_start(now, peer)
             && !self.exchanges.values().any(is_busy)
     }
 
@@ -150,23 +152,23 @@ impl AntiEntropy {
 
     /// The results of the latest scheduled rounds.
     pub(crate) fn rounds(&self, now: Instant) -> Vec<Round> {
-        self.schedule.show(now)
+        self.schedule.status(now)
     }
 
     /// The running exchanges, oldest first.
-    pub(crate) fn under_way(&self, now: Instant) -> Vec<Comparison> {
-        let mut all: Vec<Comparison> = self.exchanges.values().map(|exchange| exchange.show(now)).collect();
+    pub(crate) fn running(&self, now: Instant) -> Vec<Comparison> {
+        let mut all: Vec<Comparison> = self.exchanges.values().map(|exchange| exchange.status(now)).collect();
         all.sort_by_key(|comparison| Reverse(comparison.age_ms));
         all
     }
 
-    pub(crate) fn is_under_way(&self, want: Want) -> bool {
-        self.exchanges.values().any(|exchange| exchange.want() == Some(want))
+    pub(crate) fn is_running(&self, request: ExchangeRequest) -> bool {
+        self.exchanges.values().any(|exchange| exchange.request() == Some(request))
     }
 
     /// Cancels the requested exchanges that match the predicate.
-    pub(crate) fn give_up(&mut self, is_useless: impl Fn(Want) -> bool) {
-        self.exchanges.retain(|_, exchange| !exchange.want().is_some_and(&is_useless));
+    pub(crate) fn give_up(&mut self, is_obsolete: impl Fn(ExchangeRequest) -> bool) {
+        self.exchanges.retain(|_, exchange| !exchange.request().is_some_and(&is_obsolete));
     }
 
     /// Invalidates pending results for a partition that is being quarantined (rule P9).
@@ -184,27 +186,27 @@ impl AntiEntropy {
             if exchange.purpose.is_transfer() && !may_transfer() {
                 continue;
             }
-            let with_it = bytes.saturating_add(exchange.page_bytes());
-            if bytes > 0 && with_it > window {
+            let total = bytes.saturating_add(exchange.page_bytes());
+            if bytes > 0 && total > window {
                 break;
             }
-            bytes = with_it;
+            bytes = total;
             exchange.release(cx);
         }
     }
 
     /// Returns the catch-up progress since the last call.
-    pub(crate) fn take_received(&mut self) -> Course {
+    pub(crate) fn take_received(&mut self) -> ExchangeProgress {
         std::mem::take(&mut self.received)
     }
 
     /// Returns the transfer progress since the last call, by peer and partition.
-    pub(crate) fn taken(&mut self) -> Vec<(NodeId, PartitionId, Purpose, Course)> {
+    pub(crate) fn taken(&mut self) -> Vec<(NodeId, PartitionId, Purpose, ExchangeProgress)> {
         for exchange in self.exchanges.values_mut() {
-            if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
-                let course = exchange.take_course();
-                if course != Course::default() {
-                    self.taken.push((peer, partition, purpose, course));
+            if let Some(ExchangeRequest { peer, partition, purpose, .. }) = exchange.request() {
+                let progress = exchange.take_progress();
+                if progress != ExchangeProgress::default() {
+                    self.taken.push((peer, partition, purpose, progress));
                 }
             }
         }
@@ -218,26 +220,28 @@ impl AntiEntropy {
     }
 
     /// Handles a peer's request, response or invitation.
-    pub(crate) fn hear(
+    pub(crate) fn on_message(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         from: NodeId,
-        said: Compare,
-        has_whole_copy: impl Fn(PartitionId) -> bool,
-    ) -> Vec<Equal> {
-        let Some(said) = answer::ask(cx, view, from, said, has_whole_copy) else { return Vec::new() };
-        if let Compare::Invite { partitions } = said {
+        message: AntiEntropyMessage,
+        has_complete_copy: impl Fn(PartitionId) -> bool,
+    ) -> Vec<ExchangeResult> {
+        let Some(message) = answer::handle_request(cx, view, from, message, has_complete_copy) else {
+            return Vec::new();
+        };
+        if let AntiEntropyMessage::Invite { partitions } = message {
             self.schedule.invite(view, cx.me.node, from, partitions);
             self.tick(cx, view);
             return Vec::new();
         }
-        let op = said.op();
+        let op = message.op();
         let asked = |exchange: &&mut Exchange| exchange.peer == from && Some(exchange.op) == op;
         let Some(exchange) = self.exchanges.values_mut().find(asked) else { return Vec::new() };
         let id = exchange.id;
-        let compared = exchange.hear(cx, view, said);
-        self.went_on(cx, view, id, compared)
+        let compared = exchange.on_message(cx, view, message);
+        self.record_progress(cx, view, id, compared)
     }
 
     /// Handles the result of a store query.
@@ -247,7 +251,7 @@ impl AntiEntropy {
         view: View<'_>,
         step: ExchangeStep,
         outcome: Outcome,
-    ) -> Vec<Equal> {
+    ) -> Vec<ExchangeResult> {
         match (step, outcome) {
             (ExchangeStep::Answer { to, op, about }, Outcome::Query(found)) => {
                 answer::found(cx, view, to, op, about, found);
@@ -256,7 +260,7 @@ impl AntiEntropy {
             (ExchangeStep::Own { exchange: id }, Outcome::Query(found)) => {
                 let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
                 let compared = exchange.found(cx, view, found);
-                self.went_on(cx, view, id, compared)
+                self.record_progress(cx, view, id, compared)
             }
             _ => Vec::new(),
         }
@@ -270,15 +274,15 @@ impl AntiEntropy {
         view: View<'_>,
         step: &ExchangeStep,
         durability: Durability,
-    ) -> Option<Vec<Equal>> {
+    ) -> Option<Vec<ExchangeResult>> {
         let id = match *step {
             ExchangeStep::Merge { exchange, .. } if durability >= Durability::Synced => exchange,
-            ExchangeStep::Barrier { equal } => return Some(vec![equal]),
+            ExchangeStep::Barrier { equal: result } => return Some(vec![result]),
             _ => return None,
         };
         let exchange = self.exchanges.get_mut(&id)?;
         let compared = exchange.merged(cx.now.monotonic).then(|| exchange.all_merged(cx, view))?;
-        Some(self.went_on(cx, view, id, compared))
+        Some(self.record_progress(cx, view, id, compared))
     }
 
     /// Handles a store failure: a local exchange is retried later, and a requesting peer gets an error.
@@ -291,30 +295,30 @@ impl AntiEntropy {
         view: View<'_>,
         step: ExchangeStep,
         failure: &StoreFailure,
-    ) -> Vec<Equal> {
+    ) -> Vec<ExchangeResult> {
         match (step, failure) {
-            (step @ ExchangeStep::Merge { .. }, StoreFailure::Damaged(_)) => {
+            (step @ ExchangeStep::Merge { .. }, StoreFailure::Corrupt(_)) => {
                 if let ExchangeStep::Merge { row, .. } = &step {
-                    cx.damaged.push(row.clone());
+                    cx.corrupt_rows.push(row.clone());
                 }
                 return self.synced(cx, view, &step, Durability::Synced).unwrap_or_default();
             }
             (ExchangeStep::Own { exchange } | ExchangeStep::Merge { exchange, .. }, _) => {
-                self.give_up_on(cx, exchange);
+                self.abort(cx, exchange);
             }
             (ExchangeStep::Answer { to, op, .. }, failure) => {
                 let reason = failure.to_string();
-                cx.send(to, Body::Compare(Compare::Unable { op, reason }));
+                cx.send(to, Body::AntiEntropy(AntiEntropyMessage::Unavailable { op, reason }));
             }
             (ExchangeStep::Barrier { .. }, _) => {}
         }
         Vec::new()
     }
 
-    fn keep_to_schedule(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
-        let most = at_once(cx);
-        if let Some((purpose, partitions)) = self.schedule.due(cx, view, peer, most) {
-            self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
+    fn start_scheduled(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
+        let max = roots_per_message(cx);
+        if let Some((purpose, partitions)) = self.schedule.due(cx, view, peer, max) {
+            self.start(cx, view, Plan { peer, purpose, partitions, request: None, bucket: None });
         }
     }
 
@@ -325,7 +329,7 @@ impl AntiEntropy {
 
     fn open(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
         let timeouts = Timeouts {
-            answer_ms: timeout_ms(view, plan.peer, cx.config),
+            response_ms: timeout_ms(view, plan.peer, cx.config),
             records_ms: self.backoff.wait_ms(view, plan.peer, 0, cx.config),
             doublings: self.backoff.doublings(plan.peer),
         };
@@ -334,39 +338,39 @@ impl AntiEntropy {
     }
 
     /// Reports an exchange's progress, and removes the exchange if it is complete.
-    fn went_on(
+    fn record_progress(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         id: OpId,
         compared: Vec<Compared>,
-    ) -> Vec<Equal> {
+    ) -> Vec<ExchangeResult> {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
         let (peer, purpose) = (exchange.peer, exchange.purpose);
         if purpose.is_repair() {
-            let course = exchange.take_course();
-            cx.counters.repaired_records += course.records;
+            let progress = exchange.take_progress();
+            cx.counters.repaired_records += progress.records;
             if purpose == Purpose::Demanded {
-                self.reports.entry(peer).or_default().note(&compared, course);
+                self.reports.entry(peer).or_default().note(&compared, progress);
             } else {
-                self.schedule.went_on(peer, purpose, &compared, course);
+                self.schedule.record_progress(peer, purpose, &compared, progress);
             }
         }
         self.streaming.extend(exchange.streams.then_some(peer));
         let completed_bytes = std::mem::take(&mut exchange.completed_bytes);
         self.bytes_in_transit.completed(cx.now.monotonic, view.members.round_trip_ms(peer), completed_bytes);
         if purpose == Purpose::CatchUp {
-            let course = exchange.take_course();
-            self.received.records += course.records;
-            self.received.bytes += course.bytes;
+            let progress = exchange.take_progress();
+            self.received.records += progress.records;
+            self.received.bytes += progress.bytes;
         }
-        let equal = compared.into_iter().filter_map(|compared| exchange.proof(compared)).collect();
-        if exchange.is_over() {
+        let result = compared.into_iter().filter_map(|compared| exchange.proof(compared)).collect();
+        if exchange.is_done() {
             self.end(cx, id);
         }
         self.parallelise(cx, view);
         self.release(cx, || false);
-        synced_first(cx, view, equal)
+        sync_transfers(cx, view, result)
     }
 
     /// Removes a completed exchange, keeping a transfer's progress for the next report.
@@ -374,8 +378,8 @@ impl AntiEntropy {
         let Some(mut exchange) = self.exchanges.remove(&id) else { return };
         let peer = exchange.peer;
         self.backoff.succeeded(peer);
-        if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
-            self.taken.push((peer, partition, purpose, exchange.take_course()));
+        if let Some(ExchangeRequest { peer, partition, purpose, .. }) = exchange.request() {
+            self.taken.push((peer, partition, purpose, exchange.take_progress()));
         }
         if exchange.purpose == Purpose::CatchUp {
             self.stalled.remove(&peer);
@@ -385,19 +389,25 @@ impl AntiEntropy {
         }
         let partitions = exchange.differed.clone();
         if exchange.purpose.invites() && !exchange.is_partial() && !partitions.is_empty() {
-            cx.send(peer, Body::Compare(Compare::Invite { partitions }));
+            cx.send(peer, Body::AntiEntropy(AntiEntropyMessage::Invite { partitions }));
         }
     }
 
     /// Aborts a stalled or failed exchange. Retrying is up to its requester.
-    fn give_up_on(&mut self, cx: &mut Context<'_>, id: OpId) {
+    fn abort(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(exchange) = self.exchanges.remove(&id) else { return };
         // Concurrent failures count as one attempt.
         let is_last =
             !self.exchanges.values().any(|other| other.peer == exchange.peer && other.purpose.is_repair());
         if exchange.purpose.is_repair() {
             let not_before = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
-            self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left(), is_last);
+            self.schedule.timed_out(
+                not_before,
+                exchange.peer,
+                exchange.purpose,
+                exchange.remaining(),
+                is_last,
+            );
         }
         if exchange.purpose == Purpose::CatchUp {
             self.stalled.insert(exchange.peer);
@@ -408,7 +418,7 @@ impl AntiEntropy {
     }
 }
 
-fn at_once(cx: &Context<'_>) -> usize {
+fn roots_per_message(cx: &Context<'_>) -> usize {
     cx.config.compare_window * 16
 }
 
@@ -416,13 +426,13 @@ fn at_once(cx: &Context<'_>) -> usize {
 ///
 /// Other nodes act on a transfer result, so it must survive a power loss, but rows that arrived another way
 /// may have matched while unsynced. Catch-up and repair results are recomputed after a restart.
-fn synced_first(cx: &mut Context<'_>, view: View<'_>, equal: Vec<Equal>) -> Vec<Equal> {
-    let (later, at_once): (Vec<Equal>, Vec<Equal>) =
-        equal.into_iter().partition(|equal| equal.purpose.is_transfer());
-    for equal in later {
-        let first = view.arc(equal.partition).first;
-        let barrier = StoreOp::Barrier { partition: equal.partition, first };
-        cx.store(barrier, Pending::Exchange(ExchangeStep::Barrier { equal }));
+fn sync_transfers(cx: &mut Context<'_>, view: View<'_>, result: Vec<ExchangeResult>) -> Vec<ExchangeResult> {
+    let (later, immediate): (Vec<ExchangeResult>, Vec<ExchangeResult>) =
+        result.into_iter().partition(|result| result.purpose.is_transfer());
+    for result in later {
+        let first = view.arc(result.partition).first;
+        let barrier = StoreOp::Barrier { partition: result.partition, first };
+        cx.store(barrier, Pending::Exchange(ExchangeStep::Barrier { equal: result }));
     }
-    at_once
+    immediate
 }

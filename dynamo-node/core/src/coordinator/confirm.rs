@@ -7,20 +7,18 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::wire::Feature;
 use shared::wire::rpc::Answer;
 
-use super::{Charge, Event, Step};
+use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::{Body, KnownVersion};
 use crate::time::Instant;
 use crate::view::View;
 
-/// The first protocol with [`Body::AskVersion`].
-const SINCE_PROTOCOL: u16 = 3;
-
 /// The resend interval for voters that have not responded.
-const ASK_AGAIN_MS: u64 = 100;
+const RESEND_MS: u64 = 100;
 
 /// The cluster map, if it is newer than the client's.
 pub(super) fn map_after(view: View<'_>, known_version: u64) -> Answer {
@@ -38,10 +36,10 @@ pub(super) struct Confirm {
 }
 
 impl Confirm {
-    pub(super) fn new(cx: &Context<'_>, charge: &Charge, known_version: u64) -> Self {
+    pub(super) fn new(cx: &Context<'_>, params: &RequestParams, known_version: u64) -> Self {
         let now = cx.now.monotonic;
-        let deadline = charge.deadline.min(now.plus_ms(cx.config.retry_after_ms + cx.farthest_ms));
-        Self { caller: charge.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
+        let deadline = params.deadline.min(now.plus_ms(cx.config.retry_after_ms + cx.farthest_ms));
+        Self { caller: params.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: &Event) -> Step {
@@ -75,11 +73,11 @@ impl Confirm {
     }
 
     fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        self.ask_at = cx.now.monotonic.plus_ms(ASK_AGAIN_MS + cx.farthest_ms);
+        self.ask_at = cx.now.monotonic.plus_ms(RESEND_MS + cx.farthest_ms);
         for voter in view.state().voters() {
             let program = view.members.programs.get(&voter);
             // Older releases lack this request, so use the version in the last heartbeat.
-            if program.is_some_and(|program| program.speaks.number() < SINCE_PROTOCOL)
+            if program.is_some_and(|program| !program.speaks.supports(Feature::MetadataConfirmation))
                 && view.members.is_up(voter)
             {
                 self.answers.insert(

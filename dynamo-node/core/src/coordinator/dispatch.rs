@@ -30,7 +30,7 @@ impl Coordinator {
         mut request: Request,
         intake: Intake,
     ) {
-        request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
+        request.sent_once.drain(..).for_each(|earlier| self.never_retried.was_sent_once(earlier));
         if let Some(row) = update::row_of(view, caller, &request.verb) {
             // Finish the put as a plain write, even though its bucket became linearizable after the first
             // round.
@@ -43,7 +43,8 @@ impl Coordinator {
             return self.order_put(cx, view, caller, (row, request), intake);
         }
         let is_limited = intake != Intake::Unlimited;
-        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_room(cx, &request.verb) {
+        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_capacity(cx, &request.verb)
+        {
             return refuse(cx, view, caller);
         }
         if let Verb::Map { known_version } = request.verb
@@ -74,13 +75,13 @@ impl Coordinator {
     ) {
         let (op, id) = (cx.ids.operation(), request.id);
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        let started = operation::start(cx, view, op, caller, request, &self.twinless, turn.is_some());
+        let started = operation::start(cx, view, op, caller, request, &self.never_retried, turn.is_some());
         match (started, traced) {
             (Ok((mut operation, step)), _) => {
                 match (&mut operation, caller) {
-                    (Operation::Put(_), Caller::Client(_)) => self.twinless.coordinates(id),
-                    (Operation::Get(get), _) if self.lean.begins(cx.now.monotonic, cx.config) => {
-                        get.leave_spares(view, &self.lean);
+                    (Operation::Put(_), Caller::Client(_)) => self.never_retried.coordinates(id),
+                    (Operation::Get(get), _) if self.hedging.should_hedge(cx.now.monotonic, cx.config) => {
+                        get.reserve_hedge_targets(view, &self.hedging);
                     }
                     _ => {}
                 }
@@ -110,7 +111,7 @@ impl Coordinator {
         }
     }
 
-    pub(super) fn has_room(&self, cx: &Context<'_>, verb: &Verb) -> bool {
+    pub(super) fn has_capacity(&self, cx: &Context<'_>, verb: &Verb) -> bool {
         let is_behind = matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config);
         !is_behind && self.operations.len() < cx.config.shard_operations_max()
     }

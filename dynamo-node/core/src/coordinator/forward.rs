@@ -13,7 +13,7 @@ use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
 
 use super::order::POLL_MS;
-use super::settings::{Own, Settings};
+use super::settings::{Overrides, Settings};
 use super::update::row_of;
 use super::{Event, Step};
 use crate::backoff::transfer_ms;
@@ -31,11 +31,11 @@ pub(super) struct Forward {
     caller: Option<Caller>,
     request: Request,
     /// The untried coordinators, in reverse order of preference.
-    ahead: Vec<NodeId>,
+    candidates: Vec<NodeId>,
     asked: BTreeSet<NodeId>,
     current: Option<NodeId>,
     /// Whether an earlier attempt may have taken effect.
-    maybe_done: bool,
+    may_be_applied: bool,
     last_failure: Option<Failure>,
     /// The start time, if this is a put that takes turns on its key.
     queued_since: Option<Instant>,
@@ -47,21 +47,21 @@ pub(super) struct Forward {
 const FALLBACKS_TRIED_MAX: usize = 3;
 
 /// The time reserved for a trace to travel back.
-const WAY_BACK_MAX_MS: u64 = 100;
+const TRACE_RETURN_MAX_MS: u64 = 100;
 
 impl Forward {
     /// Prepares to forward a request. `None`: this node coordinates it.
-    pub(super) fn instead(
+    pub(super) fn if_needed(
         cx: &Context<'_>,
         view: View<'_>,
         caller: Caller,
         request: &Request,
         deadline: Instant,
     ) -> Result<Option<Self>, Failure> {
-        let (Caller::Client(_), Some(ahead)) = (caller, whom(cx, view, request)?) else {
+        let (Caller::Client(_), Some(candidates)) = (caller, coordinators(cx, view, request)?) else {
             return Ok(None);
         };
-        Ok(Some(Self::new(cx, caller, request, ahead, deadline)))
+        Ok(Some(Self::new(cx, caller, request, candidates, deadline)))
     }
 
     /// Prepares to forward a put to the other owners. `None`: all of them are down.
@@ -81,17 +81,17 @@ impl Forward {
         cx: &Context<'_>,
         caller: Caller,
         request: &Request,
-        mut ahead: Vec<NodeId>,
+        mut candidates: Vec<NodeId>,
         deadline: Instant,
     ) -> Self {
-        ahead.reverse();
+        candidates.reverse();
         Self {
             caller: Some(caller),
             request: request.clone(),
-            ahead,
+            candidates,
             asked: BTreeSet::new(),
             current: None,
-            maybe_done: false,
+            may_be_applied: false,
             last_failure: None,
             queued_since: None,
             next_at: cx.now.monotonic,
@@ -121,22 +121,22 @@ impl Forward {
     }
 
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
-        self.ask_next(cx, view, op)
+        self.try_next(cx, view, op)
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let now = cx.now.monotonic;
         match event {
             Event::Forwarded { from, response } if self.asked.contains(&from) => {
-                self.answered(cx, view, op, from, *response)
+                self.on_response(cx, view, op, from, *response)
             }
-            Event::Unreachable { node } if self.current == Some(node) => self.ask_next(cx, view, op),
-            Event::Woken if now >= self.deadline => self.give_up(cx, view),
-            Event::Woken if self.may_be_queued(cx, view) => {
+            Event::Unreachable { node } if self.current == Some(node) => self.try_next(cx, view, op),
+            Event::Timer if now >= self.deadline => self.give_up(cx, view),
+            Event::Timer if self.may_be_queued(cx, view) => {
                 self.next_at = now.plus_ms(POLL_MS);
                 Step::Wait(self.next_at.min(self.deadline))
             }
-            Event::Woken => self.ask_next(cx, view, op),
+            Event::Timer => self.try_next(cx, view, op),
             _ => Step::Wait(self.next_at.min(self.deadline)),
         }
     }
@@ -148,7 +148,7 @@ impl Forward {
             && self.current.is_some_and(|node| view.members.is_responsive(cx, node))
     }
 
-    fn answered(
+    fn on_response(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -165,19 +165,19 @@ impl Forward {
             self.current = None;
         }
         let is_full = matches!(response.result, Err(Failure::Full { .. }));
-        if is_full && self.is_last_resort(view) && !cx.config.flaws.drained_never_coordinates {
-            self.ahead.push(cx.me.node);
+        if is_full && self.is_last_resort(view) && !flaw!(cx.config, drained_never_coordinates) {
+            self.candidates.push(cx.me.node);
         }
         match response.result {
-            Err(failure) if failure.is_worth_retrying() && !self.ahead.is_empty() => {
-                self.note(failure);
+            Err(failure) if failure.is_worth_retrying() && !self.candidates.is_empty() => {
+                self.record_failure(failure);
                 if is_current {
-                    return self.ask_next(cx, view, op);
+                    return self.try_next(cx, view, op);
                 }
                 Step::Wait(self.next_at.min(self.deadline))
             }
             Err(failure) => {
-                self.note(failure);
+                self.record_failure(failure);
                 self.give_up(cx, view)
             }
             result => {
@@ -194,22 +194,22 @@ impl Forward {
         let me = view.members.me;
         let owns =
             |put: &client::Put| view.placed(&Row::new(put.bucket, put.key.clone())).readers().contains(&me);
-        self.ahead.is_empty()
+        self.candidates.is_empty()
             && !self.asked.contains(&me)
             && view.members.is_draining(me)
             && put_of(&self.request.verb).is_some_and(owns)
     }
 
-    fn note(&mut self, failure: Failure) {
-        self.maybe_done |= failure.outcome() == Outcome::Unknown;
+    fn record_failure(&mut self, failure: Failure) {
+        self.may_be_applied |= failure.outcome() == Outcome::Unknown;
         self.last_failure = Some(failure);
     }
 
     /// Tries the next candidate. The previous one may have applied the write, which the next recognises by
     /// its id if it was replicated.
-    fn ask_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
-        self.maybe_done |= self.current.is_some();
-        let Some(node) = self.ahead.pop() else {
+    fn try_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
+        self.may_be_applied |= self.current.is_some();
+        let Some(node) = self.candidates.pop() else {
             // No candidates are left, but the last one may still respond.
             self.next_at = self.deadline;
             return if self.current.is_some_and(|node| view.members.is_not_down(node)) {
@@ -227,12 +227,12 @@ impl Forward {
         // A trace is returned only when the operation ends, possibly at its deadline. So reserve time for the
         // response, and do not treat silence as a failure.
         let is_traced = matches!(self.request.verb, Verb::Trace(_));
-        let way_back_ms = if is_traced {
-            (WAY_BACK_MAX_MS + view.members.round_trip_ms(node)).min(left_ms / 10)
+        let return_ms = if is_traced {
+            (TRACE_RETURN_MAX_MS + view.members.round_trip_ms(node)).min(left_ms / 10)
         } else {
             0
         };
-        request.timeout_ms = u32::try_from(left_ms - way_back_ms).unwrap_or(u32::MAX);
+        request.timeout_ms = u32::try_from(left_ms - return_ms).unwrap_or(u32::MAX);
         cx.send(node, Body::Forward { op, request: Box::new(request) });
         self.next_at = if is_traced { self.deadline } else { now.plus_ms(self.wait_ms(cx, view, node)) };
         Step::Wait(self.next_at.min(self.deadline))
@@ -253,12 +253,12 @@ impl Forward {
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         let Some(caller) = self.caller.take() else { return Step::Done };
-        self.maybe_done |= self.current.is_some();
+        self.may_be_applied |= self.current.is_some();
         let is_write = !matches!(self.request.verb, Verb::Get(_) | Verb::Trace(Traced::Get(_)));
         let silence = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
         let failure = match self.last_failure.take() {
             Some(failure) if failure.outcome() == Outcome::Unknown => failure,
-            _ if is_write && self.maybe_done => Failure::OutcomeUnknown { needed: 1, reached: 0 },
+            _ if is_write && self.may_be_applied => Failure::OutcomeUnknown { needed: 1, reached: 0 },
             Some(failure) => failure,
             None => silence,
         };
@@ -293,7 +293,7 @@ fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
     if readers.contains(&members.me) || !readers.iter().any(|&owner| members.is_far(owner)) {
         return None;
     }
-    let near = readers.iter().copied().filter(|&owner| members.is_at_hand(owner) && !members.is_far(owner));
+    let near = readers.iter().copied().filter(|&owner| members.is_available(owner) && !members.is_far(owner));
     Some(near.chain([members.me]).collect::<Vec<_>>()).filter(|nodes| nodes.len() > 1)
 }
 
@@ -304,33 +304,33 @@ pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<No
 }
 
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
-fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
+fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
     let me = cx.me.node;
     // A draining node leaves coordination to the other owners if it can.
-    let relieving = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
-        let at_hand = |node: &NodeId| *node != me && view.members.is_at_hand(*node);
+    let drain_targets = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
+        let is_available = |node: &NodeId| *node != me && view.members.is_available(*node);
         let others = view
             .members
             .is_draining(me)
-            .then(|| reachable(view, owners).into_iter().filter(at_hand).collect::<Vec<_>>());
+            .then(|| reachable(view, owners).into_iter().filter(is_available).collect::<Vec<_>>());
         others.filter(|others| !others.is_empty())
     };
     match &request.verb {
         Verb::Get(asked) if view.members.is_draining(me) => {
             let row = Row::new(asked.bucket, asked.key.clone());
-            Ok(relieving(view.placed(&row).readers()))
+            Ok(drain_targets(view.placed(&row).readers()))
         }
         Verb::Get(asked) | Verb::Trace(Traced::Get(asked)) if cx.farthest_ms > 0 => {
             Ok(near_readers(view, asked))
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
-            let own = Own { w: asked.w, strict: asked.strict, ..Own::default() };
-            let settings = Settings::of(state, asked.bucket, own)?;
+            let overrides = Overrides { w: asked.w, strict: asked.strict, ..Overrides::default() };
+            let settings = Settings::of(state, asked.bucket, overrides)?;
             let row = Row::new(asked.bucket, asked.key.clone());
             let readers = view.placed(&row).readers();
             if readers.contains(&me) {
-                return Ok(relieving(readers));
+                return Ok(drain_targets(readers));
             }
             let list = view.preference_list(&row);
             let is_any_up = list.readers.iter().any(|&owner| view.members.is_up(owner));

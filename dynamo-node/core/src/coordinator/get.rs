@@ -3,8 +3,8 @@
 
 mod digests;
 mod for_update;
+mod hedge_targets;
 mod repair;
-mod spares;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,21 +17,21 @@ use smallvec::SmallVec;
 
 use self::digests::Digests;
 use super::order::is_worth_waiting;
-use super::reading::{Reader, got_of};
+use super::reading::{Reader, get_response};
 use super::resend::ResendTimer;
-use super::settings::{Own, Settings};
+use super::settings::{Overrides, Settings};
 use super::stopwatch::Stopwatch;
-use super::trace::{Log, Said};
-use super::{Charge, Event, Step};
+use super::trace::{TraceLog, TracedRead};
+use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
-use crate::message::{Body, Held, Standing};
+use crate::message::{Body, Held, ReadValidity};
 use crate::pending::Pending;
 use crate::record::{Record, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::store::{Found, Outcome, Query, StoreFailure};
+use crate::store::{Found, Outcome, StoreFailure, StoreQuery};
 use crate::tally::{Tally, Verdict};
 use crate::time::Instant;
 use crate::view::View;
@@ -53,11 +53,11 @@ pub(super) struct Get {
     list: PreferenceList,
     /// The remote owners and fallbacks to query.
     others: Targets,
-    /// Owners that are queried only if needed, at `spares_at` at the latest.
-    spares: Targets,
-    spares_at: Instant,
+    /// Owners that are queried only if needed, at `hedge_targets_at` at the latest.
+    hedge_targets: Targets,
+    hedge_targets_at: Instant,
     /// A replica that responded early when all were queried. The coordinator takes it to rank replicas.
-    quick: Option<NodeId>,
+    fast_replica: Option<NodeId>,
     tally: Tally,
     /// How many responses did not count towards R (rule P7).
     uncompared: u8,
@@ -66,21 +66,21 @@ pub(super) struct Get {
     /// Owners that failed to read the row.
     unreadable: BTreeSet<NodeId>,
     /// Owners without data loss that have responded, with or without a record.
-    witnesses: BTreeSet<NodeId>,
+    intact_owners: BTreeSet<NodeId>,
     /// The hash of the local record, once it is part of `merged`.
     known: Option<RecordHash>,
     digests: Digests,
     /// The merge of all responses.
     merged: Option<Arc<Record>>,
     /// The oldest purge epoch of those responses, which is the epoch of the merge.
-    stamped: Option<u64>,
+    purge_epoch: Option<u64>,
     /// The newest purge epoch in any response.
-    newest_stamp: u64,
+    newest_epoch: u64,
     stopwatch: Stopwatch,
-    log: Log,
+    log: TraceLog,
     /// The nodes that reported a placement mismatch, and when to retry them.
     misplaced: BTreeSet<NodeId>,
-    again_at: Option<Instant>,
+    retry_at: Option<Instant>,
     /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
     resend: ResendTimer,
@@ -90,7 +90,7 @@ pub(super) struct Get {
 }
 
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
-const MISPLACED_AGAIN_MS: u64 = 25;
+const PLACEMENT_RETRY_MS: u64 = 25;
 
 impl Get {
     /// Validates the request and starts reading. Fails if too few replicas are reachable.
@@ -98,13 +98,13 @@ impl Get {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
-        charge: Charge,
+        params: RequestParams,
         asked: client::Get,
         is_poll: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let own = Own { r: asked.r, strict: asked.strict, ..Own::default() };
+        let own = Overrides { r: asked.r, strict: asked.strict, ..Overrides::default() };
         let settings = Settings::of(view.state(), asked.bucket, own)?;
-        let mut get = Self::new(cx, view, charge, Row::new(asked.bucket, asked.key), settings);
+        let mut get = Self::new(cx, view, params, Row::new(asked.bucket, asked.key), settings);
         get.is_poll = is_poll;
         get.ask(cx, view, op)?;
         cx.counters.gets += 1;
@@ -112,35 +112,41 @@ impl Get {
         Ok((get, step))
     }
 
-    fn new(cx: &Context<'_>, view: View<'_>, charge: Charge, row: Row, settings: Settings) -> Box<Self> {
-        let Charge { caller, deadline, reader, log } = charge;
+    fn new(
+        cx: &Context<'_>,
+        view: View<'_>,
+        params: RequestParams,
+        row: Row,
+        settings: Settings,
+    ) -> Box<Self> {
+        let RequestParams { caller, deadline, reader, log } = params;
         let list = view.preference_list(&row);
         let tally = Tally::new(settings.quorums.for_list(view.state(), &list.readers).r());
         Box::new(Self {
             caller: Some(caller),
-            is_for_repair: caller == Caller::Nobody,
+            is_for_repair: caller == Caller::Internal,
             is_poll: false,
             list,
             row,
             settings,
             others: Targets::new(),
-            spares: Targets::new(),
-            spares_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
-            quick: None,
+            hedge_targets: Targets::new(),
+            hedge_targets_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
+            fast_replica: None,
             tally,
             uncompared: 0,
             answers: BTreeMap::default(),
             unreadable: BTreeSet::default(),
-            witnesses: BTreeSet::default(),
+            intact_owners: BTreeSet::default(),
             known: None,
             digests: Digests::default(),
             merged: None,
-            stamped: None,
-            newest_stamp: 0,
+            purge_epoch: None,
+            newest_epoch: 0,
             stopwatch: Stopwatch::start(cx, Kind::Get),
             log,
             misplaced: BTreeSet::default(),
-            again_at: None,
+            retry_at: None,
             hedge_at: None,
             resend: ResendTimer::new(deadline, 0),
             deadline,
@@ -163,14 +169,14 @@ impl Get {
     }
 
     /// Sends the trace, if one was requested.
-    pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.log.tell(cx, view, &self.list.readers, self.tally.needed());
+    pub(super) fn send_trace(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.log.respond(cx, view, &self.list.readers, self.tally.needed());
     }
 
     /// Chooses the replicas and queries them, starting with the local one.
     fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Result<(), Failure> {
         let me = cx.me.node;
-        let asked = whom_to_ask(view, &self.list, self.settings.strict);
+        let asked = read_targets(view, &self.list, self.settings.strict);
         asked.iter().for_each(|target| self.tally.await_node(target.node));
         self.log.absent(cx.now, view, &self.list.readers);
         if self.tally.verdict() == Verdict::Lost {
@@ -179,17 +185,17 @@ impl Get {
         }
         let own = asked.iter().copied().find(|target| target.node == me);
         self.others = asked;
-        self.spares.clear();
+        self.hedge_targets.clear();
         self.others.retain(|target| target.node != me);
         self.resend =
             ResendTimer::new(cx.now.monotonic, cx.config.forward_after_ms + self.allowance_ms(view));
         self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
         if let Some(own) = own {
-            self.log.asked(cx.now, me, own.stands_in_for);
-            let query = Query::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
+            self.log.asked(cx.now, me, own.fallback_for);
+            let query = StoreQuery::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
             cx.query(query, Pending::Coordinator(op));
         } else {
-            self.ask_others(cx, view, op);
+            self.read_remote(cx, view, op);
         }
         Ok(())
     }
@@ -203,37 +209,37 @@ impl Get {
         op: OpId,
         event: Event,
     ) -> (OpId, Step) {
-        if matches!(event, Event::Moved) && self.caller.is_some() {
+        if matches!(event, Event::MetadataChanged) && self.caller.is_some() {
             let list = view.preference_list(&self.row);
             if list.epoch != self.list.epoch {
                 self.list = list;
-                return self.again(cx, view);
+                return self.restart(cx, view);
             }
         }
         match self.on(cx, view, op, event) {
-            Step::Again => self.again(cx, view),
+            Step::Restart => self.restart(cx, view),
             step => (op, step),
         }
     }
 
     /// Restarts the read under a new operation id.
-    fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+    fn restart(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         self.tally = Tally::new(self.settings.quorums.for_list(view.state(), &self.list.readers).r());
         self.uncompared = 0;
         self.answers.clear();
         self.unreadable.clear();
-        self.witnesses.clear();
+        self.intact_owners.clear();
         self.known = None;
         self.digests = Digests::default();
         self.merged = None;
-        self.stamped = None;
+        self.purge_epoch = None;
         self.misplaced.clear();
-        self.again_at = None;
+        self.retry_at = None;
         let op = cx.ids.operation();
         let step = match self.ask(cx, view, op) {
             Ok(()) => Step::Wait(self.next_wake()),
             Err(failure) => {
-                self.tell(cx, view, Err(failure));
+                self.respond(cx, view, Err(failure));
                 Step::Done
             }
         };
@@ -242,10 +248,10 @@ impl Get {
 
     /// Sends the local record's hash to the other replicas, which return their record only if it differs
     /// (rule P10).
-    fn ask_others(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn read_remote(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.hedge_at.take().is_some() {
             self.choose_source(cx, view);
-            self.read_at(cx, view, op, |_| true);
+            self.send_reads(cx, view, op, |_| true);
         }
     }
 
@@ -255,19 +261,19 @@ impl Get {
         self.digests.give_up_on_source();
         let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
-        self.read_at(cx, view, op, |node| awaited.contains(&node));
+        self.send_reads(cx, view, op, |node| awaited.contains(&node));
     }
 
     /// Fires all expired timers. After a pause, several may be due together.
-    fn woken(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn on_timer(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let now = cx.now.monotonic;
         if self.hedge_at.is_some_and(|hedge_at| now >= hedge_at) {
-            self.ask_others(cx, view, op);
+            self.read_remote(cx, view, op);
         }
-        if self.again_at.is_some_and(|again_at| now >= again_at) {
-            self.again_at = None;
+        if self.retry_at.is_some_and(|retry_at| now >= retry_at) {
+            self.retry_at = None;
             let misplaced = std::mem::take(&mut self.misplaced);
-            self.read_at(cx, view, op, |node| misplaced.contains(&node));
+            self.send_reads(cx, view, op, |node| misplaced.contains(&node));
         }
         if self.caller.is_some() && now >= self.resend.at {
             self.resend(cx, view, op);
@@ -282,17 +288,23 @@ impl Get {
     /// The earliest timer.
     fn next_wake(&self) -> Instant {
         let soonest = self.resend.at.min(self.deadline);
-        let spares_at = (!self.spares.is_empty()).then_some(self.spares_at);
-        [self.again_at, self.hedge_at, spares_at, self.digests.fetch_at()]
+        let hedge_targets_at = (!self.hedge_targets.is_empty()).then_some(self.hedge_targets_at);
+        [self.retry_at, self.hedge_at, hedge_targets_at, self.digests.fetch_at()]
             .into_iter()
             .flatten()
             .fold(soonest, Instant::min)
     }
 
-    fn read_at(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
+    fn send_reads(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        wanted: impl Fn(NodeId) -> bool,
+    ) {
         for target in self.others.iter().filter(|target| wanted(target.node)) {
             let (row, epoch) = (self.row.clone(), self.list.epoch);
-            self.log.asked(cx.now, target.node, target.stands_in_for);
+            self.log.asked(cx.now, target.node, target.fallback_for);
             let (known, is_poll, wants_digest) =
                 (self.known, self.is_poll, self.wants_digest(view, target.node));
             cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest });
@@ -302,28 +314,27 @@ impl Get {
     fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let me = cx.me.node;
         match event {
-            Event::Applied(Outcome::Query(Found::Held { record, hash, stamped })) => {
+            Event::Applied(Outcome::Query(Found::Held { record, hash, purge_epoch })) => {
                 let held = record.map_or(Held::Nothing, Held::Record);
-                let (standing, is_found) = (view.standing(&self.row), is_found(&held));
-                if self.hear(cx, view, me, Heard { held, hash, standing, stamped }) {
+                let (validity, is_found) = (view.validity(&self.row), is_found(&held));
+                if self.on_response(cx, view, me, ReadResponse { held, hash, validity, purge_epoch }) {
                     return self.start_over();
                 }
                 // A rejected local record was not merged, so replicas with the same hash must still send
                 // theirs.
                 self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
-                self.ask_others(cx, view, op);
+                self.read_remote(cx, view, op);
             }
             Event::StoreFailed(failure) => {
                 self.local_read_failed(cx, &failure);
-                self.ask_others(cx, view, op);
+                self.read_remote(cx, view, op);
             }
-            Event::Holding { from, held: Held::Digest(hash), standing, stamped } => {
-                self.digests.add(from, hash, standing, stamped);
+            Event::ReadReply { from, held: Held::Digest(hash), validity, purge_epoch } => {
+                self.digests.add(from, hash, validity, purge_epoch);
             }
-            Event::Holding { from, held, standing, stamped } if self.tally.awaits(from) => {
-                let is_late_to_know =
-                    self.hear(cx, view, from, Heard { held, hash: None, standing, stamped });
-                if is_late_to_know {
+            Event::ReadReply { from, held, validity, purge_epoch } if self.tally.awaits(from) => {
+                let response = ReadResponse { held, hash: None, validity, purge_epoch };
+                if self.on_response(cx, view, from, response) {
                     return self.start_over();
                 }
             }
@@ -331,30 +342,30 @@ impl Get {
                 self.log.unreachable(cx.now, node);
                 self.tally.discount(node);
             }
-            Event::Misplaced { from } if self.tally.awaits(from) => {
+            Event::WrongPlacement { from } if self.tally.awaits(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");
                 self.misplaced.insert(from);
-                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
             }
-            Event::Woken => self.woken(cx, view, op),
+            Event::Timer => self.on_timer(cx, view, op),
             _ => {}
         }
         if self.match_digests(cx, view, op) {
             return self.start_over();
         }
-        self.consider_spares(cx, view, op);
+        self.hedge_if_needed(cx, view, op);
         self.conclude(cx, view, op)
     }
 
     /// Restarts because a merged response came from a restored store. Without a caller the get just ends,
     /// since the merge is unfit for read repair.
     fn start_over(&self) -> Step {
-        if self.caller.is_some() { Step::Again } else { Step::Done }
+        if self.caller.is_some() { Step::Restart } else { Step::Done }
     }
 
     /// A local read error is never treated as "not found" (invariant C4).
     fn local_read_failed(&mut self, cx: &mut Context<'_>, failure: &StoreFailure) {
-        if matches!(failure, StoreFailure::Damaged(_)) {
+        if matches!(failure, StoreFailure::Corrupt(_)) {
             self.unreadable.insert(cx.me.node);
         }
         self.log.failed(cx.now, cx.me.node, failure);
@@ -365,25 +376,32 @@ impl Get {
     /// restored store, and is ignored (rule P9).
     ///
     /// Returns true if this exposes a response that was already merged, so that the read must restart.
-    fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, heard: Heard) -> bool {
-        let Heard { held, hash, standing, stamped } = heard;
+    fn on_response(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        from: NodeId,
+        response: ReadResponse,
+    ) -> bool {
+        let ReadResponse { held, hash, validity, purge_epoch } = response;
         if held == Held::Unreadable {
-            self.answered(cx, view, from, &held, hash, standing);
+            self.answered(cx, view, from, &held, hash, validity);
             return false;
         }
-        let least = self.stamped.unwrap_or(stamped);
-        self.newest_stamp = self.newest_stamp.max(stamped);
-        if stamped + 1 < self.newest_stamp {
+        let least = self.purge_epoch.unwrap_or(purge_epoch);
+        self.newest_epoch = self.newest_epoch.max(purge_epoch);
+        if purge_epoch + 1 < self.newest_epoch {
             cx.counters.outdated_records += 1;
             self.tally.discount(from);
             self.uncompared += 1;
-            let said = Said { held: &held, standing, same: false, counts: false, is_outdated: true };
-            self.log.answered(cx.now, view, from, &said);
+            let traced_read =
+                TracedRead { held: &held, validity, same: false, counts: false, is_outdated: true };
+            self.log.answered(cx.now, view, from, &traced_read);
             return false;
         }
-        self.stamped = Some(least.min(stamped));
-        self.answered(cx, view, from, &held, hash, standing);
-        least + 1 < self.newest_stamp
+        self.purge_epoch = Some(least.min(purge_epoch));
+        self.answered(cx, view, from, &held, hash, validity);
+        least + 1 < self.newest_epoch
     }
 
     fn answered(
@@ -393,7 +411,7 @@ impl Get {
         from: NodeId,
         held: &Held,
         hash: Option<RecordHash>,
-        standing: Standing,
+        validity: ReadValidity,
     ) {
         let hash = match held {
             Held::Record(record) => hash.or_else(|| Some(record.hash())),
@@ -405,22 +423,23 @@ impl Get {
             self.merge(record);
         }
         let is_readable = *held != Held::Unreadable;
-        let counts = is_readable && self.may_count(is_found(held), standing);
+        let counts = is_readable && self.may_count(is_found(held), validity);
         if is_readable {
             self.answers.insert(from, hash);
         } else {
             self.unreadable.insert(from);
         }
-        if is_readable && matches!(standing, Standing::Compared | Standing::Uncompared) {
-            self.witnesses.insert(from);
+        if is_readable && matches!(validity, ReadValidity::CaughtUp | ReadValidity::CatchingUp) {
+            self.intact_owners.insert(from);
         }
         let same = is_readable && self.answers.get(&cx.me.node) == Some(&hash);
-        let said = Said { held, standing, same, counts, is_outdated: false };
-        self.log.answered(cx.now, view, from, &said);
+        let traced_read = TracedRead { held, validity, same, counts, is_outdated: false };
+        self.log.answered(cx.now, view, from, &traced_read);
         if counts {
             // Rank the fastest remote replica even if R is 1.
             let is_early = self.tally.reached() < self.tally.needed().max(2);
-            self.quick = Some(from).filter(|_| is_early && self.spares.is_empty() && from != cx.me.node);
+            self.fast_replica =
+                Some(from).filter(|_| is_early && self.hedge_targets.is_empty() && from != cx.me.node);
             self.tally.count(from);
             self.stopwatch.counted(cx, from, self.tally.verdict());
             return;
@@ -428,19 +447,19 @@ impl Get {
         self.tally.discount(from);
         if is_readable {
             // A fallback's "not found" never counts, so it is not reported as catching up.
-            self.uncompared += u8::from(standing != Standing::Fallback);
+            self.uncompared += u8::from(validity != ReadValidity::Fallback);
             cx.counters.uncompared_answers += 1;
         }
     }
 
     /// Whether a response counts towards R. "Not found" counts only from a replica that has caught up (rule
     /// P7).
-    fn may_count(&self, found: bool, standing: Standing) -> bool {
-        match standing {
-            Standing::Compared => true,
-            Standing::Uncompared => found,
-            Standing::LostData => false,
-            Standing::Fallback => found && !self.settings.strict,
+    fn may_count(&self, found: bool, validity: ReadValidity) -> bool {
+        match validity {
+            ReadValidity::CaughtUp => true,
+            ReadValidity::CatchingUp => found,
+            ReadValidity::LostData => false,
+            ReadValidity::Fallback => found && !self.settings.strict,
         }
     }
 
@@ -501,10 +520,10 @@ impl Get {
     /// Sets how long to wait for late responses. A traced get never waits past its deadline.
     fn linger(&mut self, cx: &Context<'_>, view: View<'_>) {
         let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms + self.allowance_ms(view));
-        self.linger_until = if self.log.is_kept() { until.min(self.deadline) } else { until };
+        self.linger_until = if self.log.is_enabled() { until.min(self.deadline) } else { until };
     }
 
-    fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
+    fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
         if let Some(caller) = self.caller.take().filter(|&caller| caller != Caller::Round) {
             let bytes = self.merged.as_ref().map_or(0, |record| record.value_bytes());
             self.stopwatch.answered(cx, &self.row, bytes, result.as_ref());
@@ -515,8 +534,8 @@ impl Get {
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let nothing = Record::default();
         let record = self.merged.as_deref().unwrap_or(&nothing);
-        let got = got_of(cx, view, &self.row, record, self.reader, self.tally.reached());
-        self.tell(cx, view, got.map(Answer::Got));
+        let got = get_response(cx, view, &self.row, record, self.reader, self.tally.reached());
+        self.respond(cx, view, got.map(Answer::Got));
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>, is_late: bool) {
@@ -530,20 +549,20 @@ impl Get {
             Failure::QuorumNotMet { needed, reached, uncompared }
         };
         self.linger(cx, view);
-        self.tell(cx, view, Err(failure));
+        self.respond(cx, view, Err(failure));
     }
 }
 
 /// The owners that are not down and, unless the request is strict, fallbacks for those that are not up.
-fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
+fn read_targets(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
     let may_answer = |node: &NodeId| view.members.is_not_down(*node);
     let owners = list.readers.iter().copied().filter(may_answer);
-    let mut asked: Targets = owners.map(|node| Target { node, stands_in_for: None }).collect();
+    let mut asked: Targets = owners.map(|node| Target { node, fallback_for: None }).collect();
     if !strict && !list.readers.iter().all(|&owner| view.members.is_up(owner)) {
         let ring = &view.state().ring;
         let (is_up, spared) = (|node| view.members.is_up(node), |node| view.members.is_draining(node));
         let targets = list.sloppy_targets(&list.readers, ring, is_up, spared);
-        asked.extend(targets.into_iter().filter(|target| target.stands_in_for.is_some()));
+        asked.extend(targets.into_iter().filter(|target| target.fallback_for.is_some()));
     }
     asked
 }
@@ -554,10 +573,10 @@ fn is_found(held: &Held) -> bool {
         || matches!(held, Held::Record(record) if !record.clock.is_empty())
 }
 
-struct Heard {
+struct ReadResponse {
     held: Held,
     /// The record's hash, if already computed.
     hash: Option<RecordHash>,
-    standing: Standing,
-    stamped: u64,
+    validity: ReadValidity,
+    purge_epoch: u64,
 }

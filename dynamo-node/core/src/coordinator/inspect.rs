@@ -10,7 +10,7 @@ use shared::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, 
 use shared::wire::rpc::Answer;
 
 use super::reading::shown;
-use super::{Charge, Event, Step};
+use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::{Body, Held};
@@ -35,44 +35,35 @@ impl Inspect {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
-        charge: &Charge,
-        asked: client::Get,
+        params: &RequestParams,
+        request: client::Get,
     ) -> Result<(Box<Self>, Step), Failure> {
-        view.state().buckets.get(&asked.bucket).ok_or(Failure::UnknownBucket)?;
-        let (row, now) = (Row::new(asked.bucket, asked.key), cx.now.monotonic);
+        view.state().buckets.get(&request.bucket).ok_or(Failure::UnknownBucket)?;
+        let (row, now) = (Row::new(request.bucket, request.key), cx.now.monotonic);
         let epoch = view.placed(&row).epoch;
         let mut responses = BTreeMap::new();
         for &node in view.state().members.keys() {
             let is_asked = view.members.is_not_down(node);
             responses.insert(node, (!is_asked).then_some(Err("down; not contacted")));
             if is_asked {
-                cx.send(
-                    node,
-                    Body::Read {
-                        op,
-                        row: row.clone(),
-                        epoch,
-                        known: None,
-                        is_poll: true,
-                        wants_digest: false,
-                    },
-                );
+                let row = row.clone();
+                cx.send(node, Body::Read { op, row, epoch, known: None, is_poll: true, wants_digest: false });
             }
         }
         // End early enough that an unresponsive member does not time out the whole request.
         let wait_ms =
             cx.config.suspect_after_ms + view.members.allowance_ms(view.state().members.keys().copied());
-        let deadline = now.plus_ms((charge.deadline.since_ms(now) / 2).clamp(1, wait_ms));
-        let inspect = Self { caller: charge.caller, row, responses, reads_at: charge.reader.wall, deadline };
+        let deadline = now.plus_ms((params.deadline.since_ms(now) / 2).clamp(1, wait_ms));
+        let inspect = Self { caller: params.caller, row, responses, reads_at: params.reader.wall, deadline };
         Ok((Box::new(inspect), Step::Wait(deadline)))
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
         let response = match event {
-            Event::Holding { from, held: Held::Record(record), .. } => Some((from, Ok(record))),
-            Event::Holding { from, held: Held::Nothing, .. } => Some((from, Ok(Arc::default()))),
-            Event::Holding { from, .. } => Some((from, Err("unreadable record"))),
-            Event::Misplaced { from } => Some((from, Err("ring version mismatch"))),
+            Event::ReadReply { from, held: Held::Record(record), .. } => Some((from, Ok(record))),
+            Event::ReadReply { from, held: Held::Nothing, .. } => Some((from, Ok(Arc::default()))),
+            Event::ReadReply { from, .. } => Some((from, Err("unreadable record"))),
+            Event::WrongPlacement { from } => Some((from, Err("ring version mismatch"))),
             Event::Unreachable { node } => Some((node, Err("became unreachable"))),
             _ => None,
         };

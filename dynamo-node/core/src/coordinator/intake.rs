@@ -21,7 +21,7 @@ const SIBLINGS_BYTES_MAX: u64 = 32 << 20;
 
 /// The fields that identify a request. They are the same in every retry.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Named {
+pub(super) struct RequestIdentity {
     pub(super) id: RequestId,
     pub(super) sent_ms: u64,
     pub(super) stamping: Stamping,
@@ -58,42 +58,42 @@ pub(super) fn write_of(
     view: View<'_>,
     row: &Row,
     owners: &[NodeId],
-    named: Named,
-    asked: &client::Put,
+    identity: RequestIdentity,
+    request: &client::Put,
     settings: Settings,
 ) -> Result<Write, Failure> {
-    let secret = &view.declared.secret;
-    let past = asked.context.as_ref().map(|sealed| context::open(secret, row.token(), sealed)).transpose();
+    let secret = &view.metadata.secret;
+    let past = request.context.as_ref().map(|sealed| context::open(secret, row.token(), sealed)).transpose();
     let past = past.map_err(|unsealed| match unsealed {
-        context::Unsealed::Forged => Failure::ContextForged,
-        context::Unsealed::Foreign => Failure::ContextForeign,
+        context::InvalidContext::Forged => Failure::ContextForged,
+        context::InvalidContext::Foreign => Failure::ContextForeign,
     })?;
     let own = cx.cluster_time.0;
     let skew_max_ms = cx.config.skew_max_ms;
-    let wall = named.sent_ms.clamp(own.saturating_sub(skew_max_ms), own.saturating_add(skew_max_ms));
-    let time_to_live_ms = asked.time_to_live_ms.or(settings.time_to_live_ms).filter(|&ttl_ms| ttl_ms > 0);
+    let wall = identity.sent_ms.clamp(own.saturating_sub(skew_max_ms), own.saturating_add(skew_max_ms));
+    let time_to_live_ms = request.time_to_live_ms.or(settings.time_to_live_ms).filter(|&ttl_ms| ttl_ms > 0);
     // The TTL starts when the request was sent. If that time is implausible, one of the clocks is wrong, so
     // use the later one to avoid expiring early.
     let handled_within_ms = cx.config.request_timeout_max_ms;
-    let is_possible =
-        (own.saturating_sub(handled_within_ms)..=own.saturating_add(skew_max_ms)).contains(&named.sent_ms);
-    let lives_from = if is_possible { named.sent_ms } else { named.sent_ms.max(own) };
-    let expires = time_to_live_ms.map(|ttl_ms| Timestamp(lives_from.saturating_add(ttl_ms)));
+    let is_plausible =
+        (own.saturating_sub(handled_within_ms)..=own.saturating_add(skew_max_ms)).contains(&identity.sent_ms);
+    let ttl_start = if is_plausible { identity.sent_ms } else { identity.sent_ms.max(own) };
+    let expires = time_to_live_ms.map(|ttl_ms| Timestamp(ttl_start.saturating_add(ttl_ms)));
     let sees = |&owner: &NodeId| owner == cx.me.node || view.members.is_up(owner);
     let circumstances = Circumstances {
-        blind: asked.context.is_none(),
+        blind: request.context.is_none(),
         apart: !owners.contains(&cx.me.node) || !owners.iter().all(sees),
         truncated: false,
     };
     let past = past.unwrap_or_default();
     let policy =
-        if let Stamping::Backdated(origin) = named.stamping { origin.policy } else { settings.policy };
+        if let Stamping::Backdated(origin) = identity.stamping { origin.policy } else { settings.policy };
     Ok(Write {
-        request: named.id,
-        stamp: stamp_of(cx, named, policy, past.stamp),
+        request: identity.id,
+        stamp: stamp_of(cx, identity, policy, past.stamp),
         past,
-        twinless: Vec::new(),
-        content: asked.value.clone().map_or(Content::Tombstone, Content::Value),
+        never_retried: Vec::new(),
+        content: request.value.clone().map_or(Content::Tombstone, Content::Value),
         policy,
         expires,
         wall: Timestamp(wall),

@@ -5,9 +5,10 @@ mod confirm;
 mod dispatch;
 mod forward;
 mod get;
+mod hedging;
 mod inspect;
 mod intake;
-mod lean;
+mod never_retried;
 mod operation;
 mod order;
 mod overload;
@@ -21,7 +22,6 @@ mod spread;
 mod stopwatch;
 pub(crate) mod timing;
 mod trace;
-mod twinless;
 mod update;
 
 use std::collections::BTreeSet;
@@ -36,38 +36,38 @@ use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::in_flight::InFlight;
 use crate::measure::Kind;
-use crate::message::{Body, Held, KnownVersion, ScanBatch, Standing, VoteReply};
+use crate::message::{Body, Held, KnownVersion, ReadValidity, ScanBatch, VoteReply};
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
 pub(crate) use dispatch::Intake;
-use lean::Lean;
+use hedging::Hedging;
+use never_retried::NeverRetried;
 use operation::Operation;
 use order::Order;
 use overload::Limiter;
 use reading::Reader;
 use resend::Acknowledgements;
-use trace::Log;
-use twinless::Twinless;
+use trace::TraceLog;
 use update::{Updates, Waiter};
 
 /// The parameters common to all operations.
 #[derive(Debug)]
-struct Charge {
+struct RequestParams {
     caller: Caller,
     deadline: Instant,
     reader: Reader,
     /// Empty unless the request is traced.
-    log: Log,
+    log: TraceLog,
 }
 
-impl Charge {
+impl RequestParams {
     /// For the read or the write of convergent updates.
     fn for_update(cx: &Context<'_>, deadline: Instant, is_traced: bool) -> Self {
         let reader = Reader { wall: cx.cluster_time, reads_collections: true };
-        let log = if is_traced { Log::begun(cx.now) } else { Log::default() };
+        let log = if is_traced { TraceLog::enabled(cx.now) } else { TraceLog::default() };
         Self { caller: Caller::Round, deadline, reader, log }
     }
 }
@@ -78,7 +78,7 @@ pub(crate) enum Step {
     /// Keep it, and wake it at this instant.
     Wait(Instant),
     /// Restart it under a new id.
-    Again,
+    Restart,
     /// Remove it.
     Done,
 }
@@ -97,7 +97,7 @@ enum Event {
     },
     Stored {
         from: NodeId,
-        stands_in_for: Option<NodeId>,
+        fallback_for: Option<NodeId>,
         durability: Durability,
         outranked_by: Option<Stamp>,
     },
@@ -109,11 +109,11 @@ enum Event {
         from: NodeId,
         reason: String,
     },
-    Holding {
+    ReadReply {
         from: NodeId,
         held: Held,
-        standing: Standing,
-        stamped: u64,
+        validity: ReadValidity,
+        purge_epoch: u64,
     },
     Scanned {
         from: NodeId,
@@ -129,17 +129,17 @@ enum Event {
         raised: u64,
     },
     /// The replica has a different placement version. The request must be retried.
-    Misplaced {
+    WrongPlacement {
         from: NodeId,
     },
     Unreachable {
         node: NodeId,
     },
     /// The cluster metadata has changed.
-    Moved,
+    MetadataChanged,
     /// This node's copy of the row is corrupt.
     Corrupt,
-    Woken,
+    Timer,
 }
 
 /// An operation with its id and timer.
@@ -177,8 +177,8 @@ pub(crate) struct Coordinator {
     wakes: BTreeSet<(Instant, u64)>,
     gets: Limiter,
     puts: Limiter,
-    twinless: Twinless,
-    lean: Lean,
+    never_retried: NeverRetried,
+    hedging: Hedging,
     acknowledgements: Acknowledgements,
     updates: Updates,
     order: Order,
@@ -226,59 +226,59 @@ impl Coordinator {
 
     /// Handles a completed store read or an applied write.
     pub(crate) fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, outcome: Outcome) {
-        self.happen(cx, view, op, Event::Applied(outcome));
+        self.deliver(cx, view, op, Event::Applied(outcome));
     }
 
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, durability: Durability) {
-        self.happen(cx, view, op, Event::Synced(durability));
+        self.deliver(cx, view, op, Event::Synced(durability));
     }
 
     pub(crate) fn failed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
-        if let (StoreFailure::Damaged(_), Some(Entry { operation: Operation::Get(get), .. })) =
+        if let (StoreFailure::Corrupt(_), Some(Entry { operation: Operation::Get(get), .. })) =
             (&failure, self.operations.get(op.number()))
         {
             self.damaged(cx, view, &get.row().clone());
         }
-        self.happen(cx, view, op, Event::StoreFailed(failure));
+        self.deliver(cx, view, op, Event::StoreFailed(failure));
     }
 
     /// Ends the in-flight puts of a corrupt row with an unknown outcome. Repair may replace the row from
     /// owners that they have not reached, so they would count a lost copy.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
         if let Some(op) = self.updates.turn_of(row) {
-            self.happen(cx, view, op, Event::Corrupt);
+            self.deliver(cx, view, op, Event::Corrupt);
         }
-        for op in self.names(|_| true) {
+        for op in self.matching_ids(|_| true) {
             if let Some(Entry { operation: Operation::Put(put), .. }) = self.operations.get_mut(op.number())
-                && !cx.config.flaws.counts_lost_copy
+                && !flaw!(cx.config, counts_lost_copy)
                 && put.lose_copy(row, cx.now.monotonic)
             {
-                self.happen(cx, view, op, Event::Woken);
+                self.deliver(cx, view, op, Event::Timer);
             }
         }
     }
 
     /// Routes a peer's response to its operation. Responses to finished operations are dropped.
-    pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+    pub(crate) fn on_message(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
         if let Body::Turn(turn) = body {
-            return self.hear_turn(cx, view, from, turn);
+            return self.on_turn_message(cx, view, from, turn);
         }
         cx.timing.reported = Some(timing::reported(from, &body));
         // Any response saves an update its probe, which over a far link is a whole round trip.
-        if matches!(body, Body::Stored { .. } | Body::Holding { .. }) && view.members.is_far(from) {
+        if matches!(body, Body::Stored { .. } | Body::ReadReply { .. }) && view.members.is_far(from) {
             self.updates.responded.insert(from, cx.now.monotonic);
         }
         let (op, event) = match body {
-            Body::Stored { op, stands_in_for, durability, outranked_by, .. } => {
+            Body::Stored { op, fallback_for, durability, outranked_by, .. } => {
                 self.acknowledgements.note(from, op, cx.now.monotonic);
-                (op, Event::Stored { from, stands_in_for, durability, outranked_by })
+                (op, Event::Stored { from, fallback_for, durability, outranked_by })
             }
             Body::NotStored { op, reason } => (op, Event::NotStored { from, reason }),
             Body::Version((op, known)) => (op, Event::Version { from, known }),
-            Body::Misplaced { op } => (op, Event::Misplaced { from }),
+            Body::WrongPlacement { op } => (op, Event::WrongPlacement { from }),
             Body::Outdated { op, raised } => (op, Event::Outdated { from, raised }),
-            Body::Holding { op, held, standing, stamped, .. } => {
-                (op, Event::Holding { from, held, standing, stamped })
+            Body::ReadReply { op, held, validity, purge_epoch, .. } => {
+                (op, Event::ReadReply { from, held, validity, purge_epoch })
             }
             Body::Scanned((op, result)) => (op, Event::Scanned { from, result }),
             Body::Forwarded { op, response } => {
@@ -288,34 +288,34 @@ impl Coordinator {
             Body::Voted(reply) => (reply.op, Event::Voted { from, reply }),
             _ => return,
         };
-        self.happen(cx, view, op, event);
+        self.deliver(cx, view, op, event);
     }
 
     /// Tells every operation to stop waiting for a node.
     pub(crate) fn unreachable(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
-        for op in self.names(|_| true) {
-            self.happen(cx, view, op, Event::Unreachable { node });
+        for op in self.matching_ids(|_| true) {
+            self.deliver(cx, view, op, Event::Unreachable { node });
         }
     }
 
     /// Applies a change of the cluster metadata to every operation.
-    pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.end_retired(cx, view);
-        for op in self.names(|_| true) {
-            self.happen(cx, view, op, Event::Moved);
+    pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.abort_deleted_buckets(cx, view);
+        for op in self.matching_ids(|_| true) {
+            self.deliver(cx, view, op, Event::MetadataChanged);
         }
         self.hand_over_all(cx, view);
     }
 
     /// Ends the operations of deleted buckets, even those with only read repair or hints left: their writes
     /// would be swept anyway.
-    fn end_retired(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+    fn abort_deleted_buckets(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let is_retired = |operation: &Operation| match operation {
             Operation::Get(get) => view.is_retired(get.row()),
             Operation::Put(put) => view.is_retired(put.row()),
             _ => false,
         };
-        for op in self.names(is_retired) {
+        for op in self.matching_ids(is_retired) {
             let Some(operation) = self.remove(cx, op) else { continue };
             let caller = match operation {
                 Operation::Get(get) => get.into_caller(),
@@ -334,7 +334,7 @@ impl Coordinator {
         let failure = Failure::Left { node: cx.name() };
         let mut ended = std::mem::take(self);
         ended.order.abandon(cx, &failure);
-        for op in ended.names(|_| true) {
+        for op in ended.matching_ids(|_| true) {
             if let Some(operation) = ended.remove(cx, op) {
                 operation.end(cx, 0, &failure);
             }
@@ -342,7 +342,7 @@ impl Coordinator {
     }
 
     /// The ids of the matching operations, oldest first.
-    fn names(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<OpId> {
+    fn matching_ids(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<OpId> {
         let entries = self.operations.iter().map(|(_, entry)| entry);
         entries.filter(|entry| is_wanted(&entry.operation)).map(|entry| entry.op).collect()
     }
@@ -353,7 +353,7 @@ impl Coordinator {
     }
 
     /// The number of running and queued operations.
-    pub(crate) fn under_way(&self) -> usize {
+    pub(crate) fn running(&self) -> usize {
         self.operations.len() + self.order.waiting
     }
 
@@ -363,7 +363,7 @@ impl Coordinator {
     }
 
     /// The number of unfinished puts, each of which may still store a hint.
-    pub(crate) fn puts_under_way(&self) -> usize {
+    pub(crate) fn puts_in_flight(&self) -> usize {
         let is_put = |entry: &Entry| match &entry.operation {
             Operation::Converge(round) => round.is_writing(),
             operation => matches!(operation, Operation::Put(_)),
@@ -381,19 +381,19 @@ impl Coordinator {
             if matches!(operation, Operation::Put(_) | Operation::Converge(_)) {
                 cx.earlier_acknowledgements = self.acknowledgements.before(op);
             }
-            self.happen(cx, view, op, Event::Woken);
-            self.end_if_it_spins(cx, view, op);
+            self.deliver(cx, view, op, Event::Timer);
+            self.abort_if_spinning(cx, view, op);
         }
     }
 
     /// Aborts an operation whose timer did not advance when it fired. That is a bug, and failing one request
     /// is better than looping forever.
-    fn end_if_it_spins(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn abort_if_spinning(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let spins = self.operations.get(op.number()).is_some_and(|entry| entry.wake <= cx.now.monotonic);
         if spins && let Some(operation) = self.remove(cx, op) {
             let what =
                 format!("internal error: aborted an operation whose timer did not advance: {operation:?}");
-            cx.publish(Notice::Defect(what));
+            cx.publish(Notice::Bug(what));
             let failure = Failure::DeadlinePassed { needed: 0, reached: 0, uncompared: 0 };
             operation.end(cx, view.state().version, &failure);
         }
@@ -404,13 +404,13 @@ impl Coordinator {
         self.wakes.first().map(|&(wake, _)| wake).into_iter().chain(self.order.poll_at).min()
     }
 
-    fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
+    fn deliver(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
         // An answer to an earlier incarnation of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
         // A put tolerates early wake-ups and usually ends first, so keeping its timer is cheaper than moving
         // it at each step.
-        let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Woken);
+        let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Timer);
         entry.rounds.before(cx, view, &event);
         let distance_ms = match entry.operation {
             // The read and write of this round, plus those of the round that its requests queued behind.
@@ -418,7 +418,7 @@ impl Coordinator {
             _ => entry.rounds.distance_ms(),
         };
         let waited = entry.operation.waiting();
-        let (renamed, step) = entry.operation.on(cx, view, op, event);
+        let (next_op, step) = entry.operation.on(cx, view, op, event);
         entry.rounds.after(cx);
         self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {
@@ -427,9 +427,9 @@ impl Coordinator {
             entry.rounds.begin(cx);
         }
         if let Operation::Get(get) = &mut entry.operation
-            && let Some(node) = get.take_quick()
+            && let Some(node) = get.take_fast_replica()
         {
-            self.lean.is_quick(node, cx.now.monotonic);
+            self.hedging.record_fast(node, cx.now.monotonic);
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         let ended_turn = match &entry.operation {
@@ -439,8 +439,8 @@ impl Coordinator {
             _ => None,
         };
         match step {
-            Step::Wait(next) if keeps_wake && renamed == op && next >= wake => {}
-            Step::Wait(next) if renamed == op => {
+            Step::Wait(next) if keeps_wake && next_op == op && next >= wake => {}
+            Step::Wait(next) if next_op == op => {
                 if std::mem::replace(&mut entry.wake, next) != next {
                     self.wakes.remove(&(wake, op.number()));
                     self.wakes.insert((next, op.number()));
@@ -449,7 +449,7 @@ impl Coordinator {
             _ => {
                 self.wakes.remove(&(wake, op.number()));
                 if let Some(entry) = self.operations.remove(op.number()) {
-                    self.keep(cx, view, Entry { op: renamed, ..entry }, step);
+                    self.keep(cx, view, Entry { op: next_op, ..entry }, step);
                 }
             }
         }
@@ -471,8 +471,8 @@ impl Coordinator {
                 self.wakes.insert((wake, entry.op.number()));
                 self.operations.insert(entry.op.number(), Entry { wake, ..entry });
             }
-            (_, Operation::Get(get)) => get.account(cx, view),
-            (_, Operation::Put(put)) => put.account(cx, view),
+            (_, Operation::Get(get)) => get.send_trace(cx, view),
+            (_, Operation::Put(put)) => put.send_trace(cx, view),
             _ => self.end_turn(cx, view, entry),
         }
     }

@@ -7,13 +7,13 @@ use super::confirm::Confirm;
 use super::forward::Forward;
 use super::get::Get;
 use super::inspect::Inspect;
+use super::never_retried::NeverRetried;
 use super::put::Put;
 use super::reading::Reader;
 use super::scan::Scan;
-use super::trace::Log;
-use super::twinless::Twinless;
+use super::trace::TraceLog;
 use super::update::{Converge, Delegate, Proposer};
-use super::{Charge, Event, Step, intake};
+use super::{Event, RequestParams, Step, intake};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
@@ -65,7 +65,7 @@ impl Operation {
         let step = match self {
             Self::Get(get) => return get.handle(cx, view, op, event),
             Self::Put(put) => match put.on(cx, view, op, event) {
-                Step::Again => return put.again(cx, view),
+                Step::Restart => return put.restart(cx, view),
                 step => step,
             },
             Self::Confirm(confirm) => confirm.on(cx, view, op, &event),
@@ -109,43 +109,43 @@ pub(super) fn start(
     op: OpId,
     caller: Caller,
     request: Request,
-    twinless: &Twinless,
+    never_retried: &NeverRetried,
     has_turn: bool,
 ) -> Result<(Operation, Step), Failure> {
     let deadline = deadline_of(cx, &request);
-    if !has_turn && let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
+    if !has_turn && let Some(forward) = Forward::if_needed(cx, view, caller, &request, deadline)? {
         let mut forward = Box::new(forward);
         let step = forward.start(cx, view, op);
         return Ok((Operation::Forward(forward), step));
     }
     let Request { id, sent_ms, verb, options, .. } = request;
-    let (verb, log) = Log::of(cx, verb);
+    let (verb, log) = TraceLog::of(cx, verb);
     let wall = intake::reads_at(cx.cluster_time, sent_ms);
     let reader = Reader { wall, reads_collections: options.reads_collections };
-    let charge = Charge { caller, deadline, reader, log };
+    let params = RequestParams { caller, deadline, reader, log };
     match verb {
         Verb::Get(asked) => {
-            let (get, step) = Get::start(cx, view, op, charge, asked, options.is_poll)?;
+            let (get, step) = Get::start(cx, view, op, params, asked, options.is_poll)?;
             Ok((Operation::Get(get), step))
         }
         Verb::Map { known_version } => {
-            let mut confirm = Box::new(Confirm::new(cx, &charge, known_version));
-            let step = confirm.on(cx, view, op, &Event::Woken);
+            let mut confirm = Box::new(Confirm::new(cx, &params, known_version));
+            let step = confirm.on(cx, view, op, &Event::Timer);
             Ok((Operation::Confirm(confirm), step))
         }
         Verb::Put(asked) => {
             // A trace has no way to ask for a second round.
-            let stamping = if charge.log.is_kept() { Stamping::Coordinator } else { options.stamping };
-            let named = intake::Named { id, sent_ms, stamping };
-            let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
+            let stamping = if params.log.is_enabled() { Stamping::Coordinator } else { options.stamping };
+            let identity = intake::RequestIdentity { id, sent_ms, stamping };
+            let (put, step) = Put::start(cx, view, op, params, identity, &asked, never_retried)?;
             Ok((Operation::Put(put), step))
         }
         Verb::Inspect(asked) => {
-            let (inspect, step) = Inspect::start(cx, view, op, &charge, asked)?;
+            let (inspect, step) = Inspect::start(cx, view, op, &params, asked)?;
             Ok((Operation::Inspect(inspect), step))
         }
         Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Keys(_) | Verb::Listing(_) => {
-            let (scan, step) = Scan::start(cx, view, op, &charge, verb)?;
+            let (scan, step) = Scan::start(cx, view, op, &params, verb)?;
             Ok((Operation::Scan(scan), step))
         }
         _ => Err(Failure::Malformed {

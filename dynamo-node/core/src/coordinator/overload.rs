@@ -14,7 +14,7 @@ use crate::config::Config;
 use crate::time::Instant;
 
 /// Up to this many concurrent requests never trigger shedding, however slow they are.
-const FEW: usize = 64;
+const CONCURRENCY_THRESHOLD: usize = 64;
 
 /// The minimum limit. Below it, batches shrink and throughput falls.
 const LIMIT_MIN: usize = 32;
@@ -24,14 +24,14 @@ const PERIOD_MS: u64 = 100;
 
 /// From this queue length on, the shorter period applies. A queue that grew for a full period would make
 /// every new request late.
-const LONG_QUEUE: usize = 3 * FEW;
+const LONG_QUEUE: usize = 3 * CONCURRENCY_THRESHOLD;
 const LONG_QUEUE_PERIOD_MS: u64 = 10;
 
 /// The minimum responses in a short period. Fewer may all have waited for a dead replica.
 const LONG_QUEUE_ANSWERS_MIN: usize = 16;
 
 /// The concurrency allowed regardless of the previous period's.
-const BURST: usize = 4 * FEW;
+const BURST: usize = 4 * CONCURRENCY_THRESHOLD;
 
 /// This many consecutive periods below the unloaded latency show that it was measured during a stall. One
 /// could be chance.
@@ -51,7 +51,7 @@ pub(super) struct Limiter {
     /// The number of consecutive periods below `unloaded_us`, and their lowest latency.
     faster: Option<(usize, u64)>,
     /// The peak concurrency of the last period. It grows only if that period's last response was on time.
-    borne: usize,
+    last_peak: usize,
     period: Period,
 }
 
@@ -70,7 +70,7 @@ impl Limiter {
     /// time.
     pub(super) fn admits(&self, round_trip_ms: u64, config: &Config) -> bool {
         let scale = usize::try_from(round_trip_ms.div_ceil(config.overload_after_ms.max(1))).unwrap_or(0) + 1;
-        self.waiting < (BURST * scale).max(2 * self.borne)
+        self.waiting < (BURST * scale).max(2 * self.last_peak)
             && self.limit.is_none_or(|limit| self.waiting < limit)
     }
 
@@ -91,14 +91,14 @@ impl Limiter {
         let is_urgent = self.waiting >= LONG_QUEUE && self.period.answers >= LONG_QUEUE_ANSWERS_MIN;
         let period_ms = if is_urgent { LONG_QUEUE_PERIOD_MS } else { PERIOD_MS };
         if now.since_ms(self.period.began) >= period_ms {
-            self.judge(fastest_us, took_us, config);
+            self.adjust_limit(fastest_us, took_us, config);
             self.period = Period { began: now, waiting_max: self.waiting, ..Period::default() };
         }
     }
 
     /// Updates the baseline latency. A node that starts under load has no quiet period, so it uses its
     /// fastest response so far.
-    fn learn_unloaded(&mut self, fastest_us: u64) {
+    fn update_baseline(&mut self, fastest_us: u64) {
         let (is_quiet, is_first) = (self.period.waiting_max <= LIMIT_MIN, self.unloaded_us == 0);
         self.was_quiet |= is_quiet && !is_first;
         if is_quiet || is_first || (!self.was_quiet && fastest_us < self.unloaded_us) {
@@ -107,7 +107,7 @@ impl Limiter {
     }
 
     /// Lowers a baseline that was measured during a stall. Under overload, no quiet period would correct it.
-    fn unlearn_stall(&mut self, fastest_us: u64) {
+    fn correct_baseline(&mut self, fastest_us: u64) {
         let (periods, best_us) = self.faster.take().unwrap_or((0, fastest_us));
         if fastest_us >= self.unloaded_us {
             return;
@@ -120,14 +120,14 @@ impl Limiter {
         }
     }
 
-    fn judge(&mut self, fastest_us: u64, latest_us: u64, config: &Config) {
+    fn adjust_limit(&mut self, fastest_us: u64, latest_us: u64, config: &Config) {
         let waiting = self.period.waiting_max;
-        self.learn_unloaded(fastest_us);
-        self.unlearn_stall(fastest_us);
+        self.update_baseline(fastest_us);
+        self.correct_baseline(fastest_us);
         let queue_us = config.overload_after_ms.saturating_mul(1_000);
         let allowed_us = self.unloaded_us.saturating_add(queue_us);
-        self.borne = if latest_us <= allowed_us { waiting } else { self.borne.min(waiting) };
-        if waiting <= FEW && self.limit.is_none() {
+        self.last_peak = if latest_us <= allowed_us { waiting } else { self.last_peak.min(waiting) };
+        if waiting <= CONCURRENCY_THRESHOLD && self.limit.is_none() {
             return;
         }
         self.limit = if fastest_us > allowed_us {
@@ -169,18 +169,18 @@ mod tests {
         distance_ms: u64,
     ) -> (usize, usize, u64) {
         let mut queue = VecDeque::<Instant>::new();
-        let mut seen = (0, 0, 0);
+        let mut stats = (0, 0, 0);
         for ms in 0..seconds * 1_000 {
             let now = Instant(ms * 1_000);
             if ms % 1_000 == 0 {
-                seen = (0, 0, 0);
+                stats = (0, 0, 0);
             }
             for _ in 0..offered {
                 if limiter.admits(0, &Config::default()) {
                     limiter.began();
                     queue.push_back(now);
                 } else {
-                    seen.1 += 1;
+                    stats.1 += 1;
                 }
             }
             for _ in 0..capacity {
@@ -188,33 +188,33 @@ mod tests {
                     break;
                 };
                 limiter.ended(began, now, 0, &Config::default());
-                seen = (seen.0 + 1, seen.1, now.since_ms(began).max(seen.2));
+                stats = (stats.0 + 1, stats.1, now.since_ms(began).max(stats.2));
             }
         }
-        seen
+        stats
     }
 
     #[test]
-    fn at_twice_saturation_as_much_is_done_as_can_be_and_nobody_waits_long() {
+    fn double_load_keeps_full_throughput_and_low_latency() {
         let (done, _, slowest_ms) = serve(20, 1);
         assert_eq!(done, 10_000);
         assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
     }
 
     #[test]
-    fn nobody_waits_long_when_an_overload_begins_either() {
+    fn latency_stays_low_at_the_start_of_an_overload() {
         let (_, refused, slowest_ms) = serve_for(1, 10, 20, 1);
         assert!(refused > 0 && slowest_ms < 5 * Config::default().overload_after_ms, "{slowest_ms}");
     }
 
     #[test]
-    fn a_flood_is_not_taken_on_before_the_first_answer() {
+    fn a_flood_is_limited_before_the_first_response() {
         let (done, _, slowest_ms) = serve_for(1, 10, 1_000, 1);
         assert!(done > 9_900 && slowest_ms < 6 * Config::default().overload_after_ms, "{done} {slowest_ms}");
     }
 
     #[test]
-    fn a_slow_first_answer_does_not_excuse_a_queue_for_ever() {
+    fn baseline_recovers_from_a_slow_first_response() {
         let mut limiter = Limiter::default();
         limiter.began();
         limiter.ended(Instant(0), Instant(300_000), 0, &Config::default());
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stall_does_not_excuse_a_queue_for_ever_either() {
+    fn baseline_recovers_from_a_stall() {
         let mut limiter = Limiter::default();
         for (began_ms, ended_ms) in [(100, 101), (200, 201), (300, 380)] {
             limiter.began();
@@ -237,13 +237,13 @@ mod tests {
     }
 
     #[test]
-    fn one_fast_answer_does_not_make_far_replicas_an_overload() {
+    fn one_fast_response_does_not_lower_the_baseline() {
         let mut limiter = Limiter::default();
         for (began_ms, ended_ms) in [(0, 150), (150, 300)] {
             limiter.began();
             limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), 0, &Config::default());
         }
-        (0..2 * FEW).for_each(|_| limiter.began());
+        (0..2 * CONCURRENCY_THRESHOLD).for_each(|_| limiter.began());
         for (period, took_ms) in (4..).zip([150, 1, 150, 150, 1, 150, 1, 150]) {
             limiter.began();
             let (began, now) = (Instant((period * 100 - took_ms) * 1_000), Instant(period * 100_000));
@@ -260,15 +260,15 @@ mod tests {
     }
 
     #[test]
-    fn a_few_are_never_refused_however_long_they_take() {
+    fn low_concurrency_is_never_shed() {
         let mut limiter = Limiter::default();
         for second in 0..10 {
-            for _ in 0..FEW {
+            for _ in 0..CONCURRENCY_THRESHOLD {
                 assert!(limiter.admits(0, &Config::default()));
                 limiter.began();
             }
             let (began, now) = (Instant(second * 1_000_000), Instant((second + 1) * 1_000_000));
-            (0..FEW).for_each(|_| limiter.ended(began, now, 0, &Config::default()));
+            (0..CONCURRENCY_THRESHOLD).for_each(|_| limiter.ended(began, now, 0, &Config::default()));
         }
     }
 
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_that_are_far_away_are_no_overload() {
+    fn far_replicas_do_not_trigger_shedding() {
         assert_eq!(serve(9, 1), (9_000, 0, 1));
         assert_eq!(serve(9, 150), (9_000, 0, 150));
     }

@@ -11,21 +11,21 @@ use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::token::PartitionId;
-use shared::wire::Protocol;
+use shared::wire::Feature;
 use shared::wire::client::{self, Written};
 use shared::wire::rpc::{Answer, Stamping};
 use smallvec::SmallVec;
 
-use super::intake::{Named, bounds, check_length, write_of};
+use super::intake::{RequestIdentity, bounds, check_length, write_of};
+use super::never_retried::NeverRetried;
 use super::order::is_worth_waiting;
 use super::ranking::{FirstRound, SecondRound};
 use super::resend::ResendTimer;
-use super::settings::{Own, Settings};
-use super::spread::{Manner, Spread};
+use super::settings::{Overrides, Settings};
+use super::spread::{Spread, SpreadOptions};
 use super::stopwatch::Stopwatch;
-use super::trace::Log;
-use super::twinless::Twinless;
-use super::{Charge, Event, Step};
+use super::trace::TraceLog;
+use super::{Event, RequestParams, Step};
 use crate::backoff::transfer_ms;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -35,7 +35,7 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, Record, Write};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::store::{Effected, Found, HintBody, OpKind, Outcome, Query, StoreFailure};
+use crate::store::{Found, HintBody, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
 use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
 use crate::version::{Actor, Dot, context};
@@ -70,16 +70,16 @@ pub(super) struct Put {
     /// The write's dot, if this operation created the version.
     minted: Option<Dot>,
     /// The purge epoch in which `record` was read (rule P9).
-    stamped: u64,
+    purge_epoch: u64,
     /// Whether a replica rejected that epoch, so that the record must be reread before it is resent.
     is_outdated: bool,
     stopwatch: Stopwatch,
-    log: Log,
+    log: TraceLog,
     value_bytes: usize,
     reroute_at: Instant,
     hint_at: Instant,
     /// When to retry the nodes that reported a placement or epoch mismatch.
-    again_at: Option<Instant>,
+    retry_at: Option<Instant>,
     /// Runs once the record has been sent.
     resend: Option<ResendTimer>,
     deadline: Instant,
@@ -97,19 +97,19 @@ fn spread_over(
     settings: Settings,
 ) -> Result<Spread, Failure> {
     let (me, state) = (cx.me.node, view.state());
-    let manner = Manner {
+    let options = SpreadOptions {
         me,
         quorums: settings.quorums,
         has_joiner: state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node)),
         strict: settings.strict,
-        counts_joiners: cx.config.flaws.counts_joiners,
-        one_write_quorum: cx.config.flaws.one_write_quorum,
+        #[cfg(feature = "flaws")]
+        flaws: cx.config.flaws,
     };
-    Spread::choose(view, list, manner)
+    Spread::choose(view, list, options)
 }
 
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
-const MISPLACED_AGAIN_MS: u64 = 25;
+const PLACEMENT_RETRY_MS: u64 = 25;
 
 impl Put {
     /// Validates the request and submits it to the store. On failure, nothing was written.
@@ -117,26 +117,27 @@ impl Put {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
-        charge: Charge,
-        named: Named,
-        asked: &client::Put,
-        twinless: &Twinless,
+        params: RequestParams,
+        identity: RequestIdentity,
+        request: &client::Put,
+        never_retried: &NeverRetried,
     ) -> Result<(Box<Self>, Step), Failure> {
         let state = view.state();
-        let own = Own { w: asked.w, strict: asked.strict, durability: asked.durability, r: None };
-        let settings = Settings::of(state, asked.bucket, own)?;
-        let value_bytes = asked.value.as_ref().map_or(0, shared::key::Value::len);
+        let overrides =
+            Overrides { w: request.w, strict: request.strict, durability: request.durability, r: None };
+        let settings = Settings::of(state, request.bucket, overrides)?;
+        let value_bytes = request.value.as_ref().map_or(0, shared::key::Value::len);
         check_length(value_bytes, settings.value_bytes_max)?;
-        let row = Row::new(asked.bucket, asked.key.clone());
+        let row = Row::new(request.bucket, request.key.clone());
         let list = view.preference_list(&row);
-        let mut write = write_of(cx, view, &row, &list.readers, named, asked, settings)?;
+        let mut write = write_of(cx, view, &row, &list.readers, identity, request, settings)?;
         // Release 0.1 does not age request ids on writes that leave no id, so its replicas would never
         // converge with ours.
-        if state.protocol > Protocol::FIRST {
-            write.twinless = twinless.among(&write.past.requests);
+        if state.protocol.supports(Feature::NeverRetriedWrites) {
+            write.never_retried = never_retried.among(&write.past.requests);
         }
-        let mut put = Self::new(cx, view, charge, named.id, (row, list, settings), value_bytes)?;
-        (put.first_round, put.stamping) = (FirstRound::of(cx, named, &write), named.stamping);
+        let mut put = Self::new(cx, view, params, identity.id, (row, list, settings), value_bytes)?;
+        (put.first_round, put.stamping) = (FirstRound::of(cx, identity, &write), identity.stamping);
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
         let step = Step::Wait(put.reroute_at.min(put.deadline));
@@ -146,12 +147,12 @@ impl Put {
     fn new(
         cx: &Context<'_>,
         view: View<'_>,
-        charge: Charge,
+        params: RequestParams,
         request: RequestId,
         (row, list, settings): (Row, PreferenceList, Settings),
         value_bytes: usize,
     ) -> Result<Box<Self>, Failure> {
-        let Charge { caller, deadline, reader, log } = charge;
+        let RequestParams { caller, deadline, reader, log } = params;
         let as_owner = list.readers.contains(&cx.me.node);
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
         let (transfer_ms, allowance_ms) =
@@ -173,14 +174,14 @@ impl Put {
             is_repeated: false,
             record: None,
             minted: None,
-            stamped: 0,
+            purge_epoch: 0,
             is_outdated: false,
             stopwatch: Stopwatch::start(cx, Kind::Put),
             log,
             value_bytes,
             reroute_at: cx.now.monotonic.plus_ms(reroute_after_ms),
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
-            again_at: None,
+            retry_at: None,
             resend: None,
             deadline,
             reads_at: reader.wall,
@@ -191,18 +192,18 @@ impl Put {
     }
 
     /// Runs the second round under a new operation id, so that acknowledgements of the first do not count.
-    pub(super) fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+    pub(super) fn restart(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         let (op, list) = (cx.ids.operation(), view.preference_list(&self.row));
         let as_owner = list.readers.contains(&cx.me.node);
         let (Some(write), Ok(spread)) =
             (self.second_write.take(), spread_over(cx, view, list, self.settings))
         else {
-            self.keep_hints(cx, view);
-            self.tell(cx, view, Err(Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }));
+            self.store_hints(cx, view);
+            self.respond(cx, view, Err(Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }));
             return (op, Step::Done);
         };
         (self.spread, self.as_owner, self.is_repeated) = (spread, as_owner, true);
-        (self.record, self.again_at, self.resend, self.is_outdated) = (None, None, None, false);
+        (self.record, self.retry_at, self.resend, self.is_outdated) = (None, None, None, false);
         self.store(cx, view, op, *write);
         (op, self.conclude(cx, view))
     }
@@ -228,16 +229,16 @@ impl Put {
 
     /// Expires this put if it counts the lost local copy of `row`. Returns whether it did.
     pub(super) fn lose_copy(&mut self, row: &Row, now: Instant) -> bool {
-        let counts_on_it = self.row == *row && self.record.is_some() && self.caller.is_some();
-        if counts_on_it {
+        let is_affected = self.row == *row && self.record.is_some() && self.caller.is_some();
+        if is_affected {
             self.deadline = now;
         }
-        counts_on_it
+        is_affected
     }
 
     /// Sends the trace, if one was requested. Called when the put ends or its deadline passes.
-    pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.log.tell(cx, view, &self.spread.list.holders, self.spread.needed());
+    pub(super) fn send_trace(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.log.respond(cx, view, &self.spread.list.holders, self.spread.needed());
     }
 
     /// Has the local store create the new version.
@@ -263,13 +264,14 @@ impl Put {
     /// those in the same batch.
     fn prepare_store(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (Actor, bool, Vec<NodeId>) {
         self.log.absent(cx.now, view, &self.spread.list.holders);
-        self.log.asked(cx.now, cx.me.node, self.spread.own_ward());
+        self.log.asked(cx.now, cx.me.node, self.spread.own_hinted_owner());
         let absent: Vec<NodeId> = if self.as_owner {
-            let unseen = |owner: &NodeId| !view.members.is_up(*owner) && !self.spread.is_stood_for(*owner);
+            let unseen =
+                |owner: &NodeId| !view.members.is_up(*owner) && !self.spread.has_fallback_for(*owner);
             self.spread.uncovered().filter(unseen).collect()
         } else {
             cx.counters.fallback_puts += 1;
-            self.spread.own_ward().into_iter().collect()
+            self.spread.own_hinted_owner().into_iter().collect()
         };
         cx.counters.hints_kept += absent.len() as u64;
         absent.iter().for_each(|&owner| self.spread.cover(owner));
@@ -278,17 +280,17 @@ impl Put {
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         match event {
-            Event::Applied(Outcome::Lane(effected)) => self.applied(cx, view, op, effected),
-            Event::Applied(Outcome::Query(Found::Held { record, stamped, .. })) => {
-                self.read_again(cx, op, record, stamped);
+            Event::Applied(Outcome::Lane(write_result)) => self.applied(cx, view, op, write_result),
+            Event::Applied(Outcome::Query(Found::Held { record, purge_epoch, .. })) => {
+                self.on_reread(cx, op, record, purge_epoch);
             }
             Event::Synced(durability) => self.confirmed(cx, cx.me.node, None, durability),
             Event::StoreFailed(failure) => return self.store_failed(cx, view, failure),
-            Event::Stored { from, stands_in_for, durability, outranked_by } => {
+            Event::Stored { from, fallback_for, durability, outranked_by } => {
                 if let Some(round) = &mut self.first_round {
                     round.note(outranked_by);
                 }
-                self.confirmed(cx, from, stands_in_for, durability);
+                self.confirmed(cx, from, fallback_for, durability);
             }
             Event::NotStored { from, reason } => {
                 self.log.failed(cx.now, from, &reason);
@@ -300,46 +302,47 @@ impl Put {
                 self.spread.discount(node);
                 self.reroute(cx, view, op);
             }
-            Event::Misplaced { from } if self.spread.misplace(from) => {
+            Event::WrongPlacement { from } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");
-                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
             }
-            Event::Outdated { from, raised } if self.spread.misplace(from) => {
+            Event::Outdated { from, raised } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"the record was read before a tombstone collection; retrying");
                 cx.follow_epoch(view.raise(self.partition, raised));
                 self.is_outdated = true;
-                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
             }
-            Event::Moved => self.moved(cx, view, op),
-            Event::Woken => self.woken(cx, view, op),
+            Event::MetadataChanged => self.metadata_changed(cx, view, op),
+            Event::Timer => self.on_timer(cx, view, op),
             _ => {}
         }
         self.conclude(cx, view)
     }
 
     /// Replicates the record once it is applied locally, in parallel with the local sync (rule P2).
-    fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, effected: Effected) {
-        let Some(record) = effected.record else { return };
-        cx.counters.lww_losses += effected.losses.lww;
-        cx.counters.superseded_overflow += effected.losses.superseded_overflow;
-        cx.counters.truncated_entries += effected.losses.truncated_entries;
-        (self.stamped, self.minted) = (effected.stamped, effected.minted);
-        match effected.minted {
+    fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write_result: WriteResult) {
+        let Some(record) = write_result.record else { return };
+        cx.counters.lww_losses += write_result.losses.lww;
+        cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
+        cx.counters.truncated_entries += write_result.losses.truncated_entries;
+        (self.purge_epoch, self.minted) = (write_result.purge_epoch, write_result.minted);
+        match write_result.minted {
             None if self.caller == Some(Caller::Round) => {}
             None => cx.counters.duplicate_requests += 1,
             Some(_) if record.is_conflict() => cx.counters.siblings_made += 1,
             Some(_) => {}
         }
-        self.log.minted(cx.now, view, effected.minted, &record);
+        self.log.minted(cx.now, view, write_result.minted, &record);
         if self.as_owner {
             self.spread.covered().for_each(|owner| self.log.hinted(cx.now, owner));
         }
         self.record = Some(record);
-        let bytes = effected.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
+        let bytes = write_result.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
         let allowance_ms = view.members.allowance_ms(self.spread.list.holders.iter().copied());
         self.resend = Some(ResendTimer::for_write(cx, bytes, allowance_ms));
         // Release 0.1 does not accept pre-encoded records.
-        let encoded = effected.encoded.filter(|_| view.state().protocol > Protocol::FIRST);
+        let encoded =
+            write_result.encoded.filter(|_| view.state().protocol.supports(Feature::EncodedRecords));
         let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
         targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
     }
@@ -349,13 +352,13 @@ impl Put {
     /// If the record does not cover the write, the write was either replaced and purged, or quarantined with
     /// a restored store. Acknowledgements of that record would not make the write durable, so the targets
     /// count as failed.
-    fn read_again(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, stamped: u64) {
+    fn on_reread(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, purge_epoch: u64) {
         let targets = self.spread.take_misplaced();
         let knows = |record: &Arc<Record>| {
             record.knows(self.request) || self.minted.is_some_and(|dot| record.clock.contains(dot))
         };
         if let Some(record) = record.filter(knows) {
-            (self.record, self.stamped) = (Some(record), stamped);
+            (self.record, self.purge_epoch) = (Some(record), purge_epoch);
             self.send(cx, op, targets);
             return;
         }
@@ -372,17 +375,26 @@ impl Put {
 
     /// `encoded` is the record as stored locally, which saves an owner from encoding and hashing it.
     fn send_to(&mut self, cx: &mut Context<'_>, op: OpId, target: Target, encoded: Option<&Encoded>) {
-        let Target { node, stands_in_for } = target;
+        let Target { node, fallback_for } = target;
         let Some(record) = self.record.as_ref().filter(|_| node != cx.me.node) else { return };
         let (row, epoch) = (self.row.clone(), self.spread.list.epoch);
-        let (durability, stamped) = (self.settings.durability, self.stamped);
-        let body = if let Some(encoded) = encoded.filter(|_| stands_in_for.is_none()).cloned() {
-            Body::ReplicateEncoded(ReplicateEncoded { op, row, epoch, encoded, durability, stamped })
+        let (durability, purge_epoch) = (self.settings.durability, self.purge_epoch);
+        let body = if let Some(encoded) = encoded.filter(|_| fallback_for.is_none()).cloned() {
+            Body::ReplicateEncoded(ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch })
         } else {
             let (record, refills) = (Arc::clone(record), false);
-            Body::Replicate(Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped })
+            Body::Replicate(Replicate {
+                op,
+                row,
+                epoch,
+                record,
+                fallback_for,
+                durability,
+                refills,
+                purge_epoch,
+            })
         };
-        self.log.asked(cx.now, node, stands_in_for);
+        self.log.asked(cx.now, node, fallback_for);
         cx.send(node, body);
     }
 
@@ -391,23 +403,23 @@ impl Put {
         &mut self,
         cx: &mut Context<'_>,
         from: NodeId,
-        stands_in_for: Option<NodeId>,
+        fallback_for: Option<NodeId>,
         durability: Durability,
     ) {
-        let counts = durability >= self.settings.durability && self.spread.confirm(from, stands_in_for);
-        let stands_in_for = stands_in_for.or(self.spread.ward_of(from));
-        self.log.stored(cx.now, from, stands_in_for, durability, counts);
+        let counts = durability >= self.settings.durability && self.spread.confirm(from, fallback_for);
+        let fallback_for = fallback_for.or(self.spread.hinted_owner_of(from));
+        self.log.stored(cx.now, from, fallback_for, durability, counts);
         if counts {
             self.stopwatch.counted(cx, from, self.spread.verdict());
         }
     }
 
     /// Switches to the new replica lists if the partition's placement has changed.
-    fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn metadata_changed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let list = view.preference_list(&self.row);
         if list.epoch != self.spread.list.epoch {
             let targets = self.spread.move_to(view, list);
-            self.again_at = None;
+            self.retry_at = None;
             self.send(cx, op, targets);
         }
     }
@@ -420,12 +432,12 @@ impl Put {
         }
     }
 
-    fn woken(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+    fn on_timer(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let now = cx.now.monotonic;
-        if self.again_at.is_some_and(|again_at| now >= again_at) {
-            self.again_at = None;
+        if self.retry_at.is_some_and(|retry_at| now >= retry_at) {
+            self.retry_at = None;
             if std::mem::take(&mut self.is_outdated) {
-                let query = Query::Held { row: self.row.clone(), partition: self.partition };
+                let query = StoreQuery::Held { row: self.row.clone(), partition: self.partition };
                 cx.query(query, Pending::Coordinator(op));
             } else {
                 let targets = self.spread.take_misplaced();
@@ -439,32 +451,33 @@ impl Put {
             self.reroute(cx, view, op);
         }
         if now >= self.hint_at.min(self.deadline) {
-            self.keep_hints(cx, view);
+            self.store_hints(cx, view);
         }
     }
 
     /// Merging a record twice changes nothing, so this is safe for an increment too.
     fn resend_if_due(&mut self, cx: &mut Context<'_>, op: OpId) {
         let Some(timer) = self.resend.filter(|timer| cx.now.monotonic >= timer.at) else { return };
-        let missing = self.spread.silent().filter(|target| !timer.is_queued_at(cx, target.node)).collect();
+        let missing =
+            self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, target.node)).collect();
         self.resend = Some(timer.doubled(cx.now.monotonic));
         self.send(cx, op, missing);
     }
 
     /// Stores a local hint for each owner without an acknowledged copy. These hints never count towards W
     /// (rule P8).
-    fn keep_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+    fn store_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let Some(record) = &self.record else { return };
         // This node needs no hint for itself: an applied write is synced, or the process exits. If it has
         // since become an owner, the write reaches it from its old copy or its hints.
         let me = cx.me.node;
         self.spread.cover(me);
-        self.log.silent(cx.now);
+        self.log.unresponsive(cx.now);
         let missing: Vec<NodeId> = self.spread.uncovered().collect();
         for owner in missing {
             let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
-            let kind = OpKind::Keep { owner, body, stamped: self.stamped };
-            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Kept));
+            let kind = OpKind::StoreHint { owner, body, purge_epoch: self.purge_epoch };
+            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
             cx.counters.hints_kept += 1;
             self.log.hinted(cx.now, owner);
             self.spread.cover(owner);
@@ -475,20 +488,20 @@ impl Put {
     fn store_failed(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: StoreFailure) -> Step {
         let node = cx.name();
         self.log.failed(cx.now, cx.me.node, &failure);
-        if matches!(failure, StoreFailure::Damaged(_)) {
-            cx.damaged.push(self.row.clone());
+        if matches!(failure, StoreFailure::Corrupt(_)) {
+            cx.corrupt_rows.push(self.row.clone());
         }
         let failure = match failure {
             _ if self.is_repeated => Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 },
             StoreFailure::Full(reason) => Failure::Full { node, reason },
-            StoreFailure::Damaged(reason) | StoreFailure::Broken(reason) => {
+            StoreFailure::Corrupt(reason) | StoreFailure::Broken(reason) => {
                 Failure::StoreFailed { node, reason }
             }
-            StoreFailure::Overgrown { bytes, is_too_large: true, .. } => {
+            StoreFailure::RecordTooLarge { bytes, is_too_large: true, .. } => {
                 cx.counters.sibling_refusals += 1;
                 Failure::SiblingsTooLarge { bytes, max: bounds(cx, view, self.settings).bytes_max }
             }
-            StoreFailure::Overgrown { siblings, .. } => {
+            StoreFailure::RecordTooLarge { siblings, .. } => {
                 cx.counters.sibling_refusals += 1;
                 Failure::TooManySiblings { siblings, max: self.settings.siblings_max }
             }
@@ -496,11 +509,11 @@ impl Put {
                 Failure::StoreFailed { node, reason: failure.to_string() }
             }
         };
-        self.tell(cx, view, Err(failure));
+        self.respond(cx, view, Err(failure));
         Step::Done
     }
 
-    fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
+    fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
         match self.caller.take() {
             Some(Caller::Round) => self.outcome = Some(result.map(drop)),
             Some(caller) => {
@@ -521,16 +534,16 @@ impl Put {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
                     self.ending = Ending::Outranked;
-                    self.tell(cx, view, Ok(Answer::Outranked(rival.into())));
+                    self.respond(cx, view, Ok(Answer::Outranked(rival.into())));
                 }
                 Some(SecondRound::Here(write)) => {
                     self.second_write = Some(write);
-                    return Step::Again;
+                    return Step::Restart;
                 }
             }
         } else if is_over {
             let (needed, reached) = (self.spread.needed(), self.spread.reached());
-            self.tell(cx, view, Err(Failure::OutcomeUnknown { needed, reached }));
+            self.respond(cx, view, Err(Failure::OutcomeUnknown { needed, reached }));
         }
         let is_answered = self.caller.is_none();
         let is_covered = self.spread.uncovered().next().is_none();
@@ -538,7 +551,7 @@ impl Put {
             return Step::Done;
         }
         if cx.now.monotonic >= self.deadline {
-            self.account(cx, view);
+            self.send_trace(cx, view);
         }
         Step::Wait(self.next_wake(cx, is_covered))
     }
@@ -547,12 +560,12 @@ impl Put {
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         cx.now.monotonic < self.reroute_at
             && self.spread.fallbacks() > 0
-            && self.spread.silent().any(|target| is_worth_waiting(cx, view, &self.row, target.node))
+            && self.spread.unresponsive().any(|target| is_worth_waiting(cx, view, &self.row, target.node))
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {
         let record = self.record.as_ref().filter(|_| self.caller.is_some())?;
-        self.first_round.take()?.end(cx, record, self.log.is_kept())
+        self.first_round.take()?.end(cx, record, self.log.is_enabled())
     }
 
     fn next_wake(&self, cx: &Context<'_>, is_covered: bool) -> Instant {
@@ -560,7 +573,7 @@ impl Put {
         let hint_at = if is_covered { None } else { Some(self.hint_at) };
         let reroute_at = self.caller.map(|_| self.reroute_at);
         let resend_at = self.caller.and(self.resend).map(|timer| timer.at);
-        let ahead = [reroute_at, resend_at, hint_at, self.again_at, Some(self.deadline)];
+        let ahead = [reroute_at, resend_at, hint_at, self.retry_at, Some(self.deadline)];
         let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
         // All timers are in the past only if the last wake-up left work undone, so retry shortly.
         ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
@@ -573,7 +586,7 @@ impl Put {
         let is_alone = live().count() == 1
             && live().all(|sibling| sibling.request == self.request)
             && record.active_typed().is_none();
-        let seal = || context::seal(&view.declared.secret, self.row.token(), record.past()).ok();
+        let seal = || context::seal(&view.metadata.secret, self.row.token(), record.past()).ok();
         let written = Written {
             context: if is_alone { seal() } else { None },
             siblings: u32::try_from(live().count()).unwrap_or(u32::MAX),
@@ -583,6 +596,6 @@ impl Put {
             durability: self.settings.durability,
         };
         self.ending = Ending::Written { is_second_round: matches!(self.stamping, Stamping::Above(_)) };
-        self.tell(cx, view, Ok(Answer::Written(written)));
+        self.respond(cx, view, Ok(Answer::Written(written)));
     }
 }

@@ -6,7 +6,7 @@
 use shared::map::ConflictPolicy;
 use shared::wire::rpc::Stamping;
 
-use super::intake::Named;
+use super::intake::RequestIdentity;
 use crate::context::Context;
 use crate::record::{Record, STAMP_AGE_MAX_MS, Write};
 use crate::time::Timestamp;
@@ -18,16 +18,16 @@ const NOT_YET_RETRIED_MS: u64 = 200;
 /// The stamp of a write, if its request determines it.
 pub(super) fn stamp_of(
     cx: &Context<'_>,
-    named: Named,
+    identity: RequestIdentity,
     policy: ConflictPolicy,
     seen: Option<Stamp>,
 ) -> Option<Stamp> {
-    let base = match (named.stamping, policy) {
+    let base = match (identity.stamping, policy) {
         (Stamping::At(wall_us), ConflictPolicy::Lww) => Stamp::at_us(wall_us),
         (Stamping::Above(rank), ConflictPolicy::Lww) => rank.into(),
         (Stamping::Backdated(origin), ConflictPolicy::Lww) => {
             // The original clock may have been ahead. The version must still lose to writes that race with it.
-            let latest_ms = named.sent_ms.min(cx.cluster_time.0).saturating_sub(3 * STAMP_AGE_MAX_MS);
+            let latest_ms = identity.sent_ms.min(cx.cluster_time.0).saturating_sub(3 * STAMP_AGE_MAX_MS);
             return Some(Stamp::mint(Timestamp(origin.wall_ms.min(latest_ms)), seen));
         }
         (Stamping::Backdated(origin), ConflictPolicy::Siblings) => {
@@ -35,7 +35,7 @@ pub(super) fn stamp_of(
         }
         _ => return None,
     };
-    Some(base.max(seen.unwrap_or_default()).next_write(named.id))
+    Some(base.max(seen.unwrap_or_default()).next_write(identity.id))
 }
 
 /// What follows the first round of a write that was outranked.
@@ -49,7 +49,7 @@ pub(super) enum SecondRound {
 /// The first round of a last-writer-wins write.
 #[derive(Debug)]
 pub(super) struct FirstRound {
-    named: Named,
+    identity: RequestIdentity,
     outranked_by: Option<Stamp>,
     /// Kept if the sender does not support second rounds.
     write: Option<Box<Write>>,
@@ -57,8 +57,8 @@ pub(super) struct FirstRound {
 
 impl FirstRound {
     /// `None`: this write needs no second round, whatever the replicas hold.
-    pub(super) fn of(cx: &Context<'_>, named: Named, write: &Write) -> Option<Self> {
-        let write_to_keep = match (write.policy, named.stamping) {
+    pub(super) fn of(cx: &Context<'_>, identity: RequestIdentity, write: &Write) -> Option<Self> {
+        let write_to_keep = match (write.policy, identity.stamping) {
             (ConflictPolicy::Lww, Stamping::At(_)) => None,
             (ConflictPolicy::Lww, Stamping::Coordinator) => Some(Box::new(write.clone())),
             _ => return None,
@@ -67,7 +67,11 @@ impl FirstRound {
         let is_old = write
             .stamp
             .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
-        Some(Self { named, outranked_by: is_old.then(|| Stamp::at(cx.cluster_time)), write: write_to_keep })
+        Some(Self {
+            identity,
+            outranked_by: is_old.then(|| Stamp::at(cx.cluster_time)),
+            write: write_to_keep,
+        })
     }
 
     /// Records a higher stamp that a replica reported.
@@ -77,7 +81,7 @@ impl FirstRound {
 
     /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
     pub(super) fn end(self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
-        let Named { id, sent_ms, .. } = self.named;
+        let RequestIdentity { id, sent_ms, .. } = self.identity;
         // A reader has seen and replaced it. A second round would bring it back.
         if record.superseded.contains(id) {
             return None;

@@ -5,7 +5,7 @@ use shared::wire::client::{self, Got};
 use shared::wire::types::DataType;
 
 use crate::context::Context;
-use crate::record::{Content, Record, Sibling};
+use crate::record::{Record, Sibling};
 use crate::row::Row;
 use crate::time::Timestamp;
 use crate::version::{Dot, context};
@@ -22,7 +22,7 @@ pub(super) struct Reader {
 
 /// Builds a get's response. A collection is an error for a client that cannot decode it: "not found" would
 /// make its backup silently incomplete.
-pub(super) fn got_of(
+pub(super) fn get_response(
     cx: &Context<'_>,
     view: View<'_>,
     row: &Row,
@@ -41,7 +41,7 @@ pub(super) fn got_of(
         return Err(Failure::Refused { reason });
     }
     let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
-    let context = context::seal(&view.declared.secret, row.token(), record.past())
+    let context = context::seal(&view.metadata.secret, row.token(), record.past())
         .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
     Ok(Got { context, siblings, clock, replicas })
 }
@@ -61,10 +61,7 @@ pub(super) fn siblings_of(view: View<'_>, record: &Record, wall: Timestamp) -> V
 
 pub(super) fn shown(view: View<'_>, dot: Dot, sibling: &Sibling) -> client::Sibling {
     client::Sibling {
-        value: match &sibling.content {
-            Content::Value(value) => Some(value.clone()),
-            Content::Tombstone => None,
-        },
+        value: sibling.content.value().cloned(),
         dot: view.entry(dot, sibling.stamp.wall),
         wall_ms: sibling.stamp.wall.0,
         expires_ms: sibling.expires.map(|expires| expires.0),

@@ -23,14 +23,14 @@ pub(super) struct Settings {
 
 /// The settings that a request specifies itself.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Own {
+pub(super) struct Overrides {
     pub(super) r: Option<u8>,
     pub(super) w: Option<u8>,
     pub(super) strict: Option<bool>,
     pub(super) durability: Option<Durability>,
 }
 
-impl From<Convergent> for Own {
+impl From<Convergent> for Overrides {
     fn from(Convergent { r, w, strict, durability, .. }: Convergent) -> Self {
         Self { r, w, strict, durability }
     }
@@ -38,12 +38,12 @@ impl From<Convergent> for Own {
 
 impl Settings {
     /// Resolves the settings. Fails if the bucket is unknown, or R or W is out of range.
-    pub(super) fn of(state: &ClusterState, bucket: BucketId, own: Own) -> Result<Self, Failure> {
+    pub(super) fn of(state: &ClusterState, bucket: BucketId, overrides: Overrides) -> Result<Self, Failure> {
         let bucket: &Bucket = state.buckets.get(&bucket).ok_or(Failure::UnknownBucket)?;
         Ok(Self {
-            quorums: Quorums::of(state.quorum, bucket, own.r, own.w)?,
-            strict: own.strict.or(bucket.strict).unwrap_or(state.strict),
-            durability: own.durability.or(bucket.durability).unwrap_or(state.durability),
+            quorums: Quorums::of(state.quorum, bucket, overrides.r, overrides.w)?,
+            strict: overrides.strict.or(bucket.strict).unwrap_or(state.strict),
+            durability: overrides.durability.or(bucket.durability).unwrap_or(state.durability),
             policy: bucket.conflict_policy,
             value_bytes_max: bucket.value_bytes_max.unwrap_or(u64::MAX).min(state.value_bytes_max),
             time_to_live_ms: bucket.time_to_live_ms,

@@ -15,35 +15,32 @@ use crate::view::View;
 
 /// The replication options of a write.
 #[derive(Debug, Clone, Copy)]
-#[expect(clippy::struct_excessive_bools, reason = "two are flaws for the simulator")]
-pub(super) struct Manner {
+pub(super) struct SpreadOptions {
     pub(super) me: NodeId,
     pub(super) quorums: Quorums,
     /// Whether a joining node takes part. It may be dismissed while unreachable, losing data that only it
     /// holds. So the write needs at least the minimum configured W, whatever the client requested.
     pub(super) has_joiner: bool,
     pub(super) strict: bool,
-    pub(super) counts_joiners: bool,
-    pub(super) one_write_quorum: bool,
+    #[cfg(feature = "flaws")]
+    pub(super) flaws: crate::flaws::Flaws,
 }
 
-impl Manner {
+impl SpreadOptions {
     /// The W of a replica list.
     fn w(self, state: &ClusterState, list: &[NodeId]) -> u8 {
-        let quorum =
-            if self.one_write_quorum { self.quorums.nominal() } else { self.quorums.for_list(state, list) };
-        if self.has_joiner && !self.one_write_quorum {
-            quorum.w().max(state.write_quorum_least(list))
-        } else {
-            quorum.w()
+        if flaw!(self, one_write_quorum) {
+            return self.quorums.nominal().w();
         }
+        let quorum = self.quorums.for_list(state, list);
+        if self.has_joiner { quorum.w().max(state.min_write_quorum(list)) } else { quorum.w() }
     }
 }
 
 /// The replication state of one write.
 #[derive(Debug)]
 pub(super) struct Spread {
-    manner: Manner,
+    options: SpreadOptions,
     pub(super) list: PreferenceList,
     tallies: Tallies,
     /// The nodes that were sent the record. A fallback maps to the owner that it covers.
@@ -61,12 +58,16 @@ pub(super) struct Spread {
 impl Spread {
     /// Chooses the targets: the first reachable nodes, plus owners that are only suspect. Fails up front if
     /// they cannot form a quorum.
-    pub(super) fn choose(view: View<'_>, list: PreferenceList, manner: Manner) -> Result<Self, Failure> {
-        let mut targets = targets(view, &list, manner);
-        if !list.readers.contains(&manner.me) {
-            take_a_place(view, &list, manner, &mut targets)?;
+    pub(super) fn choose(
+        view: View<'_>,
+        list: PreferenceList,
+        options: SpreadOptions,
+    ) -> Result<Self, Failure> {
+        let mut targets = targets(view, &list, options);
+        if !list.readers.contains(&options.me) {
+            join_as_fallback(view, &list, options, &mut targets)?;
         }
-        let mut spread = Self::empty(view, list, manner);
+        let mut spread = Self::empty(view, list, options);
         for target in targets {
             spread.await_target(target);
         }
@@ -76,10 +77,13 @@ impl Spread {
         Ok(spread)
     }
 
-    fn empty(view: View<'_>, list: PreferenceList, manner: Manner) -> Self {
+    fn empty(view: View<'_>, list: PreferenceList, options: SpreadOptions) -> Self {
+        let tallies = Tallies::new(&list.lists, |list| options.w(view.state(), list));
+        #[cfg(feature = "flaws")]
+        let tallies = tallies.with_flaws(options.flaws);
         Self {
-            tallies: Tallies::new(&list.lists, |list| manner.w(view.state(), list), manner.counts_joiners),
-            manner,
+            tallies,
+            options,
             list,
             asked: BTreeMap::default(),
             confirmed: BTreeMap::default(),
@@ -92,54 +96,56 @@ impl Spread {
     /// Switches to a new placement: recounts the acknowledgements against its lists, and awaits its new
     /// owners. Returns the targets to send the record to.
     pub(super) fn move_to(&mut self, view: View<'_>, list: PreferenceList) -> Vec<Target> {
-        let before = std::mem::replace(self, Self::empty(view, list, self.manner));
+        let before = std::mem::replace(self, Self::empty(view, list, self.options));
         self.covered = before.covered;
         self.refused = before.refused;
-        for (&node, &stands_in_for) in &before.asked {
+        for (&node, &fallback_for) in &before.asked {
             if !before.confirmed.contains_key(&node) && before.tallies.awaits(node) {
-                self.await_target(Target { node, stands_in_for });
+                self.await_target(Target { node, fallback_for });
             } else {
-                self.asked.insert(node, stands_in_for);
+                self.asked.insert(node, fallback_for);
             }
         }
         for (&node, &owner) in &before.confirmed {
             self.tallies.count(node, owner);
             self.confirmed.insert(node, owner);
         }
-        let again: Vec<Target> = before.misplaced.iter().filter_map(|node| self.target_of(*node)).collect();
-        let new = targets(view, &self.list, self.manner);
+        let restart: Vec<Target> = before.misplaced.iter().filter_map(|node| self.target_of(*node)).collect();
+        let new = targets(view, &self.list, self.options);
         let new: Vec<Target> =
             new.into_iter().filter(|target| !self.asked.contains_key(&target.node)).collect();
         for target in &new {
             self.await_target(*target);
         }
-        again.into_iter().chain(new).filter(|target| target.node != self.manner.me).collect()
+        restart.into_iter().chain(new).filter(|target| target.node != self.options.me).collect()
     }
 
     /// All targets, including this node.
     pub(super) fn targets(&self) -> impl Iterator<Item = Target> + '_ {
-        self.asked.iter().map(|(&node, &stands_in_for)| Target { node, stands_in_for })
+        self.asked.iter().map(|(&node, &fallback_for)| Target { node, fallback_for })
     }
 
     /// The targets that could still count, and have not responded.
-    pub(super) fn silent(&self) -> impl Iterator<Item = Target> + '_ {
+    pub(super) fn unresponsive(&self) -> impl Iterator<Item = Target> + '_ {
         self.targets()
             .filter(|target| self.tallies.awaits(target.node) && !self.misplaced.contains(&target.node))
     }
 
     /// The owner that this node covers as a fallback.
-    pub(super) fn own_ward(&self) -> Option<NodeId> {
-        self.ward_of(self.manner.me)
+    pub(super) fn own_hinted_owner(&self) -> Option<NodeId> {
+        self.hinted_owner_of(self.options.me)
     }
 
     /// The owner that a target covers as a fallback.
-    pub(super) fn ward_of(&self, node: NodeId) -> Option<NodeId> {
+    pub(super) fn hinted_owner_of(&self, node: NodeId) -> Option<NodeId> {
         self.asked.get(&node).copied().flatten()
     }
 
     /// Whether an owner has a fallback that has not failed.
-    pub(super) fn is_stood_for(&self, owner: NodeId) -> bool {
-        self.asked.iter().any(|(node, ward)| *ward == Some(owner) && !self.refused.contains(node))
+    pub(super) fn has_fallback_for(&self, owner: NodeId) -> bool {
+        self.asked
+            .iter()
+            .any(|(node, hinted_owner)| *hinted_owner == Some(owner) && !self.refused.contains(node))
     }
 
     /// Marks an owner as needing no further hint.
@@ -157,14 +163,14 @@ impl Spread {
     }
 
     /// Records an acknowledgement from an owner or fallback. Returns whether it counted.
-    pub(super) fn confirm(&mut self, from: NodeId, stands_in_for: Option<NodeId>) -> bool {
-        let Some(&ward) = self.asked.get(&from) else { return false };
+    pub(super) fn confirm(&mut self, from: NodeId, fallback_for: Option<NodeId>) -> bool {
+        let Some(&hinted_owner) = self.asked.get(&from) else { return false };
         self.misplaced.remove(&from);
         let is_owner = self.list.holders.contains(&from);
-        let owner = if is_owner { Some(from) } else { stands_in_for.or(ward) };
+        let owner = if is_owner { Some(from) } else { fallback_for.or(hinted_owner) };
         let Some(owner) = owner else { return false };
         self.covered.insert(owner);
-        if !is_owner && self.manner.strict {
+        if !is_owner && self.options.strict {
             return false;
         }
         self.confirmed.insert(from, owner);
@@ -188,7 +194,7 @@ impl Spread {
     }
 
     /// Marks a node for a retry. Returns false if it is not awaited, or is already marked.
-    pub(super) fn misplace(&mut self, node: NodeId) -> bool {
+    pub(super) fn mark_for_retry(&mut self, node: NodeId) -> bool {
         let is_asked = self.asked.contains_key(&node) && !self.confirmed.contains_key(&node);
         is_asked && self.misplaced.insert(node)
     }
@@ -201,27 +207,29 @@ impl Spread {
 
     /// Adds a fallback for each uncovered owner that has failed or is late.
     pub(super) fn more_fallbacks(&mut self, view: View<'_>, is_slow: bool) -> Vec<Target> {
-        if self.manner.strict || self.tallies.verdict() == Verdict::Reached {
+        if self.options.strict || self.tallies.verdict() == Verdict::Reached {
             return Vec::new();
         }
         let wants = |owner: &NodeId| {
             !self.covered.contains(owner)
-                && !self.is_stood_for(*owner)
+                && !self.has_fallback_for(*owner)
                 && (is_slow || !self.tallies.awaits(*owner))
         };
         let owners: Vec<NodeId> = self.list.holders.iter().copied().filter(wants).collect();
         // A fallback whose owner has since acknowledged can cover another.
         let is_idle = |node: NodeId| match self.asked.get(&node) {
             None => true,
-            Some(Some(ward)) => {
-                node != self.manner.me && self.confirmed.contains_key(ward) && !self.refused.contains(&node)
+            Some(Some(hinted_owner)) => {
+                node != self.options.me
+                    && self.confirmed.contains_key(hinted_owner)
+                    && !self.refused.contains(&node)
             }
             Some(None) => false,
         };
         let is_free = |node: NodeId| is_idle(node) && can_take(view, &self.list, node);
         let spared = |node: NodeId| view.members.is_draining(node);
-        let fallbacks = self.list.standing_in(&view.state().ring, &is_free, &spared);
-        let pair = |(owner, node)| Target { node, stands_in_for: Some(owner) };
+        let fallbacks = self.list.reachable_fallbacks(&view.state().ring, &is_free, &spared);
+        let pair = |(owner, node)| Target { node, fallback_for: Some(owner) };
         let more: Vec<Target> = owners.into_iter().zip(fallbacks).map(pair).collect();
         for target in &more {
             self.await_target(*target);
@@ -244,21 +252,21 @@ impl Spread {
     }
 
     fn target_of(&self, node: NodeId) -> Option<Target> {
-        self.asked.get(&node).map(|&stands_in_for| Target { node, stands_in_for })
+        self.asked.get(&node).map(|&fallback_for| Target { node, fallback_for })
     }
 
     fn await_target(&mut self, target: Target) {
-        let Target { node, stands_in_for } = target;
-        self.asked.insert(node, stands_in_for);
-        self.tallies.await_node(node, stands_in_for.unwrap_or(node));
+        let Target { node, fallback_for } = target;
+        self.asked.insert(node, fallback_for);
+        self.tallies.await_node(node, fallback_for.unwrap_or(node));
     }
 }
 
-fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> SmallVec<[Target; 4]> {
+fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
     if list.holders.iter().all(|&owner| view.members.is_up(owner)) {
-        return list.holders.iter().map(|&node| Target { node, stands_in_for: None }).collect();
+        return list.holders.iter().map(|&node| Target { node, fallback_for: None }).collect();
     }
-    let mut targets: SmallVec<[Target; 4]> = if manner.strict {
+    let mut targets: SmallVec<[Target; 4]> = if options.strict {
         SmallVec::new()
     } else {
         let (takes, spared) = (|node| can_take(view, list, node), |node| view.members.is_draining(node));
@@ -266,7 +274,7 @@ fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> SmallVec<[T
     };
     for &node in list.holders.iter().filter(|&&owner| view.members.is_not_down(owner)) {
         if !targets.iter().any(|target| target.node == node) {
-            targets.push(Target { node, stands_in_for: None });
+            targets.push(Target { node, fallback_for: None });
         }
     }
     targets
@@ -274,34 +282,35 @@ fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> SmallVec<[T
 
 /// Whether a node can accept the write: it is up, and is an owner or may store hints.
 fn can_take(view: View<'_>, list: &PreferenceList, node: NodeId) -> bool {
-    let keeps_hints = || !view.state().is_leaving(node) && (node != view.members.me || has_heard(view, list));
+    let keeps_hints =
+        || !view.state().is_leaving(node) && (node != view.members.me || knows_purge_epoch(view, list));
     view.members.is_up(node) && (list.holders.contains(&node) || keeps_hints())
 }
 
 /// Whether this node knows the partition's purge epoch, which it needs to store hints.
-fn has_heard(view: View<'_>, list: &PreferenceList) -> bool {
-    !view.members.unheard.contains(list.partition)
+fn knows_purge_epoch(view: View<'_>, list: &PreferenceList) -> bool {
+    !view.members.unknown_epochs.contains(list.partition)
 }
 
 /// Makes a coordinator that is not an owner one of the fallbacks. This is allowed only if no owner is up.
-fn take_a_place(
+fn join_as_fallback(
     view: View<'_>,
     list: &PreferenceList,
-    manner: Manner,
+    options: SpreadOptions,
     targets: &mut [Target],
 ) -> Result<(), Failure> {
-    let needed = manner.w(view.state(), &list.readers);
+    let needed = options.w(view.state(), &list.readers);
     let refused = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
     // During a move, an incoming owner may not coordinate yet, and an outgoing one no longer.
-    let keeps_nothing = !view.state().may_mint_for_others(manner.me) || !has_heard(view, list);
-    let is_barred = list.holders.contains(&manner.me) || keeps_nothing;
-    if manner.strict || is_barred || list.readers.iter().any(|&owner| view.members.is_up(owner)) {
+    let cannot_store_hints = !view.state().may_mint_for_others(options.me) || !knows_purge_epoch(view, list);
+    let is_barred = list.holders.contains(&options.me) || cannot_store_hints;
+    if options.strict || is_barred || list.readers.iter().any(|&owner| view.members.is_up(owner)) {
         return Err(refused);
     }
-    if !targets.iter().any(|target| target.node == manner.me) {
-        let last = targets.iter().rposition(|target| target.stands_in_for.is_some());
+    if !targets.iter().any(|target| target.node == options.me) {
+        let last = targets.iter().rposition(|target| target.fallback_for.is_some());
         let place = last.and_then(|last| targets.get_mut(last)).ok_or(refused)?;
-        place.node = manner.me;
+        place.node = options.me;
     }
     Ok(())
 }

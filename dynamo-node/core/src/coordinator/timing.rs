@@ -18,7 +18,7 @@ pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
     let mut timing = Timing::default();
     timing.replica = Some(from);
     match body {
-        Body::Stored { disk_us, .. } | Body::Holding { disk_us, .. } => timing.disk_us = *disk_us,
+        Body::Stored { disk_us, .. } | Body::ReadReply { disk_us, .. } => timing.disk_us = *disk_us,
         Body::Voted(reply) => timing.disk_us = reply.disk_us,
         Body::Forwarded { response, .. } => {
             timing = response.timing.unwrap_or_default();

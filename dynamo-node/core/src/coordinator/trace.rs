@@ -13,7 +13,7 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
 use crate::context::{Caller, Context};
-use crate::message::{Held, Standing};
+use crate::message::{Held, ReadValidity};
 use crate::record::Record;
 use crate::row::Row;
 use crate::time::{Instant, Now};
@@ -25,10 +25,10 @@ pub(super) const EVENTS_MAX: usize = 512;
 
 /// The log of a request; empty unless it is traced.
 #[derive(Debug, Default)]
-pub(super) struct Log(Option<Box<Account>>);
+pub(super) struct TraceLog(Option<Box<TraceState>>);
 
 #[derive(Debug)]
-struct Account {
+struct TraceState {
     began: Instant,
     events: Vec<TraceEvent>,
     /// The caller and the result, once the result is known.
@@ -36,9 +36,9 @@ struct Account {
 }
 
 /// A replica's response to a read, and how it was counted.
-pub(super) struct Said<'a> {
+pub(super) struct TracedRead<'a> {
     pub(super) held: &'a Held,
-    pub(super) standing: Standing,
+    pub(super) validity: ReadValidity,
     /// Whether it equals the coordinator's record.
     pub(super) same: bool,
     /// Whether it counted towards R.
@@ -47,32 +47,32 @@ pub(super) struct Said<'a> {
     pub(super) is_outdated: bool,
 }
 
-impl Log {
+impl TraceLog {
     /// Unwraps a traced request. The log is enabled only if it was traced.
     pub(super) fn of(cx: &Context<'_>, verb: Verb) -> (Verb, Self) {
         match verb {
-            Verb::Trace(Traced::Get(get)) => (Verb::Get(get), Self::begun(cx.now)),
-            Verb::Trace(Traced::Put(put)) => (Verb::Put(put), Self::begun(cx.now)),
+            Verb::Trace(Traced::Get(get)) => (Verb::Get(get), Self::enabled(cx.now)),
+            Verb::Trace(Traced::Put(put)) => (Verb::Put(put), Self::enabled(cx.now)),
             verb => (verb, Self::default()),
         }
     }
 
-    pub(super) fn begun(now: Now) -> Self {
-        Self(Some(Box::new(Account { began: now.monotonic, events: Vec::new(), end: None })))
+    pub(super) fn enabled(now: Now) -> Self {
+        Self(Some(Box::new(TraceState { began: now.monotonic, events: Vec::new(), end: None })))
     }
 
-    pub(super) fn is_kept(&self) -> bool {
+    pub(super) fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
     /// Takes the events so far, for an update's trace.
     pub(super) fn take_events(&mut self) -> Vec<TraceEvent> {
-        self.0.as_mut().map(|account| std::mem::take(&mut account.events)).unwrap_or_default()
+        self.0.as_mut().map(|state| std::mem::take(&mut state.events)).unwrap_or_default()
     }
 
     /// Records that a read or write was sent to a node.
-    pub(super) fn asked(&mut self, now: Now, node: NodeId, stands_in_for: Option<NodeId>) {
-        self.note(now, node, || TraceStep::Asked { stands_in_for });
+    pub(super) fn asked(&mut self, now: Now, node: NodeId, fallback_for: Option<NodeId>) {
+        self.note(now, node, || TraceStep::Asked { stands_in_for: fallback_for });
     }
 
     /// Records the owners that were skipped because they are down.
@@ -83,22 +83,22 @@ impl Log {
     }
 
     /// Records a replica's response to a read.
-    pub(super) fn answered(&mut self, now: Now, view: View<'_>, node: NodeId, said: &Said<'_>) {
-        let Some(account) = self.0.as_deref() else { return };
-        let (clock, dots) = match said.held {
+    pub(super) fn answered(&mut self, now: Now, view: View<'_>, node: NodeId, traced_read: &TracedRead<'_>) {
+        let Some(state) = self.0.as_deref() else { return };
+        let (clock, dots) = match traced_read.held {
             Held::Record(record) => (clock_of(view, record), dots_of(view, record)),
-            Held::Same => account.holds(view.members.me),
+            Held::Same => state.last_response(view.members.me),
             Held::Nothing | Held::Unreadable | Held::Digest(_) => (Vec::new(), Vec::new()),
         };
-        let note = match (said.held, said.standing) {
+        let note = match (traced_read.held, traced_read.validity) {
             (Held::Unreadable, _) => Some("unreadable record"),
-            _ if said.is_outdated => Some("restored from an old copy"),
-            (_, Standing::Compared) => None,
-            (_, Standing::Uncompared) => Some("not caught up since it started"),
-            (_, Standing::LostData) => Some("lost data"),
-            (_, Standing::Fallback) => Some("fallback replica"),
+            _ if traced_read.is_outdated => Some("restored from an old copy"),
+            (_, ReadValidity::CaughtUp) => None,
+            (_, ReadValidity::CatchingUp) => Some("not caught up since it started"),
+            (_, ReadValidity::LostData) => Some("lost data"),
+            (_, ReadValidity::Fallback) => Some("fallback replica"),
         };
-        let (same, counts, note) = (said.same, said.counts, note.map(str::to_owned));
+        let (same, counts, note) = (traced_read.same, traced_read.counts, note.map(str::to_owned));
         self.note(now, node, || TraceStep::Answered { clock, dots, same, counts, note });
     }
 
@@ -118,11 +118,11 @@ impl Log {
         &mut self,
         now: Now,
         node: NodeId,
-        stands_in_for: Option<NodeId>,
+        fallback_for: Option<NodeId>,
         durability: Durability,
         counts: bool,
     ) {
-        self.note(now, node, || TraceStep::Stored { stands_in_for, durability, counts });
+        self.note(now, node, || TraceStep::Stored { stands_in_for: fallback_for, durability, counts });
     }
 
     pub(super) fn failed(&mut self, now: Now, node: NodeId, reason: &dyn fmt::Display) {
@@ -131,18 +131,18 @@ impl Log {
 
     /// Records that a node became unreachable, if its response is outstanding.
     pub(super) fn unreachable(&mut self, now: Now, node: NodeId) {
-        if self.0.as_deref().is_some_and(|account| account.awaits(node)) {
+        if self.0.as_deref().is_some_and(|state| state.awaits(node)) {
             self.failed(now, node, &"became unreachable");
         }
     }
 
     /// Records a timeout for every outstanding response.
-    pub(super) fn silent(&mut self, now: Now) {
-        let Some(account) = self.0.as_deref() else { return };
-        let mut asked: Vec<NodeId> = account.events.iter().map(|event| event.node).collect();
+    pub(super) fn unresponsive(&mut self, now: Now) {
+        let Some(state) = self.0.as_deref() else { return };
+        let mut asked: Vec<NodeId> = state.events.iter().map(|event| event.node).collect();
         asked.sort();
         asked.dedup();
-        asked.retain(|&node| account.awaits(node));
+        asked.retain(|&node| state.awaits(node));
         asked.into_iter().for_each(|node| self.failed(now, node, &"no response"));
     }
 
@@ -165,11 +165,11 @@ impl Log {
         result: Result<Answer, Failure>,
     ) {
         let (reached, result) = match result {
-            Ok(Answer::Got(got)) if self.is_kept() => (Some(got.replicas), Ok(TracedAnswer::Got(got))),
-            Ok(Answer::Written(done)) if self.is_kept() => {
+            Ok(Answer::Got(got)) if self.is_enabled() => (Some(got.replicas), Ok(TracedAnswer::Got(got))),
+            Ok(Answer::Written(done)) if self.is_enabled() => {
                 (Some(done.replicas), Ok(TracedAnswer::Written(done)))
             }
-            Err(failure) if self.is_kept() => (None, Err(failure)),
+            Err(failure) if self.is_enabled() => (None, Err(failure)),
             result => return cx.answer(caller, view.state().version, result),
         };
         if let Err(failure) = &result {
@@ -178,19 +178,19 @@ impl Log {
         if let Some(reached) = reached {
             self.note(cx.now, cx.me.node, || TraceStep::Quorum { reached });
         }
-        if let Some(account) = &mut self.0 {
-            account.end = Some((caller, result));
+        if let Some(state) = &mut self.0 {
+            state.end = Some((caller, result));
         }
     }
 
     /// Sends the trace, if the request is traced and has its result.
-    pub(super) fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[NodeId], needed: u8) {
-        if self.0.as_deref().is_none_or(|account| account.end.is_none()) {
+    pub(super) fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[NodeId], needed: u8) {
+        if self.0.as_deref().is_none_or(|state| state.end.is_none()) {
             return;
         }
-        self.silent(cx.now);
-        let Some(account) = self.0.take() else { return };
-        let Account { events, end: Some((caller, result)), .. } = *account else { return };
+        self.unresponsive(cx.now);
+        let Some(state) = self.0.take() else { return };
+        let TraceState { events, end: Some((caller, result)), .. } = *state else { return };
         let (coordinator, owners) = (cx.me.node, owners.to_vec());
         let trace = Trace { coordinator, owners, needed, events, result };
         cx.answer(caller, view.state().version, Ok(Answer::Traced(Box::new(trace))));
@@ -198,32 +198,32 @@ impl Log {
 
     /// The caller that is waiting for the trace, once the result is known.
     pub(super) fn into_caller(self) -> Option<Caller> {
-        self.0.and_then(|account| account.end).map(|(caller, _)| caller)
+        self.0.and_then(|state| state.end).map(|(caller, _)| caller)
     }
 
     fn note(&mut self, now: Now, node: NodeId, step: impl FnOnce() -> TraceStep) {
-        let Some(account) = &mut self.0 else { return };
-        if account.events.len() < EVENTS_MAX {
-            let at_us = now.monotonic.0.saturating_sub(account.began.0);
-            account.events.push(TraceEvent { at_us, node, step: step() });
+        let Some(state) = &mut self.0 else { return };
+        if state.events.len() < EVENTS_MAX {
+            let at_us = now.monotonic.0.saturating_sub(state.began.0);
+            state.events.push(TraceEvent { at_us, node, step: step() });
         }
     }
 }
 
-impl Account {
+impl TraceState {
     /// Whether a node's latest request is unanswered.
     fn awaits(&self, node: NodeId) -> bool {
         let of_node = self.events.iter().rev().filter(|event| event.node == node);
-        let mut told = of_node.filter_map(|event| match event.step {
+        let mut outstanding = of_node.filter_map(|event| match event.step {
             TraceStep::Asked { .. } => Some(true),
             TraceStep::Answered { .. } | TraceStep::Stored { .. } | TraceStep::Failed { .. } => Some(false),
             _ => None,
         });
-        told.next().unwrap_or(false)
+        outstanding.next().unwrap_or(false)
     }
 
     /// The clock and dots in a node's latest response.
-    fn holds(&self, node: NodeId) -> (Vec<ClockEntry>, Vec<ClockEntry>) {
+    fn last_response(&self, node: NodeId) -> (Vec<ClockEntry>, Vec<ClockEntry>) {
         let of_node = self.events.iter().rev().filter(|event| event.node == node);
         let mut held = of_node.filter_map(|event| match &event.step {
             TraceStep::Answered { clock, dots, .. } => Some((clock.clone(), dots.clone())),
@@ -250,10 +250,10 @@ pub(super) fn refuse(
         Traced::Put(put) => Row::new(put.bucket, put.key.clone()),
     };
     let owners = view.preference_list(&row).readers;
-    let mut log = Log::begun(cx.now);
+    let mut log = TraceLog::enabled(cx.now);
     log.absent(cx.now, view, &owners);
     log.answer(cx, view, caller, Err(failure));
-    log.tell(cx, view, &owners, needed);
+    log.respond(cx, view, &owners, needed);
 }
 
 fn clock_of(view: View<'_>, record: &Record) -> Vec<ClockEntry> {

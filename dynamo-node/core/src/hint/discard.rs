@@ -53,7 +53,7 @@ impl Discard {
         let (list, state) = (view.preference_list(row), view.state());
         let answers = |node: &NodeId| *node != self.0.owner && view.members.is_up(*node);
         let others: Vec<NodeId> = list.holders.iter().copied().filter(answers).collect();
-        let mut tallies = Tallies::new(&list.lists, |list| state.handoff_quorum(list, row.bucket()), false);
+        let mut tallies = Tallies::new(&list.lists, |list| state.handoff_quorum(list, row.bucket()));
         others.iter().for_each(|&node| tallies.await_node(node, node));
         if tallies.verdict() == Verdict::Lost {
             self.0.stays += 1;
@@ -78,7 +78,7 @@ impl Discard {
         }
     }
 
-    pub(super) fn shown(&self) -> &HintDrop {
+    pub(super) fn status(&self) -> &HintDrop {
         &self.0
     }
 }

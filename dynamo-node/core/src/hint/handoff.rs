@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Partitions;
-use shared::wire::Protocol;
+use shared::wire::Feature;
 use smallvec::smallvec;
 
 use super::discard::Discard;
@@ -21,7 +21,7 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::store::{Hint, OpKind, Query};
+use crate::store::{Hint, OpKind, StoreQuery};
 use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
 use crate::view::View;
@@ -44,7 +44,7 @@ struct Delivery {
     bytes: usize,
     tallies: Tallies,
     /// The fallbacks among the targets, and the owner that each covers.
-    wards: BTreeMap<NodeId, NodeId>,
+    fallbacks: BTreeMap<NodeId, NodeId>,
     is_rerouted: bool,
 }
 
@@ -52,21 +52,21 @@ struct Delivery {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Route {
     /// To the owner that it was stored for.
-    Home,
+    Owner,
     /// To the row's current owners.
-    PresentOwners,
+    CurrentOwners,
     /// Nowhere yet, because its owner is unreachable.
-    Stays,
+    Keep,
 }
 
 /// What to do with a hint.
 #[derive(Debug)]
-enum Destined {
+enum Disposition {
     /// Send it, and delete it once enough targets have synced it.
-    For(Vec<Target>, Tallies),
+    Send(Vec<Target>, Tallies),
     /// Delete it without sending it.
-    Forgotten,
-    Stays,
+    Delete,
+    Keep,
 }
 
 /// One pass over the hints for one owner.
@@ -84,20 +84,20 @@ pub(super) struct Handoff {
     records_in_transit: InTransit,
     bytes_in_transit: InTransit,
     /// Hints whose deletion is pending in the store.
-    forgetting: BTreeSet<Row>,
+    deleting: BTreeSet<Row>,
     /// Unreadable hints that have not been deleted.
     unreadable: BTreeSet<Row>,
     is_reading: bool,
     /// Whether the last read found no hints after the cursor.
     pub(super) is_at_end: bool,
     /// Whether a hint was rejected for its purge epoch, so that another pass is needed.
-    pub(super) met_outdated: bool,
+    pub(super) needs_another_pass: bool,
     /// The number of acknowledged hints.
     pub(super) delivered: u64,
     /// The number of hints that this leaving node must keep, because too few nodes can take them.
-    pub(super) untaken: u64,
+    pub(super) undeliverable: u64,
     /// The time of the last progress.
-    pub(super) moved: Instant,
+    pub(super) last_progress_at: Instant,
     /// Set if the hints are being dropped instead of delivered.
     discard: Option<Discard>,
 }
@@ -118,36 +118,36 @@ impl Handoff {
             bytes_sent: 0,
             records_in_transit: InTransit::default(),
             bytes_in_transit: InTransit::default(),
-            forgetting: BTreeSet::new(),
+            deleting: BTreeSet::new(),
             unreadable: BTreeSet::new(),
             is_reading: false,
             is_at_end: false,
-            met_outdated: false,
+            needs_another_pass: false,
             delivered: 0,
-            untaken: 0,
-            moved: cx.now.monotonic,
+            undeliverable: 0,
+            last_progress_at: cx.now.monotonic,
             discard,
         };
-        handoff.read_on(cx);
+        handoff.read_next_page(cx);
         handoff
     }
 
-    pub(super) fn read_on(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn read_next_page(&mut self, cx: &mut Context<'_>) {
         self.is_reading = true;
         let (owner, after, limit) =
             (self.owner, self.cursor.clone(), cx.page_records(cx.config.handoff_window));
-        let query = Query::Hints { owner, after, limit, partitions: self.partitions };
+        let query = StoreQuery::Hints { owner, after, limit, partitions: self.partitions };
         cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
     }
 
     /// Whether no read, acknowledgement or deletion is outstanding.
     pub(super) fn is_idle(&self) -> bool {
-        !self.is_reading && self.sent.is_empty() && self.forgetting.is_empty()
+        !self.is_reading && self.sent.is_empty() && self.deleting.is_empty()
     }
 
     /// Whether to read the next page now.
     pub(super) fn has_space(&mut self, cx: &Context<'_>) -> bool {
-        let (now, in_flight) = (cx.now.monotonic, self.sent.len() + self.forgetting.len());
+        let (now, in_flight) = (cx.now.monotonic, self.sent.len() + self.deleting.len());
         let before_page = |pages: usize| cx.config.handoff_window.saturating_mul(pages - 1);
         let (local, max) = (before_page(PAGES_IN_FLIGHT), before_page(PAGES_IN_FLIGHT_MAX));
         !self.is_reading
@@ -159,36 +159,39 @@ impl Handoff {
     /// Delivers a page.
     pub(super) fn page(&mut self, cx: &mut Context<'_>, view: View<'_>, hints: Vec<Hint>) {
         self.is_reading = false;
-        self.moved = cx.now.monotonic;
+        self.last_progress_at = cx.now.monotonic;
         self.is_at_end = hints.is_empty();
         self.cursor = hints.last().map(|(row, ..)| row.clone()).or(self.cursor.take());
-        for (row, record, stamped) in hints {
+        for (row, record, purge_epoch) in hints {
             let Some(record) = record else {
-                self.pass_over(cx, view, row);
+                self.skip_unreadable(cx, view, row);
                 continue;
             };
-            let (targets, tallies) = match self.destined(cx, view, &row) {
-                Destined::Forgotten => {
+            let (targets, tallies) = match self.disposition(cx, view, &row) {
+                Disposition::Delete => {
                     self.forget(cx, view, row, record.hash());
                     continue;
                 }
-                Destined::Stays => continue,
-                Destined::For(targets, tallies) => (targets, tallies),
+                Disposition::Keep => continue,
+                Disposition::Send(targets, tallies) => (targets, tallies),
             };
             let bytes = record.value_bytes();
             self.bytes_sent += bytes;
             let is_rerouted = targets != [as_owner(self.owner)];
-            let wards = targets.iter().filter_map(|target| Some((target.node, target.stands_in_for?)));
-            let wards = wards.collect();
+            let fallbacks = targets.iter().filter_map(|target| Some((target.node, target.fallback_for?)));
+            let fallbacks = fallbacks.collect();
             let epoch = view.placed(&row).epoch;
             let op = cx.ids.operation();
             let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
             let hash = encoded.hash();
-            self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, wards, is_rerouted });
+            self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, fallbacks, is_rerouted });
             // This saves the owner from encoding and hashing the record. Release 0.1 does not accept
             // pre-encoded records.
-            if !is_rerouted && self.owner != cx.me.node && view.state().protocol > Protocol::FIRST {
-                let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, stamped };
+            if !is_rerouted
+                && self.owner != cx.me.node
+                && view.state().protocol.supports(Feature::EncodedRecords)
+            {
+                let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch };
                 cx.send(self.owner, Body::ReplicateEncoded(replicate));
                 continue;
             }
@@ -197,70 +200,70 @@ impl Handoff {
                 row,
                 epoch,
                 record,
-                stands_in_for: None,
+                fallback_for: None,
                 durability,
                 refills: false,
-                stamped,
+                purge_epoch,
             };
-            for Target { node, stands_in_for } in targets {
-                self.send(cx, view, node, Replicate { stands_in_for, ..replicate.clone() });
+            for Target { node, fallback_for } in targets {
+                self.send(cx, view, node, Replicate { fallback_for, ..replicate.clone() });
             }
         }
     }
 
     /// Skips an unreadable hint, and has it repaired from the owners. A mark is deleted anyway. A full hint
     /// is kept until the repair, unless its loss is accepted.
-    fn pass_over(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
-        cx.damaged.push(row.clone());
+    fn skip_unreadable(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
+        cx.corrupt_rows.push(row.clone());
         self.unreadable.insert(row.clone());
         let accepts_loss = view.is_retired(&row) || self.discard.as_ref().is_some_and(Discard::accepts_loss);
-        self.forget_by(cx, view, row, OpKind::ForgetUnreadable { owner: self.owner, accepts_loss });
+        self.submit_delete(cx, view, row, OpKind::DeleteCorruptHint { owner: self.owner, accepts_loss });
     }
 
-    fn destined(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> Destined {
+    fn disposition(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> Disposition {
         if view.is_retired(row) {
             // The bucket was deleted.
-            return Destined::Forgotten;
+            return Disposition::Delete;
         }
         if let Some(discard) = &mut self.discard {
             if discard.accepts_loss() {
-                return Destined::Forgotten;
+                return Disposition::Delete;
             }
             let confirmers = discard.confirmers(view, row);
-            return confirmers.map_or(Destined::Stays, |(nodes, tallies)| {
-                Destined::For(nodes.into_iter().map(as_owner).collect(), tallies)
+            return confirmers.map_or(Disposition::Keep, |(nodes, tallies)| {
+                Disposition::Send(nodes.into_iter().map(as_owner).collect(), tallies)
             });
         }
         let leaves = view.state().is_leaving(cx.me.node);
         let (mut tallies, targets) = match route(cx, view, row, self.owner) {
-            Route::Stays => return Destined::Stays,
-            Route::Home => (Tallies::new(&[smallvec![self.owner]], |_| 1, false), vec![as_owner(self.owner)]),
-            Route::PresentOwners if cx.config.flaws.forgets_hints_of_leavers => return Destined::Forgotten,
-            Route::PresentOwners => {
+            Route::Keep => return Disposition::Keep,
+            Route::Owner => (Tallies::new(&[smallvec![self.owner]], |_| 1), vec![as_owner(self.owner)]),
+            Route::CurrentOwners if flaw!(cx.config, forgets_hints_of_leavers) => return Disposition::Delete,
+            Route::CurrentOwners => {
                 let (state, list) = (view.state(), view.preference_list(row));
                 let needed = |list: &[NodeId]| state.handoff_quorum(list, row.bucket());
                 let targets = if leaves {
-                    takers(view, &list, cx.me.node)
+                    leaver_targets(view, &list, cx.me.node)
                 } else {
                     list.holders.iter().copied().map(as_owner).collect()
                 };
-                (Tallies::new(&list.lists, needed, false), targets)
+                (Tallies::new(&list.lists, needed), targets)
             }
         };
         for target in &targets {
-            tallies.await_node(target.node, target.stands_in_for.unwrap_or(target.node));
+            tallies.await_node(target.node, target.fallback_for.unwrap_or(target.node));
         }
         if leaves && tallies.verdict() == Verdict::Lost {
-            self.untaken += 1;
-            return Destined::Stays;
+            self.undeliverable += 1;
+            return Disposition::Keep;
         }
-        Destined::For(targets, tallies)
+        Disposition::Send(targets, tallies)
     }
 
     fn send(&self, cx: &mut Context<'_>, view: View<'_>, target: NodeId, replicate: Replicate) {
         if target == cx.me.node {
-            let Replicate { op, row, record, stamped, .. } = replicate;
-            let merge = view.synced(row, OpKind::Merge { record, stamped });
+            let Replicate { op, row, record, purge_epoch, .. } = replicate;
+            let merge = view.synced(row, OpKind::Merge { record, purge_epoch });
             return cx.lane(merge, Pending::Handoff(HandoffStep::Merge { owner: self.owner, op }));
         }
         cx.send(target, Body::Replicate(replicate));
@@ -268,12 +271,12 @@ impl Handoff {
 
     /// Handles a hint that was rejected for its purge epoch, and returns its row. The next pass resends it.
     pub(super) fn outdated(&mut self, now: Instant, op: OpId) -> Option<Row> {
-        self.moved = now;
+        self.last_progress_at = now;
         if self.discard.is_some() {
             // Leave it in `sent`, so that it is reported as remaining.
             return self.sent.get(&op).map(|delivery| delivery.row.clone());
         }
-        self.met_outdated = true;
+        self.needs_another_pass = true;
         self.take_sent(op).map(|delivery| delivery.row)
     }
 
@@ -290,15 +293,15 @@ impl Handoff {
     /// (rule P8).
     pub(super) fn confirmed(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, op: OpId) {
         let Some(delivery) = self.sent.get_mut(&op) else { return };
-        self.moved = cx.now.monotonic;
-        delivery.tallies.count(from, delivery.wards.get(&from).copied().unwrap_or(from));
+        self.last_progress_at = cx.now.monotonic;
+        delivery.tallies.count(from, delivery.fallbacks.get(&from).copied().unwrap_or(from));
         if delivery.tallies.verdict() != Verdict::Reached {
             return;
         }
         if let Some(Delivery { row, hash, bytes, is_rerouted, .. }) = self.take_sent(op) {
             let round_trip_ms = view.members.round_trip_ms(from);
-            self.records_in_transit.completed(self.moved, round_trip_ms, 1);
-            self.bytes_in_transit.completed(self.moved, round_trip_ms, bytes);
+            self.records_in_transit.completed(self.last_progress_at, round_trip_ms, 1);
+            self.bytes_in_transit.completed(self.last_progress_at, round_trip_ms, bytes);
             self.delivered += 1;
             cx.counters.hints_rerouted += u64::from(is_rerouted);
             self.forget(cx, view, row, hash);
@@ -307,7 +310,7 @@ impl Handoff {
 
     /// Handles a completed conditional delete. `is_gone` is false if the hint was kept.
     pub(super) fn forgotten(&mut self, row: &Row, is_gone: bool) {
-        self.forgetting.remove(row);
+        self.deleting.remove(row);
         if is_gone {
             self.unreadable.remove(row);
         }
@@ -321,8 +324,8 @@ impl Handoff {
     }
 
     /// Ends the handoff, and returns the result if it was a drop. `reason` explains an early end.
-    pub(super) fn into_given_up(self, now: Now, reason: Option<&str>) -> Option<Discard> {
-        let left = self.sent.len() + self.forgetting.union(&self.unreadable).count();
+    pub(super) fn finish(self, now: Now, reason: Option<&str>) -> Option<Discard> {
+        let left = self.sent.len() + self.deleting.union(&self.unreadable).count();
         let unreadable = "some hints are corrupt and can only be dropped by accepting their loss";
         let reason = reason.or((!self.unreadable.is_empty()).then_some(unreadable));
         self.discard.map(|mut discard| {
@@ -332,22 +335,22 @@ impl Handoff {
     }
 
     fn forget(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, hash: RecordHash) {
-        self.forget_by(cx, view, row, OpKind::ForgetIf { owner: self.owner, hash });
+        self.submit_delete(cx, view, row, OpKind::DeleteHint { owner: self.owner, hash });
     }
 
-    fn forget_by(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, kind: OpKind) {
-        self.forgetting.insert(row.clone());
+    fn submit_delete(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, kind: OpKind) {
+        self.deleting.insert(row.clone());
         let owner = self.owner;
-        cx.lane(view.synced(row.clone(), kind), Pending::Handoff(HandoffStep::Forget { owner, row }));
+        cx.lane(view.synced(row.clone(), kind), Pending::Handoff(HandoffStep::Delete { owner, row }));
     }
 }
 
 fn as_owner(node: NodeId) -> Target {
-    Target { node, stands_in_for: None }
+    Target { node, fallback_for: None }
 }
 
 /// The targets for a leaving node's hint: the owners, with a fallback for each that is down.
-fn takers(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
+fn leaver_targets(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
     let (state, members) = (view.state(), view.members);
     let takes = |node: NodeId| {
         let is_owner = list.holders.contains(&node);
@@ -361,9 +364,9 @@ fn route(cx: &Context<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {
     let state = view.state();
     let is_holder = view.is_holder(row, owner) && !state.is_lost(owner);
     if is_holder && view.members.is_up(owner) {
-        return Route::Home;
+        return Route::Owner;
     }
     // A leaving node keeps hints for an unreachable owner as long as it holds the row itself.
     let cannot_keep = state.is_leaving(cx.me.node) && !view.is_holder(row, cx.me.node);
-    if !is_holder || cannot_keep { Route::PresentOwners } else { Route::Stays }
+    if !is_holder || cannot_keep { Route::CurrentOwners } else { Route::Keep }
 }

@@ -20,7 +20,7 @@ use crate::ids::OpId;
 use crate::message::Body;
 use crate::pending::{HandoffStep, Pending};
 use crate::state::ClusterState;
-use crate::store::{Found, Outcome, Query};
+use crate::store::{Found, Outcome, StoreQuery};
 use crate::time::{Instant, Now};
 use crate::view::View;
 
@@ -31,7 +31,7 @@ use handoff::Handoff;
 #[derive(Debug, Default)]
 pub(crate) struct Hints {
     /// Owners for which this node may hold hints.
-    owed: BTreeSet<NodeId>,
+    hinted_owners: BTreeSet<NodeId>,
     handoffs: BTreeMap<NodeId, Handoff>,
     /// Per-owner acknowledgement timeouts.
     backoff: Backoff,
@@ -39,42 +39,42 @@ pub(crate) struct Hints {
     returned: BTreeSet<NodeId>,
     /// Members to notify when no hints for them remain.
     asked: BTreeSet<NodeId>,
-    /// The result of [`routes_by`] at each owner's last complete pass.
-    looked_through: BTreeMap<NodeId, (u64, usize)>,
+    /// The result of [`routing_version`] at each owner's last complete pass.
+    last_pass: BTreeMap<NodeId, (u64, usize)>,
     /// The total number of hints, counted under the current metadata. `None`: not counted yet, or hints were
     /// added since.
     count: Option<u64>,
     /// On a leaving node, the hints per owner that the last pass could not hand off.
-    untaken: BTreeMap<NodeId, u64>,
+    undeliverable: BTreeMap<NodeId, u64>,
     /// The `hints_kept` counter when the last count started.
-    begun_by_then: u64,
+    kept_at_count: u64,
     /// Whether the running count started before the last metadata change.
-    is_old_look: bool,
-    looked_at: Option<Instant>,
-    is_looking: bool,
+    is_count_stale: bool,
+    counted_at: Option<Instant>,
+    is_counting: bool,
     /// Since when each owner has continuously had hints here, and whether they predate this node's start.
     kept_since: BTreeMap<NodeId, (Instant, bool)>,
     /// The last finished `hint drop` for each owner.
-    given_up: BTreeMap<NodeId, Discard>,
-    has_looked: bool,
+    finished_drops: BTreeMap<NodeId, Discard>,
+    has_counted: bool,
 }
 
 impl Hints {
     /// Asks the store for its hint counts. After a start, nothing else would reveal the stored hints (riak_kv
     /// #847).
-    pub(crate) fn look(&mut self, cx: &mut Context<'_>) {
-        self.looked_at = Some(cx.now.monotonic);
-        if !self.is_looking {
-            self.is_looking = true;
-            self.begun_by_then = cx.counters.hints_kept;
-            cx.query(Query::HintedOwners, Pending::Handoff(HandoffStep::Owners));
+    pub(crate) fn refresh_counts(&mut self, cx: &mut Context<'_>) {
+        self.counted_at = Some(cx.now.monotonic);
+        if !self.is_counting {
+            self.is_counting = true;
+            self.kept_at_count = cx.counters.hints_kept;
+            cx.query(StoreQuery::HintedOwners, Pending::Handoff(HandoffStep::Owners));
         }
     }
 
     /// Handles a member's query for the number of its hints.
     pub(crate) fn asked_by(&mut self, cx: &mut Context<'_>, member: NodeId) {
         self.asked.insert(member);
-        self.look(cx);
+        self.refresh_counts(cx);
     }
 
     /// Handles a completed store operation.
@@ -90,23 +90,23 @@ impl Hints {
                 self.found(cx, view, &owners);
             }
             // The last count may have missed this hint.
-            (HandoffStep::Kept, _) => self.recount(),
+            (HandoffStep::Store, _) => self.recount(),
             (HandoffStep::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
                     cx.charge(hints.len());
                     handoff.page(cx, view, hints);
-                    self.go_on(cx, view, owner);
+                    self.advance(cx, view, owner);
                 }
             }
-            (HandoffStep::Forget { owner, row }, Outcome::Lane(effected)) => {
+            (HandoffStep::Delete { owner, row }, Outcome::Lane(write_result)) => {
                 let was_dropped = view.is_retired(&row);
                 let counters = &mut *cx.counters;
                 let forgotten =
                     if was_dropped { &mut counters.dropped_records } else { &mut counters.hints_delivered };
-                *forgotten += u64::from(effected.forgot);
+                *forgotten += u64::from(write_result.forgot);
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
-                    handoff.forgotten(&row, effected.forgot);
-                    self.go_on(cx, view, owner);
+                    handoff.forgotten(&row, write_result.forgot);
+                    self.advance(cx, view, owner);
                 }
             }
             _ => {}
@@ -116,10 +116,10 @@ impl Hints {
     /// Handles a store failure. The handoff is retried later.
     pub(crate) fn failed(&mut self, now: Now, step: &HandoffStep) {
         match step {
-            HandoffStep::Owners => self.is_looking = false,
-            HandoffStep::Kept => {}
+            HandoffStep::Owners => self.is_counting = false,
+            HandoffStep::Store => {}
             HandoffStep::Page { owner }
-            | HandoffStep::Forget { owner, .. }
+            | HandoffStep::Delete { owner, .. }
             | HandoffStep::Merge { owner, .. } => {
                 self.end(now, *owner, Some("the store failed to read or write some hints"));
             }
@@ -129,8 +129,8 @@ impl Hints {
     /// Removes an owner's handoff. `reason` explains an early end.
     fn end(&mut self, now: Now, owner: NodeId, reason: Option<&str>) {
         self.returned.remove(&owner);
-        let given_up = self.handoffs.remove(&owner).and_then(|handoff| handoff.into_given_up(now, reason));
-        self.given_up.extend(given_up.map(|given_up| (owner, given_up)));
+        let finished_drops = self.handoffs.remove(&owner).and_then(|handoff| handoff.finish(now, reason));
+        self.finished_drops.extend(finished_drops.map(|finished_drops| (owner, finished_drops)));
     }
 
     /// Handles an acknowledgement. Returns whether it was a synced one for a handoff.
@@ -156,7 +156,7 @@ impl Hints {
         if let Some(row) = handoff.outdated(cx.now.monotonic, op) {
             cx.follow_epoch(view.raise(view.partition_of(&row), raised));
         }
-        self.go_on(cx, view, owner);
+        self.advance(cx, view, owner);
         true
     }
 
@@ -179,14 +179,15 @@ impl Hints {
     /// `begun` is the current `hints_kept` counter. A leaving node must not trust a count that started before
     /// its latest hint.
     pub(crate) fn count(&self, begun: u64) -> Option<u64> {
-        self.count.filter(|_| self.begun_by_then == begun)
+        self.count.filter(|_| self.kept_at_count == begun)
     }
 
     /// Explains why this node cannot finish leaving: too few nodes can take its hints. `None` while any of
     /// them may still be handed off.
     pub(crate) fn held_up(&self, view: View<'_>, begun: u64) -> Option<String> {
-        let count = self.count(begun).filter(|&count| count > 0 && count == self.untaken.values().sum())?;
-        let owners = self.untaken.iter().filter(|(_, untaken)| **untaken > 0);
+        let count =
+            self.count(begun).filter(|&count| count > 0 && count == self.undeliverable.values().sum())?;
+        let owners = self.undeliverable.iter().filter(|(_, undeliverable)| **undeliverable > 0);
         let names: Vec<String> = owners.map(|(&owner, _)| view.state().name_of(owner)).collect();
         let names = names.join(", ");
         Some(format!(
@@ -201,11 +202,11 @@ impl Hints {
     }
 
     /// Recounts after a metadata change, which may reroute hints.
-    pub(crate) fn moved(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>) {
         self.count = None;
-        self.untaken.clear();
-        self.is_old_look = self.is_looking;
-        self.look(cx);
+        self.undeliverable.clear();
+        self.is_count_stale = self.is_counting;
+        self.refresh_counts(cx);
     }
 
     /// Resets the backoff of an owner that is up again.
@@ -213,12 +214,12 @@ impl Hints {
         self.backoff.succeeded(owner);
         self.returned.insert(owner);
         // Hints may have been stored since the last count.
-        self.looked_at = None;
+        self.counted_at = None;
     }
 
     /// The owners whose first handoff since their return is running. It terminates even if hints keep
     /// arriving.
-    pub(crate) fn on_their_way(&self) -> impl Iterator<Item = NodeId> + '_ {
+    pub(crate) fn first_handoffs(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
@@ -227,7 +228,7 @@ impl Hints {
         let now = cx.now.monotonic;
         let retry_after_ms = cx.config.retry_after_ms;
         let is_stuck = |owner: NodeId, handoff: &Handoff| {
-            now >= handoff.moved.plus_ms(self.backoff.wait_ms(
+            now >= handoff.last_progress_at.plus_ms(self.backoff.wait_ms(
                 view,
                 owner,
                 handoff.bytes_sent as u64,
@@ -236,17 +237,17 @@ impl Hints {
         };
         let stuck = self.handoffs.iter().filter(|(owner, handoff)| is_stuck(**owner, handoff));
         for owner in stuck.map(|(&owner, _)| owner).collect::<Vec<_>>() {
-            self.backoff.gave_up(owner);
+            self.backoff.timed_out(owner);
             self.end(cx.now, owner, Some("timed out waiting for other replicas to acknowledge"));
         }
-        if self.looked_at.is_none_or(|looked| now >= looked.plus_ms(retry_after_ms)) {
-            self.look(cx);
+        if self.counted_at.is_none_or(|counted| now >= counted.plus_ms(retry_after_ms)) {
+            self.refresh_counts(cx);
         }
         let ready: Vec<NodeId> = self
-            .owed
+            .hinted_owners
             .iter()
             .copied()
-            .filter(|owner| self.may_go(view, *owner, cx.me.node) && !self.handoffs.contains_key(owner))
+            .filter(|owner| self.may_deliver(view, *owner, cx.me.node) && !self.handoffs.contains_key(owner))
             .collect();
         for owner in ready {
             let handoff = Handoff::new(owner, view.state().partitions, None, cx);
@@ -256,69 +257,69 @@ impl Hints {
 
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
-        self.looked_at.map(|looked| looked.plus_ms(retry_after_ms))
+        self.counted_at.map(|counted| counted.plus_ms(retry_after_ms))
     }
 
     /// Whether a pass over an owner's hints could deliver or delete any: the owner is up or lost, this node
     /// is leaving, or the ring or the set of deleted buckets has changed since the last pass.
-    fn may_go(&self, view: View<'_>, owner: NodeId, me: NodeId) -> bool {
+    fn may_deliver(&self, view: View<'_>, owner: NodeId, me: NodeId) -> bool {
         let state = view.state();
         view.members.is_up(owner)
             || state.is_lost(owner)
             || state.is_leaving(me)
-            || self.looked_through.get(&owner) != Some(&routes_by(state))
+            || self.last_pass.get(&owner) != Some(&routing_version(state))
     }
 
     fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[(NodeId, u64)]) {
-        self.is_looking = false;
-        self.owed = owners.iter().map(|&(owner, _)| owner).collect();
-        self.note_since(cx.now.monotonic);
-        self.count = (!self.is_old_look).then(|| owners.iter().map(|&(_, count)| count).sum());
-        self.is_old_look = false;
+        self.is_counting = false;
+        self.hinted_owners = owners.iter().map(|&(owner, _)| owner).collect();
+        self.update_ages(cx.now.monotonic);
+        self.count = (!self.is_count_stale).then(|| owners.iter().map(|&(_, count)| count).sum());
+        self.is_count_stale = false;
         let asked: Vec<NodeId> = self.asked.iter().copied().collect();
         for member in asked {
             let count = owners.iter().find(|(owner, _)| *owner == member).map_or(0, |&(_, count)| count);
-            let your_start = view.members.incarnations.of(member);
-            cx.send(member, Body::HintsHeld { count, your_start });
+            let your_incarnation = view.members.incarnations.of(member);
+            cx.send(member, Body::HintsHeld { count, your_incarnation });
             if count == 0 {
                 self.asked.remove(&member);
             }
         }
-        if !self.owed.is_empty() {
+        if !self.hinted_owners.is_empty() {
             self.tick(cx, view);
         }
     }
 
     /// Reads the next page, or ends a handoff that is complete.
-    fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) {
+    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) {
         let Some(handoff) = self.handoffs.get_mut(&owner) else { return };
         if handoff.is_at_end && handoff.is_idle() {
-            let is_whole = !handoff.met_outdated;
-            let (delivered_any, brought_home) =
+            let is_whole = !handoff.needs_another_pass;
+            let (delivered_any, is_delivered) =
                 (handoff.delivered > 0, handoff.discard().is_none() && is_whole);
-            let untaken = handoff.untaken;
+            let undeliverable = handoff.undeliverable;
             self.end(cx.now, owner, None);
-            if brought_home {
-                self.untaken.insert(owner, untaken);
-                self.looked_through.insert(owner, routes_by(view.state()));
-                self.owed.remove(&owner);
+            if is_delivered {
+                self.undeliverable.insert(owner, undeliverable);
+                self.last_pass.insert(owner, routing_version(view.state()));
+                self.hinted_owners.remove(&owner);
             }
             self.backoff.succeeded(owner);
-            if delivered_any && brought_home {
+            if delivered_any && is_delivered {
                 cx.publish(Notice::HandoffDone { node: owner });
             }
-            if delivered_any || !brought_home {
+            if delivered_any || !is_delivered {
                 // Hints may have been added behind the cursor.
-                self.look(cx);
+                self.refresh_counts(cx);
             }
         } else if handoff.has_space(cx) {
-            handoff.read_on(cx);
+            handoff.read_next_page(cx);
         }
     }
 }
 
 /// The metadata that routing depends on while an owner is down: the ring version and the number of deleted
 /// buckets.
-fn routes_by(state: &ClusterState) -> (u64, usize) {
+fn routing_version(state: &ClusterState) -> (u64, usize) {
     (state.ring_version, state.retired.len())
 }

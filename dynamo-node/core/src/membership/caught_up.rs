@@ -11,9 +11,9 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::voting::Voting;
-use crate::comparison::Course;
 use crate::context::Context;
-use crate::message::{Body, Standing};
+use crate::exchange::ExchangeProgress;
+use crate::message::{Body, ReadValidity};
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -21,17 +21,17 @@ use crate::time::Instant;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Coverage {
     /// Every record.
-    Whole,
+    Complete,
     /// All but the records that the peer could not read. A later exchange may find them repaired.
-    Gaps { again_at: Instant },
+    Gaps { retry_at: Instant },
 }
 
 /// The owners from which a partition has been repaired.
-type Comparisons = BTreeMap<NodeId, Coverage>;
+type Exchanges = BTreeMap<NodeId, Coverage>;
 
 /// The hints that one member holds for this node.
 #[derive(Debug, Clone, Copy)]
-struct Coming {
+struct PendingHints {
     /// The lowest count that it has reported.
     count: u64,
     /// Anti-entropy waits until then for the count to drop.
@@ -60,20 +60,20 @@ pub(crate) struct CaughtUp {
     /// Partitions that were quarantined or lost data in this incarnation (rule P9).
     lost: BTreeSet<PartitionId>,
     /// Partitions that have finished rebuilding, until the node collects them.
-    refilled: Vec<PartitionId>,
+    newly_rebuilt: Vec<PartitionId>,
     /// Partitions that were repaired from an intact owner since their last loss.
     restored: BTreeSet<PartitionId>,
     /// Owned partitions that have not caught up, with their completed exchanges.
-    waiting: BTreeMap<PartitionId, Comparisons>,
+    waiting: BTreeMap<PartitionId, Exchanges>,
     /// The waiting partitions to re-evaluate. This avoids scanning a large ring after each exchange.
     changed: BTreeSet<PartitionId>,
     /// Partitions for which this node serves reads, in ring order.
-    answered: Vec<PartitionId>,
+    served: Vec<PartitionId>,
     /// Members that have reported no hints for this node in this incarnation.
-    hintless: BTreeSet<NodeId>,
-    coming: BTreeMap<NodeId, Coming>,
+    without_hints: BTreeSet<NodeId>,
+    pending_hints: BTreeMap<NodeId, PendingHints>,
     /// When peers were last asked for their hint counts.
-    asked: Option<Instant>,
+    hints_requested_at: Option<Instant>,
     /// The progress of the current rebuild. It counts only partitions that have caught up.
     rebuilt: Rebuild,
     /// Voting on keys has stricter conditions than serving reads.
@@ -85,16 +85,16 @@ impl CaughtUp {
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
         self.voting.begin(state, me, lost_data);
-        self.answered = state.answered_by(me).collect();
-        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
+        self.served = state.served_by(me).collect();
+        self.waiting = self.served.iter().map(|&partition| (partition, Exchanges::new())).collect();
         // Keep known losses: some partitions may be quarantined before peers report that the store was
         // restored.
-        self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
+        self.lost.retain(|partition| self.served.binary_search(partition).is_ok());
         self.changed = self.waiting.keys().copied().collect();
         self.restored.clear();
-        self.hintless.clear();
-        self.coming.clear();
-        self.asked = None;
+        self.without_hints.clear();
+        self.pending_hints.clear();
+        self.hints_requested_at = None;
         self.rebuilt = Rebuild::default();
     }
 
@@ -109,8 +109,8 @@ impl CaughtUp {
     /// A new store draws and persists a storage id (rule P12). The version that hands a partition over
     /// records the id of the store that received it. So a mismatch reveals a wipe even after a restart, which
     /// clears `began_empty`.
-    fn may_be_wiped(&self, state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
-        self.began_empty || is_unnamed(state, me, memory)
+    fn may_be_wiped(&self, state: &ClusterState, me: NodeId, storage_id: Option<u64>) -> bool {
+        self.began_empty || is_unregistered(state, me, storage_id)
     }
 
     /// Whether a version shows that this node was wiped: its store is new, but it must serve a partition that
@@ -119,38 +119,38 @@ impl CaughtUp {
         &self,
         state: &ClusterState,
         me: NodeId,
-        memory: Option<u64>,
+        storage_id: Option<u64>,
         is_filled: impl Fn(PartitionId) -> bool,
     ) -> bool {
-        self.may_be_wiped(state, me, memory)
-            && gained(&self.answered, state.answered_by(me)).any(|partition| !is_filled(partition))
+        self.may_be_wiped(state, me, storage_id)
+            && gained(&self.served, state.served_by(me)).any(|partition| !is_filled(partition))
     }
 
     /// Records data loss in a partition, so that no response counts until it is rebuilt. Returns false if
     /// this node does not serve reads for it.
-    pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
-        self.voting.lose(partition);
-        let is_answered = self.answered.binary_search(&partition).is_ok();
-        if is_answered {
+    pub(crate) fn mark_lost(&mut self, partition: PartitionId) -> bool {
+        self.voting.mark_lost(partition);
+        let is_served = self.served.binary_search(&partition).is_ok();
+        if is_served {
             if !self.lacks_data() {
                 self.rebuilt = Rebuild::default();
             }
-            self.waiting.insert(partition, Comparisons::new());
+            self.waiting.insert(partition, Exchanges::new());
             self.changed.insert(partition);
             self.lost.insert(partition);
             self.restored.remove(&partition);
         }
-        is_answered
+        is_served
     }
 
-    /// Like [`Self::lose`], for a partition that is two purge epochs behind.
+    /// Like [`Self::mark_lost`], for a partition that is two purge epochs behind.
     pub(crate) fn quarantine(&mut self, partition: PartitionId) -> bool {
         let had_votes = !self.voting.lacks_votes_in(partition);
-        let is_answered = self.lose(partition);
-        if had_votes && !is_answered {
+        let is_served = self.mark_lost(partition);
+        if had_votes && !is_served {
             self.voting.await_transfer(partition);
         }
-        is_answered
+        is_served
     }
 
     /// Whether any partition has yet to catch up.
@@ -167,37 +167,39 @@ impl CaughtUp {
 
     /// Updates the owned partitions for a new metadata version. A gained partition counts immediately if this
     /// incarnation completed its transfer, and otherwise has to catch up.
-    pub(crate) fn moved(
+    pub(crate) fn metadata_changed(
         &mut self,
         [before, state]: [&ClusterState; 2],
         me: NodeId,
-        memory: Option<u64>,
+        storage_id: Option<u64>,
         is_filled: impl Fn(PartitionId) -> bool,
     ) {
-        let may_be_wiped = self.may_be_wiped(state, me, memory);
-        let answered: Vec<PartitionId> = state.answered_by(me).collect();
-        self.waiting.retain(|partition, _| answered.binary_search(partition).is_ok());
-        for (&partition, compared) in &mut self.waiting {
+        let may_be_wiped = self.may_be_wiped(state, me, storage_id);
+        let served: Vec<PartitionId> = state.served_by(me).collect();
+        self.waiting.retain(|partition, _| served.binary_search(partition).is_ok());
+        for (&partition, exchanges) in &mut self.waiting {
             // An exchange with a former owner proves nothing, because it has stopped receiving writes.
             let readers = state.placed(partition).readers();
             // Nor does one before a change of N, when the peer may not have completed its own repair.
             let is_resized = before.factor_of(before.placed(partition).readers()) != state.factor_of(readers);
-            compared.retain(|peer, _| readers.contains(peer) && !is_resized);
+            exchanges.retain(|peer, _| readers.contains(peer) && !is_resized);
         }
-        for partition in gained(&self.answered, answered.iter().copied()) {
+        for partition in gained(&self.served, served.iter().copied()) {
             // If the partition was handed over to an earlier store, that store may have voted as an owner.
-            if is_unnamed(state, me, memory) || ((may_be_wiped || self.lost_data) && !is_filled(partition)) {
-                self.voting.lose(partition);
+            if is_unregistered(state, me, storage_id)
+                || ((may_be_wiped || self.lost_data) && !is_filled(partition))
+            {
+                self.voting.mark_lost(partition);
             }
             if is_filled(partition) {
                 self.voting.transferred(partition);
             } else {
-                self.waiting.insert(partition, Comparisons::new());
+                self.waiting.insert(partition, Exchanges::new());
                 self.lost.extend(may_be_wiped.then_some(partition));
             }
         }
         self.changed = self.waiting.keys().copied().collect();
-        self.answered = answered;
+        self.served = served;
         self.voting.reconsider();
     }
 
@@ -215,69 +217,69 @@ impl CaughtUp {
     /// arrived.
     pub(crate) fn rebuild(&self) -> Option<Rebuild> {
         let mut rebuild = Rebuild { partitions_total: self.rebuilt.partitions_done, ..self.rebuilt };
-        for compared in self.lacking().filter_map(|partition| self.waiting.get(&partition)) {
+        for exchanges in self.lacking().filter_map(|partition| self.waiting.get(&partition)) {
             rebuild.partitions_total += 1;
-            rebuild.partitions_done += u32::from(!compared.is_empty());
+            rebuild.partitions_done += u32::from(!exchanges.is_empty());
         }
         self.lacks_data().then_some(rebuild)
     }
 
     /// Counts records received during catch-up.
-    pub(crate) fn received(&mut self, now: Instant, course: Course) {
-        if course.records > 0 {
-            self.rebuilt.records += course.records;
-            self.rebuilt.bytes += course.bytes;
+    pub(crate) fn received(&mut self, now: Instant, progress: ExchangeProgress) {
+        if progress.records > 0 {
+            self.rebuilt.records += progress.records;
+            self.rebuilt.bytes += progress.bytes;
             self.rebuilt.since.get_or_insert(now);
         }
     }
 
     /// The number of owned partitions.
     pub(crate) fn owned(&self) -> u32 {
-        u32::try_from(self.answered.len()).unwrap_or(u32::MAX)
+        u32::try_from(self.served.len()).unwrap_or(u32::MAX)
     }
 
     /// The number of partitions that have caught up.
     pub(crate) fn compared(&self) -> u32 {
-        let compared = self.answered.len().saturating_sub(self.waiting.len());
-        u32::try_from(compared).unwrap_or(u32::MAX)
+        let exchanges = self.served.len().saturating_sub(self.waiting.len());
+        u32::try_from(exchanges).unwrap_or(u32::MAX)
     }
 
     /// Which of this node's responses count in a partition that it owns.
-    pub(crate) fn standing(&self, partition: PartitionId) -> Standing {
+    pub(crate) fn validity(&self, partition: PartitionId) -> ReadValidity {
         match (self.waiting.contains_key(&partition), self.lost_data || self.lost.contains(&partition)) {
-            (false, _) => Standing::Compared,
-            (true, false) => Standing::Uncompared,
-            (true, true) => Standing::LostData,
+            (false, _) => ReadValidity::CaughtUp,
+            (true, false) => ReadValidity::CatchingUp,
+            (true, true) => ReadValidity::LostData,
         }
     }
 
     /// The partitions that still need an exchange with `peer`, whose stored metadata is at `version`.
-    pub(crate) fn wanting<'a>(
+    pub(crate) fn needing_exchange<'a>(
         &'a self,
         (peer, version): (NodeId, u64),
         state: &'a ClusterState,
         now: Instant,
     ) -> impl Iterator<Item = PartitionId> + 'a {
-        let wants = move |(partition, compared): &(&PartitionId, &Comparisons)| {
+        let wants = move |(partition, exchanges): &(&PartitionId, &Exchanges)| {
             let readers = state.placed(**partition).readers();
-            let is_due = match compared.get(&peer) {
+            let is_due = match exchanges.get(&peer) {
                 None => true,
-                Some(&Coverage::Gaps { again_at }) => now >= again_at,
-                Some(Coverage::Whole) => false,
+                Some(&Coverage::Gaps { retry_at }) => now >= retry_at,
+                Some(Coverage::Complete) => false,
             };
-            readers.contains(&peer) && is_due && !self.is_enough(state, **partition, compared)
+            readers.contains(&peer) && is_due && !self.is_enough(state, **partition, exchanges)
         };
-        let for_votes = self.voting.wanting(state, (peer, version)).filter(|partition| {
-            !self.waiting.contains_key(partition) && self.answered.binary_search(partition).is_ok()
+        let for_votes = self.voting.needing_exchange(state, (peer, version)).filter(|partition| {
+            !self.waiting.contains_key(partition) && self.served.binary_search(partition).is_ok()
         });
         self.waiting.iter().filter(wants).map(|(&partition, _)| partition).chain(for_votes)
     }
 
     /// Records a completed exchange. Its records must already be synced.
-    pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
-        if let Some(compared) = self.waiting.get_mut(&partition) {
-            let known = compared.entry(peer).or_insert_with(|| coverage);
-            if *known != Coverage::Whole {
+    pub(crate) fn record_exchange(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
+        if let Some(exchanges) = self.waiting.get_mut(&partition) {
+            let known = exchanges.entry(peer).or_insert_with(|| coverage);
+            if *known != Coverage::Complete {
                 *known = coverage;
             }
             self.changed.insert(partition);
@@ -295,18 +297,18 @@ impl CaughtUp {
     }
 
     /// Takes the partitions that have finished rebuilding since the last call.
-    pub(crate) fn take_refilled(&mut self) -> Vec<PartitionId> {
-        std::mem::take(&mut self.refilled)
+    pub(crate) fn take_rebuilt(&mut self) -> Vec<PartitionId> {
+        std::mem::take(&mut self.newly_rebuilt)
     }
 
     /// Records how many hints a member holds for this node.
-    pub(crate) fn hints_at(&mut self, cx: &Context<'_>, member: NodeId, count: u64) {
+    pub(crate) fn set_hint_count(&mut self, cx: &Context<'_>, member: NodeId, count: u64) {
         if count == 0 {
-            self.hintless.insert(member);
-        } else if self.coming.get(&member).is_none_or(|coming| count < coming.count) {
+            self.without_hints.insert(member);
+        } else if self.pending_hints.get(&member).is_none_or(|pending_hints| count < pending_hints.count) {
             // The member reports once per `retry_after_ms`.
             let awaited_until = cx.now.monotonic.plus_ms(2 * cx.config.retry_after_ms);
-            self.coming.insert(member, Coming { count, awaited_until });
+            self.pending_hints.insert(member, PendingHints { count, awaited_until });
         }
     }
 
@@ -315,35 +317,42 @@ impl CaughtUp {
     /// under-replicated.
     pub(crate) fn awaits_hints(&self, mut reachable: impl Iterator<Item = NodeId>, now: Instant) -> bool {
         let is_awaited = |member: NodeId| {
-            !self.hintless.contains(&member)
-                && self.coming.get(&member).is_some_and(|coming| now < coming.awaited_until)
+            !self.without_hints.contains(&member)
+                && self
+                    .pending_hints
+                    .get(&member)
+                    .is_some_and(|pending_hints| now < pending_hints.awaited_until)
         };
         self.is_waiting() && !self.lacks_data() && reachable.any(is_awaited)
     }
 
     /// Asks a member for its hint count, unless it has reported zero. Every member is asked after a start,
     /// even with nothing to catch up, because the response also reveals a restored store.
-    pub(crate) fn ask_hints_of(&mut self, cx: &mut Context<'_>, member: NodeId) {
-        if !self.hintless.contains(&member) {
+    pub(crate) fn request_hint_count(&mut self, cx: &mut Context<'_>, member: NodeId) {
+        if !self.without_hints.contains(&member) {
             // Assume that it has hints until it responds.
-            self.hints_at(cx, member, u64::MAX);
-            let life = cx.ids.life();
-            cx.send(member, Body::AskHints { life });
+            self.set_hint_count(cx, member, u64::MAX);
+            let incarnation = cx.ids.incarnation();
+            cx.send(member, Body::AskHints { incarnation });
         }
     }
 
     /// Whether the hint requests are due to be resent. If so, restarts the timer.
     pub(super) fn is_time_to_ask(&mut self, now: Instant, retry_after_ms: u64) -> bool {
-        let is_time = self.asked.is_none_or(|asked| now >= asked.plus_ms(retry_after_ms));
+        let is_time = self
+            .hints_requested_at
+            .is_none_or(|hints_requested_at| now >= hints_requested_at.plus_ms(retry_after_ms));
         if is_time {
-            self.asked = Some(now);
+            self.hints_requested_at = Some(now);
         }
         is_time
     }
 
     /// When the hint requests are next resent.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
-        self.asked.filter(|_| !self.waiting.is_empty()).map(|asked| asked.plus_ms(retry_after_ms))
+        self.hints_requested_at
+            .filter(|_| !self.waiting.is_empty())
+            .map(|hints_requested_at| hints_requested_at.plus_ms(retry_after_ms))
     }
 
     /// Completes catch-up for the partitions that qualify. Returns true if this completed the last one.
@@ -352,17 +361,20 @@ impl CaughtUp {
         state: &ClusterState,
         mut reachable: impl Iterator<Item = NodeId>,
     ) -> bool {
-        if self.waiting.is_empty() || !reachable.all(|member| self.hintless.contains(&member)) {
+        if self.waiting.is_empty() || !reachable.all(|member| self.without_hints.contains(&member)) {
             return false;
         }
         for partition in std::mem::take(&mut self.changed) {
-            if self.waiting.get(&partition).is_some_and(|compared| self.is_enough(state, partition, compared))
+            if self
+                .waiting
+                .get(&partition)
+                .is_some_and(|exchanges| self.is_enough(state, partition, exchanges))
             {
                 self.waiting.remove(&partition);
                 self.voting.caught_up(partition);
                 // After a restart it is unknown which partitions were quarantined, so all count as rebuilt.
                 if self.lost.remove(&partition) || self.lost_data {
-                    self.refilled.push(partition);
+                    self.newly_rebuilt.push(partition);
                     self.rebuilt.partitions_done += 1;
                 }
             }
@@ -379,10 +391,10 @@ impl CaughtUp {
     ///
     /// One with gaps does not count, unless every other owner has sent what it can read. Waiting longer would
     /// deadlock, because a corrupt record is repaired only from intact owners.
-    fn is_enough(&self, state: &ClusterState, partition: PartitionId, compared: &Comparisons) -> bool {
+    fn is_enough(&self, state: &ClusterState, partition: PartitionId, exchanges: &Exchanges) -> bool {
         let owners = state.placed(partition).readers().len();
-        let whole = compared.values().filter(|coverage| **coverage == Coverage::Whole).count();
-        whole >= self.needed(state, partition, owners) || compared.len() + 1 >= owners
+        let complete = exchanges.values().filter(|coverage| **coverage == Coverage::Complete).count();
+        complete >= self.needed(state, partition, owners) || exchanges.len() + 1 >= owners
     }
 
     /// The number of other owners from which a partition must be repaired.
@@ -391,7 +403,7 @@ impl CaughtUp {
     /// N-W of them include one. A node that lost data may have been among the W, and needs one more. It also
     /// needs at least two, since a single peer may be an undetected restored copy.
     fn needed(&self, state: &ClusterState, partition: PartitionId, owners: usize) -> usize {
-        let written = state.write_quorum_least(state.placed(partition).readers());
+        let written = state.min_write_quorum(state.placed(partition).readers());
         let others_without_it = owners.saturating_sub(usize::from(written));
         let is_lost = self.lost_data || self.lost.contains(&partition);
         let needed = if is_lost { (others_without_it + 1).max(2) } else { others_without_it };
@@ -400,8 +412,8 @@ impl CaughtUp {
 }
 
 /// Whether a version was decided without knowledge of this store.
-fn is_unnamed(state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
-    memory.is_some_and(|memory| state.memories.get(&me) != Some(&memory))
+fn is_unregistered(state: &ClusterState, me: NodeId, storage_id: Option<u64>) -> bool {
+    storage_id.is_some_and(|storage_id| state.storage_ids.get(&me) != Some(&storage_id))
 }
 
 /// The partitions in `now` but not in `before`. Both must be sorted.

@@ -69,11 +69,11 @@ impl Clocks {
         cx.send(node, Body::AskClock(op));
     }
 
-    pub(crate) fn hear(&mut self, cx: &Context<'_>, from: NodeId, op: OpId, wall: Timestamp) {
+    pub(crate) fn on_message(&mut self, cx: &Context<'_>, from: NodeId, op: OpId, wall: Timestamp) {
         let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.awaited == Some(op)) else { return };
         peer.awaited = None;
         let round_trip_ms = cx.now.monotonic.since_ms(peer.asked_at);
-        if round_trip_ms <= TOLERANCE_MS && !cx.config.flaws.trusts_own_clock {
+        if round_trip_ms <= TOLERANCE_MS && !flaw!(cx.config, trusts_own_clock) {
             peer.offset_ms = Some(offset_ms(wall, peer.asked_at.plus_ms(round_trip_ms / 2)));
             self.update_median();
         }

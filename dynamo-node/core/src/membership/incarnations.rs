@@ -13,16 +13,16 @@ pub(crate) struct Incarnations(BTreeMap<NodeId, (Boot, u64)>);
 
 impl Incarnations {
     /// Restores the persisted table.
-    pub(crate) fn new(kept: BTreeMap<NodeId, (Boot, u64)>) -> Self {
-        Self(kept)
+    pub(crate) fn new(persisted: BTreeMap<NodeId, (Boot, u64)>) -> Self {
+        Self(persisted)
     }
 
     /// Records an incarnation if its boot number is higher than the known one. Returns true if the table must
     /// be persisted.
-    pub(crate) fn note(&mut self, node: NodeId, boot: Boot, life: u64) -> bool {
+    pub(crate) fn note(&mut self, node: NodeId, boot: Boot, incarnation: u64) -> bool {
         let is_new = self.of(node).is_none_or(|(known, _)| known < boot);
         if is_new {
-            self.0.insert(node, (boot, life));
+            self.0.insert(node, (boot, incarnation));
         }
         is_new
     }

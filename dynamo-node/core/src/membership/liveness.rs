@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use shared::id::{Boot, NodeId};
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use super::Distances;
 use super::timeouts::Timeouts;
@@ -15,37 +15,37 @@ use crate::config::Config;
 use crate::context::Context;
 use crate::effect::Notice;
 use crate::message::Body;
-use crate::state::Edition;
+use crate::state::VersionId;
 use crate::time::Instant;
 
 /// The number of flaps at which damping starts.
-const FLAPS_FREE: u32 = 3;
+const FLAP_THRESHOLD: u32 = 3;
 
 /// How long a flapping node must respond before it is marked up. Doubles with each further flap.
-const STEADY_MS: u64 = 500;
+const STABLE_MS: u64 = 500;
 
-const STEADY_MAX_MS: u64 = 8_000;
+const STABLE_MAX_MS: u64 = 8_000;
 
 /// The flap count drops by one after this long without a flap.
-const FLAP_FORGOTTEN_MS: u64 = 20_000;
+const FLAP_DECAY_MS: u64 = 20_000;
 
 #[derive(Debug)]
-struct Observed {
-    heard: Instant,
+struct PeerState {
+    last_seen: Instant,
     /// When the oldest unanswered probe was sent.
-    asked: Option<Instant>,
+    unanswered_since: Option<Instant>,
     /// When it was last probed.
-    pinged: Instant,
+    last_probe: Instant,
     timeouts: Timeouts,
     liveness: Liveness,
     since: Instant,
     /// The number of recent transitions from up.
     flaps: u32,
     /// When the flap count last changed.
-    fell: Instant,
+    last_flap: Instant,
     /// Since when the peer has responded continuously while not marked up.
-    steady_since: Option<Instant>,
-    edition: Option<Edition>,
+    stable_since: Option<Instant>,
+    version_id: Option<VersionId>,
     boot: Boot,
     /// The drain flag of its last message.
     is_draining: bool,
@@ -54,17 +54,17 @@ struct Observed {
 /// The failure detector's state for all peers.
 #[derive(Debug, Default)]
 pub(crate) struct LivenessTable {
-    peers: BTreeMap<NodeId, Observed>,
-    looked: Option<Instant>,
+    peers: BTreeMap<NodeId, PeerState>,
+    last_tick: Option<Instant>,
 }
 
 /// A snapshot of one peer's state.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Seen {
+pub(crate) struct PeerSnapshot {
     pub(crate) node: NodeId,
     pub(crate) liveness: Liveness,
     pub(crate) since: Instant,
-    pub(crate) edition: Option<Edition>,
+    pub(crate) version_id: Option<VersionId>,
     pub(crate) boot: Boot,
 }
 
@@ -74,17 +74,17 @@ impl LivenessTable {
         let nodes: std::collections::BTreeSet<NodeId> = nodes.collect();
         self.peers.retain(|node, _| nodes.contains(node));
         for node in nodes {
-            self.peers.entry(node).or_insert_with(|| Observed {
-                heard: now,
-                asked: Some(now),
-                pinged: Instant(0),
+            self.peers.entry(node).or_insert_with(|| PeerState {
+                last_seen: now,
+                unanswered_since: Some(now),
+                last_probe: Instant(0),
                 timeouts: Timeouts::default(),
                 liveness: Liveness::Suspect,
                 since: now,
                 flaps: 0,
-                fell: now,
-                steady_since: None,
-                edition: None,
+                last_flap: now,
+                stable_since: None,
+                version_id: None,
                 boot: Boot::default(),
                 is_draining: false,
             });
@@ -103,15 +103,18 @@ impl LivenessTable {
     /// Whether a node is connected, even if it flaps, and has left no probe unanswered for this long.
     pub(crate) fn responds_within(&self, node: NodeId, now: Instant, limit_ms: u64) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
-            (peer.liveness == Liveness::Up || peer.steady_since.is_some())
-                && peer.asked.is_none_or(|asked| now.since_ms(asked) < limit_ms)
+            (peer.liveness == Liveness::Up || peer.stable_since.is_some())
+                && peer
+                    .unanswered_since
+                    .is_none_or(|unanswered_since| now.since_ms(unanswered_since) < limit_ms)
         })
     }
 
     /// Whether a peer has never been seen, but has not had enough time to connect.
     pub(crate) fn is_expected(&self, cx: &Context<'_>, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
-            peer.boot == Boot::default() && cx.now.monotonic.since_ms(peer.heard) < cx.config.suspect_after_ms
+            peer.boot == Boot::default()
+                && cx.now.monotonic.since_ms(peer.last_seen) < cx.config.suspect_after_ms
         })
     }
 
@@ -120,17 +123,17 @@ impl LivenessTable {
         self.peers.iter().filter(|(_, peer)| peer.liveness == Liveness::Up).map(|(&node, _)| node)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = Seen> + '_ {
-        self.peers.iter().map(|(&node, peer)| Seen {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = PeerSnapshot> + '_ {
+        self.peers.iter().map(|(&node, peer)| PeerSnapshot {
             node,
             liveness: peer.liveness,
             since: peer.since,
-            edition: peer.edition,
+            version_id: peer.version_id,
             boot: peer.boot,
         })
     }
 
-    pub(crate) fn drains(&mut self, node: NodeId, is_draining: bool) {
+    pub(crate) fn set_draining(&mut self, node: NodeId, is_draining: bool) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.is_draining = is_draining;
         }
@@ -141,8 +144,8 @@ impl LivenessTable {
     }
 
     /// The metadata version in a peer's last message.
-    pub(crate) fn edition_of(&self, node: NodeId) -> Option<Edition> {
-        self.peers.get(&node)?.edition
+    pub(crate) fn version_id_of(&self, node: NodeId) -> Option<VersionId> {
+        self.peers.get(&node)?.version_id
     }
 
     /// A peer's highest known boot number, or zero.
@@ -151,17 +154,17 @@ impl LivenessTable {
     }
 
     /// Records a message from a peer. Returns true if this marks it up.
-    pub(crate) fn heard(
+    pub(crate) fn on_message(
         &mut self,
         node: NodeId,
         boot: Boot,
-        edition: Option<Edition>,
+        version_id: Option<VersionId>,
         cx: &mut Context<'_>,
     ) -> bool {
         let Some(peer) = self.peers.get_mut(&node) else { return false };
-        peer.edition = edition;
+        peer.version_id = version_id;
         peer.boot = peer.boot.max(boot);
-        peer.heard(node, cx)
+        peer.on_message(node, cx)
     }
 
     /// Whether a message with this header would change only the peer's last-seen time.
@@ -169,34 +172,34 @@ impl LivenessTable {
         &self,
         node: NodeId,
         boot: Boot,
-        edition: Option<Edition>,
+        version_id: Option<VersionId>,
         is_draining: bool,
     ) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
-            let is_calm = peer.liveness == Liveness::Up && peer.asked.is_none();
-            is_calm && (peer.boot, peer.edition, peer.is_draining) == (boot, edition, is_draining)
+            let is_healthy = peer.liveness == Liveness::Up && peer.unanswered_since.is_none();
+            is_healthy && (peer.boot, peer.version_id, peer.is_draining) == (boot, version_id, is_draining)
         })
     }
 
     /// Updates only a peer's last-seen time.
-    pub(crate) fn heard_again(&mut self, node: NodeId, at: Instant) {
+    pub(crate) fn touch(&mut self, node: NodeId, at: Instant) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            peer.heard = peer.heard.max(at);
+            peer.last_seen = peer.last_seen.max(at);
         }
     }
 
     /// Marks a disconnected peer suspect, and makes its next probe due.
-    pub(crate) fn unlinked(&mut self, node: NodeId, cx: &mut Context<'_>) {
+    pub(crate) fn on_disconnected(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node)
             && peer.liveness == Liveness::Up
         {
-            peer.turn(node, Liveness::Suspect, cx);
-            peer.pinged = Instant(0);
+            peer.set_liveness(node, Liveness::Suspect, cx);
+            peer.last_probe = Instant(0);
         }
     }
 
     /// Probes a newly connected peer.
-    pub(crate) fn linked(&mut self, node: NodeId, cx: &mut Context<'_>) {
+    pub(crate) fn on_connected(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.probe(node, cx);
         }
@@ -204,27 +207,28 @@ impl LivenessTable {
 
     /// Applies timeouts and probes silent peers. Returns those newly marked down.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, distances: &Distances) -> Vec<NodeId> {
-        self.forgive_own_sleep(cx.now.monotonic, cx.config);
-        let mut downed = Vec::new();
+        self.discount_local_pause(cx.now.monotonic, cx.config);
+        let mut newly_down = Vec::new();
         for (&node, peer) in &mut self.peers {
-            if peer.judge(node, distances.round_trip_ms(node), cx) && peer.liveness == Liveness::Down {
-                downed.push(node);
+            if peer.check_timeouts(node, distances.round_trip_ms(node), cx) && peer.liveness == Liveness::Down
+            {
+                newly_down.push(node);
             }
         }
-        self.probe_some(cx);
-        downed
+        self.send_probes(cx);
+        newly_down
     }
 
     /// When the table needs its next tick.
     pub(crate) fn deadline(&self, config: &Config) -> Option<Instant> {
-        let looked = self.looked?;
-        (!self.peers.is_empty()).then(|| looked.plus_ms(config.ping_interval_ms))
+        let last_tick = self.last_tick?;
+        (!self.peers.is_empty()).then(|| last_tick.plus_ms(config.ping_interval_ms))
     }
 
     /// Probes up to `probes_max` peers, preferring those least recently seen or probed.
-    fn probe_some(&mut self, cx: &mut Context<'_>) {
+    fn send_probes(&mut self, cx: &mut Context<'_>) {
         let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
-        let last = |peer: &Observed| peer.heard.max(peer.pinged);
+        let last = |peer: &PeerState| peer.last_seen.max(peer.last_probe);
         let mut due: Vec<(Instant, NodeId)> = self
             .peers
             .iter()
@@ -244,58 +248,63 @@ impl LivenessTable {
     }
 
     /// Discounts the time during which this node was paused, so that peers are not blamed for it.
-    fn forgive_own_sleep(&mut self, now: Instant, config: &Config) {
-        let before = self.looked.replace(now).unwrap_or(now);
-        let slept_ms = now.since_ms(before).saturating_sub(config.ping_interval_ms);
-        if slept_ms > config.ping_interval_ms {
+    fn discount_local_pause(&mut self, now: Instant, config: &Config) {
+        let before = self.last_tick.replace(now).unwrap_or(now);
+        let paused_ms = now.since_ms(before).saturating_sub(config.ping_interval_ms);
+        if paused_ms > config.ping_interval_ms {
             for peer in self.peers.values_mut() {
-                peer.asked = peer.asked.map(|asked| asked.plus_ms(slept_ms).min(now));
-                peer.steady_since = None;
+                peer.unanswered_since = peer
+                    .unanswered_since
+                    .map(|unanswered_since| unanswered_since.plus_ms(paused_ms).min(now));
+                peer.stable_since = None;
             }
         }
     }
 }
 
-impl Observed {
+impl PeerState {
     fn probe(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        self.pinged = cx.now.monotonic;
-        self.asked = self.asked.or(Some(cx.now.monotonic));
+        self.last_probe = cx.now.monotonic;
+        self.unanswered_since = self.unanswered_since.or(Some(cx.now.monotonic));
         cx.send(node, Body::Ping);
     }
 
-    fn heard(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
+    fn on_message(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
         let now = cx.now.monotonic;
-        if let Some(asked) = self.asked.take()
+        if let Some(unanswered_since) = self.unanswered_since.take()
             && self.liveness == Liveness::Up
         {
-            self.timeouts.answered_after(now.0.saturating_sub(asked.0));
+            self.timeouts.record_round_trip(now.0.saturating_sub(unanswered_since.0));
         }
-        self.heard = now;
+        self.last_seen = now;
         if self.liveness == Liveness::Up {
             return false;
         }
-        let steady_since = *self.steady_since.get_or_insert(now);
-        if now.since_ms(steady_since) < self.must_be_steady_ms() {
+        let stable_since = *self.stable_since.get_or_insert(now);
+        if now.since_ms(stable_since) < self.required_stable_ms() {
             // A suspect peer receives requests, but is not relied on.
-            self.turn(node, Liveness::Suspect, cx);
+            self.set_liveness(node, Liveness::Suspect, cx);
             return false;
         }
-        self.turn(node, Liveness::Up, cx)
+        self.set_liveness(node, Liveness::Up, cx)
     }
 
-    fn must_be_steady_ms(&self) -> u64 {
-        let beyond = self.flaps.saturating_sub(FLAPS_FREE).min(8);
-        if self.flaps < FLAPS_FREE { 0 } else { (STEADY_MS << beyond).min(STEADY_MAX_MS) }
+    fn required_stable_ms(&self) -> u64 {
+        let beyond = self.flaps.saturating_sub(FLAP_THRESHOLD).min(8);
+        if self.flaps < FLAP_THRESHOLD { 0 } else { (STABLE_MS << beyond).min(STABLE_MAX_MS) }
     }
 
-    fn judge(&mut self, node: NodeId, round_trip_ms: u64, cx: &mut Context<'_>) -> bool {
+    fn check_timeouts(&mut self, node: NodeId, round_trip_ms: u64, cx: &mut Context<'_>) -> bool {
         let now = cx.now.monotonic;
-        if self.flaps > 0 && now.since_ms(self.fell) >= FLAP_FORGOTTEN_MS {
+        if self.flaps > 0 && now.since_ms(self.last_flap) >= FLAP_DECAY_MS {
             self.flaps -= 1;
-            self.fell = now;
+            self.last_flap = now;
         }
         // No response can come sooner than a round trip.
-        let silent_ms = self.asked.map_or(0, |asked| now.since_ms(asked)).saturating_sub(round_trip_ms);
+        let silent_ms = self
+            .unanswered_since
+            .map_or(0, |unanswered_since| now.since_ms(unanswered_since))
+            .saturating_sub(round_trip_ms);
         let suspect_after_ms = self.timeouts.suspect_after_ms(cx.config);
         let liveness = match self.liveness {
             _ if silent_ms >= cx.config.down_after_ms.max(suspect_after_ms) => Liveness::Down,
@@ -303,23 +312,23 @@ impl Observed {
             unchanged => unchanged,
         };
         if liveness != Liveness::Up && silent_ms >= suspect_after_ms {
-            self.steady_since = None;
+            self.stable_since = None;
         }
-        self.turn(node, liveness, cx)
+        self.set_liveness(node, liveness, cx)
     }
 
-    fn turn(&mut self, node: NodeId, liveness: Liveness, cx: &mut Context<'_>) -> bool {
-        let turned = self.liveness != liveness;
-        if turned {
+    fn set_liveness(&mut self, node: NodeId, liveness: Liveness, cx: &mut Context<'_>) -> bool {
+        let has_changed = self.liveness != liveness;
+        if has_changed {
             if self.liveness == Liveness::Up {
                 self.flaps += 1;
-                self.fell = cx.now.monotonic;
-                self.steady_since = None;
+                self.last_flap = cx.now.monotonic;
+                self.stable_since = None;
             }
             self.liveness = liveness;
             self.since = cx.now.monotonic;
             cx.publish(Notice::Liveness { node, liveness });
         }
-        turned
+        has_changed
     }
 }

@@ -10,7 +10,7 @@ mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod timeouts;
-pub(crate) mod unheard;
+pub(crate) mod unknown_epochs;
 mod voting;
 pub(crate) mod waiting;
 
@@ -20,7 +20,7 @@ pub(crate) use clocks::Clocks;
 pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
-pub(crate) use unheard::Unheard;
+pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
 use std::collections::BTreeMap;
@@ -42,7 +42,7 @@ pub(crate) struct Members {
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
-    pub(crate) unheard: Unheard,
+    pub(crate) unknown_epochs: UnknownEpochs,
     pub(crate) incarnations: Incarnations,
     /// The reported storage usage of each node, including this one.
     pub(crate) loads: BTreeMap<NodeId, Load>,
@@ -71,7 +71,7 @@ impl Members {
     }
 
     /// Whether a node is up and not draining.
-    pub(crate) fn is_at_hand(&self, node: NodeId) -> bool {
+    pub(crate) fn is_available(&self, node: NodeId) -> bool {
         self.is_up(node) && !self.is_draining(node)
     }
 
@@ -110,15 +110,15 @@ impl Members {
     }
 
     /// Polls each live member until it holds no hints for this node (rule P7).
-    pub(crate) fn ask_hints(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn request_hint_counts(&mut self, cx: &mut Context<'_>) {
         if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
-            self.liveness.up().for_each(|member| self.caught_up.ask_hints_of(cx, member));
+            self.liveness.up().for_each(|member| self.caught_up.request_hint_count(cx, member));
         }
     }
 
     /// Asks owners for the purge epochs that this node does not know yet (rule P9).
-    pub(crate) fn ask_epochs(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
-        self.unheard.tick(cx, state, &self.liveness);
+    pub(crate) fn request_epochs(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
+        self.unknown_epochs.tick(cx, state, &self.liveness);
     }
 
     /// Whether a node is up or suspect.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use crate::comparison::Equal;
+use crate::exchange::ExchangeResult;
 use crate::ring::phase::majority_of;
 use crate::state::ClusterState;
 
@@ -31,7 +31,7 @@ impl Voting {
     pub(super) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.checks = state.members.keys().filter(|&&node| node != me).map(|&node| (node, None)).collect();
         if lost_data {
-            state.held_by(me).for_each(|partition| self.lose(partition));
+            state.held_by(me).for_each(|partition| self.mark_lost(partition));
         }
     }
 
@@ -43,7 +43,7 @@ impl Voting {
         }
     }
 
-    pub(super) fn lose(&mut self, partition: PartitionId) {
+    pub(super) fn mark_lost(&mut self, partition: PartitionId) {
         self.abstaining.insert(partition, BTreeMap::new());
         self.awaiting_transfer.remove(&partition);
         self.changed.insert(partition);
@@ -95,7 +95,7 @@ impl Voting {
     }
 
     /// The partitions to repair from a peer that has stored this metadata version.
-    pub(super) fn wanting<'a>(
+    pub(super) fn needing_exchange<'a>(
         &'a self,
         state: &'a ClusterState,
         (peer, version): (NodeId, u64),
@@ -108,7 +108,7 @@ impl Voting {
     }
 
     /// Notes a repair. Gaps are accepted: one key that a second owner has lost must not block its partition forever.
-    pub(crate) fn repaired(&mut self, equal: Equal) {
+    pub(crate) fn repaired(&mut self, equal: ExchangeResult) {
         if let Some(repaired) = self.abstaining.get_mut(&equal.partition) {
             repaired.insert(equal.peer, equal.peer_version);
             self.changed.insert(equal.partition);

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 
-use crate::message::Newcomer;
+use crate::message::NodeInfo;
 use crate::time::Instant;
 
 /// An entry expires after this long without contact, which is several gossip rounds.
-const FORGOTTEN_AFTER_MS: u64 = 15_000;
+const EXPIRY_MS: u64 = 15_000;
 
 /// Bounded because every gossip digest carries the list.
 const WAITING_MAX: usize = 256;
@@ -19,19 +19,19 @@ const WAITING_MAX: usize = 256;
 /// The waiting nodes, and when any member last saw each.
 #[derive(Debug, Default)]
 pub(crate) struct WaitingNodes {
-    nodes: BTreeMap<NodeId, (Newcomer, Instant)>,
+    nodes: BTreeMap<NodeId, (NodeInfo, Instant)>,
 }
 
 impl WaitingNodes {
     /// Records that a waiting node was seen `ago_ms` ago.
-    pub(crate) fn heard_of(&mut self, node: NodeId, newcomer: Newcomer, ago_ms: u64, now: Instant) {
+    pub(crate) fn record_seen(&mut self, node: NodeId, node_info: NodeInfo, ago_ms: u64, now: Instant) {
         let at = Instant(now.0.saturating_sub(ago_ms.saturating_mul(1_000)));
-        self.forget_old(now);
+        self.expire(now);
         let is_newer = self.nodes.get(&node).is_none_or(|(_, known)| *known < at);
-        let is_fresh = now.since_ms(at) < FORGOTTEN_AFTER_MS;
+        let is_fresh = now.since_ms(at) < EXPIRY_MS;
         let has_room = self.nodes.len() < WAITING_MAX || self.nodes.contains_key(&node);
         if is_newer && is_fresh && has_room {
-            self.nodes.insert(node, (newcomer, at));
+            self.nodes.insert(node, (node_info, at));
         }
     }
 
@@ -40,13 +40,13 @@ impl WaitingNodes {
     }
 
     /// The unexpired entries, each with the milliseconds since it was seen.
-    pub(crate) fn iter(&self, now: Instant) -> impl Iterator<Item = (NodeId, &Newcomer, u64)> {
+    pub(crate) fn iter(&self, now: Instant) -> impl Iterator<Item = (NodeId, &NodeInfo, u64)> {
         let ago = move |at: Instant| now.since_ms(at);
-        let all = self.nodes.iter().map(move |(&node, (newcomer, at))| (node, newcomer, ago(*at)));
-        all.filter(|&(_, _, ago_ms)| ago_ms < FORGOTTEN_AFTER_MS)
+        let all = self.nodes.iter().map(move |(&node, (node_info, at))| (node, node_info, ago(*at)));
+        all.filter(|&(_, _, ago_ms)| ago_ms < EXPIRY_MS)
     }
 
-    fn forget_old(&mut self, now: Instant) {
-        self.nodes.retain(|_, (_, at)| now.since_ms(*at) < FORGOTTEN_AFTER_MS);
+    fn expire(&mut self, now: Instant) {
+        self.nodes.retain(|_, (_, at)| now.since_ms(*at) < EXPIRY_MS);
     }
 }

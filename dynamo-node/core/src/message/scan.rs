@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::BucketId;
 use shared::token::{PartitionId, Token};
 
-use super::Standing;
+use super::ReadValidity;
 use crate::ids::OpId;
 use crate::row::Row;
 use crate::store::ScanEntry;
@@ -87,9 +87,9 @@ pub struct ScanBatch {
 pub struct ReplicaStatus {
     pub partition: PartitionId,
     /// The replica's worst status during the read (rule P7).
-    pub standing: Standing,
+    pub validity: ReadValidity,
     /// The purge epoch before the read (rule P9).
-    pub stamped: u64,
+    pub purge_epoch: u64,
     /// The Merkle root, if it was requested.
     pub root: Option<u128>,
 }

@@ -24,10 +24,7 @@ pub enum Turn {
         ticket: u64,
     },
     /// The sender has run the second round of a put whose first round ran elsewhere.
-    Completed {
-        row: Row,
-        put: RequestId,
-    },
+    Completed { row: Row, put: RequestId },
 }
 
 impl Turn {

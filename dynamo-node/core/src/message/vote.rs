@@ -21,7 +21,7 @@ pub struct VoteRequest {
     /// The placement version of its partition (rule P14).
     pub epoch: u64,
     /// The purge epoch of the round (rule P9).
-    pub stamped: u64,
+    pub purge_epoch: u64,
     /// The hash of the proposer's record. An equal one is not sent back.
     pub known: Option<RecordHash>,
     pub question: Question,
@@ -62,7 +62,7 @@ pub enum KeyVote {
         /// After a read or a prepare, unless the proposer has the same.
         record: Option<Arc<Record>>,
         /// The store's purge epoch.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// This higher ballot was promised.
     Preempted(Ballot),
@@ -71,7 +71,7 @@ pub enum KeyVote {
     /// The store is at this later purge epoch.
     Outdated(u64),
     /// The acceptor knows another placement version.
-    Misplaced,
+    WrongPlacement,
     /// It may have lost earlier votes.
     Abstains,
     /// Its store refused.

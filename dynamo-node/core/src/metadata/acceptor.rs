@@ -3,50 +3,52 @@
 use shared::id::NodeId;
 
 use super::durable_state::DurableState;
-use super::memory;
+use super::storage_id;
 use crate::context::Context;
 use crate::message::{Body, KnownVersion};
 use crate::pending::AfterSync;
-use crate::state::Edition;
+use crate::state::VersionId;
 use crate::state::consensus::{Answer, Ballot, Base, Consensus, Vote};
 
 /// Handles a prepare or accept. `base` is this node's current version.
-pub(crate) fn hear(
+pub(crate) fn on_message(
     cx: &mut Context<'_>,
     durable_state: &mut DurableState,
     base: Option<Base>,
     from: NodeId,
-    said: Consensus,
+    message: Consensus,
 ) {
-    let forgetful = durable_state.submitted().is_none_or(|kept| memory::is_lost(kept, cx.me.node));
-    match said {
+    let lost_votes = durable_state
+        .submitted()
+        .is_none_or(|persisted| storage_id::may_have_lost_votes(persisted, cx.me.node));
+    match message {
         Consensus::Prepare { op, base: asked, ballot } => {
             let Some(vote) = current(durable_state, base, asked) else {
-                return refuse(cx, from, Answer::OtherBase { op, edition: edition(base) });
+                return refuse(cx, from, Answer::WrongBase { op, version_id: version_id(base) });
             };
             match vote {
                 Some(vote) if vote.promised > ballot => {
-                    refuse(cx, from, Answer::Outbid { op, promised: vote.promised });
+                    refuse(cx, from, Answer::Preempted { op, promised: vote.promised });
                 }
                 vote => {
                     let accepted = vote.and_then(|vote| vote.accepted);
-                    let answer = Answer::Promise { op, accepted: accepted.clone(), forgetful };
+                    let answer = Answer::Promise { op, accepted: accepted.clone(), lost_votes };
                     store(cx, durable_state, Vote { base: asked, promised: ballot, accepted }, from, answer);
                 }
             }
         }
         Consensus::Accept { op, base: asked, ballot, state } => {
             let Some(vote) = current(durable_state, base, asked) else {
-                return refuse(cx, from, Answer::OtherBase { op, edition: edition(base) });
+                return refuse(cx, from, Answer::WrongBase { op, version_id: version_id(base) });
             };
             match vote {
-                Some(vote) if vote.promised > ballot && !cx.config.flaws.ignores_ballots => {
-                    refuse(cx, from, Answer::Outbid { op, promised: vote.promised });
+                Some(vote) if vote.promised > ballot && !flaw!(cx.config, ignores_ballots) => {
+                    refuse(cx, from, Answer::Preempted { op, promised: vote.promised });
                 }
                 _ => {
                     let accepted = Some((ballot, state));
                     let vote = Vote { base: asked, promised: ballot, accepted };
-                    store(cx, durable_state, vote, from, Answer::Accepted { op, forgetful });
+                    store(cx, durable_state, vote, from, Answer::Accepted { op, lost_votes });
                 }
             }
         }
@@ -62,28 +64,29 @@ pub(crate) fn promised(durable_state: &DurableState, base: Base) -> Option<Ballo
 
 /// The newest version that this node knows of, including one that is not yet synced.
 pub(crate) fn known_version(durable_state: &DurableState, base: Base) -> KnownVersion {
-    let kept = durable_state.submitted();
-    let decided = kept.map_or(base.edition.version, |kept| kept.declared.state.version);
-    let accepted = kept.and_then(|kept| kept.vote.as_ref()?.accepted.as_ref());
+    let persisted = durable_state.submitted();
+    let decided = persisted.map_or(base.version_id.version, |persisted| persisted.metadata.state.version);
+    let accepted = persisted.and_then(|persisted| persisted.vote.as_ref()?.accepted.as_ref());
     KnownVersion { decided, has_accepted_next: accepted.is_some_and(|(_, state)| state.version > decided) }
 }
 
-fn edition(base: Option<Base>) -> Option<Edition> {
-    base.map(|base| base.edition)
+fn version_id(base: Option<Base>) -> Option<VersionId> {
+    base.map(|base| base.version_id)
 }
 
 /// This node's vote on the successor of `asked`. The outer `None` means that `asked` is not both the current
 /// and the last submitted version.
 #[expect(clippy::option_option, reason = "no such base, and no vote on it yet, are two things")]
 fn current(durable_state: &DurableState, base: Option<Base>, asked: Base) -> Option<Option<Vote>> {
-    let kept = durable_state.submitted()?;
-    let is_ours =
-        base == Some(asked) && kept.declared.state.edition() == asked.edition && kept.farewell.is_none();
-    is_ours.then(|| kept.vote.clone().filter(|vote| vote.base == asked))
+    let persisted = durable_state.submitted()?;
+    let is_ours = base == Some(asked)
+        && persisted.metadata.state.version_id() == asked.version_id
+        && persisted.eviction_notice.is_none();
+    is_ours.then(|| persisted.vote.clone().filter(|vote| vote.base == asked))
 }
 
 fn store(cx: &mut Context<'_>, durable_state: &mut DurableState, vote: Vote, to: NodeId, answer: Answer) {
-    durable_state.change(cx, |kept| kept.vote = Some(vote), AfterSync::Vote { to, answer });
+    durable_state.change(cx, |persisted| persisted.vote = Some(vote), AfterSync::Vote { to, answer });
 }
 
 /// A refusal promises nothing, and need not be stored.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 
-use super::memory::Electorate;
+use super::storage_id::VoterSet;
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::Body;
@@ -17,8 +17,8 @@ use crate::time::Instant;
 
 /// The bounds of the resend interval. It doubles in the accept phase: a large ring is slow to store, and
 /// copies must not arrive faster than acceptors can process them.
-const AGAIN_MS: u64 = 300;
-const AGAIN_MS_MAX: u64 = 2_400;
+const RESEND_MS: u64 = 300;
+const RESEND_MS_MAX: u64 = 2_400;
 
 /// Kept short because an administrator is waiting for the result.
 const TIMEOUT_MS: u64 = 8_000;
@@ -33,10 +33,10 @@ pub(crate) enum Verdict {
     /// A version was decided. `is_own` is false if it was another proposer's value.
     Decided { state: Arc<ClusterState>, is_own: bool },
     /// A newer version exists already.
-    Overtaken,
+    Superseded,
     /// The proposal timed out, with nothing known to be decided. Lists the voters that did not respond or did
     /// not count.
-    NoMajority { silent: Vec<NodeId>, forgetful: Vec<NodeId>, needed: usize, voters: usize },
+    NoMajority { silent: Vec<NodeId>, lost_votes: Vec<NodeId>, needed: usize, voters: usize },
 }
 
 /// A proposal in progress.
@@ -44,13 +44,13 @@ pub(crate) enum Verdict {
 pub(crate) struct Proposer {
     op: OpId,
     base: Base,
-    electorate: Electorate,
+    voter_set: VoterSet,
     ballot: Ballot,
-    wanted: Arc<ClusterState>,
+    value: Arc<ClusterState>,
     stage: ProposerState,
-    again_at: Instant,
-    pause_ms: u64,
-    until: Instant,
+    retry_at: Instant,
+    resend_ms: u64,
+    expires_at: Instant,
 }
 
 #[derive(Debug)]
@@ -66,7 +66,7 @@ enum ProposerState {
 #[derive(Debug)]
 struct Promise {
     accepted: Option<(Ballot, Arc<ClusterState>)>,
-    forgetful: bool,
+    lost_votes: bool,
 }
 
 impl Proposer {
@@ -74,22 +74,22 @@ impl Proposer {
     pub(crate) fn begin(
         cx: &mut Context<'_>,
         base: Base,
-        electorate: Electorate,
+        voter_set: VoterSet,
         above: Option<Ballot>,
-        wanted: ClusterState,
+        value: ClusterState,
     ) -> Self {
         let now = cx.now.monotonic;
-        let ballot = Ballot { round: 0, node: cx.me.node, life: cx.ids.life() };
+        let ballot = Ballot { round: 0, node: cx.me.node, incarnation: cx.ids.incarnation() };
         let mut proposer = Self {
             op: cx.ids.operation(),
             base,
-            electorate,
+            voter_set,
             ballot,
-            wanted: Arc::new(wanted),
+            value: Arc::new(value),
             stage: ProposerState::BackingOff,
-            again_at: now,
-            pause_ms: AGAIN_MS,
-            until: now.plus_ms(TIMEOUT_MS),
+            retry_at: now,
+            resend_ms: RESEND_MS,
+            expires_at: now.plus_ms(TIMEOUT_MS),
         };
         proposer.prepare(cx, above.map_or(0, |above| above.round));
         proposer
@@ -97,38 +97,43 @@ impl Proposer {
 
     /// When it needs its next tick.
     pub(crate) fn deadline(&self) -> Instant {
-        self.again_at.min(self.until)
+        self.retry_at.min(self.expires_at)
     }
 
     /// Handles an acceptor's response.
-    pub(crate) fn hear(&mut self, cx: &mut Context<'_>, from: NodeId, answer: Answer) -> Option<Verdict> {
-        if !self.electorate.voters.contains(&from) {
+    pub(crate) fn on_message(
+        &mut self,
+        cx: &mut Context<'_>,
+        from: NodeId,
+        answer: Answer,
+    ) -> Option<Verdict> {
+        if !self.voter_set.voters.contains(&from) {
             return None;
         }
         match answer {
-            Answer::Promise { op, accepted, forgetful } if op == self.op => {
+            Answer::Promise { op, accepted, lost_votes } if op == self.op => {
                 if let ProposerState::Preparing { promises } = &mut self.stage {
-                    promises.insert(from, Promise { accepted, forgetful });
+                    promises.insert(from, Promise { accepted, lost_votes });
                     self.propose(cx);
                 }
                 None
             }
-            Answer::Accepted { op, forgetful } if op == self.op => {
+            Answer::Accepted { op, lost_votes } if op == self.op => {
                 let ProposerState::Accepting { state, accepted } = &mut self.stage else { return None };
-                accepted.insert(from, forgetful);
-                if !self.electorate.is_enough(accepted.values().copied()) {
+                accepted.insert(from, lost_votes);
+                if !self.voter_set.is_quorum(accepted.values().copied()) {
                     return None;
                 }
-                let is_own = *state == self.wanted;
+                let is_own = *state == self.value;
                 Some(Verdict::Decided { state: state.clone(), is_own })
             }
-            Answer::Outbid { op, promised } if op == self.op => {
+            Answer::Preempted { op, promised } if op == self.op => {
                 self.back_off(cx, promised);
                 None
             }
-            Answer::OtherBase { op, edition } if op == self.op => edition
-                .filter(|theirs| theirs.version > self.base.edition.version)
-                .map(|_| Verdict::Overtaken),
+            Answer::WrongBase { op, version_id } if op == self.op => version_id
+                .filter(|theirs| theirs.version > self.base.version_id.version)
+                .map(|_| Verdict::Superseded),
             _ => None,
         }
     }
@@ -137,31 +142,31 @@ impl Proposer {
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, base: Base) -> Option<Verdict> {
         let now = cx.now.monotonic;
         if base != self.base {
-            return Some(Verdict::Overtaken);
+            return Some(Verdict::Superseded);
         }
-        if now >= self.until {
-            let voters = || self.electorate.voters.iter().copied();
+        if now >= self.expires_at {
+            let voters = || self.voter_set.voters.iter().copied();
             return Some(Verdict::NoMajority {
-                silent: voters().filter(|&node| self.answer_of(node).is_none()).collect(),
-                forgetful: voters().filter(|&node| self.answer_of(node) == Some(true)).collect(),
-                needed: self.electorate.needed,
+                silent: voters().filter(|&node| self.response_of(node).is_none()).collect(),
+                lost_votes: voters().filter(|&node| self.response_of(node) == Some(true)).collect(),
+                needed: self.voter_set.needed,
                 voters: voters().count(),
             });
         }
-        if now >= self.again_at {
+        if now >= self.retry_at {
             if matches!(self.stage, ProposerState::BackingOff) {
                 self.prepare(cx, self.ballot.round);
             } else {
-                self.say(cx);
+                self.send_requests(cx);
             }
         }
         None
     }
 
     /// Whether a voter may have lost votes, or `None` if it has not responded in this phase.
-    fn answer_of(&self, node: NodeId) -> Option<bool> {
+    fn response_of(&self, node: NodeId) -> Option<bool> {
         match &self.stage {
-            ProposerState::Preparing { promises } => promises.get(&node).map(|promise| promise.forgetful),
+            ProposerState::Preparing { promises } => promises.get(&node).map(|promise| promise.lost_votes),
             ProposerState::Accepting { accepted, .. } => accepted.get(&node).copied(),
             ProposerState::BackingOff => None,
         }
@@ -172,52 +177,52 @@ impl Proposer {
         self.op = cx.ids.operation();
         self.ballot.round = above.saturating_add(1);
         self.stage = ProposerState::Preparing { promises: BTreeMap::new() };
-        self.pause_ms = AGAIN_MS;
-        self.say(cx);
+        self.resend_ms = RESEND_MS;
+        self.send_requests(cx);
     }
 
     /// Starts phase 2 once a quorum has promised. The value accepted under the highest ballot takes
     /// precedence, since it may already be decided.
     fn propose(&mut self, cx: &mut Context<'_>) {
         let ProposerState::Preparing { promises } = &self.stage else { return };
-        if !self.electorate.is_enough(promises.values().map(|promise| promise.forgetful)) {
+        if !self.voter_set.is_quorum(promises.values().map(|promise| promise.lost_votes)) {
             return;
         }
         let accepted = promises.values().filter_map(|promise| promise.accepted.as_ref());
         let found = accepted.max_by_key(|(ballot, _)| *ballot);
         let state = match found {
-            Some((_, found)) if !cx.config.flaws.ignores_accepted => found.clone(),
-            _ => self.wanted.clone(),
+            Some((_, found)) if !flaw!(cx.config, ignores_accepted) => found.clone(),
+            _ => self.value.clone(),
         };
         self.stage = ProposerState::Accepting { state, accepted: BTreeMap::new() };
-        self.say(cx);
+        self.send_requests(cx);
     }
 
     fn back_off(&mut self, cx: &mut Context<'_>, promised: Ballot) {
         self.ballot.round = self.ballot.round.max(promised.round);
         self.stage = ProposerState::BackingOff;
-        let (least_ms, spread_ms) = BACKOFF_MS;
+        let (min_ms, spread_ms) = BACKOFF_MS;
         // The rival needs two round trips to finish.
         let rival_ms = 2 * cx.farthest_ms;
-        let wait_ms = least_ms + rival_ms + cx.entropy.draw_below(spread_ms) as u64;
-        self.again_at = cx.now.monotonic.plus_ms(wait_ms);
+        let wait_ms = min_ms + rival_ms + cx.entropy.draw_below(spread_ms) as u64;
+        self.retry_at = cx.now.monotonic.plus_ms(wait_ms);
     }
 
-    fn say(&mut self, cx: &mut Context<'_>) {
-        self.again_at = cx.now.monotonic.plus_ms(self.pause_ms + cx.farthest_ms);
+    fn send_requests(&mut self, cx: &mut Context<'_>) {
+        self.retry_at = cx.now.monotonic.plus_ms(self.resend_ms + cx.farthest_ms);
         if matches!(self.stage, ProposerState::Accepting { .. }) {
-            self.pause_ms = (self.pause_ms * 2).min(AGAIN_MS_MAX);
+            self.resend_ms = (self.resend_ms * 2).min(RESEND_MS_MAX);
         }
         let (op, base, ballot) = (self.op, self.base, self.ballot);
-        for &voter in self.electorate.voters.iter().filter(|&&voter| self.answer_of(voter).is_none()) {
-            let said = match &self.stage {
+        for &voter in self.voter_set.voters.iter().filter(|&&voter| self.response_of(voter).is_none()) {
+            let message = match &self.stage {
                 ProposerState::Preparing { .. } => Consensus::Prepare { op, base, ballot },
                 ProposerState::Accepting { state, .. } => {
                     Consensus::Accept { op, base, ballot, state: state.clone() }
                 }
                 ProposerState::BackingOff => continue,
             };
-            cx.send(voter, Body::Consensus(said));
+            cx.send(voter, Body::Consensus(message));
         }
     }
 }

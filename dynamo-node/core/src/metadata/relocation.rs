@@ -11,36 +11,36 @@ use crate::time::Instant;
 use crate::view::View;
 
 /// How long a node waits for a moved member to record its own address before doing it instead.
-const FOR_OTHERS_MS: u64 = 2_000;
+const PEER_DELAY_MS: u64 = 2_000;
 
 /// The bounds of the exponential backoff between attempts. Without it, two machines with one certificate
 /// would flip their address as fast as versions can be decided.
-const AGAIN_MS: u64 = 500;
-const AGAIN_MS_MAX: u64 = 30_000;
+const BACKOFF_MS: u64 = 500;
+const BACKOFF_MS_MAX: u64 = 30_000;
 
 /// The backoff resets after this long without an attempt.
-const FORGOTTEN_AFTER_MS: u64 = 120_000;
+const BACKOFF_RESET_MS: u64 = 120_000;
 
 /// Jitter, so that nodes do not propose the same change simultaneously.
-const SPREAD_MS: usize = 300;
+const JITTER_MS: usize = 300;
 
 /// Proposes a metadata version with the changed addresses.
 #[derive(Debug, Default)]
-pub(crate) struct Relocating {
-    next: Option<Next>,
+pub(crate) struct Relocation {
+    next: Option<Scheduled>,
     /// The time of the last attempt, and the backoff after it in milliseconds.
     last: Option<(Instant, u64)>,
 }
 
 /// A scheduled proposal.
 #[derive(Debug)]
-struct Next {
+struct Scheduled {
     at: Instant,
     base: Base,
     moved: Vec<(NodeId, SocketAddr)>,
 }
 
-impl Relocating {
+impl Relocation {
     /// Drafts the version with the changed addresses, if an attempt is due.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let (state, now) = (view.state(), cx.now.monotonic);
@@ -52,19 +52,19 @@ impl Relocating {
             self.next = None;
             return None;
         }
-        let rested = self.last.map_or(now, |(last, pause_ms)| last.plus_ms(pause_ms));
+        let backoff_until = self.last.map_or(now, |(last, pause_ms)| last.plus_ms(pause_ms));
         let same = self.next.take().filter(|next| next.base == view.base && next.moved == moved);
         let next = same.unwrap_or_else(|| {
-            let delay_ms = if has_moved { 0 } else { FOR_OTHERS_MS };
-            let at = now.plus_ms(delay_ms + cx.entropy.draw_below(SPREAD_MS) as u64);
-            Next { at, base: view.base, moved }
+            let delay_ms = if has_moved { 0 } else { PEER_DELAY_MS };
+            let at = now.plus_ms(delay_ms + cx.entropy.draw_below(JITTER_MS) as u64);
+            Scheduled { at, base: view.base, moved }
         });
-        if now < next.at || now < rested {
+        if now < next.at || now < backoff_until {
             self.next = Some(next);
             return None;
         }
-        let recent = self.last.filter(|(last, _)| now < last.plus_ms(FORGOTTEN_AFTER_MS));
-        let pause_ms = recent.map_or(AGAIN_MS, |(_, pause_ms)| (pause_ms * 2).min(AGAIN_MS_MAX));
+        let recent = self.last.filter(|(last, _)| now < last.plus_ms(BACKOFF_RESET_MS));
+        let pause_ms = recent.map_or(BACKOFF_MS, |(_, pause_ms)| (pause_ms * 2).min(BACKOFF_MS_MAX));
         self.last = Some((now, pause_ms));
         let mut state = state.successor(view.base.hash);
         next.moved.iter().for_each(|&(node, address)| state.relocate(node, address));

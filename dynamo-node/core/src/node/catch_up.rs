@@ -2,9 +2,9 @@
 
 use shared::token::PartitionId;
 
-use super::{Caller, Effects, Members, Node, Notice, Now, Reaper, cx, view};
-use crate::comparison::Equal;
+use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
 use crate::coordinator::Intake;
+use crate::exchange::ExchangeResult;
 use crate::input::shard_of_request;
 use crate::membership::caught_up::Coverage;
 use crate::pending::AfterSync;
@@ -12,7 +12,7 @@ use crate::store::TokenRange;
 
 impl Node {
     /// Advances anti-entropy. Repairs that an administrator requested go first.
-    pub(super) fn compare(&mut self, now: Now, effects: &mut Effects) {
+    pub(super) fn advance_anti_entropy(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         for (peer, report) in self.anti_entropy.reports() {
@@ -22,18 +22,18 @@ impl Node {
         for demand in self.repairs.tick(&mut cx, view, is_free) {
             self.anti_entropy.demand(&mut cx, view, demand);
         }
-        self.anti_entropy.put_off(self.hints.on_their_way());
+        self.anti_entropy.defer(self.hints.first_handoffs());
         self.anti_entropy.tick(&mut cx, view);
     }
 
     /// Repairs the corrupt rows found locally, by reading them from their other owners.
-    pub(super) fn refill(&mut self, now: Now, effects: &mut Effects) {
-        let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
+    pub(super) fn repair_corrupt_rows(&mut self, now: Now, effects: &mut Effects) {
+        let refills = self.repairs.refills(now, std::mem::take(&mut self.corrupt_rows));
         for refill in refills {
-            self.in_shard(shard_of_request(&refill, self.config.shards), now, effects, |mut turn| {
-                turn.run(|coordinator, cx, view| {
+            self.in_shard(shard_of_request(&refill, self.config.shards), now, effects, |mut scope| {
+                scope.run(|coordinator, cx, view| {
                     if let Some(view) = view {
-                        coordinator.begin(cx, view, Caller::Nobody, refill, Intake::Limited);
+                        coordinator.begin(cx, view, Caller::Internal, refill, Intake::Limited);
                     }
                 });
             });
@@ -42,9 +42,9 @@ impl Node {
 
     /// Completes the proposals that hold up tombstone collection.
     pub(super) fn finish_rounds(&mut self, now: Now, effects: &mut Effects) {
-        for row in std::mem::take(&mut self.reaper.unfinished) {
-            self.in_shard(self.config.shards.of(row.token()), now, effects, |mut turn| {
-                turn.run(|coordinator, cx, view| {
+        for row in std::mem::take(&mut self.purger.unfinished) {
+            self.in_shard(self.config.shards.of(row.token()), now, effects, |mut scope| {
+                scope.run(|coordinator, cx, view| {
                     if let Some(view) = view {
                         coordinator.finish_round(cx, view, row);
                     }
@@ -54,17 +54,22 @@ impl Node {
     }
 
     /// Passes completed anti-entropy exchanges to transfers and catch-up.
-    pub(super) fn compared(&mut self, now: Now, mut equal: Vec<Equal>, effects: &mut Effects) {
+    pub(super) fn on_exchanges_done(
+        &mut self,
+        now: Now,
+        mut equal: Vec<ExchangeResult>,
+        effects: &mut Effects,
+    ) {
         // An exchange does not count if its records are about to be quarantined.
-        if !self.config.flaws.compares_before_quarantine {
-            equal.retain(|equal| !self.reaper.is_quarantining(equal.partition));
+        if !flaw!(self.config, compares_before_quarantine) {
+            equal.retain(|equal| !self.purger.is_quarantining(equal.partition));
         }
         self.members.caught_up.received(now.monotonic, self.anti_entropy.take_received());
         if self.transfers.is_active() {
             for equal in &equal {
                 self.transfers.compared(&mut cx!(self, now, effects), *equal);
             }
-            self.move_partitions(now, effects);
+            self.advance_transfers(now, effects);
         }
         if equal.is_empty() && !self.anti_entropy.has_reports() {
             return;
@@ -72,79 +77,92 @@ impl Node {
         let Some(view) = view!(self) else { return };
         // Only current owners count for catch-up, not old copies or joiners. A peer with newer metadata may
         // have given the partition up, so it is asked again once this node has that version.
-        let is_evidence = |equal: &Equal| {
+        let counts = |equal: &ExchangeResult| {
             let is_ahead = view.version_of(equal.peer) > view.state().version;
             view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
         };
-        let evidence: Vec<Equal> = equal.into_iter().filter(is_evidence).collect();
-        for equal @ Equal { partition, peer, has_gaps, .. } in evidence {
-            let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
-            let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
-            self.members.caught_up.compared_with(partition, peer, coverage);
+        let counted: Vec<ExchangeResult> = equal.into_iter().filter(counts).collect();
+        for equal @ ExchangeResult { partition, peer, has_gaps, .. } in counted {
+            let retry_at = now.monotonic.plus_ms(self.config.retry_after_ms);
+            let coverage = if has_gaps { Coverage::Gaps { retry_at } } else { Coverage::Complete };
+            self.members.caught_up.record_exchange(partition, peer, coverage);
             if equal.is_peer_intact && !has_gaps {
                 self.members.caught_up.restored(partition);
             }
             self.members.caught_up.voting.repaired(equal);
-            if self.config.flaws.votes_after_one_peer {
+            if flaw!(self.config, votes_after_one_peer) {
                 self.members.caught_up.voting.resume(partition);
             }
         }
-        self.settle(now, effects);
-        self.compare(now, effects);
+        self.complete_catch_up(now, effects);
+        self.advance_anti_entropy(now, effects);
     }
 
     /// Handles a purge epoch that is so far behind that the store must have been restored from a copy (rule
     /// P9). The data loss is persisted before the quarantine starts.
-    pub(super) fn behind(&mut self, now: Now, partition: PartitionId, heard: u64, effects: &mut Effects) {
-        if self.reaper.behind(partition, heard) {
+    pub(super) fn on_stale_epoch(
+        &mut self,
+        now: Now,
+        partition: PartitionId,
+        peer_epoch: u64,
+        effects: &mut Effects,
+    ) {
+        if self.purger.behind(partition, peer_epoch) {
             let lacks_data = self.members.caught_up.quarantine(partition);
             self.anti_entropy.forget(partition);
             let mut cx = cx!(self, now, effects);
-            self.durable_state.change(&mut cx, |kept| kept.lacks_data |= lacks_data, AfterSync::Quarantine);
+            self.durable_state.change(
+                &mut cx,
+                |persisted| persisted.lacks_data |= lacks_data,
+                AfterSync::Quarantine,
+            );
         }
     }
 
     /// Handles records lost from the running store. The loss is persisted, and responses for the affected
     /// partitions do not count until they are rebuilt.
-    pub(super) fn lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
-        let Some(partitions) = self.declared.as_ref().map(|declared| declared.state.partitions) else {
+    pub(super) fn on_data_lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
+        let Some(partitions) = self.metadata.as_ref().map(|metadata| metadata.state.partitions) else {
             return;
         };
         for partition in (partitions.of(arc.first).0..=partitions.of(arc.last).0).map(PartitionId) {
-            self.members.caught_up.lose(partition);
+            self.members.caught_up.mark_lost(partition);
             self.anti_entropy.forget(partition);
         }
         self.durable_state.change(
             &mut cx!(self, now, effects),
-            |kept| kept.lacks_data = true,
+            |persisted| persisted.lacks_data = true,
             AfterSync::Nothing,
         );
-        self.compare(now, effects);
-        self.settle(now, effects);
+        self.advance_anti_entropy(now, effects);
+        self.complete_catch_up(now, effects);
     }
 
-    pub(super) fn settle(&mut self, now: Now, effects: &mut Effects) {
-        let Some(declared) = &self.declared else { return };
+    pub(super) fn complete_catch_up(&mut self, now: Now, effects: &mut Effects) {
+        let Some(metadata) = &self.metadata else { return };
         let Members { liveness, caught_up, .. } = &mut self.members;
-        let is_last = caught_up.settle(&declared.state, liveness.up());
-        caught_up.settle_votes(&declared.state, self.me.node);
-        let refilled = caught_up.take_refilled();
+        let is_last = caught_up.settle(&metadata.state, liveness.up());
+        caught_up.settle_votes(&metadata.state, self.me.node);
+        let refilled = caught_up.take_rebuilt();
         let unrecovered = caught_up.unrecovered(&refilled);
         if !unrecovered.is_empty() {
             cx!(self, now, effects).publish(Notice::Unrecovered(unrecovered));
         }
         if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
             let mut cx = cx!(self, now, effects);
-            refilled.into_iter().for_each(|partition| Reaper::refilled(&mut cx, view, partition));
+            refilled.into_iter().for_each(|partition| Purger::refilled(&mut cx, view, partition));
         }
         let mut cx = cx!(self, now, effects);
         if is_last {
-            cx.publish(Notice::Compared);
+            cx.publish(Notice::CaughtUp);
         }
         // Clear the persisted data loss once every partition has caught up and may vote.
-        let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
-        if is_noted && !self.members.caught_up.is_waiting() && !self.members.caught_up.voting.lacks_votes() {
-            self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);
+        let is_loss_recorded = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
+        if is_loss_recorded
+            && !self.members.caught_up.is_waiting()
+            && !self.members.caught_up.voting.lacks_votes()
+        {
+            self.durable_state.change(&mut cx, |persisted| persisted.lacks_data = false, AfterSync::Nothing);
         }
     }
 }

@@ -1,39 +1,47 @@
 //! Handles startup, the adoption of a metadata version, and removal from the cluster.
 
 use super::{
-    AntiEntropy, Arc, CaughtUp, Coordinator, Declared, Effects, Hints, LivenessTable, Node, Notice, Now,
-    Proposals, Reaper, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
+    AntiEntropy, Arc, CaughtUp, ClusterMetadata, Coordinator, Effects, Hints, LivenessTable, Node, Notice,
+    Now, Proposals, Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
-use crate::durable::{Farewell, Kept};
+use crate::durable::{EvictionNotice, PersistentState};
 use crate::effect::Effect;
-use crate::membership::{Addresses, Unheard};
-use crate::message::{Body, Founding};
+use crate::membership::{Addresses, UnknownEpochs};
+use crate::message::{Body, BootstrapMessage};
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
     /// Resumes from the persisted node state.
-    pub(super) fn start_with(&mut self, now: Now, kept: Kept, lost_now: bool, effects: &mut Effects) {
+    pub(super) fn resume(
+        &mut self,
+        now: Now,
+        persisted: PersistentState,
+        lost_now: bool,
+        effects: &mut Effects,
+    ) {
         if lost_now {
             // Record both in the very first write, because the store reports the loss only until the node
             // state is next written.
             let mut cx = cx!(self, now, effects);
-            let memory = Some(cx.entropy.draw_u64());
-            let lose = |kept: &mut Kept| (kept.lacks_data, kept.memory) = (true, memory);
-            self.durable_state.change(&mut cx, lose, AfterSync::Nothing);
+            let storage_id = Some(cx.entropy.draw_u64());
+            let mark_lost = |persisted: &mut PersistentState| {
+                (persisted.lacks_data, persisted.storage_id) = (true, storage_id);
+            };
+            self.durable_state.change(&mut cx, mark_lost, AfterSync::Nothing);
         }
-        let lacks_data = kept.lacks_data || lost_now;
-        let state = &kept.declared.state;
+        let lacks_data = persisted.lacks_data || lost_now;
+        let state = &persisted.metadata.state;
         self.members.caught_up.begin(state, self.me.node, lacks_data);
         if lacks_data || state.is_joining(self.me.node) {
-            self.members.unheard.begin(state);
+            self.members.unknown_epochs.begin(state);
         }
         if self.has_left {
-            self.declared = Some(kept.declared);
+            self.metadata = Some(persisted.metadata);
             return effects.push(Effect::Publish(Notice::Left));
         }
-        self.enter(now, kept.declared, effects);
+        self.activate_metadata(now, persisted.metadata, effects);
         let mut cx = cx!(self, now, effects);
-        self.hints.look(&mut cx);
+        self.hints.refresh_counts(&mut cx);
         if let Some(view) = view!(self) {
             self.transfers.search(&mut cx!(self, now, effects), view);
         }
@@ -42,45 +50,45 @@ impl Node {
 
     /// Whether to record data loss along with `newer`: either it is already known, or `newer` assigns this
     /// node partitions that it never received, which reveals a wipe.
-    pub(super) fn lacks_data_under(&self, newer: &Declared) -> bool {
+    pub(super) fn lacks_data_under(&self, newer: &ClusterMetadata) -> bool {
         match self.durable_state.submitted() {
-            None => newer.state.answered_by(self.me.node).next().is_some(),
-            Some(kept) if self.declared.is_some() => {
+            None => newer.state.served_by(self.me.node).next().is_some(),
+            Some(persisted) if self.metadata.is_some() => {
                 let (caught_up, is_filled) =
                     (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
                 caught_up.lacks_data()
-                    || (kept.lacks_data && caught_up.voting.lacks_votes())
-                    || (self.config.flaws.abstention_is_data_loss && caught_up.voting.lacks_votes())
-                    || caught_up.is_wiped_under(&newer.state, self.me.node, kept.memory, is_filled)
+                    || (persisted.lacks_data && caught_up.voting.lacks_votes())
+                    || (flaw!(self.config, abstention_is_data_loss) && caught_up.voting.lacks_votes())
+                    || caught_up.is_wiped_under(&newer.state, self.me.node, persisted.storage_id, is_filled)
             }
-            Some(kept) => kept.lacks_data,
+            Some(persisted) => persisted.lacks_data,
         }
     }
 
     /// Activates a metadata version once it is synced.
-    pub(super) fn adopted(
+    pub(super) fn on_metadata_synced(
         &mut self,
         now: Now,
-        declared: Arc<Declared>,
+        metadata: Arc<ClusterMetadata>,
         origin: Origin,
         effects: &mut Effects,
     ) {
-        let (state, me) = (&declared.state, self.me.node);
-        let is_first = self.declared.is_none();
+        let (state, me) = (&metadata.state, self.me.node);
+        let is_first = self.metadata.is_none();
         if is_first {
-            let lacks_data = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
+            let lacks_data = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
             match origin {
-                Origin::Decided if self.config.flaws.trusts_first_version => {
+                Origin::Decided if flaw!(self.config, trusts_first_version) => {
                     self.members.caught_up.begin(state, me, lacks_data);
                 }
                 Origin::Decided => {
                     self.members.caught_up.begin_empty(state, me, lacks_data);
-                    self.members.unheard.begin(state);
+                    self.members.unknown_epochs.begin(state);
                 }
                 _ => self.members.caught_up.begin_bootstrapped(state, me),
             }
         }
-        self.enter(now, declared, effects);
+        self.activate_metadata(now, metadata, effects);
         if is_first && let Some(view) = view!(self) {
             // A joiner that was dismissed earlier may have leftover data.
             self.transfers.search(&mut cx!(self, now, effects), view);
@@ -89,7 +97,7 @@ impl Node {
         match origin {
             Origin::Initiator => self.bootstrap.stored(&mut cx, &mut self.durable_state),
             Origin::Bootstrapped { initiator, op } => {
-                cx.send(initiator, Body::Founding(Founding::Adopted { op }));
+                cx.send(initiator, Body::Bootstrap(BootstrapMessage::Adopted { op }));
             }
             Origin::Decided => {}
         }
@@ -97,9 +105,9 @@ impl Node {
     }
 
     /// Makes a metadata version current, and notifies every module.
-    fn enter(&mut self, now: Now, declared: Arc<Declared>, effects: &mut Effects) {
-        let before = self.declared.take();
-        let (state, me) = (&declared.state, self.me.node);
+    fn activate_metadata(&mut self, now: Now, metadata: Arc<ClusterMetadata>, effects: &mut Effects) {
+        let before = self.metadata.take();
+        let (state, me) = (&metadata.state, self.me.node);
         let others = state.members.keys().copied().filter(|&node| node != me);
         self.members.liveness.watch(others, now.monotonic);
         self.members.find_farthest();
@@ -108,59 +116,63 @@ impl Node {
         self.members.loads.retain(|node, _| state.members.contains_key(node));
         self.members.clocks.retain(|node| state.members.contains_key(node));
         self.members.programs.retain(|node, _| state.members.contains_key(node));
-        state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.meet(node));
-        self.members.addresses.entered(state);
+        state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.add_node(node));
+        self.members.addresses.metadata_changed(state);
         if let Some(before) = &before {
             let transfers = &self.transfers;
-            let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
-            let memory = memory.filter(|_| !self.config.flaws.trusts_first_version);
-            self.members
-                .caught_up
-                .moved([&before.state, state], me, memory, |partition| transfers.is_whole(partition));
+            let storage_id = self.durable_state.submitted().and_then(|persisted| persisted.storage_id);
+            let storage_id = storage_id.filter(|_| !flaw!(self.config, trusts_first_version));
+            self.members.caught_up.metadata_changed([&before.state, state], me, storage_id, |partition| {
+                transfers.is_whole(partition)
+            });
         }
-        let edition = state.edition();
-        let base = base_of(&declared);
+        let version_id = state.version_id();
+        let base = base_of(&metadata);
         self.base = Some(base);
-        self.declared = Some(declared);
-        effects.push(Effect::Publish(Notice::Adopted { version: edition.version }));
+        self.metadata = Some(metadata);
+        effects.push(Effect::Publish(Notice::Adopted { version: version_id.version }));
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
-        self.transfers.moved(&cx, view, before.as_ref().map(|before| &before.state));
-        self.reaper.moved(view, cx.me.node);
-        self.retirement.moved(&mut cx, view);
+        self.transfers.metadata_changed(&cx, view, before.as_ref().map(|before| &before.state));
+        self.purger.metadata_changed(view, cx.me.node);
+        self.retirement.metadata_changed(&mut cx, view);
         if before.is_some() {
-            self.hints.moved(&mut cx);
-            self.tell_coordinators(now, effects, &Coordinator::moved);
+            self.hints.metadata_changed(&mut cx);
+            self.for_each_coordinator(now, effects, &Coordinator::metadata_changed);
         }
-        self.proposals.entered(&mut cx!(self, now, effects), base);
+        self.proposals.metadata_changed(&mut cx!(self, now, effects), base);
     }
 
     /// Persists this node's removal. A node that has left stops serving. A dismissed joiner resets its state
     /// and waits to be admitted again.
-    pub(super) fn part(&mut self, now: Now, how: Farewell, effects: &mut Effects) {
+    pub(super) fn evict(&mut self, now: Now, notice: EvictionNotice, effects: &mut Effects) {
         // Versions that are still being written must not take effect after the eviction.
         let adopts = |pending: &Pending| matches!(pending, Pending::Keep(step) if matches!(**step, AfterSync::Adopt { .. }));
         self.pending.retain(|pending| !adopts(pending));
         let mut cx = cx!(self, now, effects);
-        self.durable_state.change(&mut cx, |kept| kept.farewell = Some(how), AfterSync::Nothing);
-        self.tell_coordinators(now, effects, &|coordinator, cx, _| coordinator.abandon(cx));
-        match how {
-            Farewell::Left => {
+        self.durable_state.change(
+            &mut cx,
+            |persisted| persisted.eviction_notice = Some(notice),
+            AfterSync::Nothing,
+        );
+        self.for_each_coordinator(now, effects, &|coordinator, cx, _| coordinator.abandon(cx));
+        match notice {
+            EvictionNotice::Left => {
                 self.has_left = true;
                 cx!(self, now, effects).publish(Notice::Left);
             }
-            Farewell::Dismissed { .. } => {
-                self.declared = None;
+            EvictionNotice::Dismissed { .. } => {
+                self.metadata = None;
                 self.base = None;
                 self.members.caught_up = CaughtUp::default();
-                self.members.unheard = Unheard::default();
+                self.members.unknown_epochs = UnknownEpochs::default();
                 self.members.liveness = LivenessTable::default();
                 self.members.addresses = Addresses::default();
                 self.proposals = Proposals::default();
                 self.rebalance = Rebalance::default();
                 self.hints = Hints::default();
                 self.anti_entropy = AntiEntropy::default();
-                self.reaper = Reaper::default();
+                self.purger = Purger::default();
                 self.retirement = Retirement::default();
                 self.repairs = Repairs::default();
                 self.transfers = Transfers::default();

@@ -1,13 +1,13 @@
 //! The top-level state machine. It routes each input to the module that handles it.
 //!
-//! `messages` routes peer messages and `completions` store results. `lifecycle` applies new cluster metadata,
-//! and `catch_up` handles missing data. Gets and puts run in a [`Shard`].
+//! `messages` routes peer messages, `completions` store results, and `control` queries and commands. `lifecycle`
+//! applies new cluster metadata, and `catch_up` handles missing data. Gets and puts run in a [`Shard`].
 
 mod catch_up;
 mod completions;
+mod control;
 mod lifecycle;
 mod messages;
-mod operating;
 mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,11 +16,7 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
-use shared::wire::admin::{Admin, Done};
-use shared::wire::control::Received;
-use shared::wire::look::Counters;
-use shared::wire::plan::Plan;
-use shared::wire::replication::PlanQuery;
+use shared::wire::status::Counters;
 
 use crate::admin::bootstrap::Bootstrap;
 use crate::admin::proposals::{Proposals, base_of};
@@ -30,28 +26,28 @@ use crate::anti_entropy::AntiEntropy;
 use crate::config::Config;
 use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
-use crate::durable::{Durable, Farewell, Me, Recovery};
+use crate::durable::{Durable, EvictionNotice, NodeIdentity, Recovery};
 use crate::effect::{Effect, Effects, Notice, Reply};
 use crate::entropy::Entropy;
 use crate::hint::Hints;
-use crate::ids::{CallId, Ids};
+use crate::ids::Ids;
 use crate::input::Input;
-use crate::look;
 use crate::membership::{
-    Addresses, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Unheard, WaitingNodes,
+    Addresses, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, UnknownEpochs, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
 use crate::metadata::durable_state::DurableState;
-use crate::metadata::gossip::{Gossip, Known};
-use crate::metadata::memory::Naming;
-use crate::metadata::relocation::Relocating;
+use crate::metadata::gossip::{Gossip, GossipState};
+use crate::metadata::relocation::Relocation;
+use crate::metadata::storage_id::StorageIdRegistration;
 use crate::pending::PendingTable;
-use crate::reap::Reaper;
+use crate::purge::Purger;
+use crate::query::meter::Meter;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
 use crate::row::Row;
-use crate::state::Declared;
+use crate::state::ClusterMetadata;
 use crate::state::consensus::Base;
 use crate::store::Ticket;
 use crate::time::{Instant, Now, Timestamp};
@@ -62,7 +58,7 @@ use crate::view::View;
 pub use shard::Shard;
 
 /// The minimum tick interval while a module's deadline is stuck in the past. This prevents a busy loop.
-const SPINNING_MS: u64 = 10;
+const OVERDUE_TICK_MS: u64 = 10;
 
 /// One node of the cluster, as a deterministic state machine without I/O.
 ///
@@ -70,28 +66,28 @@ const SPINNING_MS: u64 = 10;
 /// [`Input::Tick`] at [`Self::deadline`].
 #[derive(Debug)]
 pub struct Node {
-    me: Me,
+    me: NodeIdentity,
     boot: Boot,
     started: Instant,
     /// The time of the last tick, if a deadline was still overdue after it.
-    spun: Option<Instant>,
+    overdue_at: Option<Instant>,
     config: Config,
     ids: Ids,
     entropy: Entropy,
     counters: Counters,
     pending: PendingTable,
     admission: Admission,
-    own: VecDeque<Body>,
-    damaged: Vec<Row>,
-    declared: Option<Arc<Declared>>,
+    local_messages: VecDeque<Body>,
+    corrupt_rows: Vec<Row>,
+    metadata: Option<Arc<ClusterMetadata>>,
     base: Option<Base>,
     has_left: bool,
-    linked: BTreeSet<NodeId>,
+    connected: BTreeSet<NodeId>,
     actors: ActorDirectory,
     members: Members,
     durable_state: DurableState,
-    naming: Naming,
-    relocating: Relocating,
+    registration: StorageIdRegistration,
+    relocation: Relocation,
     gossip: Gossip,
     bootstrap: Bootstrap,
     proposals: Proposals,
@@ -100,11 +96,11 @@ pub struct Node {
     shards: Vec<Shard>,
     hints: Hints,
     anti_entropy: AntiEntropy,
-    reaper: Reaper,
+    purger: Purger,
     retirement: Retirement,
     repairs: Repairs,
     transfers: Transfers,
-    meter: look::meter::Meter,
+    meter: Meter,
 }
 
 /// Builds a module's `Context`. This and the following are macros rather than methods, so that they borrow
@@ -116,7 +112,7 @@ macro_rules! cx {
             cluster_time: $node.members.clocks.read($now),
             me: &$node.me,
             boot: $node.boot,
-            edition: $node.base.map(|base| base.edition),
+            version_id: $node.base.map(|base| base.version_id),
             farthest_ms: $node.members.farthest_ms(),
             is_draining: $node.members.draining_since.is_some(),
             config: &$node.config,
@@ -126,8 +122,8 @@ macro_rules! cx {
             background: $crate::context::Background::Admitted(&mut $node.admission),
             counters: &mut $node.counters,
             effects: $effects,
-            own: &mut $node.own,
-            damaged: &mut $node.damaged,
+            local_messages: &mut $node.local_messages,
+            corrupt_rows: &mut $node.corrupt_rows,
             disk_us: 0,
             earlier_acknowledgements: Vec::new(),
             timing: $crate::measure::Observed::default(),
@@ -136,14 +132,14 @@ macro_rules! cx {
 }
 macro_rules! view {
     ($node:expr) => {
-        $node.declared.as_ref().zip($node.base).filter(|_| !$node.has_left).map(|(declared, base)| {
-            $crate::view::View { declared, base, members: &$node.members, actors: &$node.actors }
+        $node.metadata.as_ref().zip($node.base).filter(|_| !$node.has_left).map(|(metadata, base)| {
+            $crate::view::View { metadata, base, members: &$node.members, actors: &$node.actors }
         })
     };
 }
 macro_rules! known {
     ($node:expr) => {
-        Known { declared: $node.declared.as_ref().zip($node.base), actors: &$node.actors }
+        GossipState { metadata: $node.metadata.as_ref().zip($node.base), actors: &$node.actors }
     };
 }
 use {cx, known, view};
@@ -153,7 +149,7 @@ impl Node {
     /// bytes.
     pub fn new(
         now: Now,
-        me: Me,
+        me: NodeIdentity,
         config: Config,
         durable: Durable,
         seed: [u8; 32],
@@ -161,7 +157,7 @@ impl Node {
     ) -> Self {
         let mut entropy = Entropy::new(seed);
         let ids = Ids::new(entropy.draw_u64());
-        let shards = config.shards.ids().map(|id| Shard::new(ids.life(), id)).collect();
+        let shards = config.shards.ids().map(|id| Shard::new(ids.incarnation(), id)).collect();
         let mut actors = ActorDirectory::default();
         durable.actors.iter().for_each(|&actor| actors.learn(me.node, actor));
         let members = Members {
@@ -171,9 +167,13 @@ impl Node {
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
-            unheard: Unheard::default(),
+            unknown_epochs: UnknownEpochs::default(),
             incarnations: Incarnations::new(
-                durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default(),
+                durable
+                    .persisted
+                    .as_ref()
+                    .map(|persisted| persisted.incarnations.clone())
+                    .unwrap_or_default(),
             ),
             loads: BTreeMap::new(),
             programs: BTreeMap::new(),
@@ -184,24 +184,27 @@ impl Node {
             me,
             boot: durable.boot,
             started: now.monotonic,
-            spun: None,
+            overdue_at: None,
             admission: Admission::new(config.background_percent_min),
             config,
             ids,
             entropy,
             counters: Counters::default(),
             pending: PendingTable::default(),
-            own: VecDeque::new(),
-            damaged: Vec::new(),
-            declared: None,
+            local_messages: VecDeque::new(),
+            corrupt_rows: Vec::new(),
+            metadata: None,
             base: None,
-            has_left: durable.kept.as_ref().is_some_and(|kept| kept.farewell == Some(Farewell::Left)),
-            linked: BTreeSet::new(),
+            has_left: durable
+                .persisted
+                .as_ref()
+                .is_some_and(|persisted| persisted.eviction_notice == Some(EvictionNotice::Left)),
+            connected: BTreeSet::new(),
             actors,
             members,
-            durable_state: DurableState::new(durable.kept.clone()),
-            naming: Naming::default(),
-            relocating: Relocating::default(),
+            durable_state: DurableState::new(durable.persisted.clone()),
+            registration: StorageIdRegistration::default(),
+            relocation: Relocation::default(),
             gossip: Gossip::default(),
             bootstrap: Bootstrap::default(),
             proposals: Proposals::default(),
@@ -209,41 +212,37 @@ impl Node {
             shards,
             hints: Hints::default(),
             anti_entropy: AntiEntropy::default(),
-            reaper: Reaper::default(),
+            purger: Purger::default(),
             retirement: Retirement::default(),
             repairs: Repairs::default(),
             transfers: Transfers::default(),
-            meter: look::meter::Meter::default(),
+            meter: Meter::default(),
         };
-        if let Some(kept) =
-            durable.kept.filter(|kept| !matches!(kept.farewell, Some(Farewell::Dismissed { .. })))
+        if let Some(persisted) = durable
+            .persisted
+            .filter(|persisted| !matches!(persisted.eviction_notice, Some(EvictionNotice::Dismissed { .. })))
         {
-            node.start_with(now, kept, durable.recovery == Recovery::LostData, effects);
+            node.resume(now, persisted, durable.recovery == Recovery::LostData, effects);
         }
-        node.hear_oneself(now, effects);
-        node.admit(now, effects);
+        node.deliver_local_messages(now, effects);
+        node.admit_background(now, effects);
         node
     }
 
     /// This node's identity.
-    pub fn me(&self) -> &Me {
+    pub fn me(&self) -> &NodeIdentity {
         &self.me
     }
 
     /// The address to dial for each member: the one that it advertises, or else the one in the metadata.
     pub fn addresses(&self) -> BTreeMap<NodeId, SocketAddr> {
-        let declared = self.declared.as_ref();
-        declared.map(|declared| self.members.addresses.current(&declared.state)).unwrap_or_default()
+        let metadata = self.metadata.as_ref();
+        metadata.map(|metadata| self.members.addresses.current(&metadata.state)).unwrap_or_default()
     }
 
     /// The current cluster metadata. `None` while the node is waiting to join.
-    pub fn declared(&self) -> Option<&Arc<Declared>> {
-        self.declared.as_ref()
-    }
-
-    /// What committing would do if these changes were staged too; `None` without cluster metadata.
-    pub fn plan(&self, now: Now, query: &PlanQuery) -> Option<Result<Plan, Failure>> {
-        Some(look::preview(view!(self)?, now, query))
+    pub fn metadata(&self) -> Option<&Arc<ClusterMetadata>> {
+        self.metadata.as_ref()
     }
 
     /// The wall time for requests: this node's clock, unless most members disagree with it (rule P5).
@@ -290,84 +289,81 @@ impl Node {
 
     /// When the node needs its next [`Input::Tick`]. Always later than the last tick.
     pub fn deadline(&self) -> Option<Instant> {
-        let wanted = self.wanted_deadline().map(|(wanted, _)| wanted);
-        match self.spun {
-            Some(spun) => wanted.map(|wanted| wanted.max(spun.plus_ms(SPINNING_MS))),
-            None => wanted,
+        let earliest = self.earliest_deadline().map(|(earliest, _)| earliest);
+        match self.overdue_at {
+            Some(overdue_at) => earliest.map(|earliest| earliest.max(overdue_at.plus_ms(OVERDUE_TICK_MS))),
+            None => earliest,
         }
     }
 
     /// The earliest deadline of any module, with that module's name.
-    fn wanted_deadline(&self) -> Option<(Instant, &'static str)> {
+    fn earliest_deadline(&self) -> Option<(Instant, &'static str)> {
         let retry_after_ms = self.config.retry_after_ms;
         let gossip = self.gossip.deadline(self.config.gossip_interval_ms).filter(|_| !self.has_left);
         let always = [
             (gossip, "gossip"),
             (self.shards.iter().filter_map(Shard::deadline).min(), "coordinator"),
             (self.bootstrap.deadline(), "bootstrap"),
-            (self.admission.deadline(self.longest_wait_ms()), "admission"),
+            (self.admission.deadline(self.max_background_delay_ms()), "admission"),
         ];
-        let of_members = view!(self).map(|view| {
+        let member_only = view!(self).map(|view| {
             [
                 (self.members.liveness.deadline(&self.config), "liveness"),
                 (self.hints.deadline(retry_after_ms), "hint"),
                 (self.members.caught_up.deadline(retry_after_ms), "caught_up"),
-                (self.members.unheard.deadline(retry_after_ms), "unheard"),
+                (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
                 (self.anti_entropy.deadline(), "anti_entropy"),
                 (self.proposals.deadline(), "proposals"),
-                (self.rebalance.deadline(view.state()).filter(|_| self.proposals.is_free()), "rebalance"),
+                (self.rebalance.deadline(view.state()).filter(|_| self.proposals.is_idle()), "rebalance"),
                 (self.transfers.deadline(), "transfer"),
-                (self.reaper.deadline(retry_after_ms), "reap"),
+                (self.purger.deadline(retry_after_ms), "purge"),
                 (self.repairs.deadline(), "repair"),
                 (self.retirement.deadline(), "retire"),
             ]
         });
-        let all = always.into_iter().chain(of_members.into_iter().flatten());
+        let all = always.into_iter().chain(member_only.into_iter().flatten());
         all.filter_map(|(deadline, module)| Some((deadline?, module))).min()
     }
 
     /// Handles one input, and pushes the actions for the runtime to `effects`.
     pub fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
-        let left = self.offer_to_shard(now, input, effects);
-        if left.is_none() && !self.shards.iter().any(Shard::has_news) {
+        let remaining = self.dispatch_to_shard(now, input, effects);
+        if remaining.is_none() && !self.shards.iter().any(Shard::needs_attention) {
             return;
         }
         self.take_reports(now);
-        if let Some(input) = left {
+        if let Some(input) = remaining {
             self.route(now, input, effects);
         }
-        self.refill(now, effects);
-        self.hear_oneself(now, effects);
-        self.admit(now, effects);
+        self.repair_corrupt_rows(now, effects);
+        self.deliver_local_messages(now, effects);
+        self.admit_background(now, effects);
     }
 
     fn route(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
             // Shards always consume client requests.
             Input::Client(..) | Input::Relay(..) | Input::Unlimited(..) => {}
-            Input::Look(call, asked) => self.look(now, call, &asked, effects),
-            Input::Admin(call, author, admin) => self.administer(now, call, author, admin.into(), effects),
-            Input::Command(call, author, command) => {
-                self.administer(now, call, author, Received::Extension(command), effects);
-            }
-            Input::Peer(envelope) => self.peer(now, envelope, effects),
+            Input::Query(call, query) => self.on_query(now, call, query, None, effects),
+            Input::Command(call, author, command) => self.on_command(now, call, author, command, effects),
+            Input::Peer(envelope) => self.on_peer_message(now, envelope, effects),
             Input::Applied(ticket, outcome) => self.applied(now, ticket, outcome, effects),
             Input::Synced(ticket, durability) => self.synced(now, ticket, durability, effects),
             Input::Failed(ticket, failure) => self.failed(now, ticket, failure, effects),
-            Input::Lost(arc) => self.lost(now, arc, effects),
-            Input::Linked(node) => {
-                self.linked.insert(node);
-                self.members.liveness.linked(node, &mut cx!(self, now, effects));
-                if self.declared.is_none() {
+            Input::Lost(arc) => self.on_data_lost(now, arc, effects),
+            Input::Connected(node) => {
+                self.connected.insert(node);
+                self.members.liveness.on_connected(node, &mut cx!(self, now, effects));
+                if self.metadata.is_none() {
                     self.gossip.hurry();
                     self.tick(now, effects);
                 }
-                Gossip::greet(&mut cx!(self, now, effects), known!(self), &self.members, node);
+                Gossip::announce_address(&mut cx!(self, now, effects), known!(self), &self.members, node);
             }
-            Input::Unlinked(node) => {
-                self.linked.remove(&node);
-                self.members.liveness.unlinked(node, &mut cx!(self, now, effects));
-                self.unreachable(now, node, effects);
+            Input::Disconnected(node) => {
+                self.connected.remove(&node);
+                self.members.liveness.on_disconnected(node, &mut cx!(self, now, effects));
+                self.on_peer_unreachable(now, node, effects);
             }
             Input::RoundTrip(node, round_trip_us) => self.members.set_round_trip(node, round_trip_us),
             Input::Load(load) => {
@@ -375,71 +371,35 @@ impl Node {
             }
             Input::Tick => {
                 self.tick(now, effects);
-                self.admit(now, effects);
-                self.notice_spinning(now, effects);
+                self.admit_background(now, effects);
+                self.check_overdue_deadline(now, effects);
             }
         }
     }
 
     /// Releases the background reads that admission control allows.
-    fn admit(&mut self, now: Now, effects: &mut Effects) {
-        if let Some(declared) = &self.declared {
-            self.admission.configure(declared.state.tuning.background);
+    fn admit_background(&mut self, now: Now, effects: &mut Effects) {
+        if let Some(metadata) = &self.metadata {
+            self.admission.configure(metadata.state.background());
         }
-        self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
+        self.admission.admit(now.monotonic, self.max_background_delay_ms(), effects);
     }
 
     /// The longest that admission control may delay a background read: zero during catch-up, and otherwise
     /// well below the timeout that restarts the work.
-    fn longest_wait_ms(&self) -> u64 {
+    fn max_background_delay_ms(&self) -> u64 {
         if self.members.caught_up.is_waiting() { 0 } else { self.config.retry_after_ms / 4 }
     }
 
     /// Detects a deadline that is still overdue after a tick. That is a bug and would cause a busy loop, so
     /// it is reported and ticks are rate limited.
-    fn notice_spinning(&mut self, now: Now, effects: &mut Effects) {
-        let late = self.wanted_deadline().filter(|(wanted, _)| *wanted <= now.monotonic);
-        if let (Some((_, module)), None) = (late, self.spun) {
-            let what = format!("internal error: the timer of `{module}` did not advance after a tick");
-            effects.push(Effect::Publish(Notice::Defect(what)));
+    fn check_overdue_deadline(&mut self, now: Now, effects: &mut Effects) {
+        let overdue = self.earliest_deadline().filter(|(earliest, _)| *earliest <= now.monotonic);
+        if let (Some((_, module)), None) = (overdue, self.overdue_at) {
+            let message = format!("internal error: the timer of `{module}` did not advance after a tick");
+            effects.push(Effect::Publish(Notice::Bug(message)));
         }
-        self.spun = late.map(|_| now.monotonic);
-    }
-
-    /// Handles an admin request for local repair, verification or quarantine cleanup.
-    fn repair(&mut self, now: Now, call: CallId, admin: Admin, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
-        self.repairs.ask(&mut cx!(self, now, effects), view, call, admin);
-        self.compare(now, effects);
-    }
-
-    /// Starts or stops draining, and notifies live peers immediately.
-    fn drain(&mut self, now: Now, call: CallId, drain: bool, effects: &mut Effects) {
-        let since = self.members.draining_since.unwrap_or(now.monotonic);
-        self.members.draining_since = drain.then_some(since);
-        let mut cx = cx!(self, now, effects);
-        self.members.liveness.up().for_each(|member| cx.send(member, Body::Pong));
-        self.hints.look(&mut cx);
-        cx.publish(Notice::Draining { is_draining: drain });
-        cx.reply(call, Reply::Admin(Ok(Done::Begun)));
-    }
-
-    /// Handles an admin request to send or drop this node's hints.
-    fn hints(&mut self, now: Now, call: CallId, admin: &Admin, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
-        self.hints.ask(&mut cx!(self, now, effects), view, call, admin);
-    }
-
-    fn look(&mut self, now: Now, call: CallId, asked: &shared::wire::look::Look, effects: &mut Effects) {
-        let modules = look::Modules {
-            transfers: &self.transfers,
-            rebalance: &self.rebalance,
-            reaper: &self.reaper,
-            anti_entropy: &self.anti_entropy,
-            repairs: &self.repairs,
-            has_left: self.has_left,
-        };
-        look::ask(&mut cx!(self, now, effects), view!(self), &modules, call, asked);
+        self.overdue_at = overdue.map(|_| now.monotonic);
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
@@ -449,92 +409,92 @@ impl Node {
             return;
         }
         for node in self.members.liveness.tick(&mut cx!(self, now, effects), &self.members.distances) {
-            self.unreachable(now, node, effects);
+            self.on_peer_unreachable(now, node, effects);
         }
         let mut cx = cx!(self, now, effects);
         self.members.clocks.tick(&mut cx, &self.members.liveness);
-        self.members.ask_hints(&mut cx);
-        if let Some(declared) = &self.declared {
-            self.members.ask_epochs(&mut cx!(self, now, effects), &declared.state);
+        self.members.request_hint_counts(&mut cx);
+        if let Some(metadata) = &self.metadata {
+            self.members.request_epochs(&mut cx!(self, now, effects), &metadata.state);
         }
-        self.tell_coordinators(now, effects, &Coordinator::tick);
+        self.for_each_coordinator(now, effects, &Coordinator::tick);
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         self.hints.tick(&mut cx, view);
-        self.reaper.tick(&mut cx, view);
+        self.purger.tick(&mut cx, view);
         self.retirement.tick(&mut cx, view);
-        self.compare(now, effects);
-        self.settle(now, effects);
-        self.move_partitions(now, effects);
-        self.put_to_the_vote(now, effects);
+        self.advance_anti_entropy(now, effects);
+        self.complete_catch_up(now, effects);
+        self.advance_transfers(now, effects);
+        self.advance_proposals(now, effects);
     }
 
     fn gossip_round(&mut self, now: Now, effects: &mut Effects) {
         if !self.has_left {
-            let linked = self.linked.iter().copied();
+            let connected = self.connected.iter().copied();
             let mut cx = cx!(self, now, effects);
-            self.gossip.tick(&mut cx, known!(self), &self.members, linked);
+            self.gossip.tick(&mut cx, known!(self), &self.members, connected);
         }
     }
 
     /// Advances metadata proposals. Admin requests go first, then ring change steps, storage id registration
     /// and address changes.
-    fn put_to_the_vote(&mut self, now: Now, effects: &mut Effects) {
+    fn advance_proposals(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         let above = acceptor::promised(&self.durable_state, view.base);
         self.proposals.tick(&mut cx, view, above);
-        if self.proposals.is_free() {
-            let begun = cx.counters.hints_kept;
-            let own = || progress(&self.transfers, &self.hints, &self.shards, view, begun);
-            if let Some(next) = self.rebalance.tick(&mut cx, view, own) {
+        if self.proposals.is_idle() {
+            let hints_stored = cx.counters.hints_kept;
+            let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
+            if let Some(next) = self.rebalance.tick(&mut cx, view, own_progress) {
                 self.proposals.step(&mut cx, view, above, next, "the ring change is stalled");
-            } else if let Some(next) = self.naming.tick(&mut cx, &mut self.durable_state, view) {
-                let without = "this node lost its voting state with its data, and its votes on cluster metadata \
+            } else if let Some(next) = self.registration.tick(&mut cx, &mut self.durable_state, view) {
+                let warning = "this node lost its voting state with its data, and its votes on cluster metadata \
                      do not count yet";
-                self.proposals.step(&mut cx, view, above, next, without);
-            } else if let Some(next) = self.relocating.tick(&mut cx, view) {
-                let without = "cannot record changed member addresses in the cluster metadata, so clients still \
+                self.proposals.step(&mut cx, view, above, next, warning);
+            } else if let Some(next) = self.relocation.tick(&mut cx, view) {
+                let warning = "cannot record changed member addresses in the cluster metadata, so clients still \
                      see the old ones";
-                self.proposals.step(&mut cx, view, above, next, without);
+                self.proposals.step(&mut cx, view, above, next, warning);
             }
         }
     }
 
     /// Advances this node's partition transfers.
-    fn move_partitions(&mut self, now: Now, effects: &mut Effects) {
+    fn advance_transfers(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
-        for (peer, partition, purpose, course) in self.anti_entropy.taken() {
-            self.transfers.took(&mut cx, peer, partition, purpose, course);
+        for (peer, partition, purpose, progress) in self.anti_entropy.taken() {
+            self.transfers.record_progress(&mut cx, peer, partition, purpose, progress);
         }
-        let under_way = &self.anti_entropy;
-        let wants = self.transfers.tick(&mut cx, view, |want| under_way.is_under_way(want));
-        self.anti_entropy.give_up(|want| self.transfers.is_useless(want));
-        for want in wants {
-            self.anti_entropy.begin(&mut cx, view, want);
+        let anti_entropy = &self.anti_entropy;
+        let requests = self.transfers.tick(&mut cx, view, |request| anti_entropy.is_running(request));
+        self.anti_entropy.give_up(|request| self.transfers.is_obsolete(request));
+        for request in requests {
+            self.anti_entropy.begin(&mut cx, view, request);
         }
         let transfers = &mut self.transfers;
-        self.anti_entropy.release(&mut cx, || transfers.may_go(now.monotonic, view.state()));
+        self.anti_entropy.release(&mut cx, || transfers.may_request(now.monotonic, view.state()));
     }
 
     /// Resumes hinted handoff in both directions, and anti-entropy, with a peer that is back up.
-    fn returned(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
+    fn on_peer_up(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         if view!(self).is_some() {
             let mut cx = cx!(self, now, effects);
             self.members.clocks.ask(&mut cx, node);
-            self.members.caught_up.ask_hints_of(&mut cx, node);
+            self.members.caught_up.request_hint_count(&mut cx, node);
         }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         self.hints.returned(node);
         self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);
-        self.compare(now, effects);
+        self.advance_anti_entropy(now, effects);
     }
 
-    fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
-        self.tell_coordinators(now, effects, &|coordinator, cx, view| {
+    fn on_peer_unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
+        self.for_each_coordinator(now, effects, &|coordinator, cx, view| {
             coordinator.unreachable(cx, view, node);
         });
     }
@@ -542,9 +502,15 @@ impl Node {
 
 /// This node's progress in a ring change. Puts in flight count as undelivered hints, since they may create
 /// some.
-fn progress(transfers: &Transfers, hints: &Hints, shards: &[Shard], view: View<'_>, begun: u64) -> Progress {
-    let puts = || shards.iter().map(|shard| shard.coordinator.puts_under_way() as u64).sum::<u64>();
-    let left = hints.count(begun).map_or(1, |count| count + puts());
-    let progress = transfers.progress(view, left);
-    Progress { stalled: progress.stalled.or_else(|| hints.held_up(view, begun)), ..progress }
+fn progress(
+    transfers: &Transfers,
+    hints: &Hints,
+    shards: &[Shard],
+    view: View<'_>,
+    hints_stored: u64,
+) -> Progress {
+    let puts = || shards.iter().map(|shard| shard.coordinator.puts_in_flight() as u64).sum::<u64>();
+    let remaining = hints.count(hints_stored).map_or(1, |count| count + puts());
+    let progress = transfers.progress(view, remaining);
+    Progress { stalled: progress.stalled.or_else(|| hints.held_up(view, hints_stored)), ..progress }
 }

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::look::Counters;
 use shared::wire::rpc::Request;
+use shared::wire::status::Counters;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
-use crate::context::{Background, HandedOver};
+use crate::context::{Background, Deferred};
 use crate::coordinator::Intake;
 use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
@@ -34,7 +34,7 @@ pub struct Shard {
     pub(super) coordinator: Coordinator,
     pub(super) pending: PendingTable,
     ids: Ids,
-    own: VecDeque<Body>,
+    local_messages: VecDeque<Body>,
     report: Report,
 }
 
@@ -43,10 +43,10 @@ pub struct Shard {
 struct Report {
     is_new: bool,
     counters: Counters,
-    damaged: Vec<Row>,
-    handed_over: HandedOver,
+    corrupt_rows: Vec<Row>,
+    deferred: Deferred,
     /// When each member was last seen.
-    heard: BTreeMap<NodeId, Instant>,
+    last_seen: BTreeMap<NodeId, Instant>,
     /// The latencies of requests and of their store operations, in microseconds.
     latencies: Vec<u64>,
     /// Whether a put may have left a hint that the last count missed.
@@ -54,12 +54,12 @@ struct Report {
 }
 
 impl Shard {
-    pub(super) fn new(life: u64, id: ShardId) -> Self {
+    pub(super) fn new(incarnation: u64, id: ShardId) -> Self {
         Self {
             coordinator: Coordinator::default(),
             pending: PendingTable::default(),
-            ids: Ids::of_shard(life, id),
-            own: VecDeque::new(),
+            ids: Ids::for_shard(incarnation, id),
+            local_messages: VecDeque::new(),
             report: Report::default(),
         }
     }
@@ -70,8 +70,8 @@ impl Shard {
     }
 
     /// Whether the shard's report needs prompt handling by the node.
-    pub fn has_news(&self) -> bool {
-        !self.report.damaged.is_empty()
+    pub fn needs_attention(&self) -> bool {
+        !self.report.corrupt_rows.is_empty()
     }
 
     /// Handles a tick, or an input that [`Input::shard`] assigns to this shard. An input that needs exclusive
@@ -84,19 +84,19 @@ impl Shard {
         input: Input,
         effects: &mut Effects,
     ) -> Option<Input> {
-        let mut turn = Turn { shard: self, node, entropy, now, effects, disk_us: 0 };
+        let mut scope = ShardScope { shard: self, node, entropy, now, effects, disk_us: 0 };
         match input {
-            Input::Client(call, request) => turn.client(call, request, Intake::Limited),
-            Input::Relay(call, request) => turn.client(call, request, Intake::Relayed),
-            Input::Unlimited(call, request) => turn.client(call, request, Intake::Unlimited),
+            Input::Client(call, request) => scope.client(call, request, Intake::Limited),
+            Input::Relay(call, request) => scope.client(call, request, Intake::Relayed),
+            Input::Unlimited(call, request) => scope.client(call, request, Intake::Unlimited),
             Input::Peer(envelope) if node.is_routine(&envelope) => {
                 let Envelope { from, body, .. } = envelope;
-                turn.shard.report.heard.insert(from, now.monotonic);
-                turn.hear(from, body);
+                scope.shard.report.last_seen.insert(from, now.monotonic);
+                scope.on_message(from, body);
             }
-            Input::Applied(ticket, outcome) => turn.applied(ticket, outcome),
-            Input::Synced(ticket, durability) => turn.synced(ticket, durability),
-            Input::Tick => turn.run(|coordinator, cx, view| {
+            Input::Applied(ticket, outcome) => scope.applied(ticket, outcome),
+            Input::Synced(ticket, durability) => scope.synced(ticket, durability),
+            Input::Tick => scope.run(|coordinator, cx, view| {
                 if let Some(view) = view {
                     coordinator.tick(cx, view);
                 }
@@ -108,7 +108,7 @@ impl Shard {
 }
 
 /// A shard with everything that it borrows to handle one input.
-pub(super) struct Turn<'a> {
+pub(super) struct ShardScope<'a> {
     shard: &'a mut Shard,
     node: &'a Node,
     entropy: &'a mut Entropy,
@@ -118,48 +118,49 @@ pub(super) struct Turn<'a> {
     disk_us: u32,
 }
 
-impl Turn<'_> {
+impl ShardScope<'_> {
     /// Runs a coordinator or replica handler, then delivers the messages that it sent to this node.
     #[inline]
-    pub(super) fn run(&mut self, act: impl FnOnce(&mut Coordinator, &mut Context<'_>, Option<View<'_>>)) {
-        let (Shard { coordinator, pending, ids, own, report, .. }, node) = (&mut *self.shard, self.node);
+    pub(super) fn run(&mut self, handler: impl FnOnce(&mut Coordinator, &mut Context<'_>, Option<View<'_>>)) {
+        let (Shard { coordinator, pending, ids, local_messages, report, .. }, node) =
+            (&mut *self.shard, self.node);
         report.is_new = true;
         let mut cx = Context {
             now: self.now,
             cluster_time: node.cluster_time(self.now),
             me: &node.me,
             boot: node.boot,
-            edition: node.base.map(|base| base.edition),
+            version_id: node.base.map(|base| base.version_id),
             farthest_ms: node.members.farthest_ms(),
             is_draining: node.members.draining_since.is_some(),
             config: &node.config,
             ids,
             entropy: self.entropy,
             pending,
-            background: Background::HandedOver(&mut report.handed_over),
+            background: Background::Deferred(&mut report.deferred),
             counters: &mut report.counters,
             effects: self.effects,
-            own,
-            damaged: &mut report.damaged,
+            local_messages,
+            corrupt_rows: &mut report.corrupt_rows,
             disk_us: self.disk_us,
             earlier_acknowledgements: Vec::new(),
             timing: Observed::default(),
         };
         let view = view!(node);
-        act(coordinator, &mut cx, view);
+        handler(coordinator, &mut cx, view);
         while let Some(view) = view {
             coordinator.pass_turns(&mut cx, view);
-            let Some(body) = cx.own.pop_front() else { break };
+            let Some(body) = cx.local_messages.pop_front() else { break };
             let body = match body {
                 Body::AskVersion(op) => {
                     Body::Version((op, acceptor::known_version(&node.durable_state, view.base)))
                 }
                 body => body,
             };
-            hear(coordinator, &mut cx, view, node.me.node, body);
+            on_message(coordinator, &mut cx, view, node.me.node, body);
         }
         while let Some(took_us) = self.shard.coordinator.answered_us.pop() {
-            self.took(took_us);
+            self.record_latency(took_us);
         }
     }
 
@@ -179,24 +180,25 @@ impl Turn<'_> {
     }
 
     /// Handles a member's request for a row, or its response to one of this shard's operations.
-    pub(super) fn hear(&mut self, from: NodeId, body: Body) {
+    pub(super) fn on_message(&mut self, from: NodeId, body: Body) {
         self.run(|coordinator, cx, view| {
             if let Some(view) = view {
-                hear(coordinator, cx, view, from, body);
+                on_message(coordinator, cx, view, from, body);
             }
         });
     }
 
     fn applied(&mut self, ticket: Ticket, outcome: Outcome) {
         // The acknowledgement reports it after the sync.
-        if let Outcome::Lane(effected) = &outcome
+        if let Outcome::Lane(write_result) = &outcome
             && let Some(Pending::Replica(ReplicaStep::Store { outranked_by, .. })) =
                 self.shard.pending.get_mut(ticket)
         {
-            *outranked_by = effected.outranked_by;
+            *outranked_by = write_result.outranked_by;
         }
         let is_read = matches!(outcome, Outcome::Query(_));
-        let pending = if is_read { self.ended(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
+        let pending =
+            if is_read { self.take_pending(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
         let node = self.node;
         // A put may have stored a hint after the last count.
         self.shard.report.recounts_hints |= !is_read
@@ -217,7 +219,7 @@ impl Turn<'_> {
     }
 
     fn synced(&mut self, ticket: Ticket, durability: Durability) {
-        let pending = self.ended(ticket);
+        let pending = self.take_pending(ticket);
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
             (Some(Pending::Acceptor(step)), Some(view)) => replica::acceptor::synced(cx, view, *step),
@@ -228,13 +230,13 @@ impl Turn<'_> {
 
     /// Handles a failed store operation. Returns whether it was still pending.
     pub(super) fn failed(&mut self, ticket: Ticket, failure: StoreFailure) -> bool {
-        let Some(pending) = self.ended(ticket) else { return false };
+        let Some(pending) = self.take_pending(ticket) else { return false };
         self.run(|coordinator, cx, view| match (pending, view) {
             (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
             (Pending::Acceptor(step), _) => replica::acceptor::failed(cx, &step, failure),
             (Pending::Scan(step), _) => replica::scan::failed(cx, &step, &failure),
             (Pending::Replica(step), view) => {
-                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
+                if let (ReplicaStep::Read { row, .. }, StoreFailure::Corrupt(_), Some(view)) =
                     (&step, &failure, view)
                 {
                     coordinator.damaged(cx, view, row);
@@ -247,7 +249,7 @@ impl Turn<'_> {
     }
 
     /// Removes a finished store operation, records its latency, and returns its continuation.
-    fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
+    fn take_pending(&mut self, ticket: Ticket) -> Option<Pending> {
         let (pending, since) = self.shard.pending.remove(ticket)?;
         self.disk_us = micros_between(since, self.now.monotonic);
         let is_poll = match pending {
@@ -256,30 +258,35 @@ impl Turn<'_> {
             _ => false,
         };
         if !is_poll {
-            self.took(self.now.monotonic.0.saturating_sub(since.0));
+            self.record_latency(self.now.monotonic.0.saturating_sub(since.0));
         }
         Some(pending)
     }
 
     /// Records a latency sample for admission control.
-    fn took(&mut self, took_us: u64) {
+    fn record_latency(&mut self, took_us: u64) {
         self.shard.report.latencies.push(took_us);
     }
 }
 
-fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+fn on_message(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
     match body {
-        Body::Replicate(asked) => replica::take(cx, view, from, asked),
-        Body::ReplicateEncoded(asked) => replica::take_encoded(cx, view, from, asked),
+        Body::Replicate(message) => replica::store(cx, view, from, message),
+        Body::ReplicateEncoded(message) => replica::store_encoded(cx, view, from, message),
         Body::Read { op, row, epoch, known, is_poll, wants_digest } => {
-            replica::read(cx, view, from, replica::Asked { op, row, epoch, known, is_poll, wants_digest });
+            replica::read(
+                cx,
+                view,
+                from,
+                replica::ReadRequest { op, row, epoch, known, is_poll, wants_digest },
+            );
         }
         Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),
-        Body::Scan(asked) => replica::scan::read(cx, view, from, *asked),
+        Body::Scan(message) => replica::scan::read(cx, view, from, *message),
         Body::Forward { op, request } => {
             coordinator.begin(cx, view, Caller::Node(from, op), *request, Intake::Limited);
         }
-        body => coordinator.hear(cx, view, from, body),
+        body => coordinator.on_message(cx, view, from, body),
     }
 }
 
@@ -297,15 +304,20 @@ impl Node {
     }
 
     /// Passes an input to its shard. Returns it if it has no shard, or needs exclusive access to the node.
-    pub(super) fn offer_to_shard(&mut self, now: Now, input: Input, effects: &mut Effects) -> Option<Input> {
+    pub(super) fn dispatch_to_shard(
+        &mut self,
+        now: Now,
+        input: Input,
+        effects: &mut Effects,
+    ) -> Option<Input> {
         let Some(id) = input.shard(self.config.shards) else { return Some(input) };
         let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
-        let left = match shards.get_mut(id.index()) {
+        let remaining = match shards.get_mut(id.index()) {
             Some(shard) => shard.handle(self, &mut entropy, now, input, effects),
             None => Some(input),
         };
         (self.shards, self.entropy) = (shards, entropy);
-        left
+        remaining
     }
 
     /// Runs `work` in one shard, then applies the shards' reports.
@@ -314,27 +326,27 @@ impl Node {
         id: ShardId,
         now: Now,
         effects: &mut Effects,
-        work: impl FnOnce(Turn<'_>),
+        work: impl FnOnce(ShardScope<'_>),
     ) {
         let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
         if let Some(shard) = shards.get_mut(id.index()) {
-            work(Turn { shard, node: self, entropy: &mut entropy, now, effects, disk_us: 0 });
+            work(ShardScope { shard, node: self, entropy: &mut entropy, now, effects, disk_us: 0 });
         }
         (self.shards, self.entropy) = (shards, entropy);
         self.take_reports(now);
     }
 
     /// Calls a handler on every shard's coordinator, if this node is a member.
-    pub(super) fn tell_coordinators(
+    pub(super) fn for_each_coordinator(
         &mut self,
         now: Now,
         effects: &mut Effects,
-        tell: &dyn Fn(&mut Coordinator, &mut Context<'_>, View<'_>),
+        handler: &dyn Fn(&mut Coordinator, &mut Context<'_>, View<'_>),
     ) {
         for id in self.config.shards.ids() {
-            self.in_shard(id, now, effects, |mut turn| {
-                turn.run(|coordinator, cx, view| {
-                    view.into_iter().for_each(|view| tell(coordinator, cx, view));
+            self.in_shard(id, now, effects, |mut scope| {
+                scope.run(|coordinator, cx, view| {
+                    view.into_iter().for_each(|view| handler(coordinator, cx, view));
                 });
             });
         }
@@ -343,18 +355,19 @@ impl Node {
     /// Applies and clears the shards' reports.
     pub(super) fn take_reports(&mut self, now: Now) {
         for report in self.shards.iter_mut().map(|shard| &mut shard.report).filter(|report| report.is_new) {
-            let Report { is_new, counters, damaged, handed_over, heard, latencies, recounts_hints } = report;
+            let Report { is_new, counters, corrupt_rows, deferred, last_seen, latencies, recounts_hints } =
+                report;
             *is_new = false;
             self.counters = self.counters.plus(&std::mem::take(counters));
-            self.damaged.append(damaged);
-            if std::mem::take(&mut handed_over.is_urgent) {
-                self.admission.hurry(now.monotonic);
+            self.corrupt_rows.append(corrupt_rows);
+            if std::mem::take(&mut deferred.is_urgent) {
+                self.admission.lift_throttle(now.monotonic);
             }
-            for (ticket, pending) in handed_over.work.drain(..) {
+            for (ticket, pending) in deferred.work.drain(..) {
                 self.pending.insert(ticket, pending, now.monotonic, 0);
             }
-            heard.iter().for_each(|(&node, &at)| self.members.liveness.heard_again(node, at));
-            heard.clear();
+            last_seen.iter().for_each(|(&node, &at)| self.members.liveness.touch(node, at));
+            last_seen.clear();
             latencies.drain(..).for_each(|took| self.admission.answered(took));
             if std::mem::take(recounts_hints) {
                 self.hints.recount();
@@ -365,10 +378,10 @@ impl Node {
     /// Whether a shard can handle a message alone: its sender is a live member at the same metadata version,
     /// and its header has not changed.
     fn is_routine(&self, envelope: &Envelope) -> bool {
-        let Envelope { from, boot, to, edition, is_draining, .. } = *envelope;
+        let Envelope { from, boot, to, version_id, is_draining, .. } = *envelope;
         to == self.me.node
             && !self.has_left
-            && self.base.is_some_and(|base| edition == Some(base.edition))
-            && self.members.liveness.is_known(from, boot, edition, is_draining)
+            && self.base.is_some_and(|base| version_id == Some(base.version_id))
+            && self.members.liveness.is_known(from, boot, version_id, is_draining)
     }
 }

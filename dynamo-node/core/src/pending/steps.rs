@@ -4,30 +4,29 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
-use shared::wire::conflict::ConflictsAsked;
 
-use crate::comparison::Equal;
+use crate::exchange::ExchangeResult;
 use crate::ids::{CallId, OpId};
-use crate::message::{KeyVote, ScanBatch, ScanRead, Standing};
+use crate::message::{KeyVote, ReadValidity, ScanBatch, ScanRead};
 use crate::record::{Ballot, RecordHash};
 use crate::row::Row;
-use crate::state::Declared;
+use crate::state::ClusterMetadata;
 use crate::state::consensus::Answer;
-use crate::store::{ReapEpoch, Reaped};
+use crate::store::{PurgeEpoch, Purged};
 use crate::version::Stamp;
 
 /// The response that a replica sends when its store operation completes.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ReplicaStep {
     /// The acknowledgement of a write.
-    Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId>, outranked_by: Option<Stamp> },
+    Store { to: NodeId, op: OpId, row: Row, fallback_for: Option<NodeId>, outranked_by: Option<Stamp> },
     /// The result of a read.
     Read {
         to: NodeId,
         op: OpId,
         row: Row,
         known: Option<RecordHash>,
-        standing: Standing,
+        validity: ReadValidity,
         is_poll: bool,
         wants_digest: bool,
     },
@@ -78,13 +77,13 @@ pub(crate) enum HandoffStep {
     /// Lists the nodes that have hints here, at startup and periodically.
     Owners,
     /// Stores a new hint.
-    Kept,
+    Store,
     /// Reads a page of one owner's hints.
     Page { owner: NodeId },
     /// Merges a hint for a former owner into this node's own replica.
     Merge { owner: NodeId, op: OpId },
     /// Deletes a delivered hint.
-    Forget { owner: NodeId, row: Row },
+    Delete { owner: NodeId, row: Row },
 }
 
 /// A store operation of anti-entropy.
@@ -96,14 +95,14 @@ pub(crate) enum ExchangeStep {
     Merge { exchange: OpId, row: Row },
     /// A sync barrier at the end of an exchange, because matching rows that are only applied can still be
     /// lost.
-    Barrier { equal: Equal },
+    Barrier { equal: ExchangeResult },
     /// A read for a peer's request.
-    Answer { to: NodeId, op: OpId, about: About },
+    Answer { to: NodeId, op: OpId, about: PeerRequest },
 }
 
 /// The anti-entropy request that a read serves.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum About {
+pub(crate) enum PeerRequest {
     /// The peer's Merkle roots, whether this node lacks data, and the partitions of which it has no complete
     /// copy.
     Roots { theirs: Vec<(PartitionId, u128, u64)>, lacks_data: bool, absent: Vec<PartitionId> },
@@ -119,52 +118,52 @@ pub(crate) enum About {
 
 /// A store operation of tombstone collection.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum ReapStep {
+pub(crate) enum PurgeStep {
     /// Advances to a peer's purge epoch.
     Follow { partition: PartitionId, heard: u64 },
     /// Advances to the epoch that the leader requested, and responds after the sync.
-    Stand { to: NodeId, op: OpId, partition: PartitionId, epoch: Option<ReapEpoch> },
+    RaiseEpoch { to: NodeId, op: OpId, partition: PartitionId, epoch: Option<PurgeEpoch> },
     /// Lists the purge candidates of a partition that this node leads.
     Garbage { partition: PartitionId, limit: usize },
     /// Compares local records with the leader's.
     Agree { to: NodeId, op: OpId, partition: PartitionId },
     /// Syncs the matching records before responding.
-    AgreeSynced { to: NodeId, op: OpId, partition: PartitionId, rows: Vec<(Row, Reaped)>, epoch: ReapEpoch },
+    AgreeSynced { to: NodeId, op: OpId, partition: PartitionId, rows: Vec<(Row, Purged)>, epoch: PurgeEpoch },
     /// Purges from one row. Carries the numbers of records and clock entries removed.
-    Go { records: u64, entries: u64 },
+    Delete { records: u64, entries: u64 },
     /// Waits for all purges before responding.
-    Gone { to: NodeId, op: OpId, partition: PartitionId },
+    Deleted { to: NodeId, op: OpId, partition: PartitionId },
     /// Quarantines one batch of a partition.
     Quarantine { partition: PartitionId },
     /// Finds the quarantined records that other owners had too.
-    Sift { partition: PartitionId },
+    PruneQuarantine { partition: PartitionId },
 }
 
-/// A store operation of bucket removal. `look` identifies the pass, so that completions of earlier ones are
+/// A store operation of bucket removal. `pass` identifies the pass, so that completions of earlier ones are
 /// ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RetireStep {
     /// Reads Merkle roots to find the non-empty partitions.
-    Roots { look: u64 },
+    Roots { pass: u64 },
     /// Waits for a partition's writes in flight.
-    Barrier { look: u64 },
+    Barrier { pass: u64 },
     /// Lists a page of rows.
-    Page { look: u64 },
+    Page { pass: u64 },
     /// Deletes a record.
-    Drop { look: u64 },
+    Drop { pass: u64 },
 }
 
 /// A store operation of a repair task.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum RepairStep {
     /// Deletes a quarantined record.
-    Forget { call: CallId },
+    Delete { call: CallId },
     /// Verifies a page of records.
     Page { task: u64 },
     /// Recomputes a Merkle leaf.
-    Mend { task: u64 },
+    Leaf { task: u64 },
     /// Checks which corrupt rows have been repaired.
-    Refilled { task: u64 },
+    CheckRepaired { task: u64 },
 }
 
 /// The action to run once the node state is synced.
@@ -172,7 +171,7 @@ pub(crate) enum RepairStep {
 pub(crate) enum AfterSync {
     /// Activate a metadata version.
     Adopt {
-        declared: Arc<Declared>,
+        metadata: Arc<ClusterMetadata>,
         origin: Origin,
     },
     /// Send a vote to its proposer.
@@ -191,27 +190,8 @@ pub(crate) enum Origin {
     /// This node is bootstrapping the cluster.
     Initiator,
     /// Another node is bootstrapping the cluster, and awaits an acknowledgement.
-    Bootstrapped {
-        initiator: NodeId,
-        op: OpId,
-    },
+    Bootstrapped { initiator: NodeId, op: OpId },
     /// Gossip, or this node's own successful proposal.
     Decided,
 }
 
-/// A paginated status request that waits for the store.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Page {
-    /// The conflict index.
-    Conflicts(CallId, ConflictsAsked),
-    /// The quarantined records.
-    Quarantine(CallId),
-}
-
-impl Page {
-    pub(crate) fn call(&self) -> CallId {
-        match self {
-            Self::Conflicts(call, _) | Self::Quarantine(call) => *call,
-        }
-    }
-}

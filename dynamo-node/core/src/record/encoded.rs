@@ -61,7 +61,7 @@ impl Encoded {
     pub const FORMAT: u8 = 1;
 
     /// The length of the format byte and the hash.
-    pub const FRONT_BYTES: usize = 1 + size_of::<u128>();
+    pub const HEADER_BYTES: usize = 1 + size_of::<u128>();
 
     /// Encodes and hashes a record.
     pub fn of(record: &Record) -> Self {
@@ -70,7 +70,7 @@ impl Encoded {
 
     /// Wraps a hash and bytes without checking either.
     pub fn new(hash: RecordHash, bytes: &[u8]) -> Self {
-        let mut front = [Self::FORMAT; Self::FRONT_BYTES];
+        let mut front = [Self::FORMAT; Self::HEADER_BYTES];
         front.split_at_mut(1).1.copy_from_slice(&hash.0.to_be_bytes());
         Self(ByteView::fused(&front, bytes))
     }
@@ -96,7 +96,7 @@ impl Encoded {
 
     /// The canonical bytes.
     pub fn bytes(&self) -> &[u8] {
-        self.0.get(Self::FRONT_BYTES..).unwrap_or_default()
+        self.0.get(Self::HEADER_BYTES..).unwrap_or_default()
     }
 
     /// The whole buffer, as it is stored.

@@ -1,4 +1,4 @@
-//! Finds the parts of a record that can be collected (rules P9, P6). `reap` decides when that is safe.
+//! Finds the parts of a record that can be collected (rules P9, P6). `purge` decides when that is safe.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +37,7 @@ impl Record {
     pub fn garbage(&self) -> Option<Garbage> {
         let first = match self.active_typed() {
             Some(_) => self.expires(),
-            None => self.passing().map(|(_, from)| from).min(),
+            None => self.expiring_siblings().map(|(_, from)| from).min(),
         };
         let is_long = self.clock.len() > SPARE_ENTRIES_MAX;
         match self.dead_from() {
@@ -56,11 +56,11 @@ impl Record {
         if self.active_typed().is_some() && (self.has_value() || self.expires().is_some()) {
             return None;
         }
-        let hides = |sibling: &Sibling| match sibling.content {
+        let hidden_from = |sibling: &Sibling| match sibling.content {
             Content::Tombstone => Some(Timestamp(0)),
             Content::Value(_) => sibling.expires,
         };
-        self.siblings.values().map(hides).try_fold(Timestamp(0), |last, from| Some(last.max(from?)))
+        self.siblings.values().map(hidden_from).try_fold(Timestamp(0), |last, from| Some(last.max(from?)))
     }
 
     /// Whether the whole record may be purged at this time.
@@ -91,14 +91,14 @@ impl Record {
     /// The siblings that have expired by `wall`. Their dots stay in the clock, so they cannot return once
     /// removed.
     pub fn expired(&self, wall: Timestamp) -> Vec<Dot> {
-        self.passing().filter(|&(_, from)| from <= wall).map(|(dot, _)| dot).collect()
+        self.expiring_siblings().filter(|&(_, from)| from <= wall).map(|(dot, _)| dot).collect()
     }
 
     /// The siblings with a TTL, and their expiry. Last-writer-wins versions are omitted, since the clock
     /// would not keep them out.
-    fn passing(&self) -> impl Iterator<Item = (Dot, Timestamp)> + '_ {
-        let side_by_side = self.siblings.iter().filter(|(_, sibling)| !sibling.is_under_lww());
-        side_by_side.filter_map(|(&dot, sibling)| Some((dot, sibling.expires?)))
+    fn expiring_siblings(&self) -> impl Iterator<Item = (Dot, Timestamp)> + '_ {
+        let causal_siblings = self.siblings.iter().filter(|(_, sibling)| !sibling.is_under_lww());
+        causal_siblings.filter_map(|(&dot, sibling)| Some((dot, sibling.expires?)))
     }
 
     /// The record without these siblings. Their dots stay in the clock.

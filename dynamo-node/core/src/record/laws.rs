@@ -11,12 +11,12 @@ use shared::id::RequestId;
 use shared::wire::conflict::Cause;
 use shared::wire::protocol::decode_plain;
 
-use super::mint::EXPIRED_TIMES_MAX;
+use super::mint::EXPIRED_SIBLINGS_FACTOR;
 use super::*;
 use crate::version::Actor;
-use crate::version::superseded::NAMELESS;
+use crate::version::superseded::PLACEHOLDER_ID;
 
-use history::{CUTTING, Step, World, history, live, merged, what};
+use history::{Step, TRUNCATING, World, history, live, merged, spec};
 
 type Three = (prop::sample::Index, prop::sample::Index, prop::sample::Index);
 
@@ -35,11 +35,11 @@ proptest! {
     /// Once the truncating write is replaced, a truncated entry can return from another replica, so merging
     /// clocks is not associative. Two replicas still converge in one exchange, and all eventually.
     #[test]
-    fn records_with_cut_clocks_agree_after_one_exchange(
+    fn truncated_records_converge_after_one_exchange(
         steps in history(true, 40),
         picked in any::<Three>(),
     ) {
-        let mut world = World::after(&steps, CUTTING);
+        let mut world = World::after(&steps, TRUNCATING);
         let [a, b, _] = world.three(picked);
         prop_assert_eq!(&merged(a, a), a);
         prop_assert_eq!(merged(a, b), merged(b, a));
@@ -51,7 +51,7 @@ proptest! {
 
     #[test]
     fn invariants_hold_and_records_survive_their_encoding(steps in history(true, 40), cuts in any::<bool>()) {
-        let bounds = if cuts { CUTTING } else { Bounds::NONE };
+        let bounds = if cuts { TRUNCATING } else { Bounds::NONE };
         for record in World::after(&steps, bounds).older {
             prop_assert_eq!(record.broken_invariant(), None);
             let back: Record = decode_plain("record", &record.to_canonical_bytes()).unwrap();
@@ -64,7 +64,7 @@ proptest! {
     /// truncation, purging and late arrivals of older records.
     #[test]
     fn nothing_written_is_lost(steps in history(false, 48), cuts in any::<bool>()) {
-        let mut world = World::after(&steps, if cuts { CUTTING } else { Bounds::NONE });
+        let mut world = World::after(&steps, if cuts { TRUNCATING } else { Bounds::NONE });
         let older = world.older.clone();
         let mut record = world.converge();
         let survives = |world: &World, record: &Record| {
@@ -81,7 +81,7 @@ proptest! {
     /// Without clock truncation, a write is never a sibling of one that it saw, even if older records arrive
     /// late.
     #[test]
-    fn nothing_that_was_replaced_stands_beside_its_successor(steps in history(false, 48)) {
+    fn a_replaced_write_is_never_a_sibling_of_its_successor(steps in history(false, 48)) {
         let world = World::after(&steps, Bounds::NONE);
         let mut records = world.older.clone();
         records.push(world.older.iter().fold(Record::default(), |all, next| merged(&all, next)));
@@ -99,13 +99,13 @@ proptest! {
     fn a_write_that_saw_all_siblings_is_the_only_one_left(
         steps in history(true, 40),
         cuts in any::<bool>(),
-        what in what(true),
+        spec in spec(true),
         at in 0..3_usize,
     ) {
-        let mut world = World::after(&steps, if cuts { CUTTING } else { Bounds::NONE });
+        let mut world = World::after(&steps, if cuts { TRUNCATING } else { Bounds::NONE });
         let before = world.converge();
-        world.take(&Step::Look { at });
-        world.take(&Step::Write { at, seen: Some(0), what });
+        world.take(&Step::Read { at });
+        world.take(&Step::Write { at, seen: Some(0), spec });
         let resolved = world.converge();
         prop_assert_eq!(live(&resolved), BTreeSet::from([world.writes.len() as u128 - 1]));
         let (dot, sibling) = resolved.siblings.iter().next().unwrap();
@@ -119,7 +119,7 @@ proptest! {
 
     /// The conflict index entry matches the siblings, in any merge order.
     #[test]
-    fn the_note_of_a_conflict_is_a_function_of_the_record(
+    fn conflict_entry_depends_only_on_the_record(
         steps in history(true, 40),
         picked in any::<Three>(),
     ) {
@@ -136,8 +136,8 @@ proptest! {
         let tombstones = siblings().filter(|sibling| sibling.content == Content::Tombstone);
         prop_assert_eq!(note.tombstones as usize, tombstones.count());
         prop_assert_eq!(note.bytes, record.value_bytes() as u64);
-        let stamped = |wall: u64| siblings().any(|sibling| sibling.stamp.wall.0 == wall);
-        prop_assert!(note.since_ms <= note.newest_ms && stamped(note.since_ms) && stamped(note.newest_ms));
+        let has_stamp = |wall: u64| siblings().any(|sibling| sibling.stamp.wall.0 == wall);
+        prop_assert!(note.since_ms <= note.newest_ms && has_stamp(note.since_ms) && has_stamp(note.newest_ms));
         prop_assert!(siblings().all(|sibling| sibling.stamp.wall.0 <= note.newest_ms));
         prop_assert_eq!(note.cause == Cause::Split, siblings().any(|sibling| sibling.circumstances.apart));
     }
@@ -177,8 +177,8 @@ proptest! {
     #[test]
     fn retiring_entries_leaves_every_sibling_and_its_entry(steps in history(true, 40)) {
         let record = World::after(&steps, Bounds::NONE).converge();
-        let everybody: Vec<Actor> = record.clock.iter().map(|dot| dot.actor).collect();
-        let trimmed = record.without_entries(&everybody);
+        let all_actors: Vec<Actor> = record.clock.iter().map(|dot| dot.actor).collect();
+        let trimmed = record.without_entries(&all_actors);
         prop_assert_eq!(&trimmed.siblings, &record.siblings);
         prop_assert_eq!(trimmed.broken_invariant(), None);
         prop_assert_eq!(trimmed.spare_entries().count(), 0);
@@ -187,9 +187,9 @@ proptest! {
 
     /// A write is rejected if and only if it would grow a record beyond its limits.
     #[test]
-    fn what_is_refused_would_have_added(
+    fn only_writes_that_exceed_a_limit_are_rejected(
         steps in history(true, 40),
-        what in what(false),
+        spec in spec(false),
         seen in option::of(0..6_usize),
         siblings_max in 1..4_u32,
         bytes_max in 0..16_u64,
@@ -198,33 +198,33 @@ proptest! {
         let mut bound = World::after(&steps, Bounds::NONE);
         bound.bounds = Bounds { siblings_max, bytes_max, ..Bounds::NONE };
         let before = free.replicas[0].clone();
-        let step = Step::Write { at: 0, seen, what };
+        let step = Step::Write { at: 0, seen, spec };
         free.take(&step);
         bound.take(&step);
         let (after, written) = (&free.replicas[0], &free.writes.last().unwrap().write);
-        let has_company = after.siblings.len() > 1;
+        let has_siblings = after.siblings.len() > 1;
         let live = before.siblings.values().filter(|sibling| !sibling.is_expired(written.wall)).count();
-        let is_full = live.max(before.siblings.len() / EXPIRED_TIMES_MAX as usize) >= siblings_max as usize;
-        let adds_sibling = has_company && after.siblings.len() > before.siblings.len() && is_full;
+        let is_full = live.max(before.siblings.len() / EXPIRED_SIBLINGS_FACTOR as usize) >= siblings_max as usize;
+        let adds_sibling = has_siblings && after.siblings.len() > before.siblings.len() && is_full;
         let added = match &written.content {
             Content::Value(value) => value.len(),
             Content::Tombstone => 0,
         };
-        let adds_bytes = has_company && added > 0 && after.value_bytes() as u64 > bytes_max;
+        let adds_bytes = has_siblings && added > 0 && after.value_bytes() as u64 > bytes_max;
         let expected = if adds_sibling || adds_bytes { &before } else { after };
         prop_assert_eq!(&bound.replicas[0], expected);
     }
 
     /// Entry times serve only for display and for choosing what to truncate.
     #[test]
-    fn the_times_of_clock_entries_decide_nothing(steps in history(false, 48), ahead in vec(0..1_000_000_u64, 48)) {
-        let mut elsewhen = steps.clone();
-        for (step, ahead) in elsewhen.iter_mut().zip(ahead) {
-            if let Step::Write { what, .. } = step {
-                what.wall += ahead;
+    fn clock_entry_times_do_not_affect_causality(steps in history(false, 48), ahead in vec(0..1_000_000_u64, 48)) {
+        let mut shifted = steps.clone();
+        for (step, ahead) in shifted.iter_mut().zip(ahead) {
+            if let Step::Write { spec, .. } = step {
+                spec.wall += ahead;
             }
         }
-        let (one, other) = (World::after(&steps, Bounds::NONE), World::after(&elsewhen, Bounds::NONE));
+        let (one, other) = (World::after(&steps, Bounds::NONE), World::after(&shifted, Bounds::NONE));
         for (one, other) in one.older.iter().zip(&other.older) {
             prop_assert_eq!(live(one), live(other));
             prop_assert!(one.clock.iter().eq(other.clock.iter()));
@@ -232,8 +232,8 @@ proptest! {
     }
 
     #[test]
-    fn uniting_superseded_ids_is_a_join_within_and_beyond_their_bounds(
-        ids in vec((prop_oneof![1 => Just(NAMELESS.0), 50 => 0..200_u128], 0..400_u64), 0..300),
+    fn merging_superseded_ids_is_a_join_even_on_overflow(
+        ids in vec((prop_oneof![1 => Just(PLACEHOLDER_ID.0), 50 => 0..200_u128], 0..400_u64), 0..300),
         closer in 1..6_u64,
         cuts in (0..300_usize, 0..300_usize),
     ) {
@@ -247,7 +247,7 @@ proptest! {
             set
         };
         let united = |mut left: Superseded, right: &Superseded| {
-            left.unite(right);
+            left.merge(right);
             left
         };
         let (a, b, c) = (set(&ids[..from]), set(&ids[from..to]), set(&ids[to..]));

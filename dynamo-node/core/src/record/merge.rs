@@ -49,9 +49,9 @@ impl Record {
         self.siblings.extend(reused);
         self.clock.merge(&other.clock);
         self.lww_floor = self.lww_floor.max(other.lww_floor);
-        let superseded_overflow = self.superseded.unite(&other.superseded);
+        let superseded_overflow = self.superseded.merge(&other.superseded);
         let lww = self.settle();
-        self.cut_off();
+        self.apply_truncation();
         Losses { lww, superseded_overflow, truncated_entries: 0 }
     }
 
@@ -61,7 +61,7 @@ impl Record {
     ///
     /// A record with a tombstone or a typed part keeps its whole clock, which alone prevents resurrection
     /// (rule P6).
-    pub(super) fn cut_off(&mut self) {
+    pub(super) fn apply_truncation(&mut self) {
         if self.needs_whole_clock() {
             return;
         }
@@ -82,7 +82,7 @@ impl Record {
     pub(super) fn settle(&mut self) -> u64 {
         let superseded = &self.superseded;
         self.siblings.retain(|_, sibling| sibling.is_under_lww() || !superseded.contains(sibling.request));
-        self.keep_first_twin();
+        self.drop_duplicates();
         let losses = self.keep_last_writer();
         self.drop_reset_entries();
         losses
@@ -100,7 +100,7 @@ impl Record {
     }
 
     /// Among duplicates of one request, keeps the one with the smallest dot (rule P3).
-    fn keep_first_twin(&mut self) {
+    fn drop_duplicates(&mut self) {
         if self.siblings.len() < 2 {
             return;
         }

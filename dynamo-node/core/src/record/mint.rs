@@ -10,8 +10,8 @@ use shared::wire::conflict::Circumstances;
 use super::{Content, Losses, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::actor::Minter;
-use crate::version::context::Past;
-use crate::version::superseded::NAMELESS;
+use crate::version::context::CausalContext;
+use crate::version::superseded::PLACEHOLDER_ID;
 use crate::version::{Actor, Dot, Stamp};
 
 /// A client's write, with its context verified and decoded.
@@ -20,9 +20,9 @@ pub struct Write {
     /// The same in every retry.
     pub request: RequestId,
     /// The versions that the writer saw, and now replaces. Empty for a blind write.
-    pub past: Past,
+    pub past: CausalContext,
     /// The requests in `past` that cannot have a duplicate, so that the record need not keep their ids.
-    pub twinless: Vec<RequestId>,
+    pub never_retried: Vec<RequestId>,
     pub content: Content,
     /// The bucket's policy at the time of the write.
     pub policy: ConflictPolicy,
@@ -37,7 +37,7 @@ pub struct Write {
 
 /// The limit on all siblings, including expired ones, as a multiple of `siblings_max`. Expired siblings can
 /// be purged only while all owners are up.
-pub(super) const EXPIRED_TIMES_MAX: u32 = 16;
+pub(super) const EXPIRED_SIBLINGS_FACTOR: u32 = 16;
 
 /// Limits on a record's growth. They apply only to client writes, never to replication (riak_kv #1156).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +70,7 @@ impl Bounds {
 
 /// A write was rejected for exceeding [`Bounds`]. The record is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Overgrown {
+pub enum RecordTooLarge {
     /// The current number of siblings.
     Siblings(u32),
     /// The total size of the siblings that would remain.
@@ -81,10 +81,7 @@ pub enum Overgrown {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Minted {
     /// The write got a new dot.
-    Fresh {
-        dot: Dot,
-        losses: Losses,
-    },
+    Fresh { dot: Dot, losses: Losses },
     /// The write is a retry of a known request, and was not applied again.
     Duplicate,
 }
@@ -106,7 +103,7 @@ impl Record {
         minter: &mut Minter,
         fresh: Actor,
         bounds: &Bounds,
-    ) -> Result<Minted, Overgrown> {
+    ) -> Result<Minted, RecordTooLarge> {
         if self.knows(write.request) && !self.is_second_round(&write) {
             return Ok(Minted::Duplicate);
         }
@@ -114,7 +111,7 @@ impl Record {
         if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() {
             write.past = self.past();
         }
-        self.refuse_growth(&write, bounds)?;
+        self.check_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
         if bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp) {
@@ -125,30 +122,30 @@ impl Record {
         // Keep the id if the write's clock entry may be truncated, or if the context names it without its
         // dot. Nothing else would keep it out.
         let is_short = self.clock.len() <= bounds.entries_max / 4;
-        write.twinless.retain(|request| {
+        write.never_retried.retain(|request| {
             let mut seen = self.siblings.iter().filter(|(dot, _)| write.past.clock.contains(**dot));
             is_short && seen.any(|(_, sibling)| sibling.request == *request)
         });
-        let united = self.replace_seen(&write.past, &write.twinless);
+        let united = self.replace_seen(&write.past, &write.never_retried);
         self.clock.insert(dot, stamp.wall);
         let Write { request, content, policy, expires, circumstances, .. } = write;
         let cut = Vec::new();
         self.siblings.insert(dot, Sibling { request, stamp, expires, policy, circumstances, cut, content });
         let superseded_overflow = united + self.superseded.bound();
         let lww = self.settle();
-        let cut = self.too_much(bounds);
+        let cut = self.entries_to_truncate(bounds);
         let truncated_entries = cut.len() as u64;
         if let Some(written) = self.siblings.get_mut(&dot).filter(|_| truncated_entries > 0) {
             written.circumstances.truncated = true;
             written.cut = cut;
         }
-        self.cut_off();
+        self.apply_truncation();
         Ok(Minted::Fresh { dot, losses: Losses { lww, superseded_overflow, truncated_entries } })
     }
 
     /// Checks the sibling and size limits. Last-writer-wins is exempt, since it keeps one version.
-    fn refuse_growth(&self, write: &Write, bounds: &Bounds) -> Result<(), Overgrown> {
-        let stays = |(dot, sibling): &(&Dot, &Sibling)| stays_beside(&write.past, **dot, sibling);
+    fn check_growth(&self, write: &Write, bounds: &Bounds) -> Result<(), RecordTooLarge> {
+        let stays = |(dot, sibling): &(&Dot, &Sibling)| survives_write(&write.past, **dot, sibling);
         let staying = || self.siblings.iter().filter(stays);
         if write.policy == ConflictPolicy::Lww || staying().next().is_none() {
             return Ok(());
@@ -157,10 +154,10 @@ impl Record {
         let live = self.siblings.values().filter(|sibling| !sibling.is_expired(write.wall)).count();
         let [live, all] = [live, before].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
         if count == before && live >= bounds.siblings_max {
-            return Err(Overgrown::Siblings(live));
+            return Err(RecordTooLarge::Siblings(live));
         }
-        if count == before && all / EXPIRED_TIMES_MAX >= bounds.siblings_max {
-            return Err(Overgrown::Siblings(all));
+        if count == before && all / EXPIRED_SIBLINGS_FACTOR >= bounds.siblings_max {
+            return Err(RecordTooLarge::Siblings(all));
         }
         let bytes_of = |content: &Content| match content {
             Content::Value(value) => value.len() as u64,
@@ -169,21 +166,22 @@ impl Record {
         let bytes = staying().map(|(_, sibling)| bytes_of(&sibling.content)).sum::<u64>();
         let added = bytes_of(&write.content);
         if added > 0 && bytes.saturating_add(added) > bounds.bytes_max {
-            return Err(Overgrown::Bytes(bytes));
+            return Err(RecordTooLarge::Bytes(bytes));
         }
         Ok(())
     }
 
     /// The oldest entries of an oversized clock (Dynamo §4.4). A live sibling's entry is never truncated, nor
     /// any while the record has a tombstone or a typed part, where only the clock prevents resurrection.
-    fn too_much(&self, bounds: &Bounds) -> Vec<Dot> {
+    fn entries_to_truncate(&self, bounds: &Bounds) -> Vec<Dot> {
         let excess = self.clock.len().saturating_sub(bounds.entries_max);
         if excess == 0 || self.needs_whole_clock() {
             return Vec::new();
         }
         let spare: BTreeSet<Actor> = self.spare_entries().collect();
-        let may_go = |(dot, at): &(Dot, Timestamp)| spare.contains(&dot.actor) && *at <= bounds.entries_until;
-        let mut oldest_first: Vec<(Dot, Timestamp)> = self.clock.entries().filter(may_go).collect();
+        let may_truncate =
+            |(dot, at): &(Dot, Timestamp)| spare.contains(&dot.actor) && *at <= bounds.entries_until;
+        let mut oldest_first: Vec<(Dot, Timestamp)> = self.clock.entries().filter(may_truncate).collect();
         oldest_first.sort_by_key(|&(dot, at)| (at, dot));
         oldest_first.into_iter().take(excess).map(|(dot, _)| dot).collect()
     }
@@ -220,12 +218,13 @@ impl Record {
 
     /// Removes the versions that the writer saw, and records them so that other replicas drop theirs too.
     /// Returns the number of evicted request ids.
-    fn replace_seen(&mut self, past: &Past, twinless: &[RequestId]) -> u64 {
-        let forgotten = self.superseded.unite(&past.superseded);
+    fn replace_seen(&mut self, past: &CausalContext, never_retried: &[RequestId]) -> u64 {
+        let forgotten = self.superseded.merge(&past.superseded);
         let Self { siblings, superseded, lww_floor, .. } = self;
         let generation = superseded.next_generation();
         let mut remember = |request| {
-            superseded.insert(if twinless.contains(&request) { NAMELESS } else { request }, generation);
+            superseded
+                .insert(if never_retried.contains(&request) { PLACEHOLDER_ID } else { request }, generation);
         };
         siblings.retain(|&dot, sibling| {
             let seen = past.clock.contains(dot);
@@ -246,7 +245,7 @@ impl Record {
 
 /// Whether a sibling survives a write with this context: the writer saw neither it, nor a duplicate, nor a
 /// replacement of either.
-fn stays_beside(past: &Past, dot: Dot, sibling: &Sibling) -> bool {
+fn survives_write(past: &CausalContext, dot: Dot, sibling: &Sibling) -> bool {
     let is_replaced = if sibling.is_under_lww() {
         past.lww >= Some((sibling.stamp, dot))
     } else {

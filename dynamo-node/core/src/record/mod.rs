@@ -27,7 +27,7 @@ use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::DemandSince;
 
 use crate::time::Timestamp;
-use crate::version::context::Past;
+use crate::version::context::CausalContext;
 use crate::version::{Actor, Dot, Stamp, VectorClock};
 
 pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
@@ -35,7 +35,7 @@ pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use history::History;
 pub use merge::Losses;
-pub use mint::{Bounds, Minted, Overgrown, Write};
+pub use mint::{Bounds, Minted, RecordTooLarge, Write};
 pub(crate) use typed::Author;
 pub use typed::{Applied, Entry, Item, Read, Ttl, Typed, UpdateBatch};
 pub use votes::{Ballot, Motion, Proposal, Votes};
@@ -50,11 +50,15 @@ pub enum Content {
 }
 
 impl Content {
-    pub(crate) fn value_bytes(&self) -> usize {
+    pub(crate) fn value(&self) -> Option<&Value> {
         match self {
-            Self::Value(value) => value.len(),
-            Self::Tombstone => 0,
+            Self::Value(value) => Some(value),
+            Self::Tombstone => None,
         }
+    }
+
+    pub(crate) fn value_bytes(&self) -> usize {
+        self.value().map_or(0, Value::len)
     }
 }
 
@@ -155,9 +159,9 @@ impl Record {
     }
 
     /// The causal context of a reader of this record.
-    pub fn past(&self) -> Past {
+    pub fn past(&self) -> CausalContext {
         let siblings = || self.siblings.iter();
-        let mut past = Past {
+        let mut past = CausalContext {
             clock: self.clock.clone(),
             stamp: siblings().map(|(_, sibling)| sibling.stamp).max(),
             requests: siblings().map(|(_, sibling)| sibling.request).collect(),
@@ -234,11 +238,11 @@ impl Record {
         if let Some(broken) = self.typed.as_ref().and_then(|typed| typed.broken_invariant(&self.clock)) {
             return Some(broken);
         }
-        let side_by_side = || self.siblings.values().filter(|sibling| !sibling.is_under_lww());
-        if side_by_side().any(|sibling| self.superseded.contains(sibling.request)) {
+        let causal_siblings = || self.siblings.values().filter(|sibling| !sibling.is_under_lww());
+        if causal_siblings().any(|sibling| self.superseded.contains(sibling.request)) {
             return Some("a sibling's request is superseded");
         }
-        (self.siblings.len() - side_by_side().count() > 1).then_some("two siblings under last-writer-wins")
+        (self.siblings.len() - causal_siblings().count() > 1).then_some("two siblings under last-writer-wins")
     }
 }
 

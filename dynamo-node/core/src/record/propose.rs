@@ -4,7 +4,7 @@ use shared::map::ConflictPolicy;
 
 use super::{Content, Record, Sibling};
 use crate::time::Timestamp;
-use crate::version::superseded::NAMELESS;
+use crate::version::superseded::PLACEHOLDER_ID;
 use crate::version::{Actor, Dot, Stamp};
 
 impl Record {
@@ -78,7 +78,7 @@ impl Record {
             if dot.actor != Actor::CONSENSUS {
                 self.superseded.insert(sibling.request, generation);
             } else if !self.superseded.is_empty() {
-                self.superseded.insert(NAMELESS, generation);
+                self.superseded.insert(PLACEHOLDER_ID, generation);
             }
             if sibling.is_under_lww() {
                 self.lww_floor = self.lww_floor.max(Some((sibling.stamp, dot)));

@@ -8,11 +8,11 @@ use super::*;
 use crate::version::Actor;
 use crate::version::actor::Minter;
 
-fn write(request: u128, past: Past, text: &'static str) -> Write {
+fn write(request: u128, past: CausalContext, text: &'static str) -> Write {
     Write {
         request: RequestId(request),
         past,
-        twinless: Vec::new(),
+        never_retried: Vec::new(),
         stamp: None,
         content: Content::Value(Value::from(text)),
         policy: ConflictPolicy::Siblings,
@@ -37,29 +37,29 @@ const FRESH: Actor = Actor(999);
 #[test]
 fn two_clients_through_one_coordinator_make_siblings() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
-    record.mint(write(2, Past::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, CausalContext::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&record), ["\"milk\"", "\"eggs\""]);
 }
 
 #[test]
 fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let seen = record.past();
-    record.mint(write(2, Past::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, CausalContext::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     record.mint(write(3, seen, "oat milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&record), ["\"eggs\"", "\"oat milk\""]);
 }
 
 /// The Redis gateway uses this to replace a connection's own write while keeping its siblings.
 #[test]
-fn a_write_without_a_twin_is_replaced_by_a_context_that_names_only_its_request() {
+fn a_never_retried_write_can_be_replaced_by_request_id_alone() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let before = record.clone();
-    let past = Past { requests: [RequestId(1)].into(), ..Past::default() };
-    let replacing = Write { twinless: vec![RequestId(1)], ..write(2, past, "eggs") };
+    let past = CausalContext { requests: [RequestId(1)].into(), ..CausalContext::default() };
+    let replacing = Write { never_retried: vec![RequestId(1)], ..write(2, past, "eggs") };
     record.mint(replacing, &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&before, &record)), ["\"eggs\""]);
 }
@@ -67,15 +67,15 @@ fn a_write_without_a_twin_is_replaced_by_a_context_that_names_only_its_request()
 #[test]
 fn a_retry_is_written_once() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
+        record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     let seen = record.past();
     record.mint(write(2, seen, "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
+        record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     assert_eq!(values(&record), ["\"eggs\""]);
@@ -85,11 +85,12 @@ fn a_retry_is_written_once() {
 /// copy. Then a's copy arrives as a hint, with a dot that the delete's clock does not cover. The clock alone
 /// would resurrect the value.
 #[test]
-fn the_late_twin_of_a_deleted_write_stays_deleted() {
+fn a_late_duplicate_of_a_deleted_write_stays_deleted() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
-    at_a.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    at_a.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE)
+        .unwrap();
     let mut minter_b = Minter::new(Actor(2));
-    at_b.mint(write(1, Past::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap();
+    at_b.mint(write(1, CausalContext::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     let delete = Write { content: Content::Tombstone, ..write(2, at_b.past(), "") };
     at_b.mint(delete, &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&at_b, &at_a)), ["tombstone"]);
@@ -100,11 +101,11 @@ fn the_late_twin_of_a_deleted_write_stays_deleted() {
 /// replacement writes through n3. Neither the clock nor the siblings in that context identify n3's duplicate;
 /// only its superseded ids do. Found by simulator seed 1083.
 #[test]
-fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
+fn a_duplicate_is_recognised_after_two_replacements() {
     let (mut at_n1, mut at_n3) = (Record::default(), Record::default());
     let (mut minter_n1, mut minter_n3) = (Minter::new(Actor(1)), Minter::new(Actor(3)));
-    at_n1.mint(write(1, Past::default(), "milk"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
-    at_n3.mint(write(1, Past::default(), "milk"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
+    at_n1.mint(write(1, CausalContext::default(), "milk"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
+    at_n3.mint(write(1, CausalContext::default(), "milk"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
     at_n1.mint(write(2, at_n1.past(), "eggs"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
     at_n3.mint(write(3, at_n1.past(), "bread"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&at_n3), ["\"bread\""]);
@@ -114,15 +115,15 @@ fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
 /// writes through b, across a network partition. The retry then reaches b, which never held either version.
 /// The clock alone would make it a sibling of its successor.
 #[test]
-fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
+fn context_deduplicates_a_retry_replaced_on_another_node() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
     let (mut minter_a, mut minter_b) = (Minter::new(Actor(1)), Minter::new(Actor(2)));
-    at_a.mint(write(1, Past::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
+    at_a.mint(write(1, CausalContext::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
     let seen = at_a.past();
     at_a.mint(write(2, seen, "eggs"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
     at_b.mint(write(3, at_a.past(), "oat milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        at_b.mint(write(1, Past::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap(),
+        at_b.mint(write(1, CausalContext::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     assert_eq!(values(&at_b), ["\"oat milk\""]);
@@ -132,37 +133,44 @@ fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
 /// look like a new write. So they age by replacements. Found by simulator seeds 1451 (forwards) and 5322
 /// (backwards).
 #[test]
-fn a_clock_that_jumps_a_day_ahead_does_not_make_a_twin_forgotten() {
-    let (mut record, mut twin) = (Record::default(), Record::default());
+fn request_ids_survive_a_clock_jump() {
+    let (mut record, mut duplicate) = (Record::default(), Record::default());
     let mut minter = Minter::new(Actor(1));
-    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
-    twin.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    duplicate
+        .mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE)
+        .unwrap();
     record.mint(write(2, record.past(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let tomorrow = Write { wall: Timestamp(86_400_000), ..write(3, record.past(), "bread") };
     record.mint(tomorrow, &mut minter, FRESH, &Bounds::NONE).unwrap();
-    record.merge(&twin);
+    record.merge(&duplicate);
     assert_eq!(values(&record), ["\"bread\""]);
 }
 
 /// A fallback creates (f, 10), hands it off and deletes it. If it continued with the same actor on an empty
 /// record, the clock {f: 11} would falsely cover that write.
 #[test]
-fn a_write_seen_elsewhere_ahead_of_the_minter_changes_the_actor() {
+fn a_context_ahead_of_the_counter_changes_the_actor() {
     let mut minter = Minter { actor: Actor(1), minted: 3 };
     let ahead: VectorClock = [Dot { actor: Actor(1), counter: 9 }].into_iter().collect();
     let mut record = Record::default();
     record
-        .mint(write(1, Past { clock: ahead, ..Past::default() }, "milk"), &mut minter, FRESH, &Bounds::NONE)
+        .mint(
+            write(1, CausalContext { clock: ahead, ..CausalContext::default() }, "milk"),
+            &mut minter,
+            FRESH,
+            &Bounds::NONE,
+        )
         .unwrap();
     assert_eq!(minter, Minter { actor: FRESH, minted: 1 });
 }
 
 #[test]
-fn last_writer_wins_by_stamp_then_dot_whichever_comes_first() {
+fn last_writer_wins_in_either_merge_order() {
     let lww = |request, wall| Write {
         policy: ConflictPolicy::Lww,
         wall: Timestamp(wall),
-        ..write(request, Past::default(), if wall == 5 { "old" } else { "new" })
+        ..write(request, CausalContext::default(), if wall == 5 { "old" } else { "new" })
     };
     let (mut left, mut right) = (Record::default(), Record::default());
     left.mint(lww(1, 5), &mut Minter::new(Actor(9)), FRESH, &Bounds::NONE).unwrap();
@@ -172,11 +180,11 @@ fn last_writer_wins_by_stamp_then_dot_whichever_comes_first() {
 }
 
 #[test]
-fn a_clock_that_ran_ahead_shuts_nobodys_later_write_out() {
+fn a_fast_clock_does_not_block_later_writes() {
     let lww = |request, wall, value| Write {
         policy: ConflictPolicy::Lww,
         wall: Timestamp(wall),
-        ..write(request, Past::default(), value)
+        ..write(request, CausalContext::default(), value)
     };
     let bounds = Bounds { stamps_until: Timestamp(100), ..Bounds::NONE };
     let mut record = Record::default();
@@ -193,7 +201,7 @@ fn a_clock_that_ran_ahead_shuts_nobodys_later_write_out() {
 #[test]
 fn an_expired_sibling_is_hidden_and_still_there() {
     let mut record = Record::default();
-    let expiring = Write { expires: Some(Timestamp(2_000)), ..write(1, Past::default(), "milk") };
+    let expiring = Write { expires: Some(Timestamp(2_000)), ..write(1, CausalContext::default(), "milk") };
     record.mint(expiring, &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
     assert!(record.is_visible(Timestamp(1_999)));
     assert!(!record.is_visible(Timestamp(2_000)));
@@ -203,24 +211,26 @@ fn an_expired_sibling_is_hidden_and_still_there() {
 /// A put is applied at both a and b. A client reads b's copy and replaces it through a. That adds no sibling,
 /// so it must succeed with a limit of one.
 #[test]
-fn a_write_that_replaces_a_twin_of_what_it_saw_is_not_taken_for_one_that_adds() {
+fn replacing_a_duplicate_is_allowed_at_the_sibling_limit() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
     let mut minter_a = Minter::new(Actor(1));
-    at_a.mint(write(1, Past::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
-    at_b.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
+    at_a.mint(write(1, CausalContext::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
+    at_b.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE)
+        .unwrap();
     let full = Bounds { siblings_max: 1, bytes_max: 4, ..Bounds::NONE };
     at_a.mint(write(2, at_b.past(), "eggs"), &mut minter_a, FRESH, &full).unwrap();
     assert_eq!(values(&at_a), ["\"eggs\""]);
-    let blind = at_a.mint(write(3, Past::default(), "tea"), &mut minter_a, FRESH, &full);
-    assert_eq!(blind, Err(Overgrown::Siblings(1)));
+    let blind = at_a.mint(write(3, CausalContext::default(), "tea"), &mut minter_a, FRESH, &full);
+    assert_eq!(blind, Err(RecordTooLarge::Siblings(1)));
 }
 
 /// An entry that one write truncated must stay if a concurrent delete covers it. Otherwise a stale replica
 /// could resurrect the deleted value.
 #[test]
-fn what_was_cut_off_a_clock_is_kept_beside_a_tombstone() {
+fn a_tombstone_keeps_truncated_clock_entries() {
     let (mut cut, mut deleted) = (Record::default(), Record::default());
-    cut.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    cut.mint(write(1, CausalContext::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE)
+        .unwrap();
     deleted.merge(&cut);
     let one = Bounds { entries_max: 1, entries_until: Timestamp(u64::MAX), ..Bounds::NONE };
     let eggs = write(2, cut.past(), "eggs");

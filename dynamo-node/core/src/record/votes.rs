@@ -29,7 +29,7 @@ pub struct Ballot {
 /// Below every ballot in use.
 impl Default for Ballot {
     fn default() -> Self {
-        Self { epoch: 0, round: 0, node: NodeId(0), op: OpId { life: 0, sequence: 0 } }
+        Self { epoch: 0, round: 0, node: NodeId(0), op: OpId { incarnation: 0, sequence: 0 } }
     }
 }
 

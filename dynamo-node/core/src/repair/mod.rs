@@ -1,24 +1,23 @@
-//! Maintenance tasks on one node: anti-entropy repair (`comparing`), scrubbing (`verifying`) and emptying the
-//! quarantine (`forgetting`). It also repairs corrupt rows that other modules find, by issuing a get.
+//! Maintenance tasks on one node: anti-entropy repair (`manual`), scrubbing (`scrub`) and emptying the
+//! quarantine (`quarantine_drop`). It also repairs corrupt rows that other modules find, by issuing a get.
 //!
 //! Tasks are not persisted. A restart cancels them, and triggers anti-entropy anyway.
 
-mod comparing;
-mod forgetting;
-mod verifying;
+mod manual;
+mod quarantine_drop;
+mod scrub;
 
 use std::collections::BTreeMap;
 
 use shared::error::Failure;
-use shared::id::{NodeId, RequestId};
-use shared::wire::admin::{Admin, Done};
+use shared::id::{BucketId, NodeId, RequestId};
+use shared::key::Key;
 use shared::wire::client::Get;
 use shared::wire::repair::{Scope, Task, TaskKind};
 use shared::wire::rpc::{Request, Verb};
 
-use crate::comparison::{Demand, Report};
 use crate::context::Context;
-use crate::effect::Reply;
+use crate::exchange::{RepairRequest, Report};
 use crate::ids::CallId;
 use crate::pending::RepairStep;
 use crate::row::Row;
@@ -26,46 +25,34 @@ use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Now, Timestamp};
 use crate::view::View;
 
-use comparing::Comparing;
-use forgetting::Forgetting;
-use verifying::Verifying;
+use manual::ManualRepair;
+use quarantine_drop::QuarantineDrop;
+use scrub::Scrub;
 
 /// The minimum interval between repair attempts for one corrupt row.
-const MET_AGAIN_MS: u64 = 3_000;
+const REPAIR_RETRY_MS: u64 = 3_000;
 
 /// The running or most recent maintenance tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
-    comparing: Option<Comparing>,
-    verifying: Option<Verifying>,
-    forgetting: BTreeMap<CallId, Forgetting>,
+    manual: Option<ManualRepair>,
+    scrub: Option<Scrub>,
+    quarantine_drop: BTreeMap<CallId, QuarantineDrop>,
     /// Corrupt rows that other modules found, and the time of the last repair attempt.
-    met: BTreeMap<Row, Instant>,
+    reported: BTreeMap<Row, Instant>,
     /// The id of the latest scrub.
-    verified: u64,
+    last_scrub_id: u64,
 }
 
 impl Repairs {
-    /// Whether this module handles the request.
-    pub(crate) fn is_asked_for(admin: &Admin) -> bool {
-        matches!(admin, Admin::Repair(_) | Admin::Verify(_) | Admin::DropQuarantined { .. })
-    }
-
-    /// Handles an administrator's request.
-    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, call: CallId, admin: Admin) {
-        let begun = match admin {
-            Admin::Repair(scope) => self.begin_repair(cx, view, scope),
-            Admin::Verify(scope) => self.begin_verify(cx, view, scope),
-            Admin::DropQuarantined { keys } => {
-                let forgetting = Forgetting::begin(cx, call, keys);
-                self.forgetting.extend(forgetting.map(|forgetting| (call, forgetting)));
-                return;
-            }
-            _ => Err(Failure::Malformed {
-                reason: "internal error: the request reached the wrong handler".to_owned(),
-            }),
-        };
-        cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
+    /// Deletes quarantined records, and responds when that is durable.
+    pub(crate) fn drop_quarantined(
+        &mut self,
+        cx: &mut Context<'_>,
+        call: CallId,
+        keys: Vec<(BucketId, Key)>,
+    ) {
+        self.quarantine_drop.extend(QuarantineDrop::begin(cx, call, keys).map(|task| (call, task)));
     }
 
     /// Advances all tasks, and returns the exchanges to start. `is_free` says whether one may start with a
@@ -75,38 +62,38 @@ impl Repairs {
         cx: &mut Context<'_>,
         view: View<'_>,
         is_free: impl Fn(NodeId) -> bool,
-    ) -> Vec<Demand> {
-        if let Some(verifying) = &mut self.verifying {
-            verifying.tick(cx, view);
+    ) -> Vec<RepairRequest> {
+        if let Some(scrub) = &mut self.scrub {
+            scrub.tick(cx, view);
         }
-        let comparing = self.comparing.as_mut();
-        comparing.map(|comparing| comparing.go_on(cx, view, is_free)).unwrap_or_default()
+        let manual = self.manual.as_mut();
+        manual.map(|manual| manual.advance(cx, view, is_free)).unwrap_or_default()
     }
 
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.verifying.as_ref().and_then(Verifying::deadline)
+        self.scrub.as_ref().and_then(Scrub::deadline)
     }
 
     /// Records the progress of requested exchanges.
     pub(crate) fn report(&mut self, view: View<'_>, peer: NodeId, report: &Report) {
-        if let Some(comparing) = &mut self.comparing {
-            comparing.report(view, peer, report);
+        if let Some(manual) = &mut self.manual {
+            manual.report(view, peer, report);
         }
     }
 
     /// Returns internal gets that repair corrupt rows: those from a scrub, and those that other modules
     /// found. The latter are rate-limited, since one row may be hit very often.
-    pub(crate) fn refills(&mut self, now: Now, met: Vec<Row>) -> Vec<Request> {
-        let mut damaged = self.verifying.as_mut().map(Verifying::take_damaged).unwrap_or_default();
+    pub(crate) fn refills(&mut self, now: Now, reported: Vec<Row>) -> Vec<Request> {
+        let mut damaged = self.scrub.as_mut().map(Scrub::take_corrupt).unwrap_or_default();
         // Fast path: this runs after every input.
-        if damaged.is_empty() && met.is_empty() && self.met.is_empty() {
+        if damaged.is_empty() && reported.is_empty() && self.reported.is_empty() {
             return Vec::new();
         }
-        self.met.retain(|_, asked| now.monotonic < asked.plus_ms(MET_AGAIN_MS));
-        for row in met {
-            if !self.met.contains_key(&row) {
-                self.met.insert(row.clone(), now.monotonic);
+        self.reported.retain(|_, asked| now.monotonic < asked.plus_ms(REPAIR_RETRY_MS));
+        for row in reported {
+            if !self.reported.contains_key(&row) {
+                self.reported.insert(row.clone(), now.monotonic);
                 damaged.push(row);
             }
         }
@@ -115,9 +102,9 @@ impl Repairs {
 
     /// The last task of each kind, the newest first.
     pub(crate) fn tasks(&self) -> Vec<Task> {
-        let comparing = self.comparing.as_ref().map(Comparing::task);
-        let verifying = self.verifying.as_ref().map(Verifying::task);
-        let mut tasks: Vec<Task> = comparing.into_iter().chain(verifying).cloned().collect();
+        let manual = self.manual.as_ref().map(ManualRepair::task);
+        let scrub = self.scrub.as_ref().map(Scrub::task);
+        let mut tasks: Vec<Task> = manual.into_iter().chain(scrub).cloned().collect();
         tasks.sort_by_key(|task| std::cmp::Reverse(task.started_ms));
         tasks
     }
@@ -130,15 +117,15 @@ impl Repairs {
         step: &RepairStep,
         outcome: Outcome,
     ) {
-        if let Some(verifying) = self.verifying_for(step) {
-            verifying.applied(cx, view, outcome);
+        if let Some(scrub) = self.scrub_for(step) {
+            scrub.applied(cx, view, outcome);
         }
     }
 
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: &RepairStep) {
-        match (step, self.verifying_for(step)) {
-            (&RepairStep::Forget { call }, _) => self.forgot(cx, call, None),
-            (RepairStep::Mend { .. }, Some(verifying)) => verifying.leaf_done(cx, view),
+        match (step, self.scrub_for(step)) {
+            (&RepairStep::Delete { call }, _) => self.on_deleted(cx, call, None),
+            (RepairStep::Leaf { .. }, Some(scrub)) => scrub.leaf_done(cx, view),
             _ => {}
         }
     }
@@ -151,41 +138,52 @@ impl Repairs {
         step: &RepairStep,
         failure: &StoreFailure,
     ) {
-        match (step, self.verifying_for(step), view) {
-            (&RepairStep::Forget { call }, ..) => self.forgot(cx, call, Some(failure)),
-            (RepairStep::Mend { .. }, Some(verifying), Some(view)) => verifying.leaf_done(cx, view),
-            (RepairStep::Page { .. }, Some(verifying), _) => verifying.failed(cx, failure),
+        match (step, self.scrub_for(step), view) {
+            (&RepairStep::Delete { call }, ..) => self.on_deleted(cx, call, Some(failure)),
+            (RepairStep::Leaf { .. }, Some(scrub), Some(view)) => scrub.leaf_done(cx, view),
+            (RepairStep::Page { .. }, Some(scrub), _) => scrub.failed(cx, failure),
             _ => {}
         }
     }
 
-    fn begin_repair(&mut self, cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
+    pub(crate) fn begin_repair(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        scope: Scope,
+    ) -> Result<(), Failure> {
         check(view, scope)?;
-        refuse_second(self.comparing.as_ref().map(Comparing::task))?;
-        self.comparing = Some(Comparing::begin(cx, view, scope)?);
+        check_not_running(self.manual.as_ref().map(ManualRepair::task))?;
+        self.manual = Some(ManualRepair::begin(cx, view, scope)?);
         Ok(())
     }
 
-    fn begin_verify(&mut self, cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
+    pub(crate) fn begin_verify(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        scope: Scope,
+    ) -> Result<(), Failure> {
         check(view, scope)?;
-        refuse_second(self.verifying.as_ref().map(Verifying::task))?;
-        self.verified += 1;
-        self.verifying = Some(Verifying::begin(cx, view, scope, self.verified)?);
+        check_not_running(self.scrub.as_ref().map(Scrub::task))?;
+        self.last_scrub_id += 1;
+        self.scrub = Some(Scrub::begin(cx, view, scope, self.last_scrub_id)?);
         Ok(())
     }
 
-    fn verifying_for(&mut self, step: &RepairStep) -> Option<&mut Verifying> {
-        let (RepairStep::Page { task } | RepairStep::Mend { task } | RepairStep::Refilled { task }) = *step
+    fn scrub_for(&mut self, step: &RepairStep) -> Option<&mut Scrub> {
+        let (RepairStep::Page { task } | RepairStep::Leaf { task } | RepairStep::CheckRepaired { task }) =
+            *step
         else {
             return None;
         };
-        self.verifying.as_mut().filter(|verifying| verifying.is(task))
+        self.scrub.as_mut().filter(|scrub| scrub.has_id(task))
     }
 
-    fn forgot(&mut self, cx: &mut Context<'_>, call: CallId, failure: Option<&StoreFailure>) {
-        let forgetting = self.forgetting.get_mut(&call);
-        if forgetting.is_some_and(|forgetting| forgetting.done(cx, failure)) {
-            self.forgetting.remove(&call);
+    fn on_deleted(&mut self, cx: &mut Context<'_>, call: CallId, failure: Option<&StoreFailure>) {
+        let quarantine_drop = self.quarantine_drop.get_mut(&call);
+        if quarantine_drop.is_some_and(|quarantine_drop| quarantine_drop.done(cx, failure)) {
+            self.quarantine_drop.remove(&call);
         }
     }
 }
@@ -207,7 +205,7 @@ fn check(view: View<'_>, scope: Scope) -> Result<(), Failure> {
     Ok(())
 }
 
-fn refuse_second(task: Option<&Task>) -> Result<(), Failure> {
+fn check_not_running(task: Option<&Task>) -> Result<(), Failure> {
     let Some(task) = task.filter(|task| task.ended_ms.is_none()) else { return Ok(()) };
     let what = match task.kind {
         TaskKind::Repair => "a repair",

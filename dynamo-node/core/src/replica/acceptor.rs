@@ -7,12 +7,12 @@ use crate::context::Context;
 use crate::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
 use crate::pending::{Pending, VoteKind, VoteStep};
 use crate::record::{Encoded, Motion, Record};
-use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreFailure};
+use crate::store::{Found, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
 use crate::view::View;
 
 /// Passes a request to the store, or refuses it.
 pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: VoteRequest) {
-    let VoteRequest { op, serial, row, epoch, stamped, known, question } = request;
+    let VoteRequest { op, serial, row, epoch, purge_epoch, known, question } = request;
     let kind = match question {
         Question::Probe | Question::Read => VoteKind::Read,
         Question::Vote(Motion::Prepare(ballot)) => VoteKind::Prepare(ballot),
@@ -24,15 +24,15 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
         Box::new(VoteStep { to: from, op, serial, row: row.clone(), epoch, known, kind, unsynced: None });
     match (question, refusal(cx, view, &step)) {
         (Question::Probe, _) if view.may_propose(&row) => {
-            reply(cx, &step, KeyVote::Granted { record: None, stamped });
+            reply(cx, &step, KeyVote::Granted { record: None, purge_epoch });
         }
         (Question::Probe, _) => reply(cx, &step, KeyVote::Abstains),
         (_, Some(refusal)) => reply(cx, &step, refusal),
         (Question::Read, None) => {
             let partition = view.partition_of(&row);
             let query = match known {
-                Some(known) => Query::HeldUnless { row, partition, known },
-                None => Query::Held { row, partition },
+                Some(known) => StoreQuery::HeldUnless { row, partition, known },
+                None => StoreQuery::Held { row, partition },
             };
             cx.query(query, Pending::Acceptor(step));
         }
@@ -42,7 +42,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
         }
         (Question::Vote(motion), None) => {
             cx.lane(
-                view.synced(row, OpKind::Vote { motion: Box::new(motion), stamped }),
+                view.synced(row, OpKind::Vote { motion: Box::new(motion), purge_epoch }),
                 Pending::Acceptor(step),
             );
         }
@@ -56,13 +56,15 @@ pub(crate) fn applied(
     step: &VoteStep,
     outcome: Outcome,
 ) -> Option<KeyVote> {
-    let (record, stamped) = match outcome {
-        Outcome::Lane(effected) => return voted(cx, step, effected),
-        Outcome::Query(Found::Same { stamped }) => (None, stamped),
-        Outcome::Query(Found::Held { record, stamped, .. }) => (Some(record.unwrap_or_default()), stamped),
+    let (record, purge_epoch) = match outcome {
+        Outcome::Lane(write_result) => return voted(cx, step, write_result),
+        Outcome::Query(Found::Same { purge_epoch }) => (None, purge_epoch),
+        Outcome::Query(Found::Held { record, purge_epoch, .. }) => {
+            (Some(record.unwrap_or_default()), purge_epoch)
+        }
         _ => return None,
     };
-    grant(cx, view, step, KeyVote::Granted { record, stamped });
+    grant(cx, view, step, KeyVote::Granted { record, purge_epoch });
     None
 }
 
@@ -73,8 +75,8 @@ pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, mut step: VoteStep) {
 }
 
 pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailure) {
-    if matches!(failure, StoreFailure::Damaged(_)) {
-        cx.damaged.push(step.row.clone());
+    if matches!(failure, StoreFailure::Corrupt(_)) {
+        cx.corrupt_rows.push(step.row.clone());
     }
     let vote = match failure {
         StoreFailure::Outdated { raised, .. } => KeyVote::Outdated(raised),
@@ -84,24 +86,24 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailur
     reply(cx, step, vote);
 }
 
-fn voted(cx: &mut Context<'_>, step: &VoteStep, effected: Effected) -> Option<KeyVote> {
-    let record = effected.record.unwrap_or_default();
+fn voted(cx: &mut Context<'_>, step: &VoteStep, write_result: WriteResult) -> Option<KeyVote> {
+    let record = write_result.record.unwrap_or_default();
     if let Some(rejection) = rejection(cx, step.kind, &record) {
         reply(cx, step, rejection);
         return None;
     }
-    let hash = effected.encoded.as_ref().map(Encoded::hash);
+    let hash = write_result.encoded.as_ref().map(Encoded::hash);
     if step.to == cx.me.node {
         reply(cx, step, KeyVote::Applied(hash));
     }
     let is_wanted = matches!(step.kind, VoteKind::Prepare(_)) && (hash.is_none() || hash != step.known);
-    Some(KeyVote::Granted { record: is_wanted.then_some(record), stamped: effected.stamped })
+    Some(KeyVote::Granted { record: is_wanted.then_some(record), purge_epoch: write_result.purge_epoch })
 }
 
 /// Only the promise decides: repair may have brought a copy of a proposal that must not be acknowledged.
 fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVote> {
     match kind {
-        VoteKind::Accept(ballot) if cx.config.flaws.counts_copies && record.accepted() == ballot => None,
+        VoteKind::Accept(ballot) if flaw!(cx.config, counts_copies) && record.accepted() == ballot => None,
         VoteKind::Prepare(ballot) | VoteKind::Accept(ballot) if record.promised() != ballot => {
             Some(KeyVote::Preempted(record.promised()))
         }
@@ -120,10 +122,10 @@ fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
 
 fn refusal(cx: &Context<'_>, view: View<'_>, step: &VoteStep) -> Option<KeyVote> {
     let placed = view.placed(&step.row);
-    let is_holder = placed.is_holder(cx.me.node) || cx.config.flaws.fallback_votes;
+    let is_holder = placed.is_holder(cx.me.node) || flaw!(cx.config, fallback_votes);
     if placed.epoch != step.epoch || !is_holder || view.is_retired(&step.row) || !view.state().has_consensus()
     {
-        return Some(KeyVote::Misplaced);
+        return Some(KeyVote::WrongPlacement);
     }
     let is_commit = matches!(step.kind, VoteKind::Commit | VoteKind::BareCommit(_));
     (!is_commit && !view.may_vote(&step.row)).then_some(KeyVote::Abstains)

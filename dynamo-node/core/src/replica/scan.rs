@@ -7,10 +7,10 @@ use shared::key::Value;
 use shared::token::{PartitionId, Token};
 
 use crate::context::Context;
-use crate::message::{Body, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource, Standing};
+use crate::message::{Body, ReadValidity, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource};
 use crate::pending::{Pending, ScanStep};
 use crate::record::{Content, Record};
-use crate::store::{Found, Outcome, Query, ScanChunk, StoreFailure, TokenRange};
+use crate::store::{Found, Outcome, ScanChunk, StoreFailure, StoreQuery, TokenRange};
 use crate::view::View;
 
 /// The maximum rows, and the maximum ranges, in one store read.
@@ -34,14 +34,14 @@ const RECORDS_GROWTH: usize = 32;
 /// Starts a batch. Purge epochs are read before any row (rule P9).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ScanRead) {
     if !is_placed_here(cx, view, &asked) {
-        return cx.send(from, Body::Misplaced { op: asked.op });
+        return cx.send(from, Body::WrongPlacement { op: asked.op });
     }
     let partitions: Vec<PartitionId> =
         asked.source.partitions().iter().map(|&(partition, _)| partition).collect();
     let status = |&partition: &PartitionId| ReplicaStatus {
         partition,
-        standing: Standing::Compared,
-        stamped: 0,
+        validity: ReadValidity::CaughtUp,
+        purge_epoch: 0,
         root: None,
     };
     let batch = ScanBatch {
@@ -50,13 +50,13 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
         partitions: partitions.iter().map(status).collect(),
     };
     let mut step = Box::new(ScanStep { to: from, asked, batch, live: 0, rows: 0, bytes: 0 });
-    note_standing(view, &mut step.batch);
+    update_validity(view, &mut step.batch);
     let query = if step.asked.detail == ScanDetail::Roots && !partitions.is_empty() {
-        Query::Roots {
+        StoreQuery::Roots {
             partitions: partitions.iter().map(|&partition| (partition, view.arc(partition))).collect(),
         }
     } else {
-        Query::Epochs { partitions }
+        StoreQuery::Epochs { partitions }
     };
     cx.query(query, Pending::Scan(step));
 }
@@ -69,17 +69,17 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
                 .partitions
                 .iter_mut()
                 .zip(epochs)
-                .for_each(|(status, epoch)| status.stamped = epoch.raised);
+                .for_each(|(status, epoch)| status.purge_epoch = epoch.raised);
         }
         Outcome::Query(Found::Roots(roots)) => {
-            for (status, (root, stamped)) in step.batch.partitions.iter_mut().zip(roots) {
-                (status.root, status.stamped) = (Some(root), stamped);
+            for (status, (root, purge_epoch)) in step.batch.partitions.iter_mut().zip(roots) {
+                (status.root, status.purge_epoch) = (Some(root), purge_epoch);
             }
-            note_standing(view, &mut step.batch);
+            update_validity(view, &mut step.batch);
             return send(cx, view, *step);
         }
         Outcome::Query(Found::Scanned(chunk)) => {
-            note_standing(view, &mut step.batch);
+            update_validity(view, &mut step.batch);
             let until = add(cx, &mut step, chunk);
             if until >= step.asked.last || is_full(&step) {
                 step.batch.until = until;
@@ -106,7 +106,7 @@ fn send(cx: &mut Context<'_>, view: View<'_>, step: ScanStep) {
     let is_valid = is_placed_here(cx, view, &step.asked);
     cx.send(
         step.to,
-        if is_valid { Body::Scanned((op, Ok(Box::new(step.batch)))) } else { Body::Misplaced { op } },
+        if is_valid { Body::Scanned((op, Ok(Box::new(step.batch)))) } else { Body::WrongPlacement { op } },
     );
 }
 
@@ -121,10 +121,10 @@ fn is_placed_here(cx: &Context<'_>, view: View<'_>, asked: &ScanRead) -> bool {
         && asked.source.partitions().iter().all(serves)
 }
 
-fn note_standing(view: View<'_>, batch: &mut ScanBatch) {
+fn update_validity(view: View<'_>, batch: &mut ScanBatch) {
     if view.members.caught_up.is_waiting() {
         for status in &mut batch.partitions {
-            status.standing = status.standing.max(view.members.caught_up.standing(status.partition));
+            status.validity = status.validity.max(view.members.caught_up.validity(status.partition));
         }
     }
 }
@@ -150,7 +150,7 @@ fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
                 // Typed entries are always sent, since merging needs their names.
                 value_bytes += record.value_bytes();
             }
-            None if entry.hint_stamped.is_none() => cx.damaged.push(entry.row.clone()),
+            None if entry.hint_purge_epoch.is_none() => cx.corrupt_rows.push(entry.row.clone()),
             // Hinted handoff repairs hints.
             None => {}
         }
@@ -199,12 +199,12 @@ fn is_full(step: &ScanStep) -> bool {
 }
 
 /// `None`: nothing is left to read.
-fn next_query(view: View<'_>, step: &ScanStep) -> Option<Query> {
+fn next_query(view: View<'_>, step: &ScanStep) -> Option<StoreQuery> {
     let ScanRead { first, last, ref source, .. } = step.asked;
     let limit = chunk_rows(step);
     let ScanSource::Objects(owned) = source else {
         let (range, partitions) = (TokenRange { first, last }, view.state().partitions);
-        return Some(Query::ScanHints { range, partitions, limit });
+        return Some(StoreQuery::ScanHints { range, partitions, limit });
     };
     let mut ranges: Vec<TokenRange> = Vec::new();
     for arc in owned.iter().map(|&(partition, _)| view.arc(partition)) {
@@ -218,5 +218,5 @@ fn next_query(view: View<'_>, step: &ScanStep) -> Option<Query> {
             break;
         }
     }
-    (!ranges.is_empty()).then_some(Query::Scan { ranges, limit })
+    (!ranges.is_empty()).then_some(StoreQuery::Scan { ranges, limit })
 }

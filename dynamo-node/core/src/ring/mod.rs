@@ -9,11 +9,13 @@ pub mod preference;
 
 mod places;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use places::Places;
+use places::PositionIndex;
 
 /// A short list of nodes, such as the owners of a partition.
 pub type Nodes = smallvec::SmallVec<[NodeId; 3]>;
@@ -24,17 +26,17 @@ pub type Nodes = smallvec::SmallVec<[NodeId; 3]>;
 pub struct Ring {
     lists: Vec<Vec<NodeId>>,
     #[serde(skip)]
-    places: Places,
+    places: PositionIndex,
 }
 
 /// A clockwise walk scans this many partitions before using the index. A joining or leaving node may be far
 /// away, or on no list.
-const WALKED_MAX: usize = 16;
+const SCAN_MAX: usize = 16;
 
 impl Ring {
     /// `lists` is indexed by partition.
     pub fn new(lists: Vec<Vec<NodeId>>) -> Self {
-        Self { lists, places: Places::default() }
+        Self { lists, places: PositionIndex::default() }
     }
 
     /// The replica lists, indexed by partition.
@@ -49,7 +51,7 @@ impl Ring {
 
     /// Replaces a partition's replica list, and returns the old one.
     pub fn replace(&mut self, partition: PartitionId, list: Vec<NodeId>) -> Vec<NodeId> {
-        self.places = Places::default();
+        self.places = PositionIndex::default();
         match self.lists.get_mut(partition.0 as usize) {
             Some(owners) => std::mem::replace(owners, list),
             None => Vec::new(),
@@ -64,15 +66,22 @@ impl Ring {
     pub fn clockwise(&self, partition: PartitionId) -> impl Iterator<Item = NodeId> + '_ {
         let from = (partition.0 as usize).min(self.lists.len());
         let (before, after) = self.lists.split_at(from);
-        let near = after.iter().chain(before).take(WALKED_MAX).flatten().copied();
+        let near = after.iter().chain(before).take(SCAN_MAX).flatten().copied();
         let far = std::iter::once_with(move || self.places.clockwise(&self.lists, from)).flatten();
-        let mut met = Vec::new();
+        let mut visited = Vec::new();
         near.chain(far).filter(move |node| {
-            let new = !met.contains(node);
+            let new = !visited.contains(node);
             if new {
-                met.push(*node);
+                visited.push(*node);
             }
             new
         })
+    }
+
+    /// The number of replicas on each node that has any.
+    pub(crate) fn replica_counts(&self) -> BTreeMap<NodeId, u64> {
+        let mut counts = BTreeMap::new();
+        self.lists().iter().flatten().for_each(|&node| *counts.entry(node).or_default() += 1);
+        counts
     }
 }

@@ -34,7 +34,7 @@ use shared::token::Partitions;
 
 use super::Ring;
 use layout::Layout;
-use members::{Members, NOBODY};
+use members::{Members, NO_MEMBER};
 use quota::Quotas;
 use table::Table;
 
@@ -52,10 +52,7 @@ pub struct Candidate {
 pub enum NoPlacement {
     /// Fewer nodes than replicas.
     #[error("replication factor {n} needs {n} distinct nodes, found {nodes}")]
-    TooFewNodes {
-        n: u8,
-        nodes: usize,
-    },
+    TooFewNodes { n: u8, nodes: usize },
     /// A member that would hold nothing.
     #[error("node {0} has weight 0: must be at least 1")]
     NoWeight(NodeId),
@@ -112,11 +109,11 @@ pub fn rearrange_at_most(
     let (n, moves_max) = (usize::from(n), moves_max as usize);
     let held = held(before, &members);
     let quotas = Quotas::new(&members, before.lists().len(), n, &held);
-    let mut layout = Layout::keeping(&members, before, n, &held, &quotas);
+    let mut layout = Layout::from_previous(&members, before, n, &held, &quotas);
     fill::fill(&mut layout, &quotas);
-    chain::pass_on(&mut layout, &quotas, moves_max, 0);
+    chain::apply_chains(&mut layout, &quotas, moves_max, 0);
     shed::shed(&mut layout, &quotas, moves_max);
-    chain::pass_on(&mut layout, &quotas, moves_max, usize::MAX);
+    chain::apply_chains(&mut layout, &quotas, moves_max, usize::MAX);
     layout.restore_orders();
     let gained = |member: usize| layout.load(member).saturating_sub(held.at(member));
     let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
@@ -136,7 +133,7 @@ fn held(ring: &Ring, members: &Members) -> Table<usize> {
     for list in ring.lists() {
         for (position, &node) in list.iter().enumerate() {
             let member = members.number(node);
-            if member != NOBODY && !list.iter().take(position).any(|&earlier| earlier == node) {
+            if member != NO_MEMBER && !list.iter().take(position).any(|&earlier| earlier == node) {
                 held.set(member, held.at(member) + 1);
             }
         }

@@ -6,16 +6,16 @@ use std::sync::OnceLock;
 use shared::id::NodeId;
 
 /// A partition, and a position in its list.
-type Place = (usize, usize);
+type Position = (usize, usize);
 
 /// Built lazily from the ring's lists. As a pure cache, it is neither compared nor cloned.
 #[derive(Debug, Default)]
-pub(super) struct Places(OnceLock<BTreeMap<NodeId, Vec<Place>>>);
+pub(super) struct PositionIndex(OnceLock<BTreeMap<NodeId, Vec<Position>>>);
 
-impl Places {
+impl PositionIndex {
     /// All distinct nodes, in clockwise order from partition `from`.
     pub(super) fn clockwise(&self, lists: &[Vec<NodeId>], from: usize) -> Vec<NodeId> {
-        let next = |(&node, places): (&NodeId, &Vec<Place>)| {
+        let next = |(&node, places): (&NodeId, &Vec<Position>)| {
             let ahead = places.get(places.partition_point(|&(partition, _)| partition < from));
             let &(partition, rank) = ahead.or(places.first())?;
             Some((ahead.is_none(), partition, rank, node))
@@ -26,8 +26,8 @@ impl Places {
     }
 }
 
-fn find(lists: &[Vec<NodeId>]) -> BTreeMap<NodeId, Vec<Place>> {
-    let mut places = BTreeMap::<NodeId, Vec<Place>>::new();
+fn find(lists: &[Vec<NodeId>]) -> BTreeMap<NodeId, Vec<Position>> {
+    let mut places = BTreeMap::<NodeId, Vec<Position>>::new();
     for (partition, list) in lists.iter().enumerate() {
         for (rank, &node) in list.iter().enumerate() {
             places.entry(node).or_default().push((partition, rank));
@@ -36,19 +36,19 @@ fn find(lists: &[Vec<NodeId>]) -> BTreeMap<NodeId, Vec<Place>> {
     places
 }
 
-impl Clone for Places {
+impl Clone for PositionIndex {
     fn clone(&self) -> Self {
         Self::default()
     }
 }
 
-impl PartialEq for Places {
+impl PartialEq for PositionIndex {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Places {}
+impl Eq for PositionIndex {}
 
 #[cfg(test)]
 mod tests {
@@ -58,7 +58,7 @@ mod tests {
     use crate::ring::Ring;
 
     #[test]
-    fn far_nodes_come_in_the_order_of_a_walk_also_after_the_ring_has_changed() {
+    fn the_index_matches_a_scan_after_ring_changes() {
         let mut ring = Ring::new(vec![vec![NodeId(2), NodeId(1)]; 128]);
         for (partition, list) in [(100, [9, 5]), (30, [1, 7]), (60, [5, 8]), (100, [2, 1]), (127, [4, 3])] {
             ring.replace(PartitionId(partition), list.map(NodeId).to_vec());

@@ -31,7 +31,7 @@ pub struct PreferenceList {
 pub struct Target {
     pub node: NodeId,
     /// The owner for which this fallback stores a hint. `None` if the node is an owner.
-    pub stands_in_for: Option<NodeId>,
+    pub fallback_for: Option<NodeId>,
 }
 
 impl PreferenceList {
@@ -53,15 +53,15 @@ impl PreferenceList {
     }
 
     /// The reachable fallbacks, with draining nodes last.
-    pub fn standing_in<'a>(
+    pub fn reachable_fallbacks<'a>(
         &'a self,
         ring: &'a Ring,
         is_reachable: impl Fn(NodeId) -> bool + Copy + 'a,
-        is_spared: impl Fn(NodeId) -> bool + Copy + 'a,
+        is_draining: impl Fn(NodeId) -> bool + Copy + 'a,
     ) -> impl Iterator<Item = NodeId> + 'a {
         let reachable = move || self.fallbacks(ring).filter(move |&node| is_reachable(node));
-        let spared = reachable().filter(move |&node| is_spared(node));
-        reachable().filter(move |&node| !is_spared(node)).chain(spared)
+        let draining = reachable().filter(move |&node| is_draining(node));
+        reachable().filter(move |&node| !is_draining(node)).chain(draining)
     }
 
     /// The targets of a sloppy quorum (Dynamo §4.6): each reachable owner, and the next reachable fallback
@@ -72,16 +72,16 @@ impl PreferenceList {
         owners: &[NodeId],
         ring: &Ring,
         is_reachable: impl Fn(NodeId) -> bool,
-        is_spared: impl Fn(NodeId) -> bool,
+        is_draining: impl Fn(NodeId) -> bool,
     ) -> Vec<Target> {
-        let (is_reachable, is_spared) = (&is_reachable, &is_spared);
-        let mut standing_in = self.standing_in(ring, is_reachable, is_spared);
+        let (is_reachable, is_draining) = (&is_reachable, &is_draining);
+        let mut reachable_fallbacks = self.reachable_fallbacks(ring, is_reachable, is_draining);
         let target = |owner: &NodeId| {
             if is_reachable(*owner) {
-                Some(Target { node: *owner, stands_in_for: None })
+                Some(Target { node: *owner, fallback_for: None })
             } else {
-                let node = standing_in.next()?;
-                Some(Target { node, stands_in_for: Some(*owner) })
+                let node = reachable_fallbacks.next()?;
+                Some(Target { node, fallback_for: Some(*owner) })
             }
         };
         owners.iter().filter_map(target).collect()
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn absent_owners_are_stood_in_for_by_the_next_nodes_clockwise_beyond_the_end_of_the_ring() {
+    fn fallbacks_are_chosen_clockwise_with_wraparound() {
         let ring = ring(&[&[4, 1, 2], &[5, 4, 1], &[1, 2, 3]]);
         let current = ring.owners(PartitionId(2));
         let placed = Placed { current, next: None, phase: Phase::Old, epoch: 1, resizes: false };
@@ -108,13 +108,13 @@ mod tests {
         let reaches = |node: NodeId| !absent.contains(&node);
         let targets = list.sloppy_targets(&list.holders, &ring, reaches, |_| false);
         let expected = [
-            Target { node: NodeId(5), stands_in_for: Some(NodeId(1)) },
-            Target { node: NodeId(3), stands_in_for: None },
+            Target { node: NodeId(5), fallback_for: Some(NodeId(1)) },
+            Target { node: NodeId(3), fallback_for: None },
         ];
         assert_eq!(targets, expected, "5 stands in for 1; nobody is left for 2");
-        let of_1 = |spared: u64| {
+        let of_1 = |draining: u64| {
             let reaches = |node: NodeId| node != NodeId(1);
-            list.sloppy_targets(&list.holders, &ring, reaches, |node| node == NodeId(spared))[0].node.0
+            list.sloppy_targets(&list.holders, &ring, reaches, |node| node == NodeId(draining))[0].node.0
         };
         assert_eq!((of_1(9), of_1(4)), (4, 5), "4 is spared as long as there is another");
     }

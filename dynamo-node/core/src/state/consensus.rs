@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 
-use super::{ClusterState, Edition};
+use super::{ClusterState, VersionId};
 use crate::ids::OpId;
 
 /// A Paxos ballot. It includes the incarnation, so that a restarted proposer cannot propose two values under
@@ -17,13 +17,13 @@ pub struct Ballot {
     /// Higher than any round that the proposer has seen.
     pub round: u64,
     pub node: NodeId,
-    pub life: u64,
+    pub incarnation: u64,
 }
 
 /// Identifies the metadata version whose successor is being decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Base {
-    pub edition: Edition,
+    pub version_id: VersionId,
     pub hash: u128,
 }
 
@@ -66,32 +66,29 @@ pub enum Answer {
         /// The value accepted under a lower ballot.
         accepted: Option<(Ballot, Arc<ClusterState>)>,
         /// Whether the acceptor may have lost earlier votes.
-        forgetful: bool,
+        lost_votes: bool,
     },
     /// The response to [`Consensus::Accept`].
     Accepted {
         op: OpId,
         /// Whether the acceptor may have lost earlier votes.
-        forgetful: bool,
+        lost_votes: bool,
     },
     /// The acceptor has promised a higher ballot.
-    Outbid {
-        op: OpId,
-        promised: Ballot,
-    },
+    Preempted { op: OpId, promised: Ballot },
     /// The acceptor's version differs from the base. The stale node catches up by gossip.
-    OtherBase {
+    WrongBase {
         op: OpId,
         /// The acceptor's version.
-        edition: Option<Edition>,
+        version_id: Option<VersionId>,
     },
 }
 
 impl ClusterState {
     /// Records a member's storage id, and drops those of former members.
-    pub(crate) fn remember_votes(&mut self, node: NodeId, memory: u64) {
-        self.memories.insert(node, memory);
+    pub(crate) fn set_storage_id(&mut self, node: NodeId, storage_id: u64) {
+        self.storage_ids.insert(node, storage_id);
         let members = &self.members;
-        self.memories.retain(|node, _| members.contains_key(node));
+        self.storage_ids.retain(|node, _| members.contains_key(node));
     }
 }

@@ -4,13 +4,14 @@
 //! This module has only types and pure functions. `metadata` replicates the document and `admin` changes it.
 //! Local observations, such as liveness, are in `membership`.
 
+mod compat;
 pub mod consensus;
 pub mod packed;
 pub mod quorums;
 pub mod replication;
 pub mod transition;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -21,9 +22,8 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::access::{AccessToken, SecretHash};
 use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
-use shared::wire::control::Tuning;
 use shared::wire::operation::Operation;
-use shared::wire::options::{BucketOptions, TokenOptions};
+use shared::wire::options::TokenOptions;
 use shared::wire::plan::Staged;
 use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
 
@@ -31,6 +31,7 @@ use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
 use crate::version::context::Secret;
+use compat::{BucketAdditions, ClusterAdditions};
 use replication::Replication;
 use transition::{Moving, Transition};
 
@@ -67,7 +68,7 @@ impl Member {
 
 /// Identifies a metadata version across lineages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Edition {
+pub struct VersionId {
     /// A random id, drawn at bootstrap and when an administrator overrides a lost majority.
     pub lineage: u64,
     /// The version number, which keeps increasing in a new lineage.
@@ -87,10 +88,10 @@ pub struct ClusterState {
     /// The hash of the previous version, or zero for the first.
     pub parent: u128,
     /// The lineages from which this one branched, each with the last shared version.
-    pub ancestors: Vec<Edition>,
+    pub ancestors: Vec<VersionId>,
     pub members: BTreeMap<NodeId, Member>,
-    /// The storage id of each member that has drawn one (`metadata/memory`).
-    pub memories: BTreeMap<NodeId, u64>,
+    /// The storage id of each member that has drawn one (`metadata/storage_id`).
+    pub storage_ids: BTreeMap<NodeId, u64>,
     /// Former members, whose ids and names are never reused (invariant M5).
     pub left: BTreeMap<NodeId, Name>,
     /// Q, which never changes.
@@ -118,7 +119,7 @@ pub struct ClusterState {
     /// Staged changes, in order.
     pub staged: Vec<Staged>,
     /// How many changes were ever staged.
-    pub staged_ever: u64,
+    pub staged_total: u64,
     pub limits: TransferLimits,
     /// The ring change in progress. Only one runs at a time.
     pub transition: Option<Transition>,
@@ -133,12 +134,12 @@ pub struct ClusterState {
     /// Tokens for HTTP and Redis clients without a certificate.
     #[serde(with = "DemandSince::<2>")]
     pub access_tokens: BTreeMap<SecretHash, AccessToken>,
-    /// Further cluster-wide settings.
+    /// Use [`Self::background`].
     #[serde(with = "DemandSince::<3>")]
-    pub tuning: Tuning,
-    /// Bucket options that differ from the default.
+    pub tuning: ClusterAdditions,
+    /// Use [`Self::bucket_config`] and [`Self::set_bucket`].
     #[serde(with = "DemandSince::<3>")]
-    pub bucket_options: BTreeMap<BucketId, BucketOptions>,
+    pub bucket_options: BucketAdditions,
     /// Token options that differ from the default.
     #[serde(with = "DemandSince::<3>")]
     pub token_options: BTreeMap<Name, TokenOptions>,
@@ -159,15 +160,15 @@ pub const FORMER_LISTS_KEPT: usize = 16_384;
 
 /// The default number of partitions that move concurrently. It keeps dozens of nodes busy, and bounds the
 /// impact of a failed joiner.
-pub const PARTITIONS_AT_ONCE: u32 = 64;
+pub const CONCURRENT_PARTITIONS: u32 = 64;
 
 /// The initial transfer limits. There is no rate limit, since a new cluster has no traffic to protect.
-pub const FIRST_LIMITS: TransferLimits =
-    TransferLimits { bytes_per_second: 0, partitions_at_once: PARTITIONS_AT_ONCE, is_paused: false };
+pub const DEFAULT_LIMITS: TransferLimits =
+    TransferLimits { bytes_per_second: 0, partitions_at_once: CONCURRENT_PARTITIONS, is_paused: false };
 
 /// The parameters of the first metadata version. Other fields take their defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct First {
+pub struct InitialState {
     /// The cluster's id, which every certificate carries.
     pub cluster: ClusterId,
     pub name: Name,
@@ -187,10 +188,10 @@ pub struct First {
     pub buckets: BTreeMap<BucketId, Bucket>,
 }
 
-impl From<First> for ClusterState {
-    fn from(first: First) -> Self {
+impl From<InitialState> for ClusterState {
+    fn from(first: InitialState) -> Self {
         // Each step of a change takes a version, so a large ring takes large steps.
-        let partitions_at_once = PARTITIONS_AT_ONCE.max(first.partitions.count() / 64);
+        let partitions_at_once = CONCURRENT_PARTITIONS.max(first.partitions.count() / 64);
         Self {
             cluster: first.cluster,
             name: first.name,
@@ -199,7 +200,7 @@ impl From<First> for ClusterState {
             parent: 0,
             ancestors: Vec::new(),
             members: first.members,
-            memories: BTreeMap::new(),
+            storage_ids: BTreeMap::new(),
             left: BTreeMap::new(),
             partitions: first.partitions,
             ring: first.ring,
@@ -213,14 +214,14 @@ impl From<First> for ClusterState {
             buckets: first.buckets,
             revoked: BTreeMap::new(),
             access_tokens: BTreeMap::new(),
-            tuning: Tuning::default(),
+            tuning: ClusterAdditions::default(),
             bucket_options: BTreeMap::new(),
             token_options: BTreeMap::new(),
             replication: Replication::default(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
-            staged_ever: 0,
-            limits: TransferLimits { partitions_at_once, ..FIRST_LIMITS },
+            staged_total: 0,
+            limits: TransferLimits { partitions_at_once, ..DEFAULT_LIMITS },
             transition: None,
             operations: Vec::new(),
             history: Vec::new(),
@@ -230,11 +231,7 @@ impl From<First> for ClusterState {
 }
 
 impl ClusterState {
-    pub fn options_of(&self, bucket: BucketId) -> BucketOptions {
-        self.bucket_options.get(&bucket).copied().unwrap_or_default()
-    }
-
-    /// Whether all operations on a bucket go through consensus. This never changes while it exists.
+    /// Whether all operations on a bucket go through consensus. This cannot be turned off.
     pub fn is_linearizable(&self, bucket: BucketId) -> bool {
         self.options_of(bucket).linearizable
     }
@@ -276,11 +273,11 @@ impl ClusterState {
     }
 
     pub fn hash(&self) -> u128 {
-        self.form().1
+        self.protocol_and_hash().1
     }
 
     /// The oldest protocol that can encode this version, and the hash of that encoding.
-    pub(crate) fn form(&self) -> (Protocol, u128) {
+    pub(crate) fn protocol_and_hash(&self) -> (Protocol, u128) {
         let (protocol, bytes) = encode_oldest(self);
         let hash = blake3::hash(&bytes);
         (protocol, u128::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
@@ -292,8 +289,8 @@ impl ClusterState {
         u64::from(self.partitions.count()) / 32
     }
 
-    pub fn edition(&self) -> Edition {
-        Edition { lineage: self.lineage, version: self.version }
+    pub fn version_id(&self) -> VersionId {
+        VersionId { lineage: self.lineage, version: self.version }
     }
 
     /// A partition's placement, including any move in progress.
@@ -335,7 +332,7 @@ impl ClusterState {
     }
 
     /// The partitions for which a node serves reads, in ring order.
-    pub fn answered_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
+    pub fn served_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
         self.all_placed()
             .filter_map(move |(partition, placed)| placed.readers().contains(&node).then_some(partition))
     }
@@ -363,10 +360,6 @@ impl ClusterState {
         Self { version: self.version + 1, parent, ..self.clone() }
     }
 
-    pub fn zones(&self) -> BTreeSet<&Name> {
-        self.members.values().map(|member| &member.zone).collect()
-    }
-
     /// The part of the metadata that clients may see.
     pub fn to_map(&self) -> ClusterMap {
         let member = |member: &Member| shared::map::Member {
@@ -384,7 +377,7 @@ impl ClusterState {
             value_bytes_max: self.value_bytes_max,
             siblings_max: self.siblings_max,
             partitions: self.partitions,
-            members: self.members.iter().map(|(&node, declared)| (node, member(declared))).collect(),
+            members: self.members.iter().map(|(&node, entry)| (node, member(entry))).collect(),
             replicas: self.all_placed().map(|(_, placed)| placed.readers().to_vec()).collect(),
             buckets: self.buckets.clone().into_iter().collect(),
         }
@@ -393,7 +386,7 @@ impl ClusterState {
 
 /// A version of the cluster metadata together with the cluster secret, which only members may see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Declared {
+pub struct ClusterMetadata {
     pub state: ClusterState,
     /// The key that authenticates contexts (rule P4).
     pub secret: Secret,

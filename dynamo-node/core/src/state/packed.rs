@@ -12,8 +12,8 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::id::NodeId;
 use shared::token::PartitionId;
-use shared::wire::Protocol;
 use shared::wire::cluster::{Phase, RingChange};
+use shared::wire::{Feature, Protocol};
 
 use super::transition::Moving;
 use crate::ring::Ring;
@@ -36,12 +36,12 @@ impl PackedLists {
             write(&mut bytes, list.len() as u64);
             for &node in list {
                 let at = nodes.partition_point(|&(known, _)| known < node);
-                if let Some(&(_, place)) = nodes.get(at).filter(|(known, _)| *known == node) {
-                    write(&mut bytes, place);
+                if let Some(&(_, index)) = nodes.get(at).filter(|(known, _)| *known == node) {
+                    write(&mut bytes, index);
                 } else {
-                    let place = nodes.len() as u64;
-                    nodes.insert(at, (node, place));
-                    write(&mut bytes, place);
+                    let index = nodes.len() as u64;
+                    nodes.insert(at, (node, index));
+                    write(&mut bytes, index);
                     write(&mut bytes, node.0);
                 }
             }
@@ -58,11 +58,11 @@ impl PackedLists {
             let length = usize::try_from(read(&mut bytes)?).ok().filter(|length| *length <= bytes.len())?;
             let mut list = Vec::with_capacity(length);
             for _ in 0..length {
-                let place = usize::try_from(read(&mut bytes)?).ok()?;
-                if place == nodes.len() {
+                let index = usize::try_from(read(&mut bytes)?).ok()?;
+                if index == nodes.len() {
                     nodes.push(NodeId(read(&mut bytes)?));
                 }
-                list.push(*nodes.get(place)?);
+                list.push(*nodes.get(index)?);
             }
             entries.push(entry(label, list)?);
         }
@@ -101,7 +101,7 @@ fn read(bytes: &mut &[u8]) -> Option<u64> {
 }
 
 /// A part of the metadata that contains replica lists.
-pub(super) trait Packs: Serialize + DeserializeOwned {
+pub(super) trait Pack: Serialize + DeserializeOwned {
     type Packed: Serialize + DeserializeOwned;
 
     fn pack(&self) -> Self::Packed;
@@ -109,7 +109,7 @@ pub(super) trait Packs: Serialize + DeserializeOwned {
     fn unpack(packed: Self::Packed) -> Option<Self>;
 }
 
-impl Packs for Ring {
+impl Pack for Ring {
     type Packed = PackedLists;
 
     fn pack(&self) -> PackedLists {
@@ -121,7 +121,7 @@ impl Packs for Ring {
     }
 }
 
-impl Packs for BTreeMap<PartitionId, Vec<NodeId>> {
+impl Pack for BTreeMap<PartitionId, Vec<NodeId>> {
     type Packed = PackedLists;
 
     fn pack(&self) -> PackedLists {
@@ -133,7 +133,7 @@ impl Packs for BTreeMap<PartitionId, Vec<NodeId>> {
     }
 }
 
-impl Packs for BTreeMap<PartitionId, Moving> {
+impl Pack for BTreeMap<PartitionId, Moving> {
     type Packed = PackedLists;
 
     fn pack(&self) -> PackedLists {
@@ -155,7 +155,7 @@ impl Packs for BTreeMap<PartitionId, Moving> {
     }
 }
 
-impl Packs for Vec<RingChange> {
+impl Pack for Vec<RingChange> {
     /// Each change with its lists moved into the packed encoding.
     type Packed = Vec<(RingChange, PackedLists)>;
 
@@ -178,13 +178,17 @@ impl Packs for Vec<RingChange> {
 }
 
 /// For `#[serde(with = "packed")]`.
-pub(super) fn serialize<T: Packs, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-    if Protocol::spoken() == Protocol::FIRST { value.serialize(to) } else { value.pack().serialize(to) }
+pub(super) fn serialize<T: Pack, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
+    if Protocol::spoken().supports(Feature::PackedLists) {
+        value.pack().serialize(to)
+    } else {
+        value.serialize(to)
+    }
 }
 
 /// For `#[serde(with = "packed")]`.
-pub(super) fn deserialize<'de, T: Packs, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
-    if Protocol::spoken() == Protocol::FIRST {
+pub(super) fn deserialize<'de, T: Pack, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+    if !Protocol::spoken().supports(Feature::PackedLists) {
         return T::deserialize(from);
     }
     T::unpack(T::Packed::deserialize(from)?).ok_or_else(|| D::Error::custom("corrupt replica lists"))
@@ -206,15 +210,15 @@ mod tests {
 
     proptest! {
         #[test]
-        fn moves_come_back_as_they_were(drawn in btree_map(any::<u32>(), (list(), 0..PHASES.len()), 0..150)) {
+        fn moves_round_trip(drawn in btree_map(any::<u32>(), (list(), 0..PHASES.len()), 0..150)) {
             let moving = |(partition, (next, phase)): (u32, (_, usize))| (PartitionId(partition), Moving { next, phase: PHASES[phase] });
             let moves: BTreeMap<PartitionId, Moving> = drawn.into_iter().map(moving).collect();
-            prop_assert_eq!(Packs::unpack(moves.pack()), Some(moves));
+            prop_assert_eq!(Pack::unpack(moves.pack()), Some(moves));
         }
     }
 
     #[test]
-    fn a_state_takes_a_quarter_of_the_bytes_that_the_first_protocol_needs() {
+    fn packing_shrinks_the_metadata_fourfold() {
         let list = |partition: u64| (0..3).map(|rank| NodeId(u64::MAX - (partition + rank) % 5)).collect();
         let mut state = state((3, 2, 2), &[]);
         state.ring = Ring::new((0..1_024).map(list).collect());
@@ -238,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_lists_are_refused() {
+    fn malformed_lists_are_rejected() {
         let read = |bytes: &[u8]| Ring::unpack(PackedLists(Bytes::copy_from_slice(bytes)));
         assert_eq!(
             read(&[0, 3, 0, 7, 1, 9, 0]),

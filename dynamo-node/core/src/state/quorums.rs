@@ -9,6 +9,7 @@
 use shared::id::{BucketId, NodeId};
 use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::{NotAQuorum, Quorum};
+use shared::wire::Feature;
 
 use super::ClusterState;
 
@@ -73,12 +74,12 @@ impl Quorums {
 impl ClusterState {
     /// Whether every member can take part in per-key consensus (rule P17).
     pub fn has_consensus(&self) -> bool {
-        self.protocol.number() >= 3
+        self.protocol.supports(Feature::Consensus)
     }
 
     /// Whether every member makes puts and updates take turns (rule P19).
     pub fn has_write_order(&self) -> bool {
-        self.protocol.number() >= 4
+        self.protocol.supports(Feature::WriteOrder)
     }
 
     /// Whether puts and updates take turns in a bucket. With R+W<=N an update could miss the previous write
@@ -123,18 +124,18 @@ impl ClusterState {
     /// How many old owners must reject the previous phase before the next may be used, so that a stale
     /// coordinator can reach neither R nor W (rule P14).
     pub fn fence(&self, old_owners: &[NodeId]) -> usize {
-        (old_owners.len() + 1).saturating_sub(usize::from(self.quorum_least(old_owners)))
+        (old_owners.len() + 1).saturating_sub(usize::from(self.min_quorum(old_owners)))
     }
 
     /// The smallest quorum on a list over the cluster and all buckets. An R with R+W<=N is ignored, since it
     /// gives no guarantee for a fence to preserve.
-    pub fn quorum_least(&self, list: &[NodeId]) -> u8 {
+    pub fn min_quorum(&self, list: &[NodeId]) -> u8 {
         let n = self.factor_of(list);
         self.settings(list).map(|(r, w)| if r + w > n { r.min(w) } else { w }).fold(n, u8::min)
     }
 
     /// The minimum number of a list's owners that hold an acknowledged write, over all buckets.
-    pub fn write_quorum_least(&self, list: &[NodeId]) -> u8 {
+    pub fn min_write_quorum(&self, list: &[NodeId]) -> u8 {
         self.settings(list).map(|(_, w)| w).fold(self.factor_of(list), u8::min)
     }
 
@@ -158,7 +159,7 @@ pub(super) mod tests {
 
     use super::*;
     use crate::ring::Ring;
-    use crate::state::First;
+    use crate::state::InitialState;
 
     /// A cluster with this N, R and W, and one bucket for each pair of R and W overrides.
     pub(in crate::state) fn state(
@@ -170,7 +171,7 @@ pub(super) mod tests {
             (BucketId(id), Bucket { r, w, ..plain })
         };
         let partitions = Partitions::new(8).unwrap();
-        First {
+        InitialState {
             cluster: ClusterId(1),
             name: "c".parse().unwrap(),
             lineage: 1,
@@ -191,7 +192,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_fence_reckons_with_the_least_r_and_w_that_anything_is_promised_for() {
+    fn the_fence_uses_the_smallest_guaranteed_quorum() {
         assert_eq!(state((3, 2, 2), &[(None, None)]).fence(&list(3)), 2);
         assert_eq!(
             state((3, 2, 2), &[(None, None), (None, Some(1))]).fence(&list(3)),
@@ -218,10 +219,10 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_write_is_on_as_few_as_its_bucket_says() {
+    fn the_minimum_write_quorum_covers_all_buckets() {
         let state = state((3, 2, 2), &[(None, Some(1)), (None, Some(3)), (None, None)]);
         let of = [1, 2, 3, 9].map(|bucket| state.bucket_quorum(&list(3), BucketId(bucket)).w());
-        assert_eq!((of, state.write_quorum_least(&list(3))), ([1, 3, 2, 2], 1));
+        assert_eq!((of, state.min_write_quorum(&list(3))), ([1, 3, 2, 2], 1));
     }
 
     #[test]

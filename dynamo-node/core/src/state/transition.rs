@@ -58,7 +58,7 @@ pub struct Transition {
 
 /// A committed plan, from which a [`Transition`] starts.
 #[derive(Debug, Clone)]
-pub struct Undertaking {
+pub struct PlannedChange {
     pub operation: OperationId,
     pub plan: PlanId,
     pub changes: Vec<Change>,
@@ -79,13 +79,13 @@ pub struct Undertaking {
 }
 
 /// The rebalance coordinator's knowledge of the participants.
-pub struct Facts<'a> {
+pub struct Participants<'a> {
     /// Whether a new owner has completed its transfer in the partition's current placement version.
     pub is_filled: &'a dyn Fn(PartitionId, NodeId) -> bool,
     /// The newest version that a node is known to have stored, or zero.
     pub version_of: &'a dyn Fn(NodeId) -> u64,
     /// A node's remaining cleanup, according to a report from this version or later.
-    pub remainder: &'a dyn Fn(NodeId, u64) -> Remainder,
+    pub cleanup: &'a dyn Fn(NodeId, u64) -> Cleanup,
     pub is_down: &'a dyn Fn(NodeId) -> bool,
     /// The wall time, in milliseconds since the Unix epoch.
     pub wall_ms: u64,
@@ -93,33 +93,33 @@ pub struct Facts<'a> {
 
 /// The data that a node has yet to hand over or drop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Remainder {
-    Nothing,
+pub enum Cleanup {
+    Done,
     /// Only old copies that are waiting for owners that are down.
-    WaitsForOthers,
+    AwaitingOwners,
     /// Acknowledged hints that too few other nodes can accept.
-    NobodyTakes,
+    UndeliverableHints,
     /// Old copies or hints, or the node has not reported.
-    Something,
+    Pending,
 }
 
 impl ClusterState {
     /// How many old owners of a partition must have stored its phase before the next may be used.
     pub fn fence_of(&self, placed: &Placed<'_>) -> usize {
-        self.or_what_is_left(placed, self.fence(placed.current), self.accepts_loss())
+        self.cap_to_survivors(placed, self.fence(placed.current), self.accepts_loss())
     }
 
     /// How many old owners a new owner must repair from, to get every write that W of them hold.
-    pub fn sources_of(&self, placed: &Placed<'_>) -> usize {
-        let written = usize::from(self.write_quorum_least(placed.current));
+    pub fn required_sources(&self, placed: &Placed<'_>) -> usize {
+        let written = usize::from(self.min_write_quorum(placed.current));
         let enough = (placed.current.len() + 1).saturating_sub(written).max(1);
-        self.or_what_is_left(placed, enough, self.accepts_loss())
+        self.cap_to_survivors(placed, enough, self.accepts_loss())
     }
 
     /// Whether enough old owners have stored the present phase of a partition.
     pub fn is_fenced(&self, placed: &Placed<'_>, version_of: impl Fn(NodeId) -> u64) -> bool {
-        let behind_it = placed.current.iter().filter(|&&node| version_of(node) >= placed.epoch);
-        behind_it.count() >= self.fence_of(placed)
+        let up_to_date = placed.current.iter().filter(|&&node| version_of(node) >= placed.epoch);
+        up_to_date.count() >= self.fence_of(placed)
     }
 
     /// Whether a node was declared lost, or is not a member.
@@ -131,58 +131,58 @@ impl ClusterState {
         self.transition.as_ref().is_some_and(|transition| transition.accepts_loss)
     }
 
-    fn or_what_is_left(&self, placed: &Placed<'_>, enough: usize, accepts_loss: bool) -> usize {
+    fn cap_to_survivors(&self, placed: &Placed<'_>, enough: usize, accepts_loss: bool) -> usize {
         let left = placed.current.iter().filter(|&&node| !self.is_lost(node)).count();
         if accepts_loss { enough.min(left) } else { enough }
     }
 
     /// Starts a ring change. `self` is the next version.
-    pub fn begin(&mut self, what: Undertaking) {
+    pub fn begin(&mut self, change: PlannedChange) {
         let origin = self.members.clone();
         let mut moves = BTreeMap::new();
         let mut before = Vec::new();
         for partition in self.partitions.iter() {
-            let (was, is) = (self.ring.owners(partition), what.ring.owners(partition));
-            if was != is {
-                moves.insert(partition, Moving { next: is.to_vec(), phase: Phase::Old });
-                before.push((partition, was.to_vec()));
+            let (old, new) = (self.ring.owners(partition), change.ring.owners(partition));
+            if old != new {
+                moves.insert(partition, Moving { next: new.to_vec(), phase: Phase::Old });
+                before.push((partition, old.to_vec()));
             }
         }
         let mut dropping = BTreeMap::new();
-        for (&node, member) in &what.target {
+        for (&node, member) in &change.target {
             let joins = !origin.contains_key(&node);
             let status = if joins { Status::Joining } else { Status::Active };
             self.members.insert(node, Member { status, ..member.clone() });
         }
         for (&node, member) in &mut self.members {
-            if what.lost.contains(&node) {
+            if change.lost.contains(&node) {
                 member.status = Status::Lost;
-            } else if !what.target.contains_key(&node) {
+            } else if !change.target.contains_key(&node) {
                 member.status = Status::Leaving;
                 dropping.insert(node, self.version);
             }
         }
         self.staged.clear();
-        self.begin_resize(what.operation, what.replicas);
+        self.begin_resize(change.operation, change.replicas);
         self.ring_version = self.version;
-        self.remember(RingChange {
+        self.push_history(RingChange {
             ring_version: self.version,
-            at_ms: what.wall_ms,
-            author: what.author.name.clone(),
-            operation: Some(what.operation),
-            changes: what.changes.clone(),
-            replicas_moved: what.replicas_moved,
+            at_ms: change.wall_ms,
+            author: change.author.name.clone(),
+            operation: Some(change.operation),
+            changes: change.changes.clone(),
+            replicas_moved: change.replicas_moved,
             before,
         });
         self.transition = Some(Transition {
-            operation: what.operation,
-            plan: what.plan,
-            changes: what.changes,
-            author: what.author,
-            started_ms: what.wall_ms,
+            operation: change.operation,
+            plan: change.plan,
+            changes: change.changes,
+            author: change.author,
+            started_ms: change.wall_ms,
             origin,
-            target: what.target,
-            accepts_loss: what.accepts_loss,
+            target: change.target,
+            accepts_loss: change.accepts_loss,
             is_cancelled: false,
             partitions: u32::try_from(moves.len()).unwrap_or(u32::MAX),
             moves,
@@ -214,14 +214,14 @@ impl ClusterState {
     }
 
     /// Takes all steps that are due, and returns whether there were any. `self` is the next version.
-    pub fn advance(&mut self, facts: &Facts<'_>) -> bool {
+    pub fn advance(&mut self, participants: &Participants<'_>) -> bool {
         let Some(mut transition) = self.transition.take() else { return false };
-        let mut steps = self.settle(&mut transition, facts);
+        let mut has_changed = self.settle(&mut transition, participants);
         if transition.is_cancelled {
-            steps |= self.turn_back(&mut transition, facts);
+            has_changed |= self.roll_back(&mut transition, participants);
         }
-        steps |= self.hand_over(&mut transition, facts);
-        steps |= self.start_more(&mut transition, facts);
+        has_changed |= self.hand_over(&mut transition, participants);
+        has_changed |= self.start_moves(&mut transition, participants);
         let before = transition.dropping.len();
         let members = &self.members;
         // Wait for a leaving node even if it is down, since it may hold the only copy of a write. A node that
@@ -230,38 +230,39 @@ impl ClusterState {
         let is_leaving = |node: &NodeId| {
             !is_cancelled && members.get(node).is_some_and(|member| member.status == Status::Leaving)
         };
-        transition.dropping.retain(|&node, &mut since| match (facts.remainder)(node, since) {
-            Remainder::Nothing => false,
-            Remainder::WaitsForOthers => is_leaving(&node),
+        transition.dropping.retain(|&node, &mut since| match (participants.cleanup)(node, since) {
+            Cleanup::Done => false,
+            Cleanup::AwaitingOwners => is_leaving(&node),
             // Wait until other nodes can accept the hints. A cancelled operation ends anyway, and their
             // holder stays a member.
-            Remainder::NobodyTakes => true,
-            Remainder::Something => is_leaving(&node) || !(facts.is_down)(node),
+            Cleanup::UndeliverableHints => true,
+            Cleanup::Pending => is_leaving(&node) || !(participants.is_down)(node),
         });
-        steps |= transition.dropping.len() != before;
+        has_changed |= transition.dropping.len() != before;
         let stays = |(&node, &since): (&NodeId, &u64)| {
-            is_cancelled && (facts.remainder)(node, since) == Remainder::NobodyTakes
+            is_cancelled && (participants.cleanup)(node, since) == Cleanup::UndeliverableHints
         };
         if transition.moves.is_empty() && transition.dropping.iter().all(stays) {
-            self.conclude(&transition, facts.wall_ms);
+            self.finish(&transition, participants.wall_ms);
             return true;
         }
         self.transition = Some(transition);
-        steps
+        has_changed
     }
 
     /// Finishes the handed-over moves in which enough old owners reject the joint phase, so that no read can
     /// use the old list.
-    fn settle(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
+    fn settle(&mut self, transition: &mut Transition, participants: &Participants<'_>) -> bool {
         let mut settled = Vec::new();
         for (&partition, moving) in
             transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Handover)
         {
             let placed = self.placed_by(partition, self.epochs.get(&partition), Some(moving));
-            let behind_it = placed.current.iter().filter(|&&node| (facts.version_of)(node) >= placed.epoch);
+            let up_to_date =
+                placed.current.iter().filter(|&&node| (participants.version_of)(node) >= placed.epoch);
             let fence = self.fence(placed.current);
-            let fence = self.or_what_is_left(&placed, fence, transition.accepts_loss);
-            if behind_it.count() >= fence {
+            let fence = self.cap_to_survivors(&placed, fence, transition.accepts_loss);
+            if up_to_date.count() >= fence {
                 settled.push(partition);
             }
         }
@@ -284,35 +285,37 @@ impl ClusterState {
     }
 
     /// Switches reads to the new list wherever all new owners have completed their transfers.
-    fn hand_over(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
-        let mut steps = false;
+    fn hand_over(&mut self, transition: &mut Transition, participants: &Participants<'_>) -> bool {
+        let mut has_changed = false;
         for (&partition, moving) in &mut transition.moves {
             let current = self.ring.owners(partition);
             let resizes = self.is_resize(current, &moving.next);
-            let is_whole =
-                |node: &NodeId| (current.contains(node) && !resizes) || (facts.is_filled)(partition, *node);
-            if moving.phase == Phase::Joint && moving.next.iter().all(is_whole) {
+            let is_complete = |node: &NodeId| {
+                (current.contains(node) && !resizes) || (participants.is_filled)(partition, *node)
+            };
+            if moving.phase == Phase::Joint && moving.next.iter().all(is_complete) {
                 moving.phase = Phase::Handover;
                 self.epochs.insert(partition, self.version);
-                steps = true;
+                has_changed = true;
             }
         }
-        steps
+        has_changed
     }
 
     /// Advances a cancellation. Partitions not yet handed over stay in place. The others move back, unless a
     /// node that would receive them is down.
-    fn turn_back(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
-        let mut steps = false;
+    fn roll_back(&mut self, transition: &mut Transition, participants: &Participants<'_>) -> bool {
+        let mut has_changed = false;
         transition.settled.retain(|&partition, first| {
-            let (owners, is_up) = (self.ring.owners(partition), |node: &NodeId| !(facts.is_down)(*node));
+            let (owners, is_up) =
+                (self.ring.owners(partition), |node: &NodeId| !(participants.is_down)(*node));
             let can_go_back = if self.is_resize(owners, first) {
                 first.iter().all(is_up)
                     && owners.iter().filter(|node| is_up(node)).count() >= self.fence(owners)
             } else {
                 first.iter().all(|node| owners.contains(node) || is_up(node))
             };
-            steps |= !can_go_back;
+            has_changed |= !can_go_back;
             can_go_back
         });
         let goes_back = |partition: &PartitionId, moving: &Moving| {
@@ -332,40 +335,41 @@ impl ClusterState {
                 let joiners = moving.next.iter().filter(|node| !current.contains(node));
                 transition.dropping.extend(joiners.map(|&node| (node, self.version)));
             }
-            steps = true;
+            has_changed = true;
         }
         for (&partition, first) in &transition.settled {
             transition.moves.entry(partition).or_insert_with(|| {
-                steps = true;
+                has_changed = true;
                 Moving { next: first.clone(), phase: Phase::Old }
             });
         }
-        steps
+        has_changed
     }
 
-    fn start_more(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
-        let in_motion = transition.moves.values().filter(|moving| moving.phase != Phase::Old).count();
-        let room = (self.limits.partitions_at_once.max(1) as usize).saturating_sub(in_motion);
+    fn start_moves(&mut self, transition: &mut Transition, participants: &Participants<'_>) -> bool {
+        let active = transition.moves.values().filter(|moving| moving.phase != Phase::Old).count();
+        let free_slots = (self.limits.partitions_at_once.max(1) as usize).saturating_sub(active);
         if self.limits.is_paused {
             return false;
         }
-        let mut steps = false;
+        let mut has_changed = false;
         let waiting = transition.moves.iter_mut().filter(|(_, moving)| moving.phase == Phase::Old);
-        for (&partition, moving) in waiting.take(room) {
+        for (&partition, moving) in waiting.take(free_slots) {
             // A resize may need joiners for its quorum, and they ignore writes until they have stored a version.
-            let is_ready = |node: &NodeId| (facts.version_of)(*node) > 0 || (facts.is_down)(*node);
+            let is_ready =
+                |node: &NodeId| (participants.version_of)(*node) > 0 || (participants.is_down)(*node);
             if self.is_resize(self.ring.owners(partition), &moving.next) && !moving.next.iter().all(is_ready)
             {
                 continue;
             }
             moving.phase = Phase::Joint;
             self.epochs.insert(partition, self.version);
-            steps = true;
+            has_changed = true;
         }
-        steps
+        has_changed
     }
 
-    fn conclude(&mut self, transition: &Transition, wall_ms: u64) {
+    fn finish(&mut self, transition: &Transition, wall_ms: u64) {
         let mut after = if transition.is_cancelled { &transition.origin } else { &transition.target }.clone();
         if transition.is_cancelled {
             // A joiner stays if it owns partitions that could not move back, or holds hints that no other
@@ -389,17 +393,17 @@ impl ClusterState {
         self.members = after.iter().map(active).collect();
         self.ring_version = self.version;
         if transition.is_cancelled {
-            let is_as_before = self.members.keys().eq(transition.origin.keys());
-            self.remember_what_stayed(transition.operation, is_as_before);
+            let is_membership_unchanged = self.members.keys().eq(transition.origin.keys());
+            self.trim_cancelled_history(transition.operation, is_membership_unchanged);
         }
         let mut operation = transition.describe();
-        let keepers: Vec<String> = transition.dropping.keys().map(|&node| self.name_of(node)).collect();
-        if !keepers.is_empty() {
+        let hint_holders: Vec<String> = transition.dropping.keys().map(|&node| self.name_of(node)).collect();
+        if !hint_holders.is_empty() {
             operation.dropping.clear();
             operation.stalled = Some(format!(
                 "{} remains a member: it holds hints for unreachable nodes, and too few others could \
                  take them; stage `node leave` once those nodes are back or removed",
-                keepers.join(", ")
+                hint_holders.join(", ")
             ));
         }
         operation.ended_ms = Some(wall_ms);
@@ -412,14 +416,14 @@ impl ClusterState {
 
     /// Trims a cancelled operation's history entry to the partitions that stayed moved, and removes it if
     /// nothing changed. If its former lists were already discarded, only the membership decides.
-    fn remember_what_stayed(&mut self, operation: OperationId, is_as_before: bool) {
+    fn trim_cancelled_history(&mut self, operation: OperationId, is_membership_unchanged: bool) {
         let ring = &self.ring;
         self.history.retain_mut(|change| {
             if change.operation != Some(operation) {
                 return true;
             }
             if change.before.is_empty() {
-                return !is_as_before;
+                return !is_membership_unchanged;
             }
             change.before.retain(|(partition, before)| ring.owners(*partition) != before);
             let gained = |(partition, before): &(PartitionId, Vec<NodeId>)| {
@@ -427,11 +431,11 @@ impl ClusterState {
             };
             change.replicas_moved =
                 u32::try_from(change.before.iter().map(gained).sum::<usize>()).unwrap_or(u32::MAX);
-            !change.before.is_empty() || !is_as_before
+            !change.before.is_empty() || !is_membership_unchanged
         });
     }
 
-    fn remember(&mut self, change: RingChange) {
+    fn push_history(&mut self, change: RingChange) {
         self.history.insert(0, change);
         self.history.truncate(CHANGES_KEPT);
         let mut lists = 0;

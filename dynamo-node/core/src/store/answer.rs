@@ -6,119 +6,119 @@ use shared::id::NodeId;
 use shared::key::VALUE_BYTES_MAX;
 use shared::token::{PartitionId, Partitions};
 
-use super::found::{Found, Hint, Reapable};
-use super::op::Reaped;
+use super::found::{Found, Hint, Purgeable};
+use super::op::Purged;
 use super::page;
-use super::query::{PASSED_OVER_MAX, Query};
+use super::query::{GARBAGE_SCAN_FACTOR, StoreQuery};
 use super::scan;
 use super::span::Span;
 use super::types::{QuarantineEntry, TokenRange};
-use super::verify::read_back;
-use super::view::{Damaged, HintBody, StoreView, held, with_hints};
+use super::verify::verify_page;
+use super::view::{Corrupt, HintBody, StoreView, held, with_hints};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 use crate::time::Timestamp;
 
-pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, Damaged> {
+pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corrupt> {
     Ok(match query {
-        Query::Held { row, partition } => {
+        StoreQuery::Held { row, partition } => {
             // Read the epoch first: a record's epoch may be too old, but never too new.
-            let stamped = store.epoch(*partition).raised;
-            Found::Held { record: held(store, row)?, hash: None, stamped }
+            let purge_epoch = store.epoch(*partition).raised;
+            Found::Held { record: held(store, row)?, hash: None, purge_epoch }
         }
-        Query::HeldUnless { row, partition, known } => {
-            let stamped = store.epoch(*partition).raised;
+        StoreQuery::HeldUnless { row, partition, known } => {
+            let purge_epoch = store.epoch(*partition).raised;
             let object = store.object(row)?;
             // The store already knows the hash of a row that it has just read.
             let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
             let record = with_hints(store, row, object.clone())?;
             let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
             if is_same && is_all {
-                Found::Same { stamped }
+                Found::Same { purge_epoch }
             } else {
-                Found::Held { record, hash: None, stamped }
+                Found::Held { record, hash: None, purge_epoch }
             }
         }
-        Query::HeldMany { rows, partition, limit } => {
-            let stamped = store.epoch(*partition).raised;
+        StoreQuery::HeldMany { rows, partition, limit } => {
+            let purge_epoch = store.epoch(*partition).raised;
             let (records, damaged) = held_many(store, rows, *limit);
-            Found::HeldMany { records, damaged, stamped }
+            Found::HeldMany { records, damaged, purge_epoch }
         }
-        Query::Scan { ranges, limit } => Found::Scanned(scan::objects(store, ranges, *limit)?),
-        Query::ScanHints { range, partitions, limit } => {
+        StoreQuery::Scan { ranges, limit } => Found::Scanned(scan::objects(store, ranges, *limit)?),
+        StoreQuery::ScanHints { range, partitions, limit } => {
             Found::Scanned(scan::hints(store, *range, *partitions, *limit)?)
         }
-        Query::Hints { owner, after, limit, partitions } => {
+        StoreQuery::Hints { owner, after, limit, partitions } => {
             Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
         }
-        Query::HintedOwners => Found::HintedOwners(store.hinted_owners()),
-        Query::Roots { partitions } => {
+        StoreQuery::HintedOwners => Found::HintedOwners(store.hinted_owners()),
+        StoreQuery::Roots { partitions } => {
             let read = |&(partition, arc): &(PartitionId, TokenRange)| {
-                let stamped = store.epoch(partition).raised;
-                (store.sum(Span::of(arc)), stamped)
+                let purge_epoch = store.epoch(partition).raised;
+                (store.sum(Span::of(arc)), purge_epoch)
             };
             Found::Roots(partitions.iter().map(read).collect())
         }
-        Query::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
-        Query::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
-        Query::Page { partition, read } => Found::Page(Box::new(page::read(store, *partition, read)?)),
-        Query::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
-        Query::Hashes { arc, after, limit } => {
+        StoreQuery::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
+        StoreQuery::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
+        StoreQuery::Page { partition, read } => Found::Page(Box::new(page::read(store, *partition, read)?)),
+        StoreQuery::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
+        StoreQuery::Hashes { arc, after, limit } => {
             let rows = store.hashes(arc.first, arc.last, after.as_ref(), *limit)?;
-            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            let next = continuation(&rows, *limit);
             Found::Hashes { rows, next }
         }
-        Query::Verify { arc, after, limit } => read_back(store, *arc, after.as_ref(), *limit)?,
-        Query::Conflicts { after, limit, wall } => {
+        StoreQuery::Verify { arc, after, limit } => verify_page(store, *arc, after.as_ref(), *limit)?,
+        StoreQuery::Conflicts { after, limit, wall } => {
             let mut rows = store.conflicts(after.as_ref(), *limit)?;
-            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            let next = continuation(&rows, *limit);
             rows.retain(|(row, _)| is_read_as_conflict(store, row, *wall));
             Found::Conflicts { rows, next }
         }
-        Query::Garbage { arc, after, limit, wall } => {
+        StoreQuery::Garbage { arc, after, limit, wall } => {
             let (rows, next) = garbage(store, *arc, after.as_ref(), *limit, *wall)?;
             Found::Garbage { rows, next }
         }
-        Query::Agreed { partition, rows, wall } => {
+        StoreQuery::Agreed { partition, rows, wall } => {
             let agreed = |(row, hash): &(Row, RecordHash)| {
                 let record = store
                     .object(row)
                     .ok()
                     .flatten()
                     .filter(|record| store.fingerprint(row, record).0 == *hash)?;
-                Some((row.clone(), reapable(&record, *wall)?))
+                Some((row.clone(), purgeable(&record, *wall)?))
             };
             let rows = rows.iter().filter_map(agreed).collect();
             Found::Agreed { rows, epoch: store.epoch(*partition) }
         }
-        Query::Epochs { partitions } => {
+        StoreQuery::Epochs { partitions } => {
             Found::Epochs(partitions.iter().map(|&partition| store.epoch(partition)).collect())
         }
-        Query::KnownQuarantined { arc, after, limit } => {
-            let looked_at = store.quarantined(after.as_ref(), *limit)?;
-            let next = (looked_at.len() >= *limit).then(|| looked_at.last().map(|(row, _)| row.clone()));
-            let within = looked_at.into_iter().filter(|(row, _)| arc.contains(row.token()));
-            let rows = within.filter(|(row, aside)| is_known(store, row, aside));
-            Found::KnownQuarantined { rows: rows.map(|(row, _)| row).collect(), next: next.flatten() }
+        StoreQuery::KnownQuarantined { arc, after, limit } => {
+            let examined = store.quarantined(after.as_ref(), *limit)?;
+            let next = continuation(&examined, *limit);
+            let within = examined.into_iter().filter(|(row, _)| arc.contains(row.token()));
+            let rows = within.filter(|(row, quarantined)| is_known(store, row, quarantined));
+            Found::KnownQuarantined { rows: rows.map(|(row, _)| row).collect(), next }
         }
-        Query::Quarantined { after, limit } => {
+        StoreQuery::Quarantined { after, limit } => {
             let rows = store.quarantined(after.as_ref(), *limit)?;
-            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            let next = continuation(&rows, *limit);
             Found::Quarantined { rows, next }
         }
     })
 }
 
 /// Whether the live record has seen every write of a quarantined one.
-fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry) -> bool {
-    let Some(record) = &aside.record else { return false };
+fn is_known(store: &impl StoreView, row: &Row, quarantined: &QuarantineEntry) -> bool {
+    let Some(record) = &quarantined.record else { return false };
     let Ok(Some(held)) = store.object(row) else { return false };
     record.dots().all(|dot| held.clock.contains(dot))
 }
 
 /// Whether an indexed conflict still has more than one unexpired sibling. The record is read only if the
 /// garbage index allows for an expiry. An unreadable record stays listed.
-fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timestamp) -> bool {
+fn is_read_as_conflict(store: &impl StoreView, row: &Row, wall: Timestamp) -> bool {
     let has_expired = match store.garbage_of(row) {
         Ok(Some(Garbage::Dead { from } | Garbage::Expired { from })) => from <= wall,
         Ok(Some(Garbage::Clock)) => true,
@@ -132,18 +132,18 @@ fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timest
 }
 
 /// The part of a record that may be purged at `wall`.
-fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
+fn purgeable(record: &Record, wall: Timestamp) -> Option<Purged> {
     let garbage = record.garbage()?;
     if record.is_purgeable(wall) {
-        return Some(Reaped::Record);
+        return Some(Purged::Record);
     }
     match garbage {
         Garbage::Dead { .. } => None,
-        Garbage::Clock => Some(Reaped::Entries(record.spare_entries().collect())),
+        Garbage::Clock => Some(Purged::Entries(record.spare_entries().collect())),
         Garbage::Expired { .. } if record.active_typed().is_some() => {
-            record.is_expiry_due(wall).then_some(Reaped::Expiry(()))
+            record.is_expiry_due(wall).then_some(Purged::Expiry(()))
         }
-        Garbage::Expired { from } => (from <= wall).then(|| Reaped::Siblings(record.expired(wall))),
+        Garbage::Expired { from } => (from <= wall).then(|| Purged::Siblings(record.expired(wall))),
     }
 }
 
@@ -151,20 +151,20 @@ fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
 /// long.
 const HINTS_BYTES_MAX: usize = 4 << 20;
 
-fn garbage<S: StoreView + ?Sized>(
-    store: &S,
+fn garbage(
+    store: &impl StoreView,
     arc: TokenRange,
     after: Option<&Row>,
     limit: usize,
     wall: Timestamp,
-) -> Result<(Vec<Reapable>, Option<Row>), Damaged> {
-    let looks_at = limit.saturating_mul(PASSED_OVER_MAX);
-    let entries = store.garbage(arc.first, arc.last, after, looks_at)?;
-    let mut next = entries.last().filter(|_| entries.len() >= looks_at).map(|(row, _)| row.clone());
+) -> Result<(Vec<Purgeable>, Option<Row>), Corrupt> {
+    let scan_limit = limit.saturating_mul(GARBAGE_SCAN_FACTOR);
+    let entries = store.garbage(arc.first, arc.last, after, scan_limit)?;
+    let mut next = continuation(&entries, scan_limit);
     let mut found = Vec::new();
     for (row, garbage) in entries {
         if found.len() >= limit {
-            next = found.last().map(|last: &Reapable| last.row.clone());
+            next = found.last().map(|last: &Purgeable| last.row.clone());
             break;
         }
         if matches!(garbage, Garbage::Dead { from } | Garbage::Expired { from } if from > wall) {
@@ -172,9 +172,9 @@ fn garbage<S: StoreView + ?Sized>(
         }
         // Skip a corrupt row until it is repaired, so that it does not block the others.
         let Ok(Some(record)) = store.object(&row) else { continue };
-        if let Some(what) = reapable(&record, wall) {
+        if let Some(what) = purgeable(&record, wall) {
             let (hash, _) = store.fingerprint(&row, &record);
-            found.push(Reapable { row, hash, what, is_pending: record.is_pending() });
+            found.push(Purgeable { row, hash, what, is_pending: record.is_pending() });
         }
     }
     Ok((found, next))
@@ -184,7 +184,7 @@ type Objects = Vec<(Row, Arc<Record>)>;
 
 /// Reads as many rows as fit in one message, and at least one. The requester asks again for the rest. Corrupt
 /// rows are returned separately, so that they do not block the others.
-fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
+fn held_many(store: &impl StoreView, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
     let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
     let mut bytes = 0;
     for row in rows {
@@ -207,13 +207,13 @@ fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (O
 
 /// Reads a page of hints. A mark resolves to the current object. An unreadable hint yields `None`, so that it
 /// does not block the others.
-fn hints<S: StoreView + ?Sized>(
-    store: &S,
+fn hints(
+    store: &impl StoreView,
     owner: NodeId,
     after: Option<&Row>,
     limit: usize,
     partitions: Partitions,
-) -> Result<Vec<Hint>, Damaged> {
+) -> Result<Vec<Hint>, Corrupt> {
     let mut found: Vec<Hint> = Vec::new();
     let mut bytes = 0;
     while found.len() < limit && bytes < HINTS_BYTES_MAX {
@@ -226,14 +226,14 @@ fn hints<S: StoreView + ?Sized>(
         let is_last = read.len() < fit;
         for (row, body) in read {
             // A record's epoch may be too old, but never too new, so reread the hint after the epoch.
-            let stamped = store.epoch(partitions.of(row.token())).raised;
+            let purge_epoch = store.epoch(partitions.of(row.token())).raised;
             let record = match store.hint(owner, &row).map(|now| now.or(body)) {
                 Ok(Some(HintBody::Full(record))) => Some(record),
                 Ok(Some(HintBody::Mark)) => store.object(&row).ok().map(Option::unwrap_or_default),
                 Ok(None) | Err(_) => None,
             };
             bytes += record.as_ref().map_or(0, |record| record.payload_bytes());
-            found.push((row, record, stamped));
+            found.push((row, record, purge_epoch));
             if bytes >= HINTS_BYTES_MAX {
                 break;
             }
@@ -245,12 +245,12 @@ fn hints<S: StoreView + ?Sized>(
     Ok(found)
 }
 
-fn listed<S: StoreView + ?Sized>(
-    store: &S,
+fn listed(
+    store: &impl StoreView,
     spans: &[Span],
     after: Option<&Row>,
     limit: usize,
-) -> Result<Found, Damaged> {
+) -> Result<Found, Corrupt> {
     let mut rows: Vec<(Row, RecordHash)> = Vec::new();
     for span in spans {
         let (first, last) = span.ends();
@@ -262,11 +262,11 @@ fn listed<S: StoreView + ?Sized>(
             break;
         }
     }
-    let next = (rows.len() >= limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+    let next = continuation(&rows, limit);
     Ok(Found::Listed { rows, next })
 }
 
-fn lacking<S: StoreView + ?Sized>(store: &S, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Damaged> {
+fn lacking(store: &impl StoreView, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Corrupt> {
     let mut lacking = Vec::new();
     for (row, hash) in rows {
         if store.hash_of(row)? != Some(*hash) {
@@ -274,4 +274,9 @@ fn lacking<S: StoreView + ?Sized>(store: &S, rows: &[(Row, RecordHash)]) -> Resu
         }
     }
     Ok(lacking)
+}
+
+/// The row after which the next page starts, if this one is full.
+fn continuation<T>(rows: &[(Row, T)], limit: usize) -> Option<Row> {
+    rows.last().filter(|_| rows.len() >= limit).map(|(row, _)| row.clone())
 }

@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
-use super::types::{QuarantineEntry, ReapEpoch};
+use super::types::{PurgeEpoch, QuarantineEntry};
 use super::view::HintBody;
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
@@ -79,10 +79,7 @@ pub enum Change {
         garbage: Option<Garbage>,
     },
     /// Sets a partition's purge epoch.
-    Epoch {
-        partition: PartitionId,
-        epoch: ReapEpoch,
-    },
+    Epoch { partition: PartitionId, epoch: PurgeEpoch },
     /// Updates the quarantine.
     QuarantineEntry {
         row: Row,

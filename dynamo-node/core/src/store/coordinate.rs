@@ -7,10 +7,10 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::change::Change;
-use super::op::{Done, Effected, Minters, put_hint, put_object};
+use super::op::{Done, Minters, WriteResult, put_hint, put_object};
 use super::types::StoreFailure;
 use super::view::{HintBody, StoreView, joined, with_hints};
-use crate::record::{Applied, Bounds, Losses, Minted, Overgrown, Record, UpdateBatch, Write};
+use crate::record::{Applied, Bounds, Losses, Minted, Record, RecordTooLarge, UpdateBatch, Write};
 use crate::row::Row;
 use crate::version::Actor;
 use crate::version::actor::Minter;
@@ -25,9 +25,9 @@ pub(super) struct Coordinate<'a> {
 }
 
 impl Coordinate<'_> {
-    pub(super) fn put<S: StoreView + ?Sized>(
+    pub(super) fn put(
         self,
-        store: &S,
+        store: &impl StoreView,
         minters: &mut Minters,
         write: Write,
         bounds: &Bounds,
@@ -39,24 +39,19 @@ impl Coordinate<'_> {
         let (minted, losses) = match minted {
             Ok(Minted::Fresh { dot, losses }) => (Some(dot), losses),
             Ok(Minted::Duplicate) => (None, Losses::default()),
-            Err(Overgrown::Siblings(siblings)) => {
-                return Err(StoreFailure::Overgrown { siblings, bytes: 0, is_too_large: false });
+            Err(RecordTooLarge::Siblings(siblings)) => {
+                return Err(StoreFailure::RecordTooLarge { siblings, bytes: 0, is_too_large: false });
             }
-            Err(Overgrown::Bytes(bytes)) => {
-                return Err(StoreFailure::Overgrown { siblings: 0, bytes, is_too_large: true });
+            Err(RecordTooLarge::Bytes(bytes)) => {
+                return Err(StoreFailure::RecordTooLarge { siblings: 0, bytes, is_too_large: true });
             }
         };
         minters.insert(self.partition, minter);
-        let (effected, changes) = self.keep(store, object.as_ref(), record)?;
-        Ok((Effected { minted, losses, ..effected }, changes))
+        let (write_result, changes) = self.keep(store, object.as_ref(), record)?;
+        Ok((WriteResult { minted, losses, ..write_result }, changes))
     }
 
-    pub(super) fn update<S: StoreView + ?Sized>(
-        self,
-        store: &S,
-        minters: &mut Minters,
-        batch: &UpdateBatch,
-    ) -> Done {
+    pub(super) fn update(self, store: &impl StoreView, minters: &mut Minters, batch: &UpdateBatch) -> Done {
         let object = store.object(self.row)?;
         let held = with_hints(store, self.row, object.clone())?;
         let mut record = match &batch.read {
@@ -66,24 +61,19 @@ impl Coordinate<'_> {
         let mut minter = self.minter(minters);
         let Applied { results, minted, losses } = batch.apply(&mut record, &mut minter, self.fresh);
         minters.insert(self.partition, minter);
-        let (effected, changes) = if record.is_empty() {
-            (Effected::holding(None), Vec::new())
+        let (write_result, changes) = if record.is_empty() {
+            (WriteResult::default(), Vec::new())
         } else {
             self.keep(store, object.as_ref(), record)?
         };
-        Ok((Effected { minted, losses, updated: results, ..effected }, changes))
+        Ok((WriteResult { minted, losses, updated: results, ..write_result }, changes))
     }
 
     fn minter(&self, minters: &Minters) -> Minter {
         minters.get(&self.partition).copied().unwrap_or(Minter::new(self.fresh))
     }
 
-    fn keep<S: StoreView + ?Sized>(
-        self,
-        store: &S,
-        object: Option<&Arc<Record>>,
-        record: Arc<Record>,
-    ) -> Done {
+    fn keep(self, store: &impl StoreView, object: Option<&Arc<Record>>, record: Arc<Record>) -> Done {
         let (mut changes, mut encoded) = (Vec::new(), None);
         if self.as_owner {
             put_object(store, self.row, object, &record, None, &mut changes)?;
@@ -96,6 +86,6 @@ impl Coordinate<'_> {
         } else if let Some(&owner) = self.absent.first() {
             put_hint(store, self.row, owner, HintBody::Full(Arc::clone(&record)), &mut changes)?;
         }
-        Ok((Effected { encoded, ..Effected::holding(Some(record)) }, changes))
+        Ok((WriteResult { encoded, ..WriteResult::holding(Some(record)) }, changes))
     }
 }

@@ -1,4 +1,4 @@
-//! The results of a [`Query`].
+//! The results of a [`StoreQuery`].
 
 use std::sync::Arc;
 
@@ -6,43 +6,43 @@ use shared::id::NodeId;
 use shared::wire::conflict::ConflictNote;
 
 #[cfg(doc)]
-use super::Query;
-use super::op::Reaped;
+use super::StoreQuery;
+use super::op::Purged;
 use super::page::RecordPage;
 use super::scan::ScanChunk;
-use super::types::{QuarantineEntry, ReapEpoch};
+use super::types::{PurgeEpoch, QuarantineEntry};
 use crate::record::{Record, RecordHash};
 use crate::row::Row;
 
 /// A hint's row, the record to deliver, and the purge epoch before the read.
 pub type Hint = (Row, Option<Arc<Record>>, u64);
 
-/// The result of the [`Query`] of the same name, unless noted otherwise.
+/// The result of the [`StoreQuery`] of the same name, unless noted otherwise.
 ///
 /// Pages list their `rows` in ring order. `next` is the row to resume after, or `None` at the end.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Found {
-    /// For [`Query::HeldUnless`]: the object has the known hash, and hints add nothing to it.
+    /// For [`StoreQuery::HeldUnless`]: the object has the known hash, and hints add nothing to it.
     Same {
         /// The purge epoch before the read.
-        stamped: u64,
+        purge_epoch: u64,
     },
-    /// For [`Query::Held`] and [`Query::HeldUnless`].
+    /// For [`StoreQuery::Held`] and [`StoreQuery::HeldUnless`].
     Held {
         record: Option<Arc<Record>>,
         /// The record's hash, if the store already knows it.
         hash: Option<RecordHash>,
         /// The purge epoch before the read.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Omits absent rows, and stops at the limit or when one message is full.
     HeldMany {
         records: Vec<(Row, Arc<Record>)>,
         damaged: Vec<Row>,
         /// The purge epoch before the read.
-        stamped: u64,
+        purge_epoch: u64,
     },
-    /// For [`Query::Scan`] and [`Query::ScanHints`].
+    /// For [`StoreQuery::Scan`] and [`StoreQuery::ScanHints`].
     Scanned(ScanChunk),
     /// An unreadable hint has no record. Large records shorten a page, so only an empty page marks the end.
     Hints(Vec<Hint>),
@@ -61,7 +61,7 @@ pub enum Found {
         rows: Vec<(Row, RecordHash)>,
         next: Option<Row>,
     },
-    /// For [`Query::Verify`].
+    /// For [`StoreQuery::Verify`].
     Verified {
         /// The number of readable records.
         records: u64,
@@ -78,17 +78,17 @@ pub enum Found {
         next: Option<Row>,
     },
     Garbage {
-        rows: Vec<Reapable>,
+        rows: Vec<Purgeable>,
         next: Option<Row>,
     },
     Agreed {
         /// The matching rows, and the purgeable part of each.
-        rows: Vec<(Row, Reaped)>,
+        rows: Vec<(Row, Purged)>,
         /// The partition's epoch after the read.
-        epoch: ReapEpoch,
+        epoch: PurgeEpoch,
     },
     /// In request order.
-    Epochs(Vec<ReapEpoch>),
+    Epochs(Vec<PurgeEpoch>),
     KnownQuarantined {
         rows: Vec<Row>,
         next: Option<Row>,
@@ -101,10 +101,10 @@ pub enum Found {
 
 /// A row that can be purged in whole or in part.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reapable {
+pub struct Purgeable {
     pub row: Row,
     pub hash: RecordHash,
-    pub what: Reaped,
+    pub what: Purged,
     /// Whether it has a pending proposal, which must be completed first (rule P17).
     pub is_pending: bool,
 }

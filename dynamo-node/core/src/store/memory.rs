@@ -10,8 +10,8 @@ use shared::wire::conflict::ConflictNote;
 
 use super::change::{Change, LEAVES, leaf_of, leaf_share};
 use super::span::Span;
-use super::types::{QuarantineEntry, ReapEpoch};
-use super::view::{Damaged, HintBody, Hinted, StoreView, Stored};
+use super::types::{PurgeEpoch, QuarantineEntry};
+use super::view::{Corrupt, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 
@@ -26,14 +26,14 @@ pub struct MemoryStore {
     /// The garbage index.
     pub garbage: BTreeMap<Row, Garbage>,
     /// The purge epochs of the partitions that have ever advanced.
-    pub epochs: BTreeMap<PartitionId, ReapEpoch>,
+    pub epochs: BTreeMap<PartitionId, PurgeEpoch>,
     pub quarantined: BTreeMap<Row, QuarantineEntry>,
     /// Rows whose objects are unreadable.
     pub damaged: BTreeSet<Row>,
     /// Unreadable hints, by owner and row.
-    pub damaged_hints: BTreeSet<(NodeId, Row)>,
+    pub corrupt_hints: BTreeSet<(NodeId, Row)>,
     /// Deliberate bug: an unreadable object reads as absent.
-    pub damage_is_absence: bool,
+    pub corruption_is_absence: bool,
     /// Deliberate bug: Merkle leaves are not updated.
     pub forgets_leaves: bool,
     leaves: Leaves,
@@ -86,15 +86,15 @@ impl MemoryStore {
             Change::Epoch { partition, epoch } => _ = self.epochs.insert(*partition, *epoch),
             Change::QuarantineEntry { row, entry } => set(&mut self.quarantined, row, entry.as_ref()),
             Change::Hint { owner, row, body: Some(body), .. } => {
-                self.damaged_hints.remove(&(*owner, row.clone()));
+                self.corrupt_hints.remove(&(*owner, row.clone()));
                 self.hints.entry(*owner).or_default().insert(row.clone(), body.clone());
             }
-            Change::Hint { owner, row, body: None, .. } => self.forget_hint(*owner, row),
+            Change::Hint { owner, row, body: None, .. } => self.delete_hint(*owner, row),
         }
     }
 
-    pub fn forget_hint(&mut self, owner: NodeId, row: &Row) {
-        self.damaged_hints.remove(&(owner, row.clone()));
+    pub fn delete_hint(&mut self, owner: NodeId, row: &Row) {
+        self.corrupt_hints.remove(&(owner, row.clone()));
         if let Some(rows) = self.hints.get_mut(&owner) {
             rows.remove(row);
             if rows.is_empty() {
@@ -113,7 +113,7 @@ impl MemoryStore {
 
     /// The hint's body, unless it is corrupt.
     fn readable(&self, owner: NodeId, row: &Row, body: &HintBody) -> Option<HintBody> {
-        (!self.damaged_hints.contains(&(owner, row.clone()))).then(|| body.clone())
+        (!self.corrupt_hints.contains(&(owner, row.clone()))).then(|| body.clone())
     }
 
     pub fn hint_count(&self) -> usize {
@@ -187,18 +187,18 @@ fn page<V: Clone>(index: &BTreeMap<Row, V>, after: Option<&Row>, limit: usize) -
 }
 
 impl StoreView for MemoryStore {
-    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
+    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Corrupt> {
         match self.damaged.contains(row) {
-            true if self.damage_is_absence => Ok(None),
-            true => Err(Damaged(format!("{row:?} is corrupt"))),
+            true if self.corruption_is_absence => Ok(None),
+            true => Err(Corrupt(format!("{row:?} is corrupt"))),
             false => Ok(self.objects.get(row).cloned()),
         }
     }
 
-    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged> {
+    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Corrupt> {
         let Some(body) = self.hints.get(&owner).and_then(|rows| rows.get(row)) else { return Ok(None) };
         let readable = self.readable(owner, row, body);
-        readable.map(Some).ok_or_else(|| Damaged(format!("the hint for {row:?} is corrupt")))
+        readable.map(Some).ok_or_else(|| Corrupt(format!("the hint for {row:?} is corrupt")))
     }
 
     fn hinted_owners(&self) -> Vec<(NodeId, u64)> {
@@ -211,7 +211,7 @@ impl StoreView for MemoryStore {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Arc<Record>)>, Damaged> {
+    ) -> Result<Vec<(Row, Arc<Record>)>, Corrupt> {
         // Skip corrupt rows, so that they do not block anti-entropy for their neighbours.
         let found = self.rows(first, last, after).filter(|(row, _)| !self.damaged.contains(row));
         Ok(found.take(limit).map(|(row, record)| (row.clone(), Arc::clone(record))).collect())
@@ -223,7 +223,7 @@ impl StoreView for MemoryStore {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<Stored>, Damaged> {
+    ) -> Result<Vec<Stored>, Corrupt> {
         let stored = |(row, record): (&Row, &Arc<Record>)| Stored {
             row: row.clone(),
             bytes: record.to_canonical_bytes().len() as u64,
@@ -232,13 +232,13 @@ impl StoreView for MemoryStore {
         Ok(self.rows(first, last, after).take(limit).map(stored).collect())
     }
 
-    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged> {
+    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Corrupt> {
         let hints = self.hints.get(&owner).into_iter().flatten();
         let within = hints.filter(|(row, _)| row.token() >= first && row.token() <= last);
         Ok(within.map(|(row, body)| (row.clone(), self.readable(owner, row, body))).collect())
     }
 
-    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Damaged> {
+    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Corrupt> {
         let kept = self.hints.get(&owner).map(|rows| page(rows, after, limit)).unwrap_or_default();
         Ok(kept.into_iter().map(|(row, body)| (row.clone(), self.readable(owner, &row, &body))).collect())
     }
@@ -249,12 +249,12 @@ impl StoreView for MemoryStore {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, RecordHash)>, Damaged> {
+    ) -> Result<Vec<(Row, RecordHash)>, Corrupt> {
         let found = self.rows(first, last, after).take(limit);
         Ok(found.map(|(row, record)| (row.clone(), record.hash())).collect())
     }
 
-    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Corrupt> {
         Ok(self.objects.get(row).map(|record| record.hash()))
     }
 
@@ -267,7 +267,7 @@ impl StoreView for MemoryStore {
         values.fold(0, |sum, (_, value)| sum.wrapping_add(*value))
     }
 
-    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Damaged> {
+    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Corrupt> {
         Ok(page(&self.conflicts, after, limit))
     }
 
@@ -277,24 +277,24 @@ impl StoreView for MemoryStore {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Garbage)>, Damaged> {
+    ) -> Result<Vec<(Row, Garbage)>, Corrupt> {
         let found = within(&self.garbage, first, last, after).take(limit);
         Ok(found.map(|(row, garbage)| (row.clone(), *garbage)).collect())
     }
 
-    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged> {
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Corrupt> {
         Ok(self.garbage.get(row).copied())
     }
 
-    fn epoch(&self, partition: PartitionId) -> ReapEpoch {
+    fn epoch(&self, partition: PartitionId) -> PurgeEpoch {
         self.epochs.get(&partition).copied().unwrap_or_default()
     }
 
-    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged> {
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Corrupt> {
         Ok(self.quarantined.get(row).cloned())
     }
 
-    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged> {
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Corrupt> {
         Ok(page(&self.quarantined, after, limit))
     }
 }

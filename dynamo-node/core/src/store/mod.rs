@@ -11,7 +11,8 @@ pub mod change;
 mod coordinate;
 pub mod epoch;
 mod found;
-pub mod memory;
+#[cfg(feature = "testing")]
+mod memory;
 pub mod op;
 mod page;
 pub mod quarantine;
@@ -28,23 +29,24 @@ pub mod view;
 pub use answer::answer;
 pub use change::Change;
 pub use epoch::{Raise, Raised, raise};
-pub use found::{Found, Hint, Reapable};
+pub use found::{Found, Hint, Purgeable};
+#[cfg(feature = "testing")]
 pub use memory::MemoryStore;
-pub use op::{Effected, LaneOp, OpKind, Reaped, run};
+pub use op::{LaneOp, OpKind, Purged, WriteResult, run};
 pub use page::{NextPage, PageRead, RecordPage};
 pub use quarantine::{Quarantine, QuarantineProgress, quarantine};
-pub use query::Query;
-pub use removal::mend_leaf;
+pub use query::StoreQuery;
+pub use removal::repair_leaf;
 pub use scan::{ScanChunk, ScanEntry};
-pub use space::takes_room;
+pub use space::needs_free_space;
 pub use span::Span;
 pub use sweep::{Sweep, Swept, sweep};
-pub use types::{QuarantineEntry, ReapEpoch, StoreFailure, TokenRange};
-pub use view::{Damaged, HintBody, Hinted, StoreView, Stored};
+pub use types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
+pub use view::{Corrupt, HintBody, Hinted, StoreView, Stored};
 
 use shared::token::{PartitionId, Token};
 
-use crate::durable::Kept;
+use crate::durable::PersistentState;
 pub use crate::ids::Ticket;
 use crate::row::Row;
 
@@ -64,14 +66,9 @@ pub enum StoreOp {
     /// Like a sweep, but moves the rows into quarantine.
     Quarantine(Quarantine),
     /// Deletes a quarantined record. Does not report `Applied`.
-    ForgetQuarantined {
-        row: Row,
-    },
+    DeleteQuarantined { row: Row },
     /// Recomputes a Merkle leaf from its rows.
-    MendLeaf {
-        partition: PartitionId,
-        leaf: u32,
-    },
+    RepairLeaf { partition: PartitionId, leaf: u32 },
     /// Changes nothing, and reports `Synced` once all earlier writes to the partition are durable.
     Barrier {
         partition: PartitionId,
@@ -79,19 +76,19 @@ pub enum StoreOp {
         first: Token,
     },
     /// A read. Never reports `Synced`.
-    Query(Query),
+    Query(StoreQuery),
     /// Persists the state that the node needs at its next start. Does not report `Applied`.
-    Keep(Box<Kept>),
+    Keep(Box<PersistentState>),
 }
 
 /// The result of a [`StoreOp`], reported with `Applied`.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Outcome {
-    Lane(Effected),
+    Lane(WriteResult),
     Swept(Swept),
     Raised(Raised),
     QuarantineProgress(QuarantineProgress),
-    /// For [`StoreOp::MendLeaf`]: whether the leaf was wrong.
-    Mended(bool),
+    /// For [`StoreOp::RepairLeaf`]: whether the leaf was wrong.
+    LeafRepaired(bool),
     Query(Found),
 }

@@ -13,9 +13,9 @@ use shared::wire::update::{Update, Updated};
 
 use super::change::{Change, leaf_of, leaf_share};
 use super::coordinate::Coordinate;
-use super::epoch::{Place, admit};
-pub use super::removal::mend_leaf;
-use super::removal::{drop_object, reap, sum_of_leaf};
+use super::epoch::{PartitionRole, admit};
+pub use super::removal::repair_leaf;
+use super::removal::{drop_object, purge, sum_of_leaf};
 use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined};
 use crate::record::{Bounds, Encoded, Losses, Motion, Record, RecordHash, UpdateBatch, Write};
@@ -51,17 +51,12 @@ pub enum OpKind {
         bounds: Bounds,
     },
     /// Like [`Self::Coordinate`], for convergent updates (rule P18).
-    Update {
-        batch: Box<UpdateBatch>,
-        fresh: Actor,
-        as_owner: bool,
-        absent: Vec<NodeId>,
-    },
+    Update { batch: Box<UpdateBatch>, fresh: Actor, as_owner: bool, absent: Vec<NodeId> },
     /// Merge a replicated record into the object, as an owner.
     Merge {
         record: Arc<Record>,
         /// The sender's purge epoch before it read the record.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Like [`Self::Merge`], for a pre-encoded record. If the merge equals it, its bytes are stored as they
     /// are.
@@ -70,46 +65,43 @@ pub enum OpKind {
     MergeEncoded {
         encoded: Encoded,
         /// The sender's purge epoch before it read the record.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Like [`Self::Merge`], but replaces a corrupt object. The record must merge enough other owners to
     /// contain every acknowledged write (invariant D4).
-    Refill {
+    Repair {
         record: Arc<Record>,
         /// The purge epoch before those owners were read.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Merge a record into an owner's hint, or store a mark.
-    Keep {
+    StoreHint {
         owner: NodeId,
         body: HintBody,
         /// The purge epoch before the record was read.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Delete a hint, unless it has changed since it was delivered.
-    ForgetIf {
-        owner: NodeId,
-        hash: RecordHash,
-    },
+    DeleteHint { owner: NodeId, hash: RecordHash },
     /// Replace the row's corrupt hints. The record must merge enough owners to contain every acknowledged
     /// write (invariant D4).
-    RefillHints {
+    RepairHints {
         record: Arc<Record>,
         /// The purge epoch before those owners were read.
-        stamped: u64,
+        purge_epoch: u64,
     },
     /// Delete an unreadable hint. A mark of a corrupt object is always deleted, since other replicas have the
     /// row.
-    ForgetUnreadable {
+    DeleteCorruptHint {
         owner: NodeId,
         /// Whether to delete a corrupt hint too, which may lose an acknowledged write.
         accepts_loss: bool,
     },
     /// Purge garbage, if the object is still the one that the owners agreed on (rule P9).
-    Reap {
+    Purge {
         /// The hash of the record that all owners held.
         hash: RecordHash,
-        what: Reaped,
+        what: Purged,
         /// The epoch that every member has confirmed. A store below it is not the one that confirmed, and
         /// purges nothing.
         epoch: u64,
@@ -120,7 +112,7 @@ pub enum OpKind {
     Vote {
         motion: Box<Motion>,
         /// The purge epoch of the round.
-        stamped: u64,
+        purge_epoch: u64,
     },
 }
 
@@ -134,8 +126,8 @@ impl OpKind {
                 read + batch.updates.iter().map(Update::value_bytes).sum::<usize>()
             }
             Self::Merge { record, .. }
-            | Self::Refill { record, .. }
-            | Self::Keep { body: HintBody::Full(record), .. } => record.payload_bytes(),
+            | Self::Repair { record, .. }
+            | Self::StoreHint { body: HintBody::Full(record), .. } => record.payload_bytes(),
             Self::Vote { motion, .. } => motion.bytes(),
             Self::MergeEncoded { encoded, .. } => encoded.bytes().len(),
             _ => 0,
@@ -143,14 +135,17 @@ impl OpKind {
     }
 
     /// Whether the operation only deletes, and so is allowed on a full disk.
-    pub fn makes_room(&self) -> bool {
-        matches!(self, Self::ForgetIf { .. } | Self::ForgetUnreadable { .. } | Self::Reap { .. } | Self::Drop)
+    pub fn frees_space(&self) -> bool {
+        matches!(
+            self,
+            Self::DeleteHint { .. } | Self::DeleteCorruptHint { .. } | Self::Purge { .. } | Self::Drop
+        )
     }
 }
 
 /// The part of a record that a purge removes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Reaped {
+pub enum Purged {
     /// The whole record.
     Record,
     /// The clock entries of these actors.
@@ -161,10 +156,10 @@ pub enum Reaped {
     Expiry(#[serde(with = "MessageSince::<3>")] ()),
 }
 
-impl Reaped {
+impl Purged {
     /// The smaller of two owners' purges of the same record. An owner with a slower clock allows less.
     #[must_use]
-    pub fn or_less(self, other: Self) -> Self {
+    pub fn intersect(self, other: Self) -> Self {
         match (self, other) {
             (Self::Record, less) | (less, Self::Record) => less,
             (Self::Siblings(ours), Self::Siblings(theirs)) if theirs.len() < ours.len() => {
@@ -176,20 +171,20 @@ impl Reaped {
 }
 
 /// The result of a [`LaneOp`].
-#[derive(Debug, Clone, PartialEq)]
-pub struct Effected {
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct WriteResult {
     /// The resulting object or hint, whichever the operation addressed. `None`: there is none.
     pub record: Option<Arc<Record>>,
     /// The dot that [`OpKind::Coordinate`] created. `None` for a duplicate request.
     pub minted: Option<Dot>,
     /// `record` as a [`OpKind::Coordinate`] or [`OpKind::Vote`] stored it, if it changed the object.
     pub encoded: Option<Encoded>,
-    /// Whether [`OpKind::ForgetIf`] or [`OpKind::ForgetUnreadable`] deleted the hint.
+    /// Whether [`OpKind::DeleteHint`] or [`OpKind::DeleteCorruptHint`] deleted the hint.
     pub forgot: bool,
     pub losses: Losses,
     /// The purge epoch before the operation.
-    pub stamped: u64,
-    /// Whether a [`OpKind::Reap`] or [`OpKind::Drop`] removed anything.
+    pub purge_epoch: u64,
+    /// Whether a [`OpKind::Purge`] or [`OpKind::Drop`] removed anything.
     pub removed: bool,
     /// The last-writer-wins stamp here, if it exceeds that of the record that was merged or kept.
     pub outranked_by: Option<Stamp>,
@@ -197,21 +192,10 @@ pub struct Effected {
     pub updated: Vec<Result<Updated, Failure>>,
 }
 
-impl Effected {
+impl WriteResult {
     /// A result with this record and nothing else to report.
     pub fn holding(record: Option<Arc<Record>>) -> Self {
-        let losses = Losses::default();
-        Self {
-            record,
-            minted: None,
-            encoded: None,
-            forgot: false,
-            losses,
-            stamped: 0,
-            removed: false,
-            outranked_by: None,
-            updated: Vec::new(),
-        }
+        Self { record, ..Self::default() }
     }
 }
 
@@ -222,82 +206,82 @@ pub type Minters = BTreeMap<PartitionId, Minter>;
 ///
 /// On failure nothing is to be written. A storage error also drops the partition's minter, since an actor
 /// that cannot read its own writes must not continue.
-pub fn run<S: StoreView + ?Sized>(
+pub fn run(
     op: LaneOp,
-    store: &S,
+    store: &impl StoreView,
     minters: &mut Minters,
-) -> Result<(Effected, Vec<Change>), StoreFailure> {
+) -> Result<(WriteResult, Vec<Change>), StoreFailure> {
     let partition = op.partition;
-    let stamped = store.epoch(partition).raised;
+    let purge_epoch = store.epoch(partition).raised;
     let done = run_kind(op, store, minters);
-    if matches!(done, Err(StoreFailure::Damaged(_) | StoreFailure::Full(_) | StoreFailure::Broken(_))) {
+    if matches!(done, Err(StoreFailure::Corrupt(_) | StoreFailure::Full(_) | StoreFailure::Broken(_))) {
         minters.remove(&partition);
     }
-    done.map(|(effected, changes)| (Effected { stamped, ..effected }, changes))
+    done.map(|(write_result, changes)| (WriteResult { purge_epoch, ..write_result }, changes))
 }
 
-fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters) -> Done {
+fn run_kind(op: LaneOp, store: &impl StoreView, minters: &mut Minters) -> Done {
     let LaneOp { row, partition, arc, kind, .. } = op;
-    let place = |is_owner| Place { partition, arc, is_owner };
+    let place = |is_owner| PartitionRole { partition, arc, is_owner };
     match kind {
         OpKind::Coordinate { write, fresh, as_owner, absent, bounds } => {
             Coordinate { row: &row, partition, fresh, as_owner, absent }.put(store, minters, *write, &bounds)
         }
         OpKind::Update { batch, fresh, as_owner, absent } => {
             let raised = match batch.read {
-                Some((_, stamped)) => admit(store, place(as_owner), stamped)?,
+                Some((_, purge_epoch)) => admit(store, place(as_owner), purge_epoch)?,
                 None => None,
             };
             let coordinate = Coordinate { row: &row, partition, fresh, as_owner, absent };
             with(raised, coordinate.update(store, minters, &batch))
         }
-        OpKind::Merge { record, stamped } => {
-            let raised = admit(store, place(true), stamped)?;
+        OpKind::Merge { record, purge_epoch } => {
+            let raised = admit(store, place(true), purge_epoch)?;
             with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record, None))
         }
-        OpKind::MergeEncoded { encoded, stamped } => {
-            let raised = admit(store, place(true), stamped)?;
-            let record = Arc::new(encoded.decode().map_err(|error| unfit(&row, &error))?);
+        OpKind::MergeEncoded { encoded, purge_epoch } => {
+            let raised = admit(store, place(true), purge_epoch)?;
+            let record = Arc::new(encoded.decode().map_err(|error| invalid_record(&row, &error))?);
             with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record, Some(encoded)))
         }
-        OpKind::Refill { record, stamped } => {
-            let raised = admit(store, place(true), stamped)?;
-            with(raised, refill(store, minters, &row, partition, &record))
+        OpKind::Repair { record, purge_epoch } => {
+            let raised = admit(store, place(true), purge_epoch)?;
+            with(raised, repair(store, minters, &row, partition, &record))
         }
-        OpKind::Keep { owner, body, stamped } => {
+        OpKind::StoreHint { owner, body, purge_epoch } => {
             // A mark refers to the local object, so it needs no epoch check.
             let is_whole = matches!(body, HintBody::Full(_));
-            let raised = if is_whole { admit(store, place(false), stamped)? } else { None };
-            with(raised, keep(store, &row, owner, body))
+            let raised = if is_whole { admit(store, place(false), purge_epoch)? } else { None };
+            with(raised, store_hint(store, &row, owner, body))
         }
-        OpKind::ForgetIf { owner, hash } => forget_if(store, minters, &row, partition, owner, hash),
-        OpKind::RefillHints { record, stamped } => {
-            let raised = admit(store, place(false), stamped)?;
-            with(raised, Ok(refill_hints(store, minters, &row, partition, &record)))
+        OpKind::DeleteHint { owner, hash } => delete_hint(store, minters, &row, partition, owner, hash),
+        OpKind::RepairHints { record, purge_epoch } => {
+            let raised = admit(store, place(false), purge_epoch)?;
+            with(raised, Ok(repair_hints(store, minters, &row, partition, &record)))
         }
-        OpKind::ForgetUnreadable { owner, accepts_loss } => {
-            Ok(forget_unreadable(store, minters, &row, partition, owner, accepts_loss))
+        OpKind::DeleteCorruptHint { owner, accepts_loss } => {
+            Ok(delete_corrupt_hint(store, minters, &row, partition, owner, accepts_loss))
         }
-        OpKind::Reap { hash, what, epoch } => reap(store, &row, partition, hash, what, epoch),
+        OpKind::Purge { hash, what, epoch } => purge(store, &row, partition, hash, what, epoch),
         OpKind::Drop => drop_object(store, &row),
-        OpKind::Vote { motion, stamped } => {
-            with(admit(store, place(true), stamped)?, vote(store, &row, *motion))
+        OpKind::Vote { motion, purge_epoch } => {
+            with(admit(store, place(true), purge_epoch)?, vote(store, &row, *motion))
         }
     }
 }
 
 /// Adds an epoch change to the batch of the record that caused it.
 fn with(raised: Option<Change>, done: Done) -> Done {
-    let (effected, mut changes) = done?;
+    let (write_result, mut changes) = done?;
     changes.extend(raised);
-    Ok((effected, changes))
+    Ok((write_result, changes))
 }
 
-pub(super) type Done = Result<(Effected, Vec<Change>), StoreFailure>;
+pub(super) type Done = Result<(WriteResult, Vec<Change>), StoreFailure>;
 
 /// `encoded` is the encoding of `record`, if known.
-fn merge<S: StoreView + ?Sized>(
-    store: &S,
+fn merge(
+    store: &impl StoreView,
     before: Option<&Arc<Record>>,
     row: &Row,
     record: &Arc<Record>,
@@ -316,28 +300,28 @@ fn merge<S: StoreView + ?Sized>(
     let mut changes = Vec::new();
     put_object(store, row, before, &object, encoded.filter(|_| object == *record), &mut changes)?;
     let outranked_by = outranking(&object, record);
-    Ok((Effected { losses, outranked_by, ..Effected::holding(Some(object)) }, changes))
+    Ok((WriteResult { losses, outranked_by, ..WriteResult::holding(Some(object)) }, changes))
 }
 
-fn vote<S: StoreView + ?Sized>(store: &S, row: &Row, motion: Motion) -> Done {
+fn vote(store: &impl StoreView, row: &Row, motion: Motion) -> Done {
     let before = store.object(row)?;
     let mut record = before.as_deref().cloned().unwrap_or_default();
-    record.vote(motion).map_err(|error| unfit(row, &error))?;
+    record.vote(motion).map_err(|error| invalid_record(row, &error))?;
     let (record, mut changes) = (Arc::new(record), Vec::new());
     if !record.is_empty() {
         put_object(store, row, before.as_ref(), &record, None, &mut changes)?;
     }
     let encoded =
         if let Some(Change::Object { encoded, .. }) = changes.last() { Some(encoded.clone()) } else { None };
-    Ok((Effected { encoded, ..Effected::holding(Some(record)) }, changes))
+    Ok((WriteResult { encoded, ..WriteResult::holding(Some(record)) }, changes))
 }
 
 fn outranking(held: &Record, incoming: &Record) -> Option<Stamp> {
     held.lww_stamp().filter(|&stamp| Some(stamp) > incoming.lww_stamp())
 }
 
-fn refill<S: StoreView + ?Sized>(
-    store: &S,
+fn repair(
+    store: &impl StoreView,
     minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
@@ -348,7 +332,7 @@ fn refill<S: StoreView + ?Sized>(
     }
     // Discarding a record requires a new actor (rule P1).
     minters.remove(&partition);
-    let (effected, mut changes) = merge(store, None, row, record, None)?;
+    let (write_result, mut changes) = merge(store, None, row, record, None)?;
     for change in &mut changes {
         if let Change::Leaf { leaf, delta } = change {
             // The corrupt row's contribution is unknown, so recompute the leaf from the other rows.
@@ -363,10 +347,10 @@ fn refill<S: StoreView + ?Sized>(
     // The old index entries are unknown too, so overwrite them.
     changes.push(Change::Conflict { row: row.clone(), note: record.conflict() });
     changes.push(Change::Garbage { row: row.clone(), garbage: record.garbage() });
-    Ok((effected, changes))
+    Ok((write_result, changes))
 }
 
-fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBody) -> Done {
+fn store_hint(store: &impl StoreView, row: &Row, owner: NodeId, body: HintBody) -> Done {
     let mut changes = Vec::new();
     let mut outranked_by = None;
     let body = match (store.hint(owner, row)?, body) {
@@ -383,80 +367,80 @@ fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBo
         HintBody::Mark => store.object(row)?,
     };
     put_hint(store, row, owner, body, &mut changes)?;
-    Ok((Effected { outranked_by, ..Effected::holding(record) }, changes))
+    Ok((WriteResult { outranked_by, ..WriteResult::holding(record) }, changes))
 }
 
-fn forget_if<S: StoreView + ?Sized>(
-    store: &S,
+fn delete_hint(
+    store: &impl StoreView,
     minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     owner: NodeId,
     hash: RecordHash,
 ) -> Done {
-    let Some(body) = store.hint(owner, row)? else { return Ok((Effected::holding(None), Vec::new())) };
+    let Some(body) = store.hint(owner, row)? else { return Ok((WriteResult::default(), Vec::new())) };
     let now = match &body {
         HintBody::Full(record) => Some(Arc::clone(record)),
         HintBody::Mark => store.object(row)?,
     };
     if now.as_ref().is_some_and(|record| store.fingerprint(row, record).0 != hash) {
-        return Ok((Effected::holding(now), Vec::new()));
+        return Ok((WriteResult::holding(now), Vec::new()));
     }
     if matches!(body, HintBody::Full(_)) {
         // Discarding a record requires a new actor (rule P1).
         minters.remove(&partition);
     }
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
-    Ok((Effected { forgot: true, ..Effected::holding(None) }, vec![forget]))
+    Ok((WriteResult { forgot: true, ..WriteResult::default() }, vec![forget]))
 }
 
-fn refill_hints<S: StoreView + ?Sized>(
-    store: &S,
+fn repair_hints(
+    store: &impl StoreView,
     minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     record: &Arc<Record>,
-) -> (Effected, Vec<Change>) {
+) -> (WriteResult, Vec<Change>) {
     let owners = store.hinted_owners().into_iter().map(|(owner, _)| owner);
-    let refill = |owner| Change::Hint {
+    let repair = |owner| Change::Hint {
         owner,
         row: row.clone(),
         body: Some(HintBody::Full(Arc::clone(record))),
         existed: true,
     };
-    let changes: Vec<Change> = owners.filter(|&owner| store.hint(owner, row).is_err()).map(refill).collect();
+    let changes: Vec<Change> = owners.filter(|&owner| store.hint(owner, row).is_err()).map(repair).collect();
     if !changes.is_empty() {
         // The replaced hint may have had more writes, which requires a new actor (rule P1).
         minters.remove(&partition);
     }
-    (Effected::holding(None), changes)
+    (WriteResult::default(), changes)
 }
 
-fn forget_unreadable<S: StoreView + ?Sized>(
-    store: &S,
+fn delete_corrupt_hint(
+    store: &impl StoreView,
     minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     owner: NodeId,
     accepts_loss: bool,
-) -> (Effected, Vec<Change>) {
-    let goes = match store.hint(owner, row) {
+) -> (WriteResult, Vec<Change>) {
+    let should_delete = match store.hint(owner, row) {
         Ok(Some(HintBody::Mark)) => store.object(row).is_err(),
         Ok(_) => false,
         Err(_) => accepts_loss,
     };
-    if !goes {
-        return (Effected::holding(None), Vec::new());
+    if !should_delete {
+        return (WriteResult::default(), Vec::new());
     }
     // The hint may have had this node's own writes, which requires a new actor (rule P1).
     minters.remove(&partition);
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
-    (Effected { forgot: true, ..Effected::holding(None) }, vec![forget])
+    (WriteResult { forgot: true, ..WriteResult::default() }, vec![forget])
 }
 
 /// Writes a changed object with its leaf and index entries. The object is the last change.
-pub(super) fn put_object<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn put_object(
+    store: &impl StoreView,
     row: &Row,
     before: Option<&Arc<Record>>,
     record: &Arc<Record>,
@@ -464,7 +448,7 @@ pub(super) fn put_object<S: StoreView + ?Sized>(
     changes: &mut Vec<Change>,
 ) -> Result<(), StoreFailure> {
     if let Some(broken) = record.broken_invariant() {
-        return Err(unfit(row, &broken));
+        return Err(invalid_record(row, &broken));
     }
     if before == Some(record) {
         return Ok(());
@@ -491,13 +475,13 @@ pub(super) fn put_object<S: StoreView + ?Sized>(
     Ok(())
 }
 
-fn unfit(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
-    StoreFailure::Damaged(format!("refusing to store an invalid record for {row:?}: {why}"))
+fn invalid_record(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
+    StoreFailure::Corrupt(format!("refusing to store an invalid record for {row:?}: {why}"))
 }
 
 /// Writes a hint, unless it is unchanged.
-pub(super) fn put_hint<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn put_hint(
+    store: &impl StoreView,
     row: &Row,
     owner: NodeId,
     body: HintBody,

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use shared::token::PartitionId;
 
 use super::span::Span;
-use super::view::{Damaged, StoreView};
+use super::view::{Corrupt, StoreView};
 use crate::record::{Encoded, RecordHash};
 use crate::row::Row;
 
@@ -32,7 +32,7 @@ pub struct RecordPage {
     /// Rows that the receiver lacks, but that are corrupt at the source.
     pub corrupt: Vec<Row>,
     /// The purge epoch before the read (rule P9).
-    pub stamped: u64,
+    pub purge_epoch: u64,
     /// `None`: the spans were read to their end.
     pub next: Option<NextPage>,
 }
@@ -45,34 +45,34 @@ pub struct NextPage {
     pub bytes_min: usize,
 }
 
-pub(super) fn read<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn read(
+    store: &impl StoreView,
     partition: PartitionId,
-    asked: &PageRead,
-) -> Result<RecordPage, Damaged> {
-    let mut page = RecordPage { stamped: store.epoch(partition).raised, ..RecordPage::default() };
-    page.next = fill(store, asked, &mut page)?;
+    request: &PageRead,
+) -> Result<RecordPage, Corrupt> {
+    let mut page = RecordPage { purge_epoch: store.epoch(partition).raised, ..RecordPage::default() };
+    page.next = fill(store, request, &mut page)?;
     Ok(page)
 }
 
-fn fill<S: StoreView + ?Sized>(
-    store: &S,
-    asked: &PageRead,
+fn fill(
+    store: &impl StoreView,
+    request: &PageRead,
     page: &mut RecordPage,
-) -> Result<Option<NextPage>, Damaged> {
-    let at_until = || asked.until.clone().map(|until| NextPage { after: Some(until), bytes_min: 0 });
-    let mut after = asked.after.clone();
-    let (mut rows_left, mut bytes_left) = (asked.rows_max.max(1), asked.bytes_max.max(1));
-    for (first, last) in asked.spans.iter().map(|span| span.ends()) {
+) -> Result<Option<NextPage>, Corrupt> {
+    let at_until = || request.until.clone().map(|until| NextPage { after: Some(until), bytes_min: 0 });
+    let mut after = request.after.clone();
+    let (mut rows_left, mut bytes_left) = (request.rows_max.max(1), request.bytes_max.max(1));
+    for (first, last) in request.spans.iter().map(|span| span.ends()) {
         if after.as_ref().is_some_and(|after| last < after.token()) {
             continue;
         }
         for (row, encoded) in store.encoded(first, last, after.as_ref(), rows_left, bytes_left)? {
-            if asked.until.as_ref().is_some_and(|until| row > *until) {
+            if request.until.as_ref().is_some_and(|until| row > *until) {
                 return Ok(at_until());
             }
             let bytes = encoded.as_ref().map_or(0, |encoded| encoded.bytes().len());
-            let known = asked.known_hash(&row);
+            let known = request.known_hash(&row);
             match encoded {
                 Some(encoded) if known == Some(encoded.hash()) => {}
                 Some(_) if bytes > bytes_left => return Ok(Some(NextPage { after, bytes_min: bytes })),

@@ -11,7 +11,7 @@ use shared::token::PartitionId;
 use super::change::Change;
 use super::op::Minters;
 use super::sweep::{Sweep, sweep};
-use super::types::{QuarantineEntry, ReapEpoch, StoreFailure, TokenRange};
+use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined};
 use crate::row::Row;
 use crate::time::Timestamp;
@@ -40,18 +40,18 @@ pub struct QuarantineProgress {
 }
 
 /// Computes the result and changes of one step.
-pub fn quarantine<S: StoreView + ?Sized>(
+pub fn quarantine(
     step: &Quarantine,
-    store: &S,
+    store: &impl StoreView,
     minters: &mut Minters,
 ) -> Result<(QuarantineProgress, Vec<Change>), StoreFailure> {
     let &Quarantine { partition, arc, to, rows_max, at } = step;
     let rows_max = rows_max.max(1);
     let gone = store.stored(arc.first, arc.last, None, rows_max)?;
     let (swept, mut changes) = sweep(&Sweep { partition, arc, after: None, rows_max }, store, minters)?;
-    let mut aside: BTreeMap<Row, QuarantineEntry> = BTreeMap::new();
+    let mut quarantined: BTreeMap<Row, QuarantineEntry> = BTreeMap::new();
     for stored in gone {
-        aside.insert(stored.row, QuarantineEntry { record: stored.record, bytes: stored.bytes, at });
+        quarantined.insert(stored.row, QuarantineEntry { record: stored.record, bytes: stored.bytes, at });
     }
     if !swept.more {
         for (owner, _) in store.hinted_owners() {
@@ -63,24 +63,24 @@ pub fn quarantine<S: StoreView + ?Sized>(
                     None => None,
                 };
                 changes.push(Change::Hint { owner, row: row.clone(), body: None, existed: true });
-                let entry = aside.entry(row).or_insert(QuarantineEntry { record: None, bytes: 0, at });
+                let entry = quarantined.entry(row).or_insert(QuarantineEntry { record: None, bytes: 0, at });
                 let Some(record) = record else { continue };
                 let record = joined(entry.record.take(), &record);
                 entry.bytes = record.to_canonical_bytes().len() as u64;
                 entry.record = Some(record);
             }
         }
-        changes.push(Change::Epoch { partition, epoch: ReapEpoch { raised: to, had_leftovers: false } });
+        changes.push(Change::Epoch { partition, epoch: PurgeEpoch { raised: to, had_leftovers: false } });
     }
     // Votes mean nothing outside their replica.
-    aside.retain(|_, entry| {
+    quarantined.retain(|_, entry| {
         entry
             .record
             .as_mut()
             .is_none_or(|record| Arc::make_mut(record).votes.take().is_none() || !record.is_empty())
     });
-    let put = QuarantineProgress { records: aside.len() as u64, more: swept.more };
-    for (row, mut entry) in aside {
+    let put = QuarantineProgress { records: quarantined.len() as u64, more: swept.more };
+    for (row, mut entry) in quarantined {
         if let Some(before) = store.quarantine_entry(&row)?.and_then(|before| before.record) {
             entry.record = Some(joined(entry.record.take(), &before));
         }

@@ -12,16 +12,13 @@ use crate::time::Timestamp;
 
 /// The garbage index entries examined per requested row. Most may be values that have yet to expire, so this
 /// balances the length of a read against finding the dead records.
-pub const PASSED_OVER_MAX: usize = 16;
+pub const GARBAGE_SCAN_FACTOR: usize = 16;
 
 /// A read of the store. Paged queries return at most `limit` rows, starting after the row `after`.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Query {
+pub enum StoreQuery {
     /// The merge of a row's object and all its hints.
-    Held {
-        row: Row,
-        partition: PartitionId,
-    },
+    Held { row: Row, partition: PartitionId },
     /// Like [`Self::Held`], but omits the record if the object has the known hash and hints add nothing.
     HeldUnless {
         row: Row,
@@ -30,11 +27,7 @@ pub enum Query {
         known: RecordHash,
     },
     /// Like [`Self::Held`], for several rows of one partition.
-    HeldMany {
-        rows: Vec<Row>,
-        partition: PartitionId,
-        limit: usize,
-    },
+    HeldMany { rows: Vec<Row>, partition: PartitionId, limit: usize },
     /// The objects of all buckets, corrupt ones included.
     Scan {
         /// In ring order.
@@ -50,22 +43,13 @@ pub enum Query {
         limit: usize,
     },
     /// An owner's hints, with the records to deliver.
-    Hints {
-        owner: NodeId,
-        after: Option<Row>,
-        limit: usize,
-        partitions: Partitions,
-    },
+    Hints { owner: NodeId, after: Option<Row>, limit: usize, partitions: Partitions },
     /// The number of hints for each owner that has any.
     HintedOwners,
     /// The Merkle roots of several partitions.
-    Roots {
-        partitions: Vec<(PartitionId, TokenRange)>,
-    },
+    Roots { partitions: Vec<(PartitionId, TokenRange)> },
     /// The sums of several spans of leaves.
-    Sums {
-        spans: Vec<Span>,
-    },
+    Sums { spans: Vec<Span> },
     /// The rows and record hashes in several spans, without decoding the values.
     Listed {
         /// In ring order.
@@ -74,10 +58,7 @@ pub enum Query {
         limit: usize,
     },
     /// A page of records for a peer that streams them.
-    Page {
-        partition: PartitionId,
-        read: Box<PageRead>,
-    },
+    Page { partition: PartitionId, read: Box<PageRead> },
     /// The given rows whose local hash differs, without decoding the values. A corrupt row is compared by its
     /// stored hash, so that it awaits repair without blocking anti-entropy.
     Lacking {
@@ -85,17 +66,9 @@ pub enum Query {
         rows: Vec<(Row, RecordHash)>,
     },
     /// The record hashes in a token range, without decoding the values.
-    Hashes {
-        arc: TokenRange,
-        after: Option<Row>,
-        limit: usize,
-    },
+    Hashes { arc: TokenRange, after: Option<Row>, limit: usize },
     /// Reads objects in full, to find corrupt rows and wrong Merkle leaves.
-    Verify {
-        arc: TokenRange,
-        after: Option<Row>,
-        limit: usize,
-    },
+    Verify { arc: TokenRange, after: Option<Row>, limit: usize },
     /// The conflict index, without rows that have at most one unexpired sibling.
     Conflicts {
         after: Option<Row>,
@@ -107,7 +80,7 @@ pub enum Query {
     Garbage {
         arc: TokenRange,
         after: Option<Row>,
-        /// Up to [`PASSED_OVER_MAX`] times as many index entries are examined.
+        /// Up to [`GARBAGE_SCAN_FACTOR`] times as many index entries are examined.
         limit: usize,
         /// The time at which expiry is evaluated.
         wall: Timestamp,
@@ -120,9 +93,7 @@ pub enum Query {
         wall: Timestamp,
     },
     /// The purge epochs of several partitions.
-    Epochs {
-        partitions: Vec<PartitionId>,
-    },
+    Epochs { partitions: Vec<PartitionId> },
     /// The quarantined rows in a token range whose writes the live record has all seen.
     KnownQuarantined {
         arc: TokenRange,
@@ -131,13 +102,10 @@ pub enum Query {
         limit: usize,
     },
     /// The quarantined records.
-    Quarantined {
-        after: Option<Row>,
-        limit: usize,
-    },
+    Quarantined { after: Option<Row>, limit: usize },
 }
 
-impl Query {
+impl StoreQuery {
     /// The first token of the spans that it reads, if it reads any.
     pub fn first_token(&self) -> Option<Token> {
         match self {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use shared::token::PartitionId;
 
 use super::change::{Change, leaf_ends, leaf_of, leaf_share};
-use super::op::{Done, Effected, Reaped, put_object};
+use super::op::{Done, Purged, WriteResult, put_object};
 use super::types::StoreFailure;
 use super::view::StoreView;
 use crate::record::{Record, RecordHash};
@@ -13,38 +13,38 @@ use crate::row::Row;
 
 /// Purges a row, unless the store is below the confirmed epoch or the record has changed. The next round then
 /// retries.
-pub(super) fn reap<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn purge(
+    store: &impl StoreView,
     row: &Row,
     partition: PartitionId,
     hash: RecordHash,
-    what: Reaped,
+    what: Purged,
     epoch: u64,
 ) -> Done {
     let object = store.object(row)?;
     let agreed = object.as_ref().filter(|object| store.fingerprint(row, object).0 == hash);
     let Some(before) = agreed.filter(|_| store.epoch(partition).raised >= epoch) else {
-        return Ok((Effected::holding(object), Vec::new()));
+        return Ok((WriteResult::holding(object), Vec::new()));
     };
     let mut changes = Vec::new();
     let record = match what {
-        Reaped::Record => {
+        Purged::Record => {
             remove_object(row, Some(before), leaf_share(row, hash), &mut changes);
             None
         }
-        Reaped::Entries(actors) => {
+        Purged::Entries(actors) => {
             Some(trim(store, row, before, before.without_entries(&actors), &mut changes)?)
         }
-        Reaped::Expiry(()) => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
-        Reaped::Siblings(dots) => {
+        Purged::Expiry(()) => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
+        Purged::Siblings(dots) => {
             Some(trim(store, row, before, before.without_siblings(&dots), &mut changes)?)
         }
     };
-    Ok((Effected { removed: true, ..Effected::holding(record) }, changes))
+    Ok((WriteResult { removed: true, ..WriteResult::holding(record) }, changes))
 }
 
-fn trim<S: StoreView + ?Sized>(
-    store: &S,
+fn trim(
+    store: &impl StoreView,
     row: &Row,
     before: &Arc<Record>,
     trimmed: Record,
@@ -57,7 +57,7 @@ fn trim<S: StoreView + ?Sized>(
 
 /// Deletes a row of a deleted bucket. The partition keeps its actor: the row is never written again, and the
 /// clocks of other keys are unaffected (rule P1).
-pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
+pub(super) fn drop_object(store: &impl StoreView, row: &Row) -> Done {
     let mut changes = Vec::new();
     let removed = match store.object(row) {
         Ok(None) => false,
@@ -73,7 +73,7 @@ pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
             true
         }
     };
-    Ok((Effected { removed, ..Effected::holding(None) }, changes))
+    Ok((WriteResult { removed, ..WriteResult::default() }, changes))
 }
 
 /// Deletes an object, its leaf contribution and its index entries. `before` is `None` if it is corrupt.
@@ -90,16 +90,16 @@ fn remove_object(row: &Row, before: Option<&Arc<Record>>, share: u128, changes: 
 }
 
 /// Sets a leaf to the sum of its readable rows. Returns whether it was wrong.
-pub fn mend_leaf<S: StoreView + ?Sized>(leaf: u32, store: &S) -> Result<(bool, Vec<Change>), StoreFailure> {
-    let (is, ought) = (store.leaf(leaf), sum_of_leaf(store, leaf, |_| true)?);
-    let delta = ought.wrapping_sub(is);
+pub fn repair_leaf(leaf: u32, store: &impl StoreView) -> Result<(bool, Vec<Change>), StoreFailure> {
+    let (actual, expected) = (store.leaf(leaf), sum_of_leaf(store, leaf, |_| true)?);
+    let delta = expected.wrapping_sub(actual);
     let changes = if delta == 0 { Vec::new() } else { vec![Change::Leaf { leaf, delta }] };
     Ok((delta != 0, changes))
 }
 
 /// The sum of a leaf's readable objects that match the predicate.
-pub(super) fn sum_of_leaf<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn sum_of_leaf(
+    store: &impl StoreView,
     leaf: u32,
     counts: impl Fn(&Row) -> bool,
 ) -> Result<u128, StoreFailure> {

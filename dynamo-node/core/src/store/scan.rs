@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
-use super::view::{Damaged, HintBody, StoreView, Stored};
+use super::view::{Corrupt, HintBody, StoreView, Stored};
 use crate::record::Record;
 use crate::row::Row;
 
@@ -17,7 +17,7 @@ pub struct ScanEntry {
     /// Its record. The values may have been emptied, so it must never be stored. `None`: the row is corrupt.
     pub record: Option<Arc<Record>>,
     /// For a hint, the purge epoch before the read.
-    pub hint_stamped: Option<u64>,
+    pub hint_purge_epoch: Option<u64>,
 }
 
 /// The result of one short read.
@@ -34,11 +34,11 @@ pub struct ScanChunk {
 }
 
 /// Reads at most `limit` objects from ascending ranges.
-pub(super) fn objects<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn objects(
+    store: &impl StoreView,
     ranges: &[TokenRange],
     limit: usize,
-) -> Result<ScanChunk, Damaged> {
+) -> Result<ScanChunk, Corrupt> {
     let mut chunk = ScanChunk { entries: Vec::new(), until: Token(0), rows: 0, bytes: 0 };
     for range in ranges {
         for Stored { row, bytes, record } in
@@ -47,7 +47,7 @@ pub(super) fn objects<S: StoreView + ?Sized>(
             chunk.until = row.token();
             chunk.rows += 1;
             chunk.bytes += bytes;
-            chunk.entries.push(ScanEntry { row, record, hint_stamped: None });
+            chunk.entries.push(ScanEntry { row, record, hint_purge_epoch: None });
         }
         if chunk.rows >= limit {
             break;
@@ -58,12 +58,12 @@ pub(super) fn objects<S: StoreView + ?Sized>(
 }
 
 /// Reads at most `limit` hints for each owner.
-pub(super) fn hints<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn hints(
+    store: &impl StoreView,
     range: TokenRange,
     partitions: Partitions,
     limit: usize,
-) -> Result<ScanChunk, Damaged> {
+) -> Result<ScanChunk, Corrupt> {
     let mut chunk = ScanChunk { entries: Vec::new(), until: range.last, rows: 0, bytes: 0 };
     for (owner, _) in store.hinted_owners() {
         let hints = store.hints_of(owner, Some(&Row::first_at(range.first)), limit)?;
@@ -79,13 +79,13 @@ pub(super) fn hints<S: StoreView + ?Sized>(
                 continue;
             }
             // A record's epoch may be too old, but never too new, so reread the hint after the epoch.
-            let hint_stamped = Some(store.epoch(partitions.of(row.token())).raised);
+            let hint_purge_epoch = Some(store.epoch(partitions.of(row.token())).raised);
             let record = match store.hint(owner, &row) {
                 Ok(Some(HintBody::Full(record))) => Some(record),
                 Ok(_) => continue,
                 Err(_) => None,
             };
-            chunk.entries.push(ScanEntry { row, record, hint_stamped });
+            chunk.entries.push(ScanEntry { row, record, hint_purge_epoch });
         }
     }
     chunk.entries.retain(|entry| entry.row.token() <= chunk.until);

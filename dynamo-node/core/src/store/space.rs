@@ -10,7 +10,7 @@ use crate::version::Dot;
 
 /// Whether the changes store a new value. Deletes do not, nor does resolving several siblings into one. This
 /// depends on the result instead of the kind of operation, so that all owners of a key decide alike.
-pub fn takes_room<S: StoreView + ?Sized>(changes: &[Change], store: &S) -> bool {
+pub fn needs_free_space(changes: &[Change], store: &impl StoreView) -> bool {
     changes.iter().any(|change| match change {
         Change::Object { row, record, .. } => {
             grows(store.object(row).ok().flatten().as_deref().unwrap_or(&Record::default()), record)

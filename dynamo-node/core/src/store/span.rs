@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn the_children_of_a_span_are_the_span() {
+    fn children_partition_their_span() {
         for whole in
             [span(0, 1 << 18), span(4_096, 4_096), span(32, 16), span(32, 2), span(100, 37), span(9, 1)]
         {
@@ -81,16 +81,16 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_outside_or_is_nothing_is_not_contained() {
+    fn empty_and_overlapping_spans_are_not_contained() {
         let whole = span(16, 16);
         assert!(whole.contains(span(16, 16)));
-        for stranger in [span(15, 2), span(31, 2), span(20, 0), span(u32::MAX, 2)] {
-            assert!(!whole.contains(stranger), "{stranger:?}");
+        for outside in [span(15, 2), span(31, 2), span(20, 0), span(u32::MAX, 2)] {
+            assert!(!whole.contains(outside), "{outside:?}");
         }
     }
 
     #[test]
-    fn the_way_down_from_a_partition_ends_at_leaves() {
+    fn descent_reaches_the_leaves_in_three_levels() {
         let mut level = span(0, 1 << 12);
         let mut levels = 0;
         while !level.is_leaf() {

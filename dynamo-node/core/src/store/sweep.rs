@@ -47,9 +47,9 @@ pub struct Swept {
 /// Corrupt objects are deleted too, and their leaf contributions are unknown. So leaves are recomputed
 /// instead of decremented: a fully swept leaf is zero, and a partly swept one is the sum of its remaining
 /// rows.
-pub fn sweep<S: StoreView + ?Sized>(
+pub fn sweep(
     step: &Sweep,
-    store: &S,
+    store: &impl StoreView,
     minters: &mut Minters,
 ) -> Result<(Swept, Vec<Change>), StoreFailure> {
     minters.remove(&step.partition);
@@ -67,7 +67,7 @@ pub fn sweep<S: StoreView + ?Sized>(
     if swept.more {
         swept.next = gone.last().map(|stored| stored.row.clone());
     }
-    let passed = Passed {
+    let covered = SweptRange {
         first: after.map_or(arc.first, Row::token),
         last: swept.next.as_ref().map_or(arc.last, Row::token),
         begins_leaf: after.is_none(),
@@ -76,13 +76,13 @@ pub fn sweep<S: StoreView + ?Sized>(
 
     let mut changes = Vec::new();
     for (owner, _) in store.hinted_owners() {
-        for (row, body) in store.hints_within(owner, passed.first, passed.last)? {
+        for (row, body) in store.hints_within(owner, covered.first, covered.last)? {
             if body == Some(HintBody::Mark) {
                 changes.push(Change::Hint { owner, row, body: None, existed: true });
             }
         }
     }
-    let is_left_behind = sweep_leaves(step, store, &passed, &gone, &mut changes)?;
+    let is_left_behind = sweep_leaves(step, store, &covered, &gone, &mut changes)?;
     for Stored { row, bytes, record } in gone {
         // A corrupt object may be in either index.
         if record.as_ref().is_none_or(|record| record.is_conflict()) {
@@ -98,7 +98,7 @@ pub fn sweep<S: StoreView + ?Sized>(
 }
 
 /// The inclusive token range that a step covers.
-struct Passed {
+struct SweptRange {
     first: Token,
     last: Token,
     /// Whether the step began at the start of the partition.
@@ -107,7 +107,7 @@ struct Passed {
     ends_leaf: bool,
 }
 
-impl Passed {
+impl SweptRange {
     /// Whether the step covers the whole leaf.
     fn empties(&self, leaf: u32) -> bool {
         let (first, last) = leaf_ends(leaf);
@@ -119,10 +119,10 @@ impl Passed {
 
 /// Recomputes the leaves that a step covers. Returns whether this is the last step and rows remain, because
 /// they were written behind the cursor.
-fn sweep_leaves<S: StoreView + ?Sized>(
+fn sweep_leaves(
     step: &Sweep,
-    store: &S,
-    passed: &Passed,
+    store: &impl StoreView,
+    covered: &SweptRange,
     gone: &[Stored],
     changes: &mut Vec<Change>,
 ) -> Result<bool, StoreFailure> {
@@ -132,16 +132,16 @@ fn sweep_leaves<S: StoreView + ?Sized>(
         first >= step.arc.first && last <= step.arc.last
     };
     let mut is_left_behind = false;
-    for leaf in leaf_of(passed.first)..=leaf_of(passed.last) {
-        let is = store.leaf(leaf);
+    for leaf in leaf_of(covered.first)..=leaf_of(covered.last) {
+        let actual = store.leaf(leaf);
         let left =
-            if passed.empties(leaf) { 0 } else { sum_of_leaf(store, leaf, |row| !gone.contains(row))? };
-        if left != is {
-            changes.push(Change::Leaf { leaf, delta: left.wrapping_sub(is) });
+            if covered.empties(leaf) { 0 } else { sum_of_leaf(store, leaf, |row| !gone.contains(row))? };
+        if left != actual {
+            changes.push(Change::Leaf { leaf, delta: left.wrapping_sub(actual) });
         }
         is_left_behind |= left != 0 && is_within(leaf);
     }
-    let mut before = leaf_of(step.arc.first)..leaf_of(passed.first);
+    let mut before = leaf_of(step.arc.first)..leaf_of(covered.first);
     is_left_behind |= before.any(|leaf| is_within(leaf) && store.leaf(leaf) != 0);
-    Ok(is_left_behind && passed.ends_leaf)
+    Ok(is_left_behind && covered.ends_leaf)
 }

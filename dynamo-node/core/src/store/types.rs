@@ -23,7 +23,7 @@ impl TokenRange {
 
 /// A partition's tombstone collection state in one store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
-pub struct ReapEpoch {
+pub struct PurgeEpoch {
     /// The epoch. Records that were read in an earlier one are rejected.
     pub raised: u64,
     /// Whether the store had hints or an old copy of the partition when it advanced. They may be older than
@@ -48,7 +48,7 @@ pub struct QuarantineEntry {
 pub enum StoreFailure {
     /// A row has a wrong checksum or encoding. Never treated as "not found" (invariant C4).
     #[error("corrupt record: {0}")]
-    Damaged(String),
+    Corrupt(String),
     /// The disk's low-water mark or the hint limit is reached.
     #[error("{0}")]
     Full(String),
@@ -56,10 +56,10 @@ pub enum StoreFailure {
     #[error("{0}")]
     Broken(String),
     /// The record was read before this store's purge epoch, so the sender must reread it (rule P9).
-    #[error("stale record: read in tombstone collection epoch {stamped}, but the store is at {raised}")]
+    #[error("stale record: read in tombstone collection epoch {purge_epoch}, but the store is at {raised}")]
     Outdated {
         /// The record's epoch.
-        stamped: u64,
+        purge_epoch: u64,
         /// This store's epoch.
         raised: u64,
     },
@@ -77,7 +77,7 @@ pub enum StoreFailure {
     },
     /// The write would exceed the record's sibling or size limit.
     #[error("the key has too many siblings")]
-    Overgrown {
+    RecordTooLarge {
         siblings: u32,
         /// The total size of the siblings.
         bytes: u64,

@@ -7,33 +7,33 @@ use std::collections::BTreeMap;
 use super::change::{leaf_of, leaf_share};
 use super::found::Found;
 use super::types::TokenRange;
-use super::view::{Damaged, StoreView, Stored};
+use super::view::{Corrupt, StoreView, Stored};
 use crate::row::Row;
 
-pub(super) fn read_back<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn verify_page(
+    store: &impl StoreView,
     arc: TokenRange,
     after: Option<&Row>,
     limit: usize,
-) -> Result<Found, Damaged> {
+) -> Result<Found, Corrupt> {
     let limit = limit.max(1);
     let mut stored = store.stored(arc.first, arc.last, after, limit)?;
     let is_last_page = stored.len() < limit;
     let begun = after.map(|after| leaf_of(after.token()));
     // Leave the last, partial leaf to the next page, unless it is the only one.
-    let broken_off = stored.last().map(|stored| leaf_of(stored.row.token())).filter(|_| !is_last_page);
+    let partial_leaf = stored.last().map(|stored| leaf_of(stored.row.token())).filter(|_| !is_last_page);
     let is_long =
-        broken_off.is_some_and(|leaf| stored.iter().all(|stored| leaf_of(stored.row.token()) == leaf));
-    if let Some(leaf) = broken_off.filter(|_| !is_long) {
+        partial_leaf.is_some_and(|leaf| stored.iter().all(|stored| leaf_of(stored.row.token()) == leaf));
+    if let Some(leaf) = partial_leaf.filter(|_| !is_long) {
         stored.retain(|stored| leaf_of(stored.row.token()) != leaf);
     }
     let next = stored.last().map(|stored| stored.row.clone()).filter(|_| !is_last_page);
     let first = begun.map_or(leaf_of(arc.first), |begun| begun + 1);
-    let end = broken_off.unwrap_or(leaf_of(arc.last) + 1);
-    let mut leaves = amiss(store, first..end, &stored);
+    let end = partial_leaf.unwrap_or(leaf_of(arc.last) + 1);
+    let mut leaves = mismatched_leaves(store, first..end, &stored);
     // A leaf that spans several pages cannot be checked here. Report it for recomputation, once, in its first
     // page.
-    leaves.extend(broken_off.filter(|leaf| is_long && begun != Some(*leaf)));
+    leaves.extend(partial_leaf.filter(|leaf| is_long && begun != Some(*leaf)));
     let (whole, damaged): (Vec<_>, Vec<_>) = stored.into_iter().partition(|stored| stored.record.is_some());
     Ok(Found::Verified {
         records: whole.len() as u64,
@@ -46,16 +46,16 @@ pub(super) fn read_back<S: StoreView + ?Sized>(
 
 /// The leaves that differ from the sum of their rows. One with a corrupt row is skipped, since repairing the
 /// row recomputes it.
-fn amiss<S: StoreView + ?Sized>(store: &S, leaves: std::ops::Range<u32>, stored: &[Stored]) -> Vec<u32> {
+fn mismatched_leaves(store: &impl StoreView, leaves: std::ops::Range<u32>, stored: &[Stored]) -> Vec<u32> {
     let mut sums: BTreeMap<u32, Option<u128>> = BTreeMap::new();
     for Stored { row, record, .. } in stored {
         let sum = sums.entry(leaf_of(row.token())).or_insert(Some(0));
         let share = record.as_ref().map(|record| leaf_share(row, record.hash()));
         *sum = sum.zip(share).map(|(sum, share)| sum.wrapping_add(share));
     }
-    let is_amiss = |leaf: &u32| match sums.get(leaf) {
+    let is_mismatched = |leaf: &u32| match sums.get(leaf) {
         None => store.leaf(*leaf) != 0,
         Some(sum) => sum.is_some_and(|sum| store.leaf(*leaf) != sum),
     };
-    leaves.filter(is_amiss).collect()
+    leaves.filter(is_mismatched).collect()
 }

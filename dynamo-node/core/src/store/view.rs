@@ -8,13 +8,13 @@ use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
 use super::span::Span;
-use super::types::{QuarantineEntry, ReapEpoch, StoreFailure};
+use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure};
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
 /// The description of an unreadable row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Damaged(pub String);
+pub struct Corrupt(pub String);
 
 /// The content of a hint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +43,7 @@ pub struct Stored {
 /// Range reads cover the tokens `first..=last`. They return up to `limit` rows in ring order, starting after
 /// the row `after`.
 pub trait StoreView {
-    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged>;
+    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Corrupt>;
 
     /// The canonical hash and size of an object that was read from this view. A store may know them without
     /// re-encoding.
@@ -52,7 +52,7 @@ pub trait StoreView {
         (RecordHash::of_bytes(&canonical), canonical.len() as u64)
     }
 
-    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged>;
+    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Corrupt>;
 
     /// The owners that have hints here, in order, with their hint counts.
     fn hinted_owners(&self) -> Vec<(NodeId, u64)>;
@@ -66,7 +66,7 @@ pub trait StoreView {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Arc<Record>)>, Damaged>;
+    ) -> Result<Vec<(Row, Arc<Record>)>, Corrupt>;
 
     /// Like [`Self::objects`], but includes corrupt ones, so that a deletion misses none.
     fn stored(
@@ -75,7 +75,7 @@ pub trait StoreView {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<Stored>, Damaged>;
+    ) -> Result<Vec<Stored>, Corrupt>;
 
     /// Like [`Self::stored`], but returns the stored bytes with their hashes verified. `None`: corrupt.
     ///
@@ -88,7 +88,7 @@ pub trait StoreView {
         after: Option<&Row>,
         limit: usize,
         bytes_max: usize,
-    ) -> Result<Vec<(Row, Option<Encoded>)>, Damaged> {
+    ) -> Result<Vec<(Row, Option<Encoded>)>, Corrupt> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         while found.len() < limit && bytes < bytes_max {
             let after = found.last().map(|(row, _)| row).or(after);
@@ -101,10 +101,10 @@ pub trait StoreView {
     }
 
     /// An owner's hints in a range, including corrupt ones.
-    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged>;
+    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Corrupt>;
 
     /// A page of an owner's hints, including corrupt ones.
-    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Damaged>;
+    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Corrupt>;
 
     /// The record hashes in a range, without decoding the values. A corrupt row may appear with its stored
     /// hash.
@@ -114,10 +114,10 @@ pub trait StoreView {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, RecordHash)>, Damaged>;
+    ) -> Result<Vec<(Row, RecordHash)>, Corrupt>;
 
     /// Like [`Self::hashes`], for one row.
-    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged>;
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Corrupt>;
 
     /// The value of a Merkle leaf ([`super::change::leaf_of`]).
     fn leaf(&self, leaf: u32) -> u128;
@@ -128,7 +128,7 @@ pub trait StoreView {
     }
 
     /// A page of the conflict index.
-    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Damaged>;
+    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Corrupt>;
 
     /// The garbage index entries in a range.
     fn garbage(
@@ -137,31 +137,31 @@ pub trait StoreView {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Garbage)>, Damaged>;
+    ) -> Result<Vec<(Row, Garbage)>, Corrupt>;
 
     /// The garbage index entry of one row.
-    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged>;
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Corrupt>;
 
     /// The purge epoch of a partition.
-    fn epoch(&self, partition: PartitionId) -> ReapEpoch;
+    fn epoch(&self, partition: PartitionId) -> PurgeEpoch;
 
-    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged>;
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Corrupt>;
 
     /// A page of the quarantine.
-    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged>;
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Corrupt>;
 }
 
 /// The merge of a row's object and all its hints. `None` if there are none.
-pub fn held<S: StoreView + ?Sized>(store: &S, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
+pub fn held(store: &impl StoreView, row: &Row) -> Result<Option<Arc<Record>>, Corrupt> {
     with_hints(store, row, store.object(row)?)
 }
 
 /// Merges a row's hints into its already loaded object.
-pub(super) fn with_hints<S: StoreView + ?Sized>(
-    store: &S,
+pub(super) fn with_hints(
+    store: &impl StoreView,
     row: &Row,
     object: Option<Arc<Record>>,
-) -> Result<Option<Arc<Record>>, Damaged> {
+) -> Result<Option<Arc<Record>>, Corrupt> {
     let mut held = object;
     for (owner, _) in store.hinted_owners() {
         if let Some(HintBody::Full(record)) = store.hint(owner, row)? {
@@ -180,8 +180,8 @@ pub(super) fn joined(held: Option<Arc<Record>>, record: &Arc<Record>) -> Arc<Rec
     held
 }
 
-impl From<Damaged> for StoreFailure {
-    fn from(damaged: Damaged) -> Self {
-        Self::Damaged(damaged.0)
+impl From<Corrupt> for StoreFailure {
+    fn from(damaged: Corrupt) -> Self {
+        Self::Corrupt(damaged.0)
     }
 }

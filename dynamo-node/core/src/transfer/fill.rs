@@ -10,14 +10,14 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
-use crate::comparison::{Course, Purpose, Want};
-use crate::message::Standing;
+use crate::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
+use crate::message::ReadValidity;
 use crate::ring::phase::Placed;
 use crate::time::Instant;
 use crate::view::View;
 
 /// The minimum interval between exchanges with one source.
-const TRY_AGAIN_MS: u64 = 500;
+const RETRY_MS: u64 = 500;
 
 /// The incoming transfer of one partition.
 #[derive(Debug)]
@@ -32,20 +32,18 @@ pub(super) struct Fill {
     unreadable: BTreeMap<NodeId, u64>,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
-    pub(super) taken: Course,
+    pub(super) received: ExchangeProgress,
     pub(super) stage: TransferStage,
     pub(super) since: Instant,
 }
 
 /// The inputs of a step, besides the cluster view.
 #[derive(Debug, Clone, Copy)]
-#[expect(clippy::struct_excessive_bools, reason = "most are flaws for the simulator")]
-pub(super) struct Rules {
+pub(super) struct FillOptions {
     pub(super) now: Instant,
     pub(super) is_paused: bool,
-    pub(super) fills_nothing: bool,
-    pub(super) skips_fence: bool,
-    pub(super) stayers_skip_filling: bool,
+    #[cfg(feature = "flaws")]
+    pub(super) flaws: crate::flaws::Flaws,
 }
 
 impl Fill {
@@ -58,7 +56,7 @@ impl Fill {
             unreadable: BTreeMap::new(),
             is_whole: false,
             source: None,
-            taken: Course::default(),
+            received: ExchangeProgress::default(),
             stage: TransferStage::Queued,
             since: now,
         }
@@ -71,36 +69,36 @@ impl Fill {
     }
 
     /// Records the progress of an exchange.
-    pub(super) fn took(&mut self, peer: NodeId, course: Course) {
-        if course.missing > 0 {
-            self.unreadable.insert(peer, course.missing);
+    pub(super) fn record_progress(&mut self, peer: NodeId, progress: ExchangeProgress) {
+        if progress.missing > 0 {
+            self.unreadable.insert(peer, progress.missing);
         }
-        self.taken.records += course.records;
-        self.taken.bytes += course.bytes;
+        self.received.records += progress.records;
+        self.received.bytes += progress.bytes;
     }
 
     /// Marks the transfer as waiting for a slot.
     pub(super) fn queue(&mut self, now: Instant) {
-        self.turn(TransferStage::Queued, now);
+        self.set_stage(TransferStage::Queued, now);
     }
 
     /// Updates the stage, and returns the next exchange to start, if any.
-    pub(super) fn go_on(
+    pub(super) fn advance(
         &mut self,
         view: View<'_>,
         partition: PartitionId,
         placed: &Placed<'_>,
-        rules: Rules,
-        is_under_way: impl Fn(Want) -> bool,
-    ) -> Option<Want> {
+        options: FillOptions,
+        is_running: impl Fn(ExchangeRequest) -> bool,
+    ) -> Option<ExchangeRequest> {
         let state = view.state();
-        let now = rules.now;
-        if rules.is_paused {
-            self.turn(TransferStage::Paused, now);
+        let now = options.now;
+        if options.is_paused {
+            self.set_stage(TransferStage::Paused, now);
             return None;
         }
-        if !rules.skips_fence && !state.is_fenced(placed, |node| view.version_of(node)) {
-            self.turn(TransferStage::Fencing, now);
+        if !state.is_fenced(placed, |node| view.version_of(node)) {
+            self.set_stage(TransferStage::Fencing, now);
             return None;
         }
         let (me, caught_up) = (view.members.me, &view.members.caught_up);
@@ -112,25 +110,25 @@ impl Fill {
         let first = (partition.0 as usize).checked_rem(sources.len()).unwrap_or(0);
         sources.rotate_left(first);
         sources.sort_by_key(|&source| view.members.is_far(source));
-        let is_fenced = |source: NodeId| rules.skips_fence || view.version_of(source) >= placed.epoch;
+        let is_fenced = |source: NodeId| view.version_of(source) >= placed.epoch;
         let is_lacking = |source: &NodeId| {
             !self.compared.contains(source) || (is_fenced(*source) && !self.fenced.contains(source))
         };
         let lacking: Vec<NodeId> = sources.iter().copied().filter(is_lacking).collect();
         // An owner that stays is a fenced source itself, unless it has lost data or votes.
         let stays = placed.current.contains(&me);
-        let is_intact = caught_up.standing(partition) != Standing::LostData
+        let is_intact = caught_up.validity(partition) != ReadValidity::LostData
             && !caught_up.voting.lacks_votes_in(partition);
         let own = usize::from(stays && is_intact);
         let counted = self.compared.intersection(&self.fenced).count() + own;
-        let enough = state.sources_of(placed);
+        let enough = state.required_sources(placed);
         if (lacking.is_empty() && counted >= enough)
-            || rules.fills_nothing
-            || (stays && rules.stayers_skip_filling)
+            || flaw!(options, fills_nothing)
+            || (stays && flaw!(options, stayers_skip_filling))
         {
             self.is_whole = true;
             self.source = None;
-            self.turn(TransferStage::Filled, now);
+            self.set_stage(TransferStage::Filled, now);
             return None;
         }
         if lacking.is_empty() {
@@ -139,18 +137,18 @@ impl Fill {
                  new ring",
                 (sources.len() + own).min(counted)
             );
-            self.turn(TransferStage::Stalled { reason }, now);
+            self.set_stage(TransferStage::Stalled { reason }, now);
             return None;
         }
         let stage = self.filling_from(view, &lacking);
-        let want = |peer| Want { peer, partition, purpose: Purpose::Fill, epoch: placed.epoch };
-        if let Some(source) = lacking.iter().copied().find(|&source| is_under_way(want(source))) {
+        let request = |peer| ExchangeRequest { peer, partition, purpose: Purpose::Fill, epoch: placed.epoch };
+        if let Some(source) = lacking.iter().copied().find(|&source| is_running(request(source))) {
             self.source = Some(source);
-            self.turn(stage, now);
+            self.set_stage(stage, now);
             return None;
         }
         let may_be_tried =
-            |source: &NodeId| self.tried.get(source).is_none_or(|tried| now >= tried.plus_ms(TRY_AGAIN_MS));
+            |source: &NodeId| self.tried.get(source).is_none_or(|tried| now >= tried.plus_ms(RETRY_MS));
         let next = lacking.into_iter().find(may_be_tried)?;
         self.tried.insert(next, now);
         self.compared.remove(&next);
@@ -160,8 +158,8 @@ impl Fill {
             self.fenced.remove(&next);
         }
         self.source = Some(next);
-        self.turn(stage, now);
-        Some(want(next))
+        self.set_stage(stage, now);
+        Some(request(next))
     }
 
     /// The stage while these sources remain: stalled if each of them has unreadable records.
@@ -181,7 +179,7 @@ impl Fill {
         }
     }
 
-    fn turn(&mut self, stage: TransferStage, now: Instant) {
+    fn set_stage(&mut self, stage: TransferStage, now: Instant) {
         if self.stage != stage {
             self.stage = stage;
             self.since = now;

@@ -6,7 +6,7 @@
 
 mod fill;
 mod old_copy;
-mod pace;
+mod rate_limit;
 
 use std::collections::BTreeMap;
 
@@ -14,22 +14,22 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
-use crate::comparison::{Course, Equal, Purpose, Want};
 use crate::context::Context;
+use crate::exchange::{ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose};
 use crate::ids::OpId;
 use crate::message::{Body, Progress, Transfer};
 use crate::pending::Pending;
 use crate::state::ClusterState;
-use crate::store::{Query, Swept};
+use crate::store::{StoreQuery, Swept};
 use crate::time::Instant;
 use crate::view::View;
 
-use fill::{Fill, Rules};
+use fill::{Fill, FillOptions};
 use old_copy::{CopyState, OldCopy};
-use pace::Pace;
+use rate_limit::TokenBucket;
 
 /// The tick interval while transfers are active.
-const LOOK_MS: u64 = 100;
+const TICK_MS: u64 = 100;
 
 /// The old copies that are verified or deleted concurrently. Each needs an exchange at every owner, and too
 /// many would all time out.
@@ -43,10 +43,10 @@ pub(crate) struct Transfers {
     /// Former owners' requests to repair from their old copies: the id to respond to, and the time of the
     /// last attempt.
     verifications: BTreeMap<(NodeId, PartitionId), (OpId, Option<Instant>)>,
-    pace: Pace,
+    rate_limit: TokenBucket,
     /// Whether the search for old copies is still running.
     is_searching: bool,
-    looked: Option<Instant>,
+    last_tick: Option<Instant>,
 }
 
 impl Transfers {
@@ -59,7 +59,7 @@ impl Transfers {
         if !partitions.is_empty() {
             let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
             self.is_searching = true;
-            cx.query(Query::Roots { partitions: arcs }, Pending::Leftovers(partitions));
+            cx.query(StoreQuery::Roots { partitions: arcs }, Pending::Leftovers(partitions));
         }
     }
 
@@ -72,8 +72,8 @@ impl Transfers {
         roots: &[u128],
     ) {
         self.is_searching = false;
-        let something = partitions.iter().zip(roots).filter(|(_, root)| **root != 0);
-        for (&partition, _) in something {
+        let non_empty = partitions.iter().zip(roots).filter(|(_, root)| **root != 0);
+        for (&partition, _) in non_empty {
             self.note_copy(cx, view, partition);
         }
     }
@@ -90,7 +90,7 @@ impl Transfers {
 
     /// Whether the local copy is complete: this node is an established owner, or has an old copy whose
     /// deletion has not begun.
-    pub(crate) fn has_whole_copy(&self, state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {
+    pub(crate) fn has_complete_copy(&self, state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {
         let placed = state.placed(partition);
         placed.readers().contains(&me)
             || placed.current.contains(&me)
@@ -98,7 +98,12 @@ impl Transfers {
     }
 
     /// Updates the transfers and old copies after a metadata change. `before` is the previous version.
-    pub(crate) fn moved(&mut self, cx: &Context<'_>, view: View<'_>, before: Option<&ClusterState>) {
+    pub(crate) fn metadata_changed(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        before: Option<&ClusterState>,
+    ) {
         let (state, me) = (view.state(), cx.me.node);
         let now = cx.now.monotonic;
         self.fills.retain(|&partition, fill| {
@@ -123,16 +128,16 @@ impl Transfers {
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
-        is_under_way: impl Fn(Want) -> bool,
-    ) -> Vec<Want> {
-        self.looked = Some(cx.now.monotonic);
+        is_running: impl Fn(ExchangeRequest) -> bool,
+    ) -> Vec<ExchangeRequest> {
+        self.last_tick = Some(cx.now.monotonic);
         let state = view.state();
-        let mut wants = self.fill(cx, view, &is_under_way);
-        wants.extend(self.verify(cx, state, &is_under_way));
+        let mut requests = self.fill(cx, view, &is_running);
+        requests.extend(self.verify(cx, state, &is_running));
         let mut busy = 0;
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
-            copy.go_on(cx, view, partition, &placed);
+            copy.advance(cx, view, partition, &placed);
             // A copy that waits for a down owner uses no slot.
             let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
             busy += usize::from(can_end || copy.stage != CopyState::Verifying);
@@ -140,7 +145,7 @@ impl Transfers {
                 break;
             }
         }
-        wants
+        requests
     }
 
     pub(crate) fn is_active(&self) -> bool {
@@ -149,46 +154,46 @@ impl Transfers {
 
     /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.looked.filter(|_| self.is_active()).map(|looked| looked.plus_ms(LOOK_MS))
+        self.last_tick.filter(|_| self.is_active()).map(|last_tick| last_tick.plus_ms(TICK_MS))
     }
 
     /// Whether the transfer or verification that requested an exchange has ended.
-    pub(crate) fn is_useless(&self, want: Want) -> bool {
-        match want.purpose {
+    pub(crate) fn is_obsolete(&self, request: ExchangeRequest) -> bool {
+        match request.purpose {
             Purpose::Fill => {
-                let fill = self.fills.get(&want.partition);
-                fill.is_none_or(|fill| fill.is_whole || fill.epoch != want.epoch)
+                let fill = self.fills.get(&request.partition);
+                fill.is_none_or(|fill| fill.is_whole || fill.epoch != request.epoch)
             }
-            Purpose::Verify => !self.verifications.contains_key(&(want.peer, want.partition)),
+            Purpose::Verify => !self.verifications.contains_key(&(request.peer, request.partition)),
             _ => false,
         }
     }
 
     /// Whether the pause flag and the bandwidth limit allow requesting more records.
-    pub(crate) fn may_go(&mut self, now: Instant, state: &ClusterState) -> bool {
-        !state.limits.is_paused && self.pace.may_go(now, state.limits.bytes_per_second)
+    pub(crate) fn may_request(&mut self, now: Instant, state: &ClusterState) -> bool {
+        !state.limits.is_paused && self.rate_limit.may_request(now, state.limits.bytes_per_second)
     }
 
     /// Accounts for the records that an exchange received.
-    pub(crate) fn took(
+    pub(crate) fn record_progress(
         &mut self,
         cx: &mut Context<'_>,
         peer: NodeId,
         partition: PartitionId,
         purpose: Purpose,
-        course: Course,
+        progress: ExchangeProgress,
     ) {
-        self.pace.spend(course.bytes);
-        cx.counters.transferred_records += course.records;
-        cx.counters.transferred_bytes += course.bytes;
+        self.rate_limit.spend(progress.bytes);
+        cx.counters.transferred_records += progress.records;
+        cx.counters.transferred_bytes += progress.bytes;
         if let Some(fill) = self.fills.get_mut(&partition).filter(|_| purpose == Purpose::Fill) {
-            fill.took(peer, course);
+            fill.record_progress(peer, progress);
         }
     }
 
     /// Handles a completed exchange.
-    pub(crate) fn compared(&mut self, cx: &mut Context<'_>, equal: Equal) {
-        let Equal { partition, peer, purpose, epoch, .. } = equal;
+    pub(crate) fn compared(&mut self, cx: &mut Context<'_>, result: ExchangeResult) {
+        let ExchangeResult { partition, peer, purpose, epoch, .. } = result;
         match purpose {
             Purpose::Fill => {
                 if let Some(fill) = self.fills.get_mut(&partition).filter(|fill| fill.epoch == epoch) {
@@ -269,7 +274,7 @@ impl Transfers {
             copies_waiting: u32::try_from(self.copies.iter().filter(waits).count()).unwrap_or(u32::MAX),
             hints,
             stalled,
-            memory: None,
+            storage_id: None,
         }
     }
 
@@ -284,9 +289,9 @@ impl Transfers {
             source: fill.source,
             target: me,
             stage: fill.stage.clone(),
-            records: fill.taken.records,
-            bytes: fill.taken.bytes,
-            bytes_expected: expected.max(fill.taken.bytes),
+            records: fill.received.records,
+            bytes: fill.received.bytes,
+            bytes_expected: expected.max(fill.received.bytes),
             stage_ms: now.since_ms(fill.since),
         });
         let copies = self.copies.iter().map(|(&partition, copy)| Shown {
@@ -314,36 +319,40 @@ impl Transfers {
         }
     }
 
-    fn fill(&mut self, cx: &Context<'_>, view: View<'_>, is_under_way: &impl Fn(Want) -> bool) -> Vec<Want> {
+    fn fill(
+        &mut self,
+        cx: &Context<'_>,
+        view: View<'_>,
+        is_running: &impl Fn(ExchangeRequest) -> bool,
+    ) -> Vec<ExchangeRequest> {
         let state = view.state();
-        let rules = Rules {
+        let options = FillOptions {
             now: cx.now.monotonic,
             is_paused: state.limits.is_paused,
-            fills_nothing: cx.config.flaws.fills_nothing,
-            skips_fence: cx.config.flaws.skips_fence,
-            stayers_skip_filling: cx.config.flaws.stayers_skip_filling,
+            #[cfg(feature = "flaws")]
+            flaws: cx.config.flaws,
         };
-        let mut at_once = cx.config.fills_at_once;
-        let mut wants = Vec::new();
+        let mut slots = cx.config.fills_at_once;
+        let mut requests = Vec::new();
         for (&partition, fill) in self.fills.iter_mut().filter(|(_, fill)| !fill.is_whole) {
-            if at_once == 0 {
-                fill.queue(rules.now);
+            if slots == 0 {
+                fill.queue(options.now);
                 continue;
             }
             let placed = state.placed(partition);
-            wants.extend(fill.go_on(view, partition, &placed, rules, is_under_way));
+            requests.extend(fill.advance(view, partition, &placed, options, is_running));
             // Transfers that wait for other nodes use no slot.
-            at_once -= usize::from(fill.stage == TransferStage::Filling);
+            slots -= usize::from(fill.stage == TransferStage::Filling);
         }
-        wants
+        requests
     }
 
     fn verify(
         &mut self,
         cx: &Context<'_>,
         state: &ClusterState,
-        is_under_way: &impl Fn(Want) -> bool,
-    ) -> Vec<Want> {
+        is_running: &impl Fn(ExchangeRequest) -> bool,
+    ) -> Vec<ExchangeRequest> {
         let (now, me) = (cx.now.monotonic, cx.me.node);
         self.verifications.retain(|(from, partition), _| {
             let placed = state.placed(*partition);
@@ -352,25 +361,25 @@ impl Transfers {
         let (mut busy, mut waiting) = (BTreeMap::<NodeId, usize>::new(), Vec::new());
         for (&(peer, partition), (_, tried)) in &mut self.verifications {
             let epoch = state.placed(partition).epoch;
-            let want = Want { peer, partition, purpose: Purpose::Verify, epoch };
-            if tried.is_some_and(|tried| now < tried.plus_ms(5 * LOOK_MS)) || is_under_way(want) {
+            let request = ExchangeRequest { peer, partition, purpose: Purpose::Verify, epoch };
+            if tried.is_some_and(|tried| now < tried.plus_ms(5 * TICK_MS)) || is_running(request) {
                 *busy.entry(peer).or_default() += 1;
             } else {
-                waiting.push((tried, want));
+                waiting.push((tried, request));
             }
         }
         // While another owner is down, a peer requests all its copies at once. Serve them in turn, or retries
         // would overload it.
         waiting.sort_by_key(|(tried, _)| **tried);
-        let mut wants = Vec::new();
-        for (tried, want) in waiting {
-            let busy = busy.entry(want.peer).or_default();
-            if *busy < VERIFYING_MAX || cx.config.flaws.verifies_all_at_once {
+        let mut requests = Vec::new();
+        for (tried, request) in waiting {
+            let busy = busy.entry(request.peer).or_default();
+            if *busy < VERIFYING_MAX || flaw!(cx.config, verifies_all_at_once) {
                 *busy += 1;
                 *tried = Some(now);
-                wants.push(want);
+                requests.push(request);
             }
         }
-        wants
+        requests
     }
 }

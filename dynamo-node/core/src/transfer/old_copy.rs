@@ -12,15 +12,15 @@ use crate::message::{Body, Transfer};
 use crate::pending::Pending;
 use crate::ring::phase::Placed;
 use crate::row::Row;
-use crate::store::{Query, StoreOp, Sweep, Swept};
+use crate::store::{StoreOp, StoreQuery, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;
 
 /// The resend interval for owners that have not confirmed.
-const ASK_AGAIN_MS: u64 = 1_000;
+const RESEND_MS: u64 = 1_000;
 
 /// Deleting this many rows costs about as much as transferring one record.
-const ROWS_A_RECORD: u64 = 4;
+const ROWS_PER_RECORD: u64 = 4;
 
 #[derive(Debug)]
 pub(super) struct OldCopy {
@@ -60,7 +60,7 @@ impl OldCopy {
     }
 
     /// Asks the remaining owners to verify, and starts the deletion once all have.
-    pub(super) fn go_on(
+    pub(super) fn advance(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -77,13 +77,13 @@ impl OldCopy {
         }
         let owners = placed.holders();
         let is_verified = owners.iter().all(|owner| self.verified.contains(owner));
-        if is_verified || cx.config.flaws.drops_early {
+        if is_verified || flaw!(cx.config, drops_early) {
             self.stage = CopyState::Dropping;
             self.since = cx.now.monotonic;
             return self.step(cx, view, partition, None);
         }
         let now = cx.now.monotonic;
-        if self.asked_at.is_some_and(|asked| now < asked.plus_ms(ASK_AGAIN_MS)) {
+        if self.asked_at.is_some_and(|asked| now < asked.plus_ms(RESEND_MS)) {
             return;
         }
         self.asked_at = Some(now);
@@ -115,7 +115,7 @@ impl OldCopy {
         self.rows += swept.rows;
         self.bytes += swept.bytes;
         cx.counters.swept_records += swept.rows;
-        cx.charge(usize::try_from(swept.rows / ROWS_A_RECORD).unwrap_or_default());
+        cx.charge(usize::try_from(swept.rows / ROWS_PER_RECORD).unwrap_or_default());
         if swept.more {
             self.step(cx, view, partition, swept.next);
         } else {
@@ -142,6 +142,6 @@ impl OldCopy {
         self.waiting = Some(Sweep { partition, arc: view.arc(partition), after, rows_max });
         // Queue an empty read for admission instead of the sweep: by the time it runs, this node may hold the
         // partition again.
-        cx.query(Query::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
+        cx.query(StoreQuery::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
     }
 }

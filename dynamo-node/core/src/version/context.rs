@@ -34,7 +34,7 @@ const REQUESTS_MAX: usize = 1024;
 
 /// A decoded causal context.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Past {
+pub struct CausalContext {
     /// The writes that the reader has seen.
     pub clock: VectorClock,
     /// The highest stamp among them.
@@ -53,12 +53,12 @@ struct Sealed {
     format: u8,
     /// Binds the context to its bucket and key, which the token hashes.
     token: Token,
-    past: Past,
+    past: CausalContext,
 }
 
 /// Why a context was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Unsealed {
+pub enum InvalidContext {
     /// Not signed with this cluster's secret, or modified.
     #[error("the context was not issued by this cluster, or has been modified")]
     Forged,
@@ -68,7 +68,7 @@ pub enum Unsealed {
 }
 
 /// Encodes and signs a context for one key. Fails only if its clock is too large.
-pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, NotAContext> {
+pub fn seal(secret: &Secret, token: Token, mut past: CausalContext) -> Result<Context, NotAContext> {
     // Keep the greatest ids, as a record does (`Superseded::bound`).
     while past.requests.len() > REQUESTS_MAX {
         past.requests.pop_first();
@@ -78,17 +78,18 @@ pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, No
 }
 
 /// Verifies and decodes a context for the given key.
-pub fn open(secret: &Secret, token: Token, context: &Context) -> Result<Past, Unsealed> {
-    let (sealed, presented) = context.as_bytes().split_last_chunk::<MAC_BYTES>().ok_or(Unsealed::Forged)?;
+pub fn open(secret: &Secret, token: Token, context: &Context) -> Result<CausalContext, InvalidContext> {
+    let (sealed, presented) =
+        context.as_bytes().split_last_chunk::<MAC_BYTES>().ok_or(InvalidContext::Forged)?;
     // `blake3::Hash` compares in constant time.
     if padded(mac(secret, sealed)) != padded(*presented) {
-        return Err(Unsealed::Forged);
+        return Err(InvalidContext::Forged);
     }
-    let sealed: Sealed = decode_plain("context", sealed).map_err(|_| Unsealed::Forged)?;
+    let sealed: Sealed = decode_plain("context", sealed).map_err(|_| InvalidContext::Forged)?;
     match sealed {
         Sealed { format: FORMAT, token: of, past } if of == token => Ok(past),
-        Sealed { format: FORMAT, .. } => Err(Unsealed::Foreign),
-        _ => Err(Unsealed::Forged),
+        Sealed { format: FORMAT, .. } => Err(InvalidContext::Foreign),
+        _ => Err(InvalidContext::Forged),
     }
 }
 
@@ -111,8 +112,8 @@ mod tests {
     const SECRET: Secret = Secret([7; 32]);
     const TOKEN: Token = Token(99);
 
-    fn past() -> Past {
-        Past {
+    fn past() -> CausalContext {
+        CausalContext {
             clock: [Dot { actor: Actor(5), counter: 3 }].into_iter().collect(),
             stamp: Some(Stamp::default()),
             requests: [RequestId(4)].into(),
@@ -122,15 +123,15 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sealed_is_opened() {
+    fn a_context_round_trips() {
         assert_eq!(open(&SECRET, TOKEN, &seal(&SECRET, TOKEN, past()).unwrap()), Ok(past()));
     }
 
     #[test]
     fn a_context_of_another_key_or_cluster_is_refused() {
         let context = seal(&SECRET, TOKEN, past()).unwrap();
-        assert_eq!(open(&SECRET, Token(98), &context), Err(Unsealed::Foreign));
-        assert_eq!(open(&Secret([8; 32]), TOKEN, &context), Err(Unsealed::Forged));
+        assert_eq!(open(&SECRET, Token(98), &context), Err(InvalidContext::Foreign));
+        assert_eq!(open(&Secret([8; 32]), TOKEN, &context), Err(InvalidContext::Forged));
     }
 
     #[test]
@@ -140,15 +141,15 @@ mod tests {
             let mut changed = bytes.clone();
             changed[at / 8] ^= 1 << (at % 8);
             let context = Context::new(changed).unwrap();
-            assert_eq!(open(&SECRET, TOKEN, &context), Err(Unsealed::Forged), "bit {at}");
+            assert_eq!(open(&SECRET, TOKEN, &context), Err(InvalidContext::Forged), "bit {at}");
         }
-        assert_eq!(open(&SECRET, TOKEN, &Context::new("short").unwrap()), Err(Unsealed::Forged));
+        assert_eq!(open(&SECRET, TOKEN, &Context::new("short").unwrap()), Err(InvalidContext::Forged));
     }
     #[test]
-    fn a_key_with_more_siblings_than_any_setting_allows_has_a_context_that_replaces_them_all() {
+    fn a_context_covers_ten_thousand_siblings() {
         let dots: Vec<Dot> = (1..=10_000).map(|counter| Dot { actor: Actor(5), counter }).collect();
         let requests = (0..10_000).map(|n| RequestId(u128::MAX - n)).collect();
-        let seen = Past { clock: dots.iter().copied().collect(), requests, ..past() };
+        let seen = CausalContext { clock: dots.iter().copied().collect(), requests, ..past() };
         let opened = open(&SECRET, TOKEN, &seal(&SECRET, TOKEN, seen).unwrap()).unwrap();
         assert!(dots.iter().all(|&dot| opened.clock.contains(dot)));
         assert!(opened.requests.contains(&RequestId(u128::MAX)));

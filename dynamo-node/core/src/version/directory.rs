@@ -19,7 +19,7 @@ pub struct ActorDirectory {
 
 impl ActorDirectory {
     /// Registers the tag of a current or former member.
-    pub fn meet(&mut self, node: NodeId) {
+    pub fn add_node(&mut self, node: NodeId) {
         self.tagged.entry(Actor::tag_of(node)).or_insert(Some(node)).take_if(|known| *known != node);
     }
 
@@ -61,10 +61,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_actor_is_named_by_its_tag_or_its_list_and_never_by_a_guess() {
+    fn only_unambiguous_actors_resolve_to_a_node() {
         let (one, two, like_two) = (NodeId(1), NodeId(2), NodeId(2 << 16));
         let mut directory = ActorDirectory::default();
-        [one, two, one, like_two, two].into_iter().for_each(|node| directory.meet(node));
+        [one, two, one, like_two, two].into_iter().for_each(|node| directory.add_node(node));
         assert_eq!(directory.owner_of(Actor::of(one, u64::MAX)), Some(one));
         assert_eq!(directory.owner_of(Actor::of(two, 7)), None, "two nodes have that tag");
         directory.learn(two, Actor::of(one, 0));

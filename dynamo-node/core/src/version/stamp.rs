@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mint_exceeds_what_was_seen_even_from_a_clock_that_ran_ahead() {
+    fn a_new_stamp_exceeds_one_from_a_fast_clock() {
         let ahead = Stamp { wall: Timestamp(9_000), logical: u32::MAX };
         let minted = Stamp::mint(Timestamp(5), Some(ahead));
         assert!(minted > ahead);

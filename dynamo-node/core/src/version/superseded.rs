@@ -18,7 +18,7 @@ pub const SUPERSEDED_MAX: usize = 64;
 
 /// A placeholder for all replaced writes that cannot have a duplicate. Release 0.1 treats it as an ordinary
 /// id.
-pub(crate) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
+pub(crate) const PLACEHOLDER_ID: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
 
 /// An id expires when the placeholder is this many generations newer. This exceeds [`SUPERSEDED_MAX`],
 /// because replacing an already replaced write also takes a generation.
@@ -45,7 +45,7 @@ impl Clone for Superseded {
 impl Superseded {
     /// Whether a request's write was replaced.
     pub fn contains(&self, request: RequestId) -> bool {
-        request != NAMELESS && self.position(request).is_ok()
+        request != PLACEHOLDER_ID && self.position(request).is_ok()
     }
 
     pub fn len(&self) -> usize {
@@ -79,7 +79,7 @@ impl Superseded {
     }
 
     /// Merges another set into this one. Returns the number of evicted ids.
-    pub(crate) fn unite(&mut self, other: &Self) -> u64 {
+    pub(crate) fn merge(&mut self, other: &Self) -> u64 {
         // Both sets are sorted and nearly equal, so one pass finds every position.
         let mut at = 0;
         for &(request, generation) in &other.0 {
@@ -95,7 +95,7 @@ impl Superseded {
     /// Evicts expired and excess ids, and returns their number.
     pub(crate) fn bound(&mut self) -> u64 {
         let before = self.0.len();
-        if let Some(&(_, latest)) = self.position(NAMELESS).ok().and_then(|at| self.0.get(at)) {
+        if let Some(&(_, latest)) = self.position(PLACEHOLDER_ID).ok().and_then(|at| self.0.get(at)) {
             self.0.retain(|&(_, generation)| latest.saturating_sub(generation) < GENERATIONS_MAX);
         }
         let excess = self.0.len().saturating_sub(SUPERSEDED_MAX);
@@ -142,8 +142,8 @@ impl<'de> Visitor<'de> for Entries {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Superseded, A::Error> {
         // Do not trust the encoded length for the allocation.
-        let room = map.size_hint().unwrap_or_default().min(SUPERSEDED_MAX);
-        let mut read = Superseded(Vec::with_capacity(room));
+        let capacity = map.size_hint().unwrap_or_default().min(SUPERSEDED_MAX);
+        let mut read = Superseded(Vec::with_capacity(capacity));
         while let Some((request, generation)) = map.next_entry()? {
             read.insert(request, generation);
         }

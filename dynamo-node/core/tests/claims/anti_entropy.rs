@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{Body, Compare};
+use dynamo_core::message::{AntiEntropyMessage, Body};
 use dynamo_core::row::Row;
 use dynamo_core::store::Change;
 use dynamo_core::store::change::leaf_of;
@@ -13,13 +13,14 @@ use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
-use shared::wire::look::{Look, Seen};
+use shared::wire::admin::{BucketExpects, Done};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
+use shared::wire::settings::BucketConfigPatch;
 
 use crate::fixture::Fixture;
-use crate::fixture::laying::record_of;
+use crate::fixture::records::record_of;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -39,8 +40,8 @@ fn quorum(nodes: u64) -> Quorum {
 }
 
 fn status(fixture: &mut Fixture, node: u64) -> RepairStatus {
-    match fixture.look(node, Look::Repair) {
-        Ok(Seen::Repair(status)) => *status,
+    match fixture.query(node, Query::Repair) {
+        Ok(Report::Repair(status)) => *status,
         other => panic!("no repairs but {other:?}"),
     }
 }
@@ -50,42 +51,44 @@ fn task(fixture: &mut Fixture, node: u64, kind: TaskKind) -> Task {
 }
 
 /// Runs a repair or verification task to completion.
-fn run(fixture: &mut Fixture, node: u64, admin: Admin) -> Task {
-    let kind = if matches!(admin, Admin::Repair(_)) { TaskKind::Repair } else { TaskKind::Verify };
+fn run(fixture: &mut Fixture, node: u64, admin: Command) -> Task {
+    let kind = if matches!(admin, Command::Repair(_)) { TaskKind::Repair } else { TaskKind::Verify };
     assert_eq!(fixture.admin(node, admin), Ok(Done::Begun));
     for _ in 0..1_000 {
         let task = task(fixture, node, kind);
         if task.ended_ms.is_some() {
             return task;
         }
-        fixture.pass(50);
+        fixture.run_for(50);
     }
     panic!("it does not end: {:?}", task(fixture, node, kind));
 }
 
 fn repair(fixture: &mut Fixture, node: u64) -> Task {
-    run(fixture, node, Admin::Repair(Scope::default()))
+    run(fixture, node, Command::Repair(Scope::default()))
 }
 
 /// The recorded anti-entropy messages, each with its recipient.
-fn said(fixture: &Fixture) -> Vec<(u64, &Compare)> {
-    let compares = fixture.heard.iter().filter_map(|envelope| match &envelope.body {
-        Body::Compare(said) => Some((envelope.to.0, said)),
+fn exchange_messages(fixture: &Fixture) -> Vec<(u64, &AntiEntropyMessage)> {
+    let compares = fixture.delivered.iter().filter_map(|envelope| match &envelope.body {
+        Body::AntiEntropy(message) => Some((envelope.to.0, message)),
         _ => None,
     });
     compares.collect()
 }
 
 fn sums(fixture: &Fixture) -> usize {
-    let sums = |said: &Compare| if let Compare::Sums { sums, .. } = said { sums.len() } else { 0 };
-    said(fixture).iter().map(|(_, said)| sums(said)).sum()
+    let sums = |message: &AntiEntropyMessage| {
+        if let AntiEntropyMessage::Sums { sums, .. } = message { sums.len() } else { 0 }
+    };
+    exchange_messages(fixture).iter().map(|(_, message)| sums(message)).sum()
 }
 
 /// The rows that a node has fetched. Asserts that none was sent twice.
-fn came_to(fixture: &Fixture, node: u64) -> BTreeSet<Row> {
+fn fetched_rows(fixture: &Fixture, node: u64) -> BTreeSet<Row> {
     let mut rows = BTreeSet::new();
-    for (to, said) in said(fixture) {
-        if let (true, Compare::Records { records, .. }) = (to == node, said) {
+    for (to, message) in exchange_messages(fixture) {
+        if let (true, AntiEntropyMessage::Records { records, .. }) = (to == node, message) {
             for (row, _) in records {
                 assert!(rows.insert(row.clone()), "{row:?} came twice");
             }
@@ -102,47 +105,51 @@ fn assert_equal(fixture: &Fixture, nodes: &[u64]) {
 }
 
 #[test]
-fn equal_replicas_cost_one_question_and_one_answer() {
+fn equal_replicas_cost_one_round_trip() {
     let mut fixture = quiet(2);
     for number in 0..500 {
-        [1, 2].into_iter().for_each(|node| fixture.lay(node, &format!("key-{number}"), &record_of(number)));
+        [1, 2]
+            .into_iter()
+            .for_each(|node| fixture.insert_record(node, &format!("key-{number}"), &record_of(number)));
     }
     let before = fixture.counters(1).exchanges;
-    fixture.heard.clear();
+    fixture.delivered.clear();
     let task = repair(&mut fixture, 1);
     assert_eq!((task.total, task.done, task.records), (16, 16, 0));
-    let said = said(&fixture);
-    assert!(matches!(said[0], (2, Compare::Roots { roots, .. }) if roots.len() == 16));
-    assert!(matches!(said[1], (1, Compare::Differ { partitions, .. }) if partitions.is_empty()));
-    assert_eq!(said.len(), 2);
+    let message = exchange_messages(&fixture);
+    assert!(matches!(message[0], (2, AntiEntropyMessage::Roots { roots, .. }) if roots.len() == 16));
+    assert!(
+        matches!(message[1], (1, AntiEntropyMessage::RootsReply { partitions, .. }) if partitions.is_empty())
+    );
+    assert_eq!(message.len(), 2);
     assert_eq!(fixture.counters(1).exchanges, before + 1);
 }
 
 /// Each of 16 partitions has 2^14 leaves, four levels below its root: 16, 16, 16 and 4 sums.
 #[test]
-fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
+fn one_stale_key_costs_four_tree_levels_and_one_record() {
     let mut fixture = quiet(2);
     for number in 0..20_000 {
-        fixture.lay(1, &format!("key-{number}"), &record_of(number));
+        fixture.insert_record(1, &format!("key-{number}"), &record_of(number));
     }
     *fixture.store_mut(2) = fixture.store(1).clone();
-    fixture.lay(2, "key-77", &record_of(1 << 40));
-    fixture.heard.clear();
+    fixture.insert_record(2, "key-77", &record_of(1 << 40));
+    fixture.delivered.clear();
     let task = repair(&mut fixture, 1);
     assert_eq!((task.done, task.records), (16, 1));
-    fixture.pass(100);
-    let kinds = said(&fixture).into_iter().map(|(to, said)| match said {
-        Compare::Roots { roots, .. } => format!("{to}: roots of {}", roots.len()),
-        Compare::Differ { partitions, .. } => format!("{to}: differ {}", partitions.len()),
-        Compare::Sums { sums, .. } => format!("{to}: sums {}", sums.len()),
-        Compare::Apart { places, .. } => format!("{to}: apart {}", places.len()),
-        Compare::List { spans, .. } => format!("{to}: list {} spans", spans.len()),
-        Compare::Rows { rows, .. } => format!("{to}: rows {}", rows.len()),
-        Compare::Fetch { rows, .. } => format!("{to}: fetch {}", rows.len()),
-        Compare::Records { records, .. } => format!("{to}: records {}", records.len()),
-        Compare::Invite { partitions } => format!("{to}: invite {}", partitions.len()),
-        Compare::Stream(_) | Compare::Page(_) => format!("{to}: stream"),
-        Compare::Unable { .. } => format!("{to}: unable"),
+    fixture.run_for(100);
+    let kinds = exchange_messages(&fixture).into_iter().map(|(to, message)| match message {
+        AntiEntropyMessage::Roots { roots, .. } => format!("{to}: roots of {}", roots.len()),
+        AntiEntropyMessage::RootsReply { partitions, .. } => format!("{to}: differ {}", partitions.len()),
+        AntiEntropyMessage::Sums { sums, .. } => format!("{to}: sums {}", sums.len()),
+        AntiEntropyMessage::SumsReply { places, .. } => format!("{to}: apart {}", places.len()),
+        AntiEntropyMessage::List { spans, .. } => format!("{to}: list {} spans", spans.len()),
+        AntiEntropyMessage::Rows { rows, .. } => format!("{to}: rows {}", rows.len()),
+        AntiEntropyMessage::Fetch { rows, .. } => format!("{to}: fetch {}", rows.len()),
+        AntiEntropyMessage::Records { records, .. } => format!("{to}: records {}", records.len()),
+        AntiEntropyMessage::Invite { partitions } => format!("{to}: invite {}", partitions.len()),
+        AntiEntropyMessage::Stream(_) | AntiEntropyMessage::Page(_) => format!("{to}: stream"),
+        AntiEntropyMessage::Unavailable { .. } => format!("{to}: unable"),
     });
     let expected = [
         "2: roots of 16",
@@ -172,15 +179,15 @@ fn one_missing_key_is_found_by_either_side() {
     for asked in [1, 2] {
         let mut fixture = quiet(2);
         for number in 0..5_000 {
-            fixture.lay(1, &format!("key-{number}"), &record_of(number));
+            fixture.insert_record(1, &format!("key-{number}"), &record_of(number));
         }
         *fixture.store_mut(2) = fixture.store(1).clone();
-        fixture.lay(2, "one more", &record_of(1 << 40));
-        fixture.heard.clear();
+        fixture.insert_record(2, "one more", &record_of(1 << 40));
+        fixture.delivered.clear();
         repair(&mut fixture, asked);
-        fixture.pass(100);
-        assert_eq!(came_to(&fixture, 1).len(), 1, "asked by {asked}");
-        assert_eq!(came_to(&fixture, 2).len(), 0, "asked by {asked}");
+        fixture.run_for(100);
+        assert_eq!(fetched_rows(&fixture, 1).len(), 1, "asked by {asked}");
+        assert_eq!(fetched_rows(&fixture, 2).len(), 0, "asked by {asked}");
         assert!(sums(&fixture) <= 2 * 52, "{}", sums(&fixture));
         assert_equal(&fixture, &[1, 2]);
     }
@@ -196,7 +203,7 @@ proptest! {
 
     /// Exactly the differing records are transferred, each once, and the replicas end up equal.
     #[test]
-    fn the_difference_of_the_trees_is_the_difference_of_the_sets(sides in sides(), page in 1_usize..40) {
+    fn only_differing_records_are_transferred(sides in sides(), page in 1_usize..40) {
         let config = Config {
             repair_interval_ms: HOUR_MS,
             reap_interval_ms: HOUR_MS,
@@ -210,7 +217,7 @@ proptest! {
             let name = format!("key-{key}");
             for (node, what) in [(1, left), (2, right)] {
                 if what > 0 {
-                    fixture.lay(node, &name, &record_of(u64::from(key) * 2 + u64::from(what)));
+                    fixture.insert_record(node, &name, &record_of(u64::from(key) * 2 + u64::from(what)));
                 }
             }
             if right > 0 && left != right {
@@ -220,11 +227,11 @@ proptest! {
                 theirs_lacking.insert(fixture.row(&name));
             }
         }
-        fixture.heard.clear();
+        fixture.delivered.clear();
         repair(&mut fixture, 1);
-        fixture.pass(200);
-        prop_assert_eq!(came_to(&fixture, 1), lacking);
-        prop_assert_eq!(came_to(&fixture, 2), theirs_lacking);
+        fixture.run_for(200);
+        prop_assert_eq!(fetched_rows(&fixture, 1), lacking);
+        prop_assert_eq!(fetched_rows(&fixture, 2), theirs_lacking);
         prop_assert_eq!(&fixture.store(1).objects, &fixture.store(2).objects);
         prop_assert_eq!(fixture.store(1).leaves(), fixture.store(2).leaves());
         prop_assert_eq!(fixture.store(1).leaves(), fixture.store(1).leaves_by_objects());
@@ -232,12 +239,12 @@ proptest! {
 }
 
 #[test]
-fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
+fn scheduled_repair_makes_replicas_converge() {
     let mut fixture = with_interval(3, 5_000);
     for number in 0..60 {
-        fixture.lay(1 + number % 3, &format!("key-{number}"), &record_of(number));
+        fixture.insert_record(1 + number % 3, &format!("key-{number}"), &record_of(number));
     }
-    fixture.pass(15_000);
+    fixture.run_for(15_000);
     assert_equal(&fixture, &[1, 2, 3]);
     assert_eq!(fixture.store(1).objects.len(), 60);
     let counters = [1, 2, 3].map(|node| fixture.counters(node));
@@ -248,54 +255,59 @@ fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
 }
 
 #[test]
-fn a_node_that_has_joined_is_compared_in_turn_like_the_others() {
+fn a_new_member_is_included_in_scheduled_repair() {
     let mut fixture = with_interval(3, 2_000);
-    fixture.pass(3_000);
-    fixture.arrive(4);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
+    fixture.add_node(4);
+    fixture.run_for(3_000);
     let join = plan::Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
     let operation = fixture.change(1, &[join]);
     fixture.wait(1, operation);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     let key =
         (0..99).map(|number| format!("key-{number}")).find(|key| fixture.owners(key).contains(&4)).unwrap();
-    fixture.lay(4, &key, &record_of(1));
-    fixture.pass(3_000);
+    fixture.insert_record(4, &key, &record_of(1));
+    fixture.run_for(3_000);
     assert!(fixture.owners(&key).into_iter().all(|owner| fixture.object(owner, &key).is_some()));
     assert_eq!(status(&mut fixture, 1).rounds.len(), 3);
 }
 
 #[test]
-fn a_node_that_returns_is_compared_at_once() {
+fn a_returning_node_is_repaired_immediately() {
     let mut fixture = quiet(3);
     fixture.split(1, 3);
     fixture.split(2, 3);
-    fixture.pass(8_000);
-    [1, 2].into_iter().for_each(|node| fixture.lay(node, "cart", &record_of(1)));
-    fixture.lay(3, "list", &record_of(2));
+    fixture.run_for(8_000);
+    [1, 2].into_iter().for_each(|node| fixture.insert_record(node, "cart", &record_of(1)));
+    fixture.insert_record(3, "list", &record_of(2));
     fixture.heal();
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert!(fixture.object(3, "cart").is_some() && fixture.object(1, "list").is_some());
     assert_equal(&fixture, &[1, 2, 3]);
 }
 
 /// A leaf that does not match its rows differs forever. Mutual invitations would loop on it.
 #[test]
-fn what_goes_on_differing_is_looked_at_once_in_an_interval() {
+fn a_persistent_difference_is_checked_once_per_interval() {
     let mut fixture = with_interval(2, 10_000);
     for number in 0..50 {
-        [1, 2].into_iter().for_each(|node| fixture.lay(node, &format!("key-{number}"), &record_of(number)));
+        [1, 2]
+            .into_iter()
+            .for_each(|node| fixture.insert_record(node, &format!("key-{number}"), &record_of(number)));
     }
     fixture.store_mut(1).apply(&Change::Leaf { leaf: 4_711, delta: 1 });
-    fixture.heard.clear();
-    fixture.pass(100_000);
-    let invited = said(&fixture).iter().filter(|(_, said)| matches!(said, Compare::Invite { .. })).count();
+    fixture.delivered.clear();
+    fixture.run_for(100_000);
+    let invited = exchange_messages(&fixture)
+        .iter()
+        .filter(|(_, message)| matches!(message, AntiEntropyMessage::Invite { .. }))
+        .count();
     assert!((10..=30).contains(&invited), "{invited}");
-    assert_eq!([1, 2].map(|node| came_to(&fixture, node).len()), [0, 0]);
+    assert_eq!([1, 2].map(|node| fetched_rows(&fixture, node).len()), [0, 0]);
 }
 
 #[test]
-fn a_verification_mends_leaves_and_refills_what_is_damaged() {
+fn verification_repairs_leaves_and_corrupt_records() {
     let mut fixture = quiet(3);
     for number in 0..100 {
         fixture.put(1, &format!("key-{number}"), "milk");
@@ -305,38 +317,38 @@ fn a_verification_mends_leaves_and_refills_what_is_damaged() {
     let store = fixture.store_mut(2);
     [empty, full].into_iter().for_each(|leaf| store.apply(&Change::Leaf { leaf, delta: 5 }));
     store.damaged.insert(damaged.clone());
-    let task = run(&mut fixture, 2, Admin::Verify(Scope::default()));
+    let task = run(&mut fixture, 2, Command::Verify(Scope::default()));
     assert_eq!((task.total, task.done, task.records), (16, 16, 99));
     assert_eq!((task.damaged, task.refilled, task.leaves_mended), (1, 1, 2));
     assert_eq!(task.stalled, None);
     assert!(fixture.store(2).damaged.is_empty());
     assert_equal(&fixture, &[1, 2, 3]);
-    let again = run(&mut fixture, 2, Admin::Verify(Scope::default()));
+    let again = run(&mut fixture, 2, Command::Verify(Scope::default()));
     assert_eq!((again.records, again.damaged, again.leaves_mended), (100, 0, 0));
 }
 
 /// One intact owner of three may lack acknowledged writes, so the corrupt record is only reported.
 #[test]
-fn what_nobody_can_refill_is_counted_and_left_as_it_is() {
+fn an_unrepairable_record_is_counted_and_kept() {
     let mut fixture = quiet(3);
     fixture.put(1, "cart", "milk");
     fixture.stop(1);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let row = fixture.row("cart");
     fixture.store_mut(2).damaged.insert(row.clone());
-    let task = run(&mut fixture, 2, Admin::Verify(Scope::default()));
+    let task = run(&mut fixture, 2, Command::Verify(Scope::default()));
     assert_eq!((task.damaged, task.refilled), (1, 0));
     assert!(fixture.store(2).damaged.contains(&row));
 }
 
 /// Pages end at leaf boundaries. Leaves larger than a page, and empty ones, must still be checked.
 #[test]
-fn a_verification_judges_every_leaf_whatever_the_pages() {
+fn verification_checks_every_leaf_across_pages() {
     let mut fixture = quiet(2);
     let rows: Vec<Row> = (0..2_000).map(|number| fixture.row(&format!("key-{number}"))).collect();
     let partition = |row: &Row| row.token().0 >> 124;
     for (number, row) in rows.iter().enumerate().filter(|(_, row)| partition(row) == 3) {
-        fixture.lay_row(1, row.clone(), &record_of(number as u64));
+        fixture.insert_row(1, row.clone(), &record_of(number as u64));
     }
     let leaves: Vec<u32> = (3 << 14..4 << 14).step_by(97).chain([3 << 14, (4 << 14) - 1]).collect();
     let distinct: BTreeSet<u32> = leaves.iter().copied().collect();
@@ -344,26 +356,27 @@ fn a_verification_judges_every_leaf_whatever_the_pages() {
         fixture.store_mut(1).apply(&Change::Leaf { leaf, delta: 1 });
     }
     let scope = Scope { partition: Some(PartitionId(3)), ..Scope::default() };
-    let task = run(&mut fixture, 1, Admin::Verify(scope));
+    let task = run(&mut fixture, 1, Command::Verify(scope));
     assert_eq!((task.total, task.done), (1, 1));
     assert_eq!(task.leaves_mended, distinct.len() as u64);
     assert_eq!(fixture.store(1).leaves(), fixture.store(1).leaves_by_objects());
 }
 
 #[test]
-fn a_repair_of_one_bucket_takes_in_its_rows_alone() {
+fn a_bucket_repair_fetches_only_that_bucket() {
     let mut fixture = quiet(2);
     let (name, expects) = ("carts".parse().unwrap(), BucketExpects::Absent);
-    let made = fixture.admin(1, Admin::SetBucket { name, expects, patch: Box::new(BucketPatch::default()) });
+    let made = fixture
+        .admin(1, Command::ConfigureBucket { name, expects, patch: Box::new(BucketConfigPatch::default()) });
     let Ok(Done::BucketSet { id: carts, .. }) = made else { panic!("no bucket: {made:?}") };
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     let plain = fixture.bucket_named("default").unwrap();
     for number in 0..40 {
         let bucket = if number % 4 == 0 { carts } else { plain };
         let row = Row::new(bucket, Key::new(format!("key-{number}")).unwrap());
-        fixture.lay_row(2, row, &record_of(number));
+        fixture.insert_row(2, row, &record_of(number));
     }
-    let task = run(&mut fixture, 1, Admin::Repair(Scope { bucket: Some(carts), ..Scope::default() }));
+    let task = run(&mut fixture, 1, Command::Repair(Scope { bucket: Some(carts), ..Scope::default() }));
     assert_eq!(task.records, 10);
     assert!(fixture.store(1).objects.keys().all(|row| row.bucket() == carts));
     assert_eq!(repair(&mut fixture, 1).records, 30);
@@ -374,12 +387,12 @@ fn a_repair_of_one_bucket_takes_in_its_rows_alone() {
 fn a_scope_narrows_a_repair_to_a_partition_and_a_peer() {
     let mut fixture = quiet(3);
     for number in 0..64 {
-        fixture.lay(2, &format!("key-{number}"), &record_of(number));
-        fixture.lay(3, &format!("list-{number}"), &record_of(number));
+        fixture.insert_record(2, &format!("key-{number}"), &record_of(number));
+        fixture.insert_record(3, &format!("list-{number}"), &record_of(number));
     }
     let partition = PartitionId(5);
     let scope = Scope { partition: Some(partition), peer: Some(NodeId(2)), bucket: None };
-    let task = run(&mut fixture, 1, Admin::Repair(scope));
+    let task = run(&mut fixture, 1, Command::Repair(scope));
     assert_eq!((task.total, task.done, task.scope), (1, 1, scope));
     let is_there = |row: &&Row| row.token().0 >> 124 == 5;
     let of_two: BTreeSet<Row> = fixture.store(2).objects.keys().filter(is_there).cloned().collect();
@@ -388,33 +401,33 @@ fn a_scope_narrows_a_repair_to_a_partition_and_a_peer() {
 }
 
 #[test]
-fn what_cannot_be_done_is_refused_in_words() {
+fn invalid_repair_requests_are_rejected() {
     let mut fixture = quiet(3);
-    let refused = |fixture: &mut Fixture, admin: Admin| match fixture.admin(1, admin) {
+    let refused = |fixture: &mut Fixture, admin: Command| match fixture.admin(1, admin) {
         Err(Failure::Refused { reason }) => reason,
         other => panic!("not refused: {other:?}"),
     };
     let beyond = Scope { partition: Some(PartitionId(16)), ..Scope::default() };
-    assert_eq!(refused(&mut fixture, Admin::Repair(beyond)), "there is no partition 16; the ring has 16");
-    assert_eq!(refused(&mut fixture, Admin::Verify(beyond)), "there is no partition 16; the ring has 16");
+    assert_eq!(refused(&mut fixture, Command::Repair(beyond)), "there is no partition 16; the ring has 16");
+    assert_eq!(refused(&mut fixture, Command::Verify(beyond)), "there is no partition 16; the ring has 16");
     let stranger = Scope { peer: Some(NodeId(9)), ..Scope::default() };
-    assert!(refused(&mut fixture, Admin::Repair(stranger)).starts_with("there is no member"));
+    assert!(refused(&mut fixture, Command::Repair(stranger)).starts_with("there is no member"));
     let oneself = Scope { peer: Some(NodeId(1)), ..Scope::default() };
-    assert_eq!(refused(&mut fixture, Admin::Repair(oneself)), "node-1 shares no partition with node-1");
+    assert_eq!(refused(&mut fixture, Command::Repair(oneself)), "node-1 shares no partition with node-1");
     let other = Scope { peer: Some(NodeId(2)), ..Scope::default() };
-    assert!(refused(&mut fixture, Admin::Verify(other)).contains("takes no peer"));
+    assert!(refused(&mut fixture, Command::Verify(other)).contains("takes no peer"));
     let nowhere = Scope { bucket: Some(BucketId(4_711)), ..Scope::default() };
-    assert_eq!(fixture.admin(1, Admin::Repair(nowhere)), Err(Failure::UnknownBucket));
+    assert_eq!(fixture.admin(1, Command::Repair(nowhere)), Err(Failure::UnknownBucket));
     fixture.stop(2);
-    fixture.pass(6_000);
-    assert_eq!(refused(&mut fixture, Admin::Repair(other)), "node-2 is unreachable; no repair was started");
+    fixture.run_for(6_000);
+    assert_eq!(refused(&mut fixture, Command::Repair(other)), "node-2 is unreachable; no repair was started");
 }
 
 #[test]
-fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
+fn only_one_repair_runs_at_a_time() {
     let mut fixture = quiet(3);
     fixture.split(1, 2);
-    let tasks = [(1, Admin::Repair(Scope::default())), (1, Admin::Repair(Scope::default()))];
+    let tasks = [(1, Command::Repair(Scope::default())), (1, Command::Repair(Scope::default()))];
     let answers = fixture.admins(&tasks);
     assert_eq!(answers[0], Ok(Done::Begun));
     assert!(
@@ -422,21 +435,21 @@ fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
         "{answers:?}"
     );
     // The silent peer is marked down and skipped.
-    fixture.pass(10_000);
-    let ended = task(&mut fixture, 1, TaskKind::Repair);
-    assert_eq!((ended.total, ended.done), (32, 16));
-    assert!(ended.stalled.unwrap().starts_with("node-2 is unreachable"));
+    fixture.run_for(10_000);
+    let finished = task(&mut fixture, 1, TaskKind::Repair);
+    assert_eq!((finished.total, finished.done), (32, 16));
+    assert!(finished.stalled.unwrap().starts_with("node-2 is unreachable"));
     fixture.heal();
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!(repair(&mut fixture, 1).done, 32);
 }
 
 /// The rest of the partition is fetched even if the peer cannot read one record.
 #[test]
-fn a_damaged_record_does_not_hold_its_neighbours_up() {
+fn a_corrupt_record_does_not_block_its_partition() {
     let mut fixture = quiet(2);
     for number in 0..200 {
-        fixture.lay(2, &format!("key-{number}"), &record_of(number));
+        fixture.insert_record(2, &format!("key-{number}"), &record_of(number));
     }
     let row = fixture.row("key-7");
     fixture.store_mut(2).damaged.insert(row.clone());

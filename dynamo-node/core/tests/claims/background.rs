@@ -1,16 +1,16 @@
 //! Background work and the latency objective (Dynamo §6.5).
 
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::config::Config;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Compare};
+use dynamo_core::message::{AntiEntropyMessage, Body};
 use shared::id::RequestId;
 use shared::quorum::Quorum;
-use shared::wire::admin::{Admin, BucketExpects, Done};
+use shared::wire::admin::{BucketExpects, Done};
 use shared::wire::client::Get;
 use shared::wire::conflict::ConflictsAsked;
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
@@ -19,7 +19,7 @@ use shared::wire::rpc::{Request, Verb};
 const KEYS: usize = 600;
 
 fn cluster(partitions: u32) -> Fixture {
-    Fixture::cut_into(partitions, 3, Quorum::majority(3).unwrap(), Config::default())
+    Fixture::with_partitions(partitions, 3, Quorum::majority(3).unwrap(), Config::default())
 }
 
 fn fill(fixture: &mut Fixture) {
@@ -35,18 +35,18 @@ enum Load {
     SlowPolls,
 }
 
-fn pass(fixture: &mut Fixture, ms: u64, load: Load) {
+fn run_for(fixture: &mut Fixture, ms: u64, load: Load) {
     let get =
         Get { bucket: fixture.bucket(), key: fixture.row("other").key().clone(), r: None, strict: None };
     let mut request = Request::new(RequestId(0), 0, 4_000, Verb::Get(get));
     request.options.is_poll = load == Load::SlowPolls;
     for _ in 0..ms / 100 {
         for number in (0..20).filter(|_| load != Load::None) {
-            fixture.tell(1 + number % 2, Input::Client(CallId(u64::MAX - number), request.clone()));
+            fixture.enqueue(1 + number % 2, Input::Client(CallId(u64::MAX - number), request.clone()));
         }
         let latency_ms = if matches!(load, Load::Slow | Load::SlowPolls) { 50 } else { 0 };
         fixture.settle_after(latency_ms);
-        fixture.pass(100 - latency_ms);
+        fixture.run_for(100 - latency_ms);
     }
 }
 
@@ -55,15 +55,15 @@ fn time_until(fixture: &mut Fixture, load: Load, holds: impl Fn(&Fixture) -> boo
     let began = fixture.now_ms;
     while !holds(fixture) {
         assert!(fixture.now_ms < began + 60_000, "the job does not end");
-        pass(fixture, 100, load);
+        run_for(fixture, 100, load);
     }
     fixture.now_ms - began
 }
 
 /// Starts the third node, and waits until it has every key.
 fn bring_back(fixture: &mut Fixture, load: Load) -> u64 {
-    pass(fixture, 2_000, load);
-    fixture.heard.clear();
+    run_for(fixture, 2_000, load);
+    fixture.delivered.clear();
     fixture.start(3);
     time_until(fixture, load, |fixture| fixture.objects(3) == KEYS)
 }
@@ -72,7 +72,7 @@ fn bring_back(fixture: &mut Fixture, load: Load) -> u64 {
 fn with_hints(partitions: u32) -> Fixture {
     let mut fixture = cluster(partitions);
     fixture.stop(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fill(&mut fixture);
     fixture
 }
@@ -86,15 +86,15 @@ fn wiped(partitions: u32) -> Fixture {
 }
 
 fn share(fixture: &mut Fixture) -> u8 {
-    let Ok(Seen::Status(status)) = fixture.look(1, Look::Status) else { panic!("no status") };
+    let Ok(Report::Status(status)) = fixture.query(1, Query::Status) else { panic!("no status") };
     status.background_percent.unwrap()
 }
 
 /// The lengths of the pages of records that were sent.
 fn pages(fixture: &Fixture) -> impl Iterator<Item = usize> {
-    fixture.heard.iter().filter_map(|said| match &said.body {
-        Body::Compare(Compare::Records { records, .. }) => Some(records.len()),
-        Body::Compare(Compare::Page(reply)) => Some(reply.page.records.len()),
+    fixture.delivered.iter().filter_map(|message| match &message.body {
+        Body::AntiEntropy(AntiEntropyMessage::Records { records, .. }) => Some(records.len()),
+        Body::AntiEntropy(AntiEntropyMessage::Page(reply)) => Some(reply.page.records.len()),
         _ => None,
     })
 }
@@ -107,11 +107,11 @@ fn requests_that_meet_the_objective_do_not_slow_recovery() {
 }
 
 #[test]
-fn slow_requests_reduce_the_share_whatever_the_clocks_say_and_watchers_do_not() {
+fn slow_requests_throttle_background_work_but_polls_do_not() {
     let mut fixture = cluster(8);
     fixture.skews_ms.insert(1, 3_600_000);
     for (load, percent) in [(Load::SlowPolls, 100), (Load::Slow, 5), (Load::Fast, 100)] {
-        pass(&mut fixture, 7_000, load);
+        run_for(&mut fixture, 7_000, load);
         assert_eq!(share(&mut fixture), percent);
     }
 }
@@ -128,11 +128,13 @@ fn recovery_keeps_its_guaranteed_share() {
 #[test]
 fn a_read_that_fails_for_lack_of_rebuilt_replicas_lifts_the_throttle() {
     let mut fixture = wiped(8);
-    fixture.is_lost = |body| matches!(body, Body::Compare(_));
+    fixture.is_lost = |body| matches!(body, Body::AntiEntropy(_));
     fixture.start(3);
-    pass(&mut fixture, 2_000, Load::Slow);
-    assert!(fixture.get_with(1, "other", &How { r: Some(3), ..How::default() }).is_err());
-    pass(&mut fixture, 1_000, Load::Slow);
+    run_for(&mut fixture, 2_000, Load::Slow);
+    assert!(
+        fixture.get_with(1, "other", &RequestOptions { r: Some(3), ..RequestOptions::default() }).is_err()
+    );
+    run_for(&mut fixture, 1_000, Load::Slow);
     assert_eq!(share(&mut fixture), 100);
 }
 
@@ -148,10 +150,17 @@ fn an_empty_node_gets_each_record_from_one_owner_and_not_from_both() {
 fn anti_entropy_does_not_repeat_hinted_handoff() {
     let mut fixture = with_hints(64);
     bring_back(&mut fixture, Load::Fast);
-    pass(&mut fixture, 1_000, Load::Fast);
-    assert!(fixture.get_with(3, "never-written", &How { r: Some(3), ..How::default() }).is_ok());
+    run_for(&mut fixture, 1_000, Load::Fast);
+    assert!(
+        fixture
+            .get_with(3, "never-written", &RequestOptions { r: Some(3), ..RequestOptions::default() })
+            .is_ok()
+    );
     assert_eq!(
-        fixture.heard_of(|body| matches!(body, Body::Compare(Compare::List { .. } | Compare::Stream(_)))),
+        fixture.count_delivered(|body| matches!(
+            body,
+            Body::AntiEntropy(AntiEntropyMessage::List { .. } | AntiEntropyMessage::Stream(_))
+        )),
         0
     );
 }
@@ -165,15 +174,15 @@ fn undeliverable_hints_delay_anti_entropy_only_for_a_while() {
 }
 
 #[test]
-fn a_small_join_takes_seconds_beside_requests() {
+fn a_small_join_takes_seconds_under_load() {
     let mut fixture = cluster(1_024);
     fill(&mut fixture);
-    fixture.arrive(4);
-    pass(&mut fixture, 3_000, Load::Fast);
+    fixture.add_node(4);
+    run_for(&mut fixture, 3_000, Load::Fast);
     let operation =
         fixture.change(1, &[Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None }]);
     let simulated_ms = time_until(&mut fixture, Load::Fast, |fixture| {
-        fixture.declared(1).unwrap().state.transition.is_none()
+        fixture.metadata(1).unwrap().state.transition.is_none()
     });
     assert!(simulated_ms < 10_000, "{simulated_ms}");
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
@@ -185,8 +194,8 @@ fn verification_reads_short_pages_while_requests_are_slow() {
     let second_page = |load| {
         let mut fixture = cluster(8);
         fill(&mut fixture);
-        pass(&mut fixture, 2_000, load);
-        fixture.admin(1, Admin::Verify(Scope::default())).unwrap();
+        run_for(&mut fixture, 2_000, load);
+        fixture.admin(1, Command::Verify(Scope::default())).unwrap();
         time_until(&mut fixture, load, |fixture| fixture.pages(1).len() > 1);
         fixture.pages(1)[1]
     };
@@ -200,7 +209,7 @@ fn is_empty(fixture: &Fixture) -> bool {
 #[test]
 fn one_round_collects_a_backlog_of_many_batches() {
     let config = Config { reap_interval_ms: 15_000, reap_after_ms: 8_000, reap_rows: 8, ..Config::default() };
-    let mut fixture = Fixture::cut_into(8, 3, Quorum::majority(3).unwrap(), config);
+    let mut fixture = Fixture::with_partitions(8, 3, Quorum::majority(3).unwrap(), config);
     fill(&mut fixture);
     (0..KEYS).for_each(|key| _ = fixture.delete(1, &format!("key-{key}")));
     time_until(&mut fixture, Load::Slow, |fixture| fixture.objects(1) < KEYS);
@@ -211,23 +220,25 @@ fn one_round_collects_a_backlog_of_many_batches() {
 fn a_deleted_bucket_is_removed_gradually_while_requests_are_slow() {
     let mut fixture = cluster(8);
     let patch = Box::default();
-    let made = fixture
-        .admin(1, Admin::SetBucket { name: "carts".parse().unwrap(), expects: BucketExpects::Either, patch });
+    let made = fixture.admin(
+        1,
+        Command::ConfigureBucket { name: "carts".parse().unwrap(), expects: BucketExpects::Either, patch },
+    );
     let Ok(Done::BucketSet { id: bucket, .. }) = made else { panic!("{made:?}") };
-    fixture.pass(500);
-    fixture.used = Some(bucket);
+    fixture.run_for(500);
+    fixture.current_bucket = Some(bucket);
     fill(&mut fixture);
-    fixture.used = None;
-    pass(&mut fixture, 2_000, Load::Slow);
-    fixture.admin(1, Admin::DeleteBucket { bucket }).unwrap();
+    fixture.current_bucket = None;
+    run_for(&mut fixture, 2_000, Load::Slow);
+    fixture.admin(1, Command::DeleteBucket { bucket }).unwrap();
     assert!(!is_empty(&fixture));
     time_until(&mut fixture, Load::Slow, is_empty);
 }
 
 #[test]
-fn a_short_page_of_conflicts_costs_a_short_look() {
+fn a_short_conflict_page_scans_few_rows() {
     let mut fixture = cluster(8);
-    fixture.take_looked_at(1);
-    fixture.look(1, Look::Conflicts(ConflictsAsked { limit: 10, ..ConflictsAsked::all() })).unwrap();
-    assert_eq!(fixture.take_looked_at(1), 20);
+    fixture.take_rows_scanned(1);
+    fixture.query(1, Query::Conflicts(ConflictsAsked { limit: 10, ..ConflictsAsked::all() })).unwrap();
+    assert_eq!(fixture.take_rows_scanned(1), 20);
 }

@@ -1,24 +1,25 @@
 //! Cluster bootstrap, and messages that race with it.
 
 use crate::fixture::Fixture;
-use dynamo_core::message::{Body, Delta, Envelope, Founding};
-use dynamo_core::state::Declared;
+use dynamo_core::message::{Body, BootstrapMessage, Delta, Envelope};
+use dynamo_core::state::ClusterMetadata;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
-use shared::wire::admin::{Admin, Done, Init, InitMember};
+use shared::wire::admin::{Done, Init, InitMember};
+use shared::wire::control::Command;
 
 /// Captures the two bootstrap requests to node 3, then wipes and isolates it so that they can be replayed.
-fn waiting_again() -> (Fixture, Envelope, Envelope) {
+fn capture_bootstrap() -> (Fixture, Envelope, Envelope) {
     let mut fixture = Fixture::of(3);
-    let heard = |wanted: fn(&Body) -> bool| {
-        let mut heard = fixture.heard.iter();
-        heard.find(|heard| heard.to == NodeId(3) && wanted(&heard.body)).unwrap().clone()
+    let delivered = |wanted: fn(&Body) -> bool| {
+        let mut delivered = fixture.delivered.iter();
+        delivered.find(|delivered| delivered.to == NodeId(3) && wanted(&delivered.body)).unwrap().clone()
     };
-    let ask = heard(|body| matches!(body, Body::Founding(Founding::Ask { .. })));
-    let adopt = heard(|body| matches!(body, Body::Founding(Founding::Adopt { .. })));
+    let ask = delivered(|body| matches!(body, Body::Bootstrap(BootstrapMessage::Ask { .. })));
+    let adopt = delivered(|body| matches!(body, Body::Bootstrap(BootstrapMessage::Adopt { .. })));
     fixture.stop(3);
     fixture.wipe(3);
     fixture.split(1, 3);
@@ -29,39 +30,40 @@ fn waiting_again() -> (Fixture, Envelope, Envelope) {
 
 /// Converts the initiator's metadata message into gossip from another member.
 fn gossiped(adopt: &Envelope) -> Envelope {
-    let Body::Founding(Founding::Adopt { declared, .. }) = &adopt.body else { panic!("{adopt:?}") };
-    let delta = Delta { declared: Some(std::sync::Arc::new(Declared::clone(declared))), actors: Vec::new() };
+    let Body::Bootstrap(BootstrapMessage::Adopt { metadata, .. }) = &adopt.body else { panic!("{adopt:?}") };
+    let delta =
+        Delta { metadata: Some(std::sync::Arc::new(ClusterMetadata::clone(metadata))), actors: Vec::new() };
     Envelope { from: NodeId(2), body: Body::Delta(delta), ..adopt.clone() }
 }
 
 /// A new node that took its first metadata from gossip would consider itself wiped. After a restart it would
 /// need both peers to catch up, so one failure would block reads.
 #[test]
-fn gossip_that_overtakes_the_founder_does_not_make_a_new_node_a_wiped_one() {
-    let (mut fixture, ask, adopt) = waiting_again();
-    fixture.say(ask);
-    fixture.say(gossiped(&adopt));
-    assert!(fixture.declared(3).is_none(), "its founder brings it");
-    fixture.say(adopt);
+fn gossip_during_bootstrap_does_not_mark_a_node_as_wiped() {
+    let (mut fixture, ask, adopt) = capture_bootstrap();
+    fixture.inject(ask);
+    fixture.inject(gossiped(&adopt));
+    assert!(fixture.metadata(3).is_none(), "its founder brings it");
+    fixture.inject(adopt);
     assert_eq!(fixture.lacks_data(3), Some(false));
 }
 
 #[test]
-fn a_promise_to_a_founder_that_died_ends_and_gossip_brings_the_state() {
-    let (mut fixture, ask, adopt) = waiting_again();
-    fixture.say(ask);
-    fixture.pass(25_000);
-    fixture.say(gossiped(&adopt));
-    assert!(fixture.declared(3).is_some());
+fn gossip_delivers_metadata_after_the_initiator_crashes() {
+    let (mut fixture, ask, adopt) = capture_bootstrap();
+    fixture.inject(ask);
+    fixture.run_for(25_000);
+    fixture.inject(gossiped(&adopt));
+    assert!(fixture.metadata(3).is_some());
     assert_eq!(fixture.lacks_data(3), Some(true), "nobody can tell it from a wiped one any more");
 }
 
 /// The administrator can reach all nodes, but two of them cannot reach each other.
 #[test]
-fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_once() {
+fn a_failed_bootstrap_names_unreachable_nodes_and_can_be_retried() {
     let mut fixture = Fixture::of(3);
     (1..=3).for_each(|node| fixture.stop(node));
-    (4..=6).for_each(|node| fixture.arrive(node));
+    (4..=6).for_each(|node| fixture.add_node(node));
     fixture.split(4, 6);
     let member = |node: u64| InitMember {
         node: NodeId(node),
@@ -72,7 +74,7 @@ fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_on
     };
     let init = |members: &[u64]| {
         let n = u8::try_from(members.len()).unwrap();
-        Admin::Init(Init {
+        Command::Init(Init {
             name: "second".parse().unwrap(),
             quorum: Quorum::majority(n).unwrap(),
             partitions: Partitions::new(16).unwrap(),

@@ -11,15 +11,14 @@ use shared::id::RequestId;
 use shared::key::Value;
 use shared::map::ConflictPolicy;
 use shared::quorum::Quorum;
-use shared::wire::admin::{BucketExpects, BucketPatch};
+use shared::wire::admin::BucketExpects;
 use shared::wire::cluster::Program;
 use shared::wire::conditional::{RoundPhase, RoundStep};
 use shared::wire::control::Command;
-use shared::wire::options::BucketOptionsPatch;
 use shared::wire::rpc::{Answer, Request, Verb};
 use shared::wire::update::{Expiry, Operation, Output, Precondition, Update, Updated, Version};
 
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 const KEY: &str = "key";
 
@@ -34,17 +33,15 @@ fn cluster(nodes: u64, n: u8) -> Fixture {
 }
 
 pub(crate) fn with_bucket(policy: ConflictPolicy, linearizable: bool) -> Fixture {
-    let (mut fixture, mut options) = (cluster(4, 3), BucketOptionsPatch::default());
-    options.linearizable = Some(linearizable);
-    let patch = BucketPatch { conflict_policy: Some(policy), ..BucketPatch::default() }.into();
-    fixture.submit_command(Command::SetBucket {
+    let mut fixture = cluster(4, 3);
+    let patch = patch!(conflict_policy: Some(policy), linearizable: Some(linearizable)).into();
+    fixture.submit_command(Command::ConfigureBucket {
         name: "b".parse().unwrap(),
         expects: BucketExpects::Absent,
         patch,
-        options,
     });
-    fixture.pass(1_000);
-    fixture.used = Some(fixture.bucket_named("b").unwrap());
+    fixture.run_for(1_000);
+    fixture.current_bucket = Some(fixture.bucket_named("b").unwrap());
     fixture
 }
 
@@ -110,12 +107,15 @@ fn a_session_is_created_once_then_written_and_deleted_plainly_and_purged() {
         let mut fixture = with_bucket(policy, linearizable);
         let first = create(&mut fixture, 1, "new");
         assert!(first.is_applied && !create(&mut fixture, 2, "other").is_applied);
-        assert_eq!(first.version, Version::of(&fixture.get_with(3, KEY, &How::default()).unwrap()));
+        assert_eq!(
+            first.version,
+            Version::of(&fixture.get_with(3, KEY, &RequestOptions::default()).unwrap())
+        );
         fixture.update(4, KEY, "saved");
         assert!(!run(&mut fixture, 1, Operation::Delete, first.version.into()).is_applied);
         assert_eq!(fixture.get(2, KEY), ["saved"]);
         fixture.delete(3, KEY);
-        fixture.pass(20_000);
+        fixture.run_for(20_000);
         assert!(!run(&mut fixture, 1, Operation::Delete, Precondition::Present).is_applied);
         assert!((1..=4).all(|node| fixture.objects(node) == 0));
         let second = create(&mut fixture, 4, "new");
@@ -131,7 +131,7 @@ fn concurrent_clients_share_rounds_and_each_gets_its_own_number() {
         let mut sums: Vec<i64> = calls.into_iter().map(|call| sum(&mut fixture, call).unwrap()).collect();
         sums.sort_unstable();
         assert_eq!(sums, (1..=200).collect::<Vec<_>>());
-        assert!(fixture.heard_of(is_accept) <= 4 * usize::from(n - 1));
+        assert!(fixture.count_delivered(is_accept) <= 4 * usize::from(n - 1));
     }
 }
 
@@ -146,7 +146,7 @@ fn every_client_that_keeps_swapping_one_key_succeeds() {
     let mut clients = [(); 64].map(|()| (swap(&mut fixture, Version::absent()), 0));
     for _ in 0..20_000 {
         fixture.step();
-        for (call, result) in fixture.take_ended() {
+        for (call, result) in fixture.take_results() {
             let (call, wins) = clients.iter_mut().find(|client| client.0 == call).unwrap();
             let updated = updated(result).unwrap();
             *wins += u32::from(updated.is_applied);
@@ -180,7 +180,7 @@ fn only_the_first_write_prepares_and_a_false_condition_only_reads() {
 #[test]
 fn a_late_retry_of_a_put_changes_nothing_in_a_linearizable_bucket() {
     let mut fixture = with_bucket(ConflictPolicy::Siblings, true);
-    let delete = Verb::Put(fixture.put_of(KEY, None, &How::default()));
+    let delete = Verb::Put(fixture.put_of(KEY, None, &RequestOptions::default()));
     let request = Request::new(RequestId(u128::MAX), fixture.now_ms, 4_000, delete);
     fixture.send(1, request.clone()).unwrap();
     for (puts, is_recognised) in [(100, true), (200, false)] {
@@ -196,13 +196,13 @@ fn a_late_retry_of_a_put_changes_nothing_in_a_linearizable_bucket() {
 #[test]
 fn a_stale_context_stays_refused_after_the_newer_value_expires() {
     let mut fixture = with_bucket(ConflictPolicy::Siblings, true);
-    let stale = How { context: fixture.put(1, KEY, "old").context, ..How::default() };
+    let stale = RequestOptions { context: fixture.put(1, KEY, "old").context, ..RequestOptions::default() };
     run(&mut fixture, 1, put("new", Expiry::After(500)), Precondition::Present);
     for _ in 0..2 {
         assert!(matches!(fixture.put_with(2, KEY, Some("late"), &stale), Err(Failure::Conflict { .. })));
-        fixture.pass(600);
+        fixture.run_for(600);
     }
-    let fresh = How { context: Some(fixture.context(3, KEY)), ..How::default() };
+    let fresh = RequestOptions { context: Some(fixture.context(3, KEY)), ..RequestOptions::default() };
     fixture.put_with(2, KEY, None, &stale).expect("there is nothing to delete");
     fixture.put_with(3, KEY, Some("next"), &fresh).unwrap();
 }
@@ -214,7 +214,7 @@ fn an_expired_lease_stays_expired_when_clocks_go_back() {
     let [first, ..] = owners::<3>(&fixture);
     fixture.skews_ms.insert(first, 900);
     assert!(!create(&mut fixture, first, "stolen").is_applied, "one fast clock ends no lease");
-    fixture.pass(600);
+    fixture.run_for(600);
     assert!(fixture.get(2, KEY).is_empty());
     fixture.skews_ms = (1..=4).map(|node| (node, -600)).collect();
     assert!(fixture.get(3, KEY).is_empty());
@@ -224,7 +224,7 @@ fn an_expired_lease_stays_expired_when_clocks_go_back() {
 fn an_update_does_not_undo_a_concurrent_plain_delete() {
     let mut fixture = with_bucket(ConflictPolicy::Lww, false);
     fixture.put(1, KEY, "7");
-    fixture.pass(500);
+    fixture.run_for(500);
     fixture.is_lost = is_accept;
     let call = begin_increment(&mut fixture, 1);
     fixture.settle();

@@ -3,17 +3,16 @@
 use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::record::Record;
-use dynamo_core::state::Declared;
+use dynamo_core::state::ClusterMetadata;
 use proptest::prelude::*;
 use shared::id::NodeId;
 use shared::wire;
-use shared::wire::admin::Admin;
-use shared::wire::look::Look;
+use shared::wire::control::{Command, Query};
 use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::update::{Operation, Update};
 
 /// Collects sample messages from a bootstrap, writes, an outage and a restart.
-fn overheard() -> Vec<Envelope> {
+fn sample_messages() -> Vec<Envelope> {
     let mut fixture = Fixture::of(5);
     let owners = fixture.owners("cart");
     fixture.put(1, "cart", "milk");
@@ -21,19 +20,19 @@ fn overheard() -> Vec<Envelope> {
         Update::new(fixture.bucket(), fixture.row("hits").key().clone(), vec![Operation::Increment(1)]);
     fixture.ask_within(4_000, 1, None, Verb::Update(update)).unwrap();
     fixture.stop(owners[0]);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     for node in (1..=5).filter(|node| *node != owners[0]) {
         fixture.update(node, "cart", "eggs");
         fixture.put(node, "basket", "bread");
     }
     fixture.start(owners[0]);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let kinds = |body: &Body| std::mem::discriminant(body);
-    let mut heard = std::mem::take(&mut fixture.heard);
-    heard.sort_by_key(|envelope| format!("{:?}", kinds(&envelope.body)));
+    let mut delivered = std::mem::take(&mut fixture.delivered);
+    delivered.sort_by_key(|envelope| format!("{:?}", kinds(&envelope.body)));
     // Keep only a few of each kind, since most are pings.
     let mut kept: Vec<Envelope> = Vec::new();
-    for envelope in heard {
+    for envelope in delivered {
         let alike = kept.iter().filter(|other| kinds(&other.body) == kinds(&envelope.body)).count();
         if alike < 12 {
             kept.push(envelope);
@@ -43,10 +42,10 @@ fn overheard() -> Vec<Envelope> {
 }
 
 #[test]
-fn every_message_survives_its_encoding() {
-    let overheard = overheard();
-    assert!(overheard.len() > 60, "a rich corpus: {}", overheard.len());
-    for envelope in overheard {
+fn every_message_round_trips() {
+    let sample_messages = sample_messages();
+    assert!(sample_messages.len() > 60, "a rich corpus: {}", sample_messages.len());
+    for envelope in sample_messages {
         let bytes = wire::encode(&envelope);
         assert_eq!(wire::decode::<Envelope>("envelope", &bytes), Ok(envelope));
     }
@@ -54,7 +53,7 @@ fn every_message_survives_its_encoding() {
 
 #[test]
 fn a_truncated_message_is_refused_at_every_length() {
-    for envelope in overheard() {
+    for envelope in sample_messages() {
         let bytes = wire::encode(&envelope);
         for length in 0..bytes.len() {
             assert!(
@@ -67,13 +66,13 @@ fn a_truncated_message_is_refused_at_every_length() {
 
 /// Models an authenticated but buggy peer, whose messages decode but have arbitrary contents.
 #[test]
-fn a_node_goes_on_serving_whatever_a_peer_says() {
-    let overheard = overheard();
+fn a_node_survives_corrupted_messages() {
+    let sample_messages = sample_messages();
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
-    let mut said = 0;
+    let mut injected = 0;
     let mut noise = 0x9e37_79b9_7f4a_7c15_u64;
-    for envelope in &overheard {
+    for envelope in &sample_messages {
         let bytes = wire::encode(envelope).to_vec();
         for _ in 0..40 {
             noise ^= noise << 13;
@@ -84,18 +83,18 @@ fn a_node_goes_on_serving_whatever_a_peer_says() {
             changed[at] ^= u8::try_from(noise >> 40 & 0xff).unwrap() | 1;
             if let Ok(mut envelope) = wire::decode::<Envelope>("envelope", &changed) {
                 // Metadata from a member is trusted, so corrupting it is out of scope.
-                if matches!(envelope.body, Body::Founding(_) | Body::Delta(_)) {
+                if matches!(envelope.body, Body::Bootstrap(_) | Body::Delta(_)) {
                     continue;
                 }
                 envelope.from = NodeId(2);
                 envelope.to = NodeId(1);
-                fixture.say(envelope);
-                said += 1;
+                fixture.inject(envelope);
+                injected += 1;
             }
         }
     }
-    assert!(said > 500, "most changes still decode: {said}");
-    fixture.pass(1_000);
+    assert!(injected > 500, "most changes still decode: {injected}");
+    fixture.run_for(1_000);
     fixture.put(1, "other", "bread");
     assert_eq!(fixture.get(3, "other"), ["bread"]);
 }
@@ -106,15 +105,17 @@ proptest! {
         let _ = wire::decode::<Envelope>("envelope", &bytes);
         let _ = wire::decode::<Request>("request", &bytes);
         let _ = wire::decode::<Response>("response", &bytes);
-        let _ = wire::decode::<Look>("look", &bytes);
-        let _ = wire::decode::<Admin>("admin", &bytes);
+        let _ = wire::decode::<Query>("query", &bytes);
+        let _ = wire::decode::<Command>("command", &bytes);
+        let _ = shared::compat::decode_query(wire::Protocol::NEWEST, &bytes);
+        let _ = shared::compat::decode_command(wire::Protocol::NEWEST, &bytes);
         let _ = wire::decode::<Record>("record", &bytes);
-        let _ = wire::decode::<Declared>("state", &bytes);
+        let _ = wire::decode::<ClusterMetadata>("state", &bytes);
     }
 
     /// A sequence that claims four billion elements must not allocate more than its input.
     #[test]
-    fn a_length_is_not_believed(tail in proptest::collection::vec(any::<u8>(), 0..8)) {
+    fn oversized_length_prefixes_are_rejected(tail in proptest::collection::vec(any::<u8>(), 0..8)) {
         let claimed = [&[0xff, 0xff, 0xff, 0xff, 0x0f][..], &tail].concat();
         prop_assert!(wire::decode::<Vec<(u128, u128)>>("pairs", &claimed).is_err());
         prop_assert!(wire::decode::<bytes::Bytes>("bytes", &claimed).is_err());

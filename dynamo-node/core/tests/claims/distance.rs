@@ -9,16 +9,16 @@ use dynamo_core::message::{Body, Held};
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::map::ConflictPolicy;
-use shared::wire::admin::{BucketExpects, BucketPatch};
+use shared::wire::admin::BucketExpects;
 use shared::wire::client::Get;
-use shared::wire::control::Command;
-use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
-use shared::wire::options::BucketOptionsPatch;
+use shared::wire::control::{Command, Query, Report};
+use shared::wire::node::NodeReport;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use shared::wire::status::Liveness;
 use shared::wire::update::{Operation, Update};
 
 use crate::fixture::requests::texts;
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 const KEY: &str = "cart";
 const RTT_MS: u64 = 80;
@@ -30,13 +30,11 @@ fn sites(round_trip_ms: u64) -> Fixture {
 }
 
 fn use_bucket(fixture: &mut Fixture, policy: ConflictPolicy, linearizable: bool) {
-    let mut options = BucketOptionsPatch::default();
-    options.linearizable = Some(linearizable);
-    let patch = BucketPatch { conflict_policy: Some(policy), ..BucketPatch::default() }.into();
+    let patch = patch!(conflict_policy: Some(policy), linearizable: Some(linearizable)).into();
     let (name, expects) = ("b".parse().unwrap(), BucketExpects::Absent);
-    fixture.command(Command::SetBucket { name, expects, patch, options }).unwrap();
-    fixture.pass(2_000);
-    fixture.used = Some(fixture.bucket_named("b").unwrap());
+    fixture.admin(1, Command::ConfigureBucket { name, expects, patch }).unwrap();
+    fixture.run_for(2_000);
+    fixture.current_bucket = Some(fixture.bucket_named("b").unwrap());
 }
 
 fn get(fixture: &Fixture, key: &str, r: u8) -> Verb {
@@ -44,7 +42,7 @@ fn get(fixture: &Fixture, key: &str, r: u8) -> Verb {
 }
 
 fn put(fixture: &Fixture, key: &str, value: &str, w: u8) -> Verb {
-    Verb::Put(fixture.put_of(key, Some(value), &How { w: Some(w), ..How::default() }))
+    Verb::Put(fixture.put_of(key, Some(value), &RequestOptions { w: Some(w), ..RequestOptions::default() }))
 }
 
 fn increment(fixture: &Fixture) -> Update {
@@ -55,7 +53,7 @@ fn increment(fixture: &Fixture) -> Update {
 fn finish(fixture: &mut Fixture, call: CallId) -> (Result<Answer, Failure>, u64) {
     let mut result = None;
     let took_ms = fixture.time_until(|fixture| {
-        result = fixture.ended(call);
+        result = fixture.take_result(call);
         result.is_some()
     });
     (result.unwrap(), took_ms)
@@ -75,20 +73,23 @@ fn values(answer: &Answer) -> Vec<String> {
 
 /// Lets every timer of the requests so far run out. Returns how often a value has crossed zones since the last call.
 fn crossings(fixture: &mut Fixture) -> usize {
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     let has_value = |body: &Body| match body {
-        Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Holding { held: Held::Record(_), .. } => true,
+        Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::ReadReply { held: Held::Record(_), .. } => {
+            true
+        }
         Body::Forward { request, .. } => matches!(request.verb, Verb::Put(_)),
         Body::Forwarded { response, .. } => matches!(response.result, Ok(Answer::Got(_))),
         _ => false,
     };
-    let heard = std::mem::take(&mut fixture.heard);
-    let crossed = heard.iter().filter(|said| fixture.zone_of(said.from.0) != fixture.zone_of(said.to.0));
-    crossed.filter(|said| has_value(&said.body)).count()
+    let delivered = std::mem::take(&mut fixture.delivered);
+    let crossed =
+        delivered.iter().filter(|message| fixture.zone_of(message.from.0) != fixture.zone_of(message.to.0));
+    crossed.filter(|message| has_value(&message.body)).count()
 }
 
-fn status(fixture: &mut Fixture, node: u64) -> NodeStatus {
-    let Ok(Seen::Status(status)) = fixture.look(node, Look::Status) else { panic!("no status") };
+fn status(fixture: &mut Fixture, node: u64) -> NodeReport {
+    let Ok(Report::Status(status)) = fixture.query(node, Query::Status) else { panic!("no status") };
     *status
 }
 
@@ -141,7 +142,7 @@ fn a_later_write_from_another_zone_wins_and_needs_a_second_round_only_if_its_clo
         let mut request = Request::new(RequestId(node.into()), began_ms, 5_000, put(fixture, KEY, &value, 2));
         request.options.stamping = Stamping::At((began_ms + ahead_ms) * 1_000);
         loop {
-            fixture.tell(node, Input::Client(CallId(u64::MAX), request.clone()));
+            fixture.enqueue(node, Input::Client(CallId(u64::MAX), request.clone()));
             let Answer::Outranked(rank) = finish(fixture, CallId(u64::MAX)).0.unwrap() else { break };
             request.options.stamping = Stamping::Above(rank);
         }
@@ -195,8 +196,8 @@ fn distance_alone_throttles_nothing_sheds_nothing_and_suspects_nobody() {
                 fixture.submit(5_000, owner, None, put(fixture, &ms.to_string(), "milk", 2));
                 fixture.submit(5_000, owner, None, Verb::Update(increment(fixture).or_convergent()));
             }
-            fixture.pass_finely(1);
-            assert!(fixture.take_ended().iter().all(|(_, result)| result.is_ok()), "{ms}");
+            fixture.run_for_precisely(1);
+            assert!(fixture.take_results().iter().all(|(_, result)| result.is_ok()), "{ms}");
         }
         for status in NODES.map(|node| status(fixture, node)) {
             assert_eq!(status.background_percent, Some(100));
@@ -212,7 +213,7 @@ fn latency_beyond_the_distance_still_throttles_background_work() {
     NODES
         .into_iter()
         .filter(|&node| node != owner)
-        .for_each(|node| fixture.tell(owner, Input::RoundTrip(NodeId(node), 20_000)));
+        .for_each(|node| fixture.enqueue(owner, Input::RoundTrip(NodeId(node), 20_000)));
     (0..20).for_each(|_| _ = timed(fixture, owner, get(fixture, KEY, 2)));
     assert!(status(fixture, owner).background_percent < Some(50));
 }

@@ -3,34 +3,49 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
+/// A value with some fields changed. Settings are `#[non_exhaustive]`, which rules out struct update syntax.
+macro_rules! changed {
+    ($base:expr; $($field:ident: $value:expr),+) => {{
+        let mut value = $base;
+        $(value.$field = $value;)+
+        value
+    }};
+}
+
+/// A bucket patch that sets these fields.
+macro_rules! patch {
+    ($($field:ident: $value:expr),+) => {
+        changed!(shared::wire::settings::BucketConfigPatch::default(); $($field: $value),+)
+    };
+}
+
+mod addresses;
 mod anti_entropy;
 mod background;
 mod bootstrap;
 mod buckets;
 mod consensus;
+mod data_loss;
 mod decoders;
 mod distance;
+mod duplicates;
+mod fallbacks;
 mod fixture;
+mod hedging;
 mod hints;
-mod lean;
-mod losing;
 mod metadata;
-mod modules;
-mod moving;
 mod one_order;
 mod pages;
 mod paper;
 mod pauses;
-mod reaping;
+mod purging;
 mod replicas;
 mod resending;
+mod restarts;
 mod ring;
 mod scan;
-mod standing_in;
-mod starts;
 mod streaming;
 mod trace;
-mod twins;
 mod types;
 mod upgrades;
 mod voters;

@@ -1,42 +1,43 @@
 //! Online changes of cluster settings, certificate revocation, and draining.
 
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 use dynamo_core::message::Body;
 use shared::error::Failure;
 use shared::level::Durability;
-use shared::map::ClusterSettings;
-use shared::wire::admin::{Admin, Done, RevokedCertificate};
-use shared::wire::look::{DrainStatus, Look, Seen};
+use shared::wire::admin::{Done, RevokedCertificate};
+use shared::wire::control::{Command, Query, Report};
+use shared::wire::settings::ClusterConfig;
+use shared::wire::status::DrainStatus;
 
-fn settings(fixture: &mut Fixture, node: u64) -> ClusterSettings {
-    match fixture.look(node, Look::Map) {
-        Ok(Seen::Map(map)) => map.settings(),
-        other => panic!("no map but {other:?}"),
+fn settings(fixture: &mut Fixture, node: u64) -> ClusterConfig {
+    match fixture.query(node, Query::Settings) {
+        Ok(Report::Settings(config)) => config,
+        other => panic!("expected settings, got {other:?}"),
     }
 }
 
 fn drain_of(fixture: &mut Fixture, node: u64) -> Option<DrainStatus> {
-    match fixture.look(node, Look::Status) {
-        Ok(Seen::Status(status)) => status.drain,
+    match fixture.query(node, Query::Status) {
+        Ok(Report::Status(status)) => status.drain,
         other => panic!("no status but {other:?}"),
     }
 }
 
 #[test]
-fn settings_hold_everywhere_from_then_on_and_of_two_changes_of_the_same_one_is_told() {
+fn settings_propagate_and_change_by_compare_and_set() {
     let mut fixture = Fixture::of(3);
     let before = settings(&mut fixture, 1);
     assert_eq!((before.r, before.w, before.siblings_max), (2, 2, 64));
-    let after = ClusterSettings { w: 3, siblings_max: 1, durability: Durability::Buffered, ..before };
-    let set = |before, version, after| Admin::SetCluster { before, version, after };
+    let after = changed!(before; w: 3, siblings_max: 1, durability: Durability::Buffered);
+    let set = |before, version, after| Command::SetCluster { before, version, after };
     assert!(matches!(fixture.admin(2, set(before, None, after)), Ok(Done::Set { version: 2 })));
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     for node in 1..=3 {
         assert_eq!(settings(&mut fixture, node), after, "node {node}");
     }
     let written = fixture.put(1, "cart", "milk");
     assert_eq!((written.replicas, written.durability), (3, Durability::Buffered));
-    let second = fixture.put_with(2, "cart", Some("eggs"), &How::default());
+    let second = fixture.put_with(2, "cart", Some("eggs"), &RequestOptions::default());
     assert!(matches!(second, Err(Failure::TooManySiblings { max: 1, .. })), "{second:?}");
 
     for stale in [set(before, None, after), set(after, Some(1), before)] {
@@ -45,16 +46,16 @@ fn settings_hold_everywhere_from_then_on_and_of_two_changes_of_the_same_one_is_t
             matches!(&refused, Err(Failure::Conflict { reason }) if reason.contains("nothing was changed"))
         );
     }
-    let one = set(after, None, ClusterSettings { r: 1, ..after });
-    let other = set(after, None, ClusterSettings { r: 3, ..after });
+    let one = set(after, None, changed!(after; r: 1));
+    let other = set(after, None, changed!(after; r: 3));
     let results = fixture.admins(&[(1, one), (3, other)]);
     assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 1, "{results:?}");
     let now = settings(&mut fixture, 1);
     for wrong in [
-        ClusterSettings { w: 4, ..now },
-        ClusterSettings { r: 0, ..now },
-        ClusterSettings { value_bytes_max: 0, ..now },
-        ClusterSettings { siblings_max: 0, ..now },
+        changed!(now; w: 4),
+        changed!(now; r: 0),
+        changed!(now; value_bytes_max: 0),
+        changed!(now; siblings_max: 0),
     ] {
         assert!(fixture.admin(1, set(now, None, wrong)).is_err(), "{wrong:?}");
     }
@@ -62,9 +63,9 @@ fn settings_hold_everywhere_from_then_on_and_of_two_changes_of_the_same_one_is_t
 }
 
 #[test]
-fn a_revoked_certificate_is_part_of_the_state_for_good_and_nobody_revokes_his_own() {
+fn revocations_propagate_and_self_revocation_is_rejected() {
     let mut fixture = Fixture::of(3);
-    let revoke = |serial: &str| Admin::Revoke {
+    let revoke = |serial: &str| Command::Revoke {
         certificates: vec![RevokedCertificate {
             serial: serial.to_owned(),
             holder: Some("client shop".to_owned()),
@@ -74,7 +75,7 @@ fn a_revoked_certificate_is_part_of_the_state_for_good_and_nobody_revokes_his_ow
     assert!(matches!(fixture.admin(1, revoke("0abc")), Ok(Done::Set { version: 2 })));
     assert!(matches!(fixture.admin(2, revoke("0abc")), Ok(Done::Set { .. })), "twice is once");
     fixture.start(3);
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
     for node in 1..=3 {
         let revoked = fixture.cluster(node).revoked;
         assert_eq!(revoked.len(), 1, "node {node}");
@@ -85,16 +86,16 @@ fn a_revoked_certificate_is_part_of_the_state_for_good_and_nobody_revokes_his_ow
         let refused = fixture.admin(1, revoke(wrong));
         assert!(matches!(&refused, Err(Failure::Refused { .. })), "{wrong}: {refused:?}");
     }
-    let nothing = fixture.admin(1, Admin::Revoke { certificates: Vec::new() });
+    let nothing = fixture.admin(1, Command::Revoke { certificates: Vec::new() });
     assert!(matches!(nothing, Err(Failure::Refused { .. })), "{nothing:?}");
 }
 
 #[test]
-fn a_draining_node_hands_requests_on_and_is_as_safe_as_before() {
+fn a_draining_node_forwards_requests_but_remains_a_replica() {
     let mut fixture = Fixture::of(3);
     assert_eq!(drain_of(&mut fixture, 1), None);
-    assert_eq!(fixture.admin(1, Admin::Drain { drain: true }), Ok(Done::Begun));
-    fixture.pass(500);
+    assert_eq!(fixture.admin(1, Command::Drain { drain: true }), Ok(Done::Begun));
+    fixture.run_for(500);
     let drained = drain_of(&mut fixture, 1).unwrap();
     assert!(drained.is_drained() && drained.since_ms >= 500, "{drained:?}");
     for node in 1..=3 {
@@ -105,67 +106,75 @@ fn a_draining_node_hands_requests_on_and_is_as_safe_as_before() {
     }
 
     let before = fixture.counters(1);
-    let all = How { w: Some(3), ..How::default() };
+    let all = RequestOptions { w: Some(3), ..RequestOptions::default() };
     assert_eq!(fixture.put_with(1, "cart", Some("milk"), &all).unwrap().replicas, 3, "it counts as ever");
     assert_eq!(fixture.get(1, "cart"), ["milk"]);
     let after = fixture.counters(1);
     assert_eq!((after.puts, after.gets), (before.puts, before.gets), "others coordinated");
-    assert!(fixture.heard_of(|body| matches!(body, Body::Forward { .. })) >= 2);
+    assert!(fixture.count_delivered(|body| matches!(body, Body::Forward { .. })) >= 2);
 
     // With no other node left, the draining node coordinates.
     fixture.stop(2);
     fixture.stop(3);
-    fixture.pass(6_000);
-    let alone = How { r: Some(1), ..How::default() };
+    fixture.run_for(6_000);
+    let alone = RequestOptions { r: Some(1), ..RequestOptions::default() };
     assert_eq!(fixture.get_with(1, "cart", &alone).unwrap().siblings.len(), 1);
     assert!(fixture.counters(1).gets > after.gets);
     fixture.start(2);
     fixture.start(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
 
-    assert_eq!(fixture.admin(1, Admin::Drain { drain: false }), Ok(Done::Begun));
-    fixture.pass(500);
+    assert_eq!(fixture.admin(1, Command::Drain { drain: false }), Ok(Done::Begun));
+    fixture.run_for(500);
     assert!(fixture.cluster(2).nodes.iter().all(|node| !node.is_draining));
     let puts = fixture.counters(1).puts;
     fixture.put(1, "cart", "eggs");
     assert_eq!(fixture.counters(1).puts, puts + 1, "it coordinates again");
 
-    assert_eq!(fixture.admin(2, Admin::Drain { drain: true }), Ok(Done::Begun));
+    assert_eq!(fixture.admin(2, Command::Drain { drain: true }), Ok(Done::Begun));
     fixture.stop(2);
     fixture.start(2);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     assert_eq!(drain_of(&mut fixture, 2), None, "a restart ends it");
     assert!(fixture.cluster(1).nodes.iter().all(|node| !node.is_draining));
 }
 
 #[test]
-fn a_draining_node_stands_in_only_where_nobody_else_can_and_sends_its_hints_home() {
+fn a_draining_node_is_the_last_fallback_and_delivers_its_hints() {
     let mut fixture = Fixture::of(5);
     let owners = fixture.owners("cart");
     let others: Vec<u64> = (1..=5).filter(|node| !owners.contains(node)).collect();
     fixture.stop(owners[0]);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.put(owners[1], "cart", "milk");
     let first = *others.iter().find(|&&node| fixture.hints(node, owners[0]) > 0).unwrap();
     let second = *others.iter().find(|&&node| node != first).unwrap();
-    assert_eq!(fixture.admin(first, Admin::Drain { drain: true }), Ok(Done::Begun));
-    fixture.pass(500);
+    assert_eq!(fixture.admin(first, Command::Drain { drain: true }), Ok(Done::Begun));
+    fixture.run_for(500);
     fixture.update(owners[1], "cart", "eggs");
     assert_eq!(fixture.hints(second, owners[0]), 1, "the other one stands in");
     let drained = drain_of(&mut fixture, first).unwrap();
     assert!(drained.is_drained(), "what is kept for an owner that is away stays: {drained:?}");
 
     fixture.stop(second);
-    fixture.pass(6_000);
-    let all = How { w: Some(3), context: Some(fixture.context(owners[1], "cart")), ..How::default() };
+    fixture.run_for(6_000);
+    let all = RequestOptions {
+        w: Some(3),
+        context: Some(fixture.context(owners[1], "cart")),
+        ..RequestOptions::default()
+    };
     let written = fixture.put_with(owners[1], "cart", Some("bread"), &all).unwrap();
     assert_eq!((written.replicas, written.fallbacks), (3, 1), "nobody else is left to stand in");
     fixture.start(second);
     fixture.start(owners[0]);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     assert_eq!(fixture.hints(first, owners[0]), 0);
     assert_eq!(
-        fixture.get_with(owners[1], "cart", &How { r: Some(3), ..How::default() }).unwrap().siblings.len(),
+        fixture
+            .get_with(owners[1], "cart", &RequestOptions { r: Some(3), ..RequestOptions::default() })
+            .unwrap()
+            .siblings
+            .len(),
         1
     );
 }

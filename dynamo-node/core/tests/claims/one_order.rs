@@ -5,16 +5,15 @@ use dynamo_core::message::Body;
 use dynamo_core::version::Actor;
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
-use shared::wire::admin::{Admin, BucketExpects};
+use shared::wire::admin::BucketExpects;
 use shared::wire::cluster::Phase;
 use shared::wire::control::Command;
-use shared::wire::options::BucketOptionsPatch;
 use shared::wire::plan::Change;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::update::{Contents, Expiry, Operation, Output, SetCondition, TtlCondition, Update};
 
 use crate::consensus::updated;
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 use crate::types::{KEY, cluster, contents, get, run, send, split, update};
 
 const INCR: Operation = Operation::Increment(1);
@@ -50,7 +49,7 @@ fn execute(fixture: &mut Fixture, node: u64, operation: Operation) -> Output {
 
 /// Sends the first round of a put from a slow clock, and returns its second.
 fn outranked_put(fixture: &mut Fixture, node: u64, value: &str) -> Request {
-    let put = Verb::Put(fixture.put_of(KEY, Some(value), &How::default()));
+    let put = Verb::Put(fixture.put_of(KEY, Some(value), &RequestOptions::default()));
     let mut request = Request::new(RequestId(u128::MAX), fixture.now_ms, 4_000, put);
     request.options.stamping = Stamping::At((fixture.now_ms - 500) * 1_000);
     let Ok(Answer::Outranked(rank)) = fixture.send(node, request.clone()) else { panic!("not outranked") };
@@ -63,7 +62,7 @@ fn a_put_survives_a_concurrent_set_nx_at_every_offset() {
     let (mut fixture, [a, b, c, _]) = cluster();
     for offset in 0..60 {
         execute(&mut fixture, a, Operation::Delete);
-        fixture.pass(50);
+        fixture.run_for(50);
         let conditional = submit(&mut fixture, b, set_nx("stale"));
         (0..offset).for_each(|_| fixture.step());
         fixture.put(c, KEY, "fresh");
@@ -86,7 +85,7 @@ fn nodes_that_disagree_on_the_coordinator_take_turns() {
     run(&mut fixture, a, INCR).unwrap();
     // Only the drained node knows of its drain, so the two forward to each other.
     fixture.lose(a, b);
-    fixture.admin(a, Admin::Drain { drain: true }).unwrap();
+    fixture.admin(a, Command::Drain { drain: true }).unwrap();
     fixture.heal();
     let calls = [a, b, a, b].map(|node| submit(&mut fixture, node, INCR));
     let counts = calls.map(|call| output(&mut fixture, call));
@@ -97,13 +96,13 @@ fn nodes_that_disagree_on_the_coordinator_take_turns() {
 fn a_stable_cluster_claims_a_partition_once() {
     let (mut fixture, nodes) = cluster();
     fixture.put(nodes[0], KEY, "0");
-    fixture.heard.clear();
+    fixture.delivered.clear();
     for node in nodes {
-        fixture.pass(3_000);
+        fixture.run_for(3_000);
         fixture.put(node, KEY, "1");
         assert_eq!(execute(&mut fixture, node, INCR), Output::Integer(2));
     }
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Turn(_))), 0);
+    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Turn(_))), 0);
 }
 
 #[test]
@@ -112,11 +111,14 @@ fn no_update_runs_between_the_rounds_of_a_put_even_across_a_drain() {
         let (mut fixture, [a, b, c, _]) = cluster();
         run(&mut fixture, a, INCR).unwrap();
         let second_round = outranked_put(&mut fixture, c, "100");
-        fixture.admin(a, Admin::Drain { drain }).unwrap();
+        fixture.admin(a, Command::Drain { drain }).unwrap();
         let increment = submit(&mut fixture, b, INCR);
-        fixture.pass(100);
+        fixture.run_for(100);
         fixture.send(c, second_round).unwrap();
-        assert_eq!(updated(fixture.ended(increment).unwrap()).unwrap().results, [Ok(Output::Integer(101))]);
+        assert_eq!(
+            updated(fixture.take_result(increment).unwrap()).unwrap().results,
+            [Ok(Output::Integer(101))]
+        );
     }
 }
 
@@ -142,7 +144,7 @@ fn a_put_succeeds_behind_an_update_that_has_no_majority() {
 fn writes_go_on_when_the_coordinator_dies_or_claims_are_lost() {
     let (mut fixture, [a, b, c, d]) = cluster();
     fixture.put(a, KEY, "1");
-    fixture.pass(50);
+    fixture.run_for(50);
     fixture.stop(a);
     fixture.is_lost = |body| matches!(body, Body::Turn(_));
     fixture.put(c, KEY, "2");
@@ -154,16 +156,20 @@ fn writes_go_on_when_the_coordinator_dies_or_claims_are_lost() {
 fn a_delete_that_reaches_a_thawed_coordinator_erases_no_later_write() {
     let (mut fixture, [a, b, ..]) = cluster();
     execute(&mut fixture, b, Operation::Delete);
-    let mut late =
-        fixture.heard.iter().rfind(|heard| matches!(heard.body, Body::Forward { .. })).unwrap().clone();
+    let mut late = fixture
+        .delivered
+        .iter()
+        .rfind(|delivered| matches!(delivered.body, Body::Forward { .. }))
+        .unwrap()
+        .clone();
     if let Body::Forward { op, .. } = &mut late.body {
         // Under another id it is no duplicate.
-        op.life ^= 1;
+        op.incarnation ^= 1;
     }
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
     fixture.put(b, KEY, "later");
-    fixture.say(late);
-    fixture.pass(100);
+    fixture.inject(late);
+    fixture.run_for(100);
     assert_eq!(fixture.get(a, KEY), ["later"]);
 }
 
@@ -171,19 +177,19 @@ fn a_delete_that_reaches_a_thawed_coordinator_erases_no_later_write() {
 fn a_fallback_does_not_overtake_a_responsive_owner() {
     let (mut fixture, [a, b, c, _]) = cluster();
     fixture.stop(a);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.put(b, KEY, "old");
     for is_read in [false, true] {
         fixture.heal();
-        fixture.pass(2_000);
+        fixture.run_for(2_000);
         fixture.lose(c, b);
         let verb = if is_read {
             Verb::Get(get(&fixture))
         } else {
-            Verb::Put(fixture.put_of(KEY, Some("new"), &How::default()))
+            Verb::Put(fixture.put_of(KEY, Some("new"), &RequestOptions::default()))
         };
         let call = fixture.begin(4_000, b, None, verb);
-        assert_eq!(fixture.ended(call), None);
+        assert_eq!(fixture.take_result(call), None);
         fixture.await_reply(call).unwrap();
     }
 }
@@ -191,11 +197,11 @@ fn a_fallback_does_not_overtake_a_responsive_owner() {
 #[test]
 fn an_owner_that_leaves_stops_coordinating_before_its_partitions_move() {
     let (mut fixture, [a, b, c, _]) = cluster();
-    let node = fixture.declared(b).unwrap().state.members[&NodeId(a)].name.clone();
+    let node = fixture.metadata(b).unwrap().state.members[&NodeId(a)].name.clone();
     fixture.change(b, &[Change::Leave { node }]);
     execute(&mut fixture, c, set_nx("lock"));
     assert_eq!(fixture.object(c, KEY).unwrap().accepted().node, NodeId(b));
-    let transition = fixture.declared(b).unwrap().state.transition.clone().unwrap();
+    let transition = fixture.metadata(b).unwrap().state.transition.clone().unwrap();
     assert!(transition.moves.values().all(|moving| moving.phase == Phase::Old));
 }
 
@@ -204,10 +210,10 @@ fn deleting_a_missing_key_beats_an_earlier_write_on_the_other_side() {
     let (mut fixture, [a, b, c, d]) = cluster();
     split(&mut fixture, &[a, b], &[c, d]);
     fixture.put(c, KEY, "session");
-    fixture.pass(50);
+    fixture.run_for(50);
     assert_eq!(execute(&mut fixture, a, Operation::Delete), Output::Flag(false));
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(contents(&mut fixture, c), Contents::Absent);
 }
 
@@ -222,10 +228,10 @@ fn a_ttl_change_loses_to_an_unseen_put_and_keeps_a_lock_under_consensus() {
     fixture.put(a, KEY, "old");
     split(&mut fixture, &[a, b], &[c, d]);
     fixture.put(c, KEY, "new");
-    fixture.pass(50);
+    fixture.run_for(50);
     assert_eq!(execute(&mut fixture, a, expire()), Output::Flag(true));
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(contents(&mut fixture, a), Contents::Value("new".into(), None));
 }
 
@@ -236,7 +242,7 @@ fn a_reservation_holds_back_writers_until_its_commit_or_a_timeout() {
     (read.returns_contents, read.reservation) = (true, Some(7));
     let version = send(&mut fixture, b, read.clone()).unwrap().version;
     let increment = submit(&mut fixture, c, INCR);
-    fixture.pass(100);
+    fixture.run_for(100);
     let mut commit = update(&fixture, vec![Operation::Increment(10)]).only_if(version.into());
     commit.reservation = Some(7);
     assert!(send(&mut fixture, b, commit).unwrap().is_applied);
@@ -249,32 +255,31 @@ fn a_reservation_holds_back_writers_until_its_commit_or_a_timeout() {
 #[test]
 fn a_late_plain_write_does_not_return_in_a_converted_bucket() {
     let (mut fixture, [a, b, c, d]) = cluster();
-    let mut options = BucketOptionsPatch::default();
-    options.linearizable = Some(true);
-    let convert = Command::SetBucket {
+    let convert = Command::ConfigureBucket {
         name: "b".parse().unwrap(),
         expects: BucketExpects::Present,
-        patch: Box::default(),
-        options,
+        patch: patch!(linearizable: Some(true)).into(),
     };
     split(&mut fixture, &[4], &[1, 2, 3]);
-    assert!(matches!(fixture.command(convert.clone()), Err(Failure::Refused { .. })));
+    assert!(matches!(fixture.admin(1, convert.clone()), Err(Failure::Refused { .. })));
     fixture.heal();
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
 
     // The write reaches one owner, and stays there until the key is deleted.
     split(&mut fixture, &[a, b, d], &[c]);
-    fixture.put_with(c, KEY, Some("late"), &How { w: Some(1), ..How::default() }).unwrap();
+    fixture
+        .put_with(c, KEY, Some("late"), &RequestOptions { w: Some(1), ..RequestOptions::default() })
+        .unwrap();
     fixture.is_lost =
-        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
+        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_));
     fixture.heal();
-    fixture.pass(2_000);
-    fixture.command(convert).unwrap();
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
+    fixture.admin(1, convert).unwrap();
+    fixture.run_for(2_000);
     split(&mut fixture, &[a, b, d], &[c]);
-    fixture.put_with(a, KEY, None, &How::default()).unwrap();
+    fixture.put_with(a, KEY, None, &RequestOptions::default()).unwrap();
     fixture.is_lost = |_| false;
     fixture.heal();
-    fixture.pass(30_000);
+    fixture.run_for(30_000);
     assert_eq!(contents(&mut fixture, c), Contents::Absent);
 }

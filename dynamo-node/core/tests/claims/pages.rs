@@ -11,25 +11,25 @@ use shared::id::BucketId;
 use shared::key::Key;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
-use shared::wire::admin::{Admin, BucketExpects, Done};
+use shared::wire::admin::{BucketExpects, Done};
 use shared::wire::client::{Keys, Listing};
 use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::repair::QuarantinePage;
 use shared::wire::rpc::{Answer, Verb};
 
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 fn conflicts(fixture: &mut Fixture, node: u64, asked: ConflictsAsked) -> ConflictsPage {
-    match fixture.look(node, Look::Conflicts(asked)) {
-        Ok(Seen::Conflicts(page)) => *page,
+    match fixture.query(node, Query::Conflicts(asked)) {
+        Ok(Report::Conflicts(page)) => *page,
         other => panic!("no conflicts but {other:?}"),
     }
 }
 
 fn quarantine(fixture: &mut Fixture, node: u64, limit: u32) -> QuarantinePage {
-    match fixture.look(node, Look::Quarantine { after: None, limit }) {
-        Ok(Seen::Quarantine(page)) => *page,
+    match fixture.query(node, Query::Quarantine { after: None, limit }) {
+        Ok(Report::Quarantine(page)) => *page,
         other => panic!("no quarantine but {other:?}"),
     }
 }
@@ -51,7 +51,7 @@ fn a_client_of_protocol_2_lists_several_partitions_by_the_page() {
     let keys: BTreeSet<String> = (0..40).map(|n| format!("key-{n}")).collect();
     keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
     fixture.delete(1, "key-7");
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     let mut found = Vec::new();
     let mut unlisted: BTreeSet<PartitionId> = (0..16).map(PartitionId).collect();
     for node in 1..=5 {
@@ -76,15 +76,15 @@ fn a_client_of_protocol_2_lists_several_partitions_by_the_page() {
 
 #[test]
 fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
-    let mut fixture = Fixture::cut_into(8, 3, Quorum::majority(3).unwrap(), Config::default());
+    let mut fixture = Fixture::with_partitions(8, 3, Quorum::majority(3).unwrap(), Config::default());
     let bucket = fixture.bucket();
     let keys: BTreeSet<String> = (0..12).map(|n| format!("key-{n}")).collect();
     keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
     let (name, expects) = ("large".parse().unwrap(), BucketExpects::Either);
-    let made = fixture.admin(1, Admin::SetBucket { name, expects, patch: Box::default() });
+    let made = fixture.admin(1, Command::ConfigureBucket { name, expects, patch: Box::default() });
     let Ok(Done::BucketSet { id, .. }) = made else { panic!("{made:?}") };
-    fixture.pass(500);
-    fixture.used = Some(id);
+    fixture.run_for(500);
+    fixture.current_bucket = Some(id);
     (0..4_000).for_each(|n| _ = fixture.put(1, &format!("other-{n}"), "eggs"));
     let expected: Vec<String> = keys.into_iter().collect();
     let sorted = |keys: Vec<Key>| {
@@ -130,15 +130,15 @@ fn the_conflict_index_lists_keys_with_siblings_and_nothing_else() {
     assert!(page.conflicts.iter().all(|conflict| conflict.note.siblings == 2));
     assert_eq!((page.next, page.uncompared), (None, 0));
     fixture.update(1, "cart:1", "milk and eggs");
-    fixture.pass(100);
+    fixture.run_for(100);
     assert_eq!(conflicts(&mut fixture, 3, ConflictsAsked::all()).conflicts.len(), 2);
 }
 
 #[test]
-fn conditions_choose_among_the_conflicts() {
+fn conflicts_can_be_filtered() {
     let mut fixture = with_conflicts(&["cart:1", "cart:2", "list:1"]);
     fixture.put(3, "cart:2", "tea");
-    fixture.pass(100);
+    fixture.run_for(100);
     let mut count = |asked| conflicts(&mut fixture, 1, asked).conflicts.len();
     let all = ConflictsAsked::all;
     assert_eq!(count(ConflictsAsked { prefix: b"cart:".to_vec(), ..all() }), 2);
@@ -147,11 +147,11 @@ fn conditions_choose_among_the_conflicts() {
     assert_eq!(count(ConflictsAsked { until_ms: Some(0), ..all() }), 0);
     assert_eq!(count(ConflictsAsked { until_ms: Some(u64::MAX), ..all() }), 3);
     let asked = ConflictsAsked { bucket: Some(BucketId(4_711)), ..all() };
-    assert_eq!(fixture.look(1, Look::Conflicts(asked)), Err(Failure::UnknownBucket));
+    assert_eq!(fixture.query(1, Query::Conflicts(asked)), Err(Failure::UnknownBucket));
 }
 
 #[test]
-fn pages_of_one_end_with_the_last_conflict_and_skip_none() {
+fn conflict_pagination_skips_nothing() {
     let mut fixture = with_conflicts(&["a", "b", "c", "d"]);
     let mut asked = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
     let mut keys = BTreeSet::new();
@@ -168,9 +168,9 @@ fn pages_of_one_end_with_the_last_conflict_and_skip_none() {
 /// Expired siblings are not purged while a member is down. If they were listed, a loop that resolves
 /// conflicts until none is left would never end.
 #[test]
-fn what_readers_find_no_conflict_in_is_not_listed() {
+fn expired_siblings_are_not_listed_as_conflicts() {
     let mut fixture = Fixture::of(4);
-    let expiring = How { time_to_live_ms: Some(2_000), ..How::default() };
+    let expiring = RequestOptions { time_to_live_ms: Some(2_000), ..RequestOptions::default() };
     fixture.put(1, "cart", "stays");
     fixture.put_with(1, "cart", Some("goes"), &expiring).unwrap();
     fixture.put_with(1, "session", Some("one"), &expiring).unwrap();
@@ -180,17 +180,17 @@ fn what_readers_find_no_conflict_in_is_not_listed() {
     };
     assert_eq!(listed(&mut fixture), 2);
     fixture.stop(4);
-    fixture.pass(2_500);
+    fixture.run_for(2_500);
     assert_eq!(listed(&mut fixture), 0);
 }
 
 /// A node lists conflicts only in partitions that it owns, not in old copies.
 #[test]
-fn only_owners_tell_of_a_conflict() {
+fn only_owners_list_a_conflict() {
     let mut fixture = Fixture::of(5);
     fixture.put(1, "cart", "milk");
     fixture.put(2, "cart", "eggs");
-    fixture.pass(100);
+    fixture.run_for(100);
     let owners = fixture.owners("cart");
     let note = fixture.store(owners[0]).conflicts[&fixture.row("cart")];
     let row = fixture.row("cart");
@@ -202,7 +202,7 @@ fn only_owners_tell_of_a_conflict() {
 }
 
 #[test]
-fn what_was_set_aside_is_shown_and_forgotten_on_request() {
+fn quarantined_records_are_listed_and_dropped() {
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
     let mut record = fixture.object(1, "cart").unwrap();
@@ -222,10 +222,10 @@ fn what_was_set_aside_is_shown_and_forgotten_on_request() {
     assert!(quarantine(&mut fixture, 2, 16).records.is_empty(), "each node has its own");
 
     let keys = vec![(whole.bucket(), whole.key().clone()), (whole.bucket(), whole.key().clone())];
-    assert_eq!(fixture.admin(1, Admin::DropQuarantined { keys }), Ok(Done::Dropped { records: 1 }));
+    assert_eq!(fixture.admin(1, Command::DropQuarantined { keys }), Ok(Done::Dropped { records: 1 }));
     let left = quarantine(&mut fixture, 1, 16).records;
     assert_eq!(left.iter().map(|record| record.key.clone()).collect::<Vec<_>>(), [damaged.key().clone()]);
-    let nothing = Admin::DropQuarantined { keys: Vec::new() };
+    let nothing = Command::DropQuarantined { keys: Vec::new() };
     assert_eq!(fixture.admin(1, nothing), Ok(Done::Dropped { records: 0 }));
 }
 
@@ -238,14 +238,14 @@ fn a_page_of_large_records_fits_a_message() {
     for number in 0..5 {
         let row = fixture.row(&format!("key-{number}"));
         let bytes = shared::key::VALUE_BYTES_MAX as u64 / 2;
-        let aside = QuarantineEntry { record: Some(record.clone()), bytes, at: Timestamp(7) };
-        fixture.store_mut(1).quarantined.insert(row, aside);
+        let entry = QuarantineEntry { record: Some(record.clone()), bytes, at: Timestamp(7) };
+        fixture.store_mut(1).quarantined.insert(row, entry);
     }
     let mut after = None;
     let mut pages = Vec::new();
     loop {
-        let page = match fixture.look(1, Look::Quarantine { after, limit: 16 }) {
-            Ok(Seen::Quarantine(page)) => page,
+        let page = match fixture.query(1, Query::Quarantine { after, limit: 16 }) {
+            Ok(Report::Quarantine(page)) => page,
             other => panic!("no quarantine but {other:?}"),
         };
         pages.push(page.records.len());

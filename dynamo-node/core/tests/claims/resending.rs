@@ -5,14 +5,15 @@ use dynamo_core::message::{Body, Envelope};
 use shared::key::Key;
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::admin::BucketExpects;
 use shared::wire::client;
+use shared::wire::control::Command;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::update::{Operation, Output, Update};
 
 use crate::consensus::updated;
 use crate::fixture::requests::texts;
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 fn write_id(body: &Body) -> Option<OpId> {
     match body {
@@ -23,7 +24,7 @@ fn write_id(body: &Body) -> Option<OpId> {
 }
 
 fn put(fixture: &Fixture) -> Verb {
-    Verb::Put(fixture.put_of("cart", Some("milk"), &How::default()))
+    Verb::Put(fixture.put_of("cart", Some("milk"), &RequestOptions::default()))
 }
 
 #[test]
@@ -36,8 +37,8 @@ fn a_dropped_read_is_resent() {
     let get = client::Get { bucket: fixture.bucket(), key, r: Some(2), strict: None };
     let call = fixture.begin(60_000, 1, None, Verb::Get(get));
     fixture.heal();
-    fixture.pass(1_000);
-    match fixture.ended(call) {
+    fixture.run_for(1_000);
+    match fixture.take_result(call) {
         Some(Ok(Answer::Got(got))) => assert_eq!(texts(&got), ["milk"]),
         other => panic!("not answered within a second: {other:?}"),
     }
@@ -50,8 +51,8 @@ fn a_dropped_write_is_resent() {
     fixture.split(1, 2);
     let call = fixture.begin(60_000, 1, None, put(&fixture));
     fixture.heal();
-    fixture.pass(1_000);
-    let result = fixture.ended(call);
+    fixture.run_for(1_000);
+    let result = fixture.take_result(call);
     assert!(matches!(result, Some(Ok(Answer::Written(_)))), "{result:?}");
     assert_eq!(fixture.object(2, "cart"), fixture.object(1, "cart"));
 }
@@ -64,10 +65,10 @@ fn a_write_succeeds_once_its_replica_has_the_cluster_metadata() {
     fixture.wipe(2);
     fixture.is_lost = |body| matches!(body, Body::Delta(_));
     fixture.start(2);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let call = fixture.begin(10_000, 1, None, put(&fixture));
-    fixture.pass(1_500);
-    assert!(fixture.declared(2).is_none() && fixture.ended(call).is_none());
+    fixture.run_for(1_500);
+    assert!(fixture.metadata(2).is_none() && fixture.take_result(call).is_none());
     fixture.is_lost = |_| false;
     let result = fixture.await_reply(call);
     assert!(matches!(result, Ok(Answer::Written(_))), "{result:?}");
@@ -76,11 +77,13 @@ fn a_write_succeeds_once_its_replica_has_the_cluster_metadata() {
 #[test]
 fn an_increment_whose_acknowledgements_were_lost_succeeds_and_counts_once() {
     let mut fixture = Fixture::of(3);
-    let patch = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
+    let patch = patch!(conflict_policy: Some(ConflictPolicy::Lww));
     let name = "shop".parse().unwrap();
-    fixture.admin(1, Admin::SetBucket { name, expects: BucketExpects::Absent, patch: patch.into() }).unwrap();
-    fixture.pass(1_000);
-    fixture.used = fixture.bucket_named("shop");
+    fixture
+        .admin(1, Command::ConfigureBucket { name, expects: BucketExpects::Absent, patch: patch.into() })
+        .unwrap();
+    fixture.run_for(1_000);
+    fixture.current_bucket = fixture.bucket_named("shop");
     let key = fixture.row("visits").key().clone();
     let increment = Update::new(fixture.bucket(), key, vec![Operation::Increment(1)]).or_convergent();
     fixture.is_lost = |body| matches!(body, Body::Stored { .. });
@@ -94,14 +97,15 @@ fn an_increment_whose_acknowledgements_were_lost_succeeds_and_counts_once() {
 fn copies_sent(w: u8) -> [usize; 2] {
     let mut fixture = Fixture::of(3);
     fixture.lose(3, 1);
-    let put = fixture.put_of("cart", Some("milk"), &How { w: Some(w), ..How::default() });
+    let put =
+        fixture.put_of("cart", Some("milk"), &RequestOptions { w: Some(w), ..RequestOptions::default() });
     fixture.begin(10_000, 1, None, Verb::Put(put));
     fixture.heal();
     fixture.is_lost = |body| matches!(body, Body::Stored { .. });
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     // Hinted handoff sends the record too, under other operation ids.
     let puts: Vec<_> =
-        fixture.heard.iter().filter_map(|sent| Some((sent.to.0, write_id(&sent.body)?))).collect();
+        fixture.delivered.iter().filter_map(|sent| Some((sent.to.0, write_id(&sent.body)?))).collect();
     [2, 3].map(|node| puts.iter().filter(|&&sent| sent == (node, puts[0].1)).count())
 }
 
@@ -117,20 +121,22 @@ fn a_write_is_resent_with_backoff_and_only_to_silent_replicas_that_it_needs() {
 fn writes_that_are_queued_on_a_slow_link_are_not_resent() {
     let mut fixture = Fixture::of(3);
     fixture.stop(3);
-    fixture.pass(6_000);
-    let from_replica = fixture.heard.iter().rfind(|sent| sent.from.0 == 2 && sent.to.0 == 1).unwrap().clone();
+    fixture.run_for(6_000);
+    let from_replica =
+        fixture.delivered.iter().rfind(|sent| sent.from.0 == 2 && sent.to.0 == 1).unwrap().clone();
     fixture.is_lost = |body| matches!(body, Body::Stored { .. });
     let calls = [(); 20].map(|()| fixture.begin(10_000, 1, None, put(&fixture)));
-    let writes =
-        |fixture: &Fixture| fixture.heard.iter().filter_map(|sent| write_id(&sent.body)).collect::<Vec<_>>();
+    let writes = |fixture: &Fixture| {
+        fixture.delivered.iter().filter_map(|sent| write_id(&sent.body)).collect::<Vec<_>>()
+    };
     let queued = writes(&fixture);
     for &op in &queued {
-        fixture.pass(200);
+        fixture.run_for(200);
         let durability = Durability::Synced;
-        let body = Body::Stored { op, stands_in_for: None, durability, outranked_by: None, disk_us: 0 };
-        fixture.say(Envelope { body, ..from_replica.clone() });
+        let body = Body::Stored { op, fallback_for: None, durability, outranked_by: None, disk_us: 0 };
+        fixture.inject(Envelope { body, ..from_replica.clone() });
     }
-    assert!(calls.iter().all(|&call| matches!(fixture.ended(call), Some(Ok(_)))));
+    assert!(calls.iter().all(|&call| matches!(fixture.take_result(call), Some(Ok(_)))));
     assert_eq!(writes(&fixture).iter().filter(|op| queued.contains(op)).count(), 20);
 }
 
@@ -143,9 +149,9 @@ fn a_write_that_later_ones_have_overtaken_is_resent() {
     let call = fixture.begin(10_000, 1, None, put(&fixture));
     fixture.heal();
     for _ in 0..10 {
-        fixture.pass(100);
+        fixture.run_for(100);
         fixture.put(1, "cart", "tea");
     }
-    let result = fixture.ended(call);
+    let result = fixture.take_result(call);
     assert!(matches!(result, Some(Ok(Answer::Written(_)))), "{result:?}");
 }

@@ -1,17 +1,18 @@
 //! Ring changes (Dynamo §4.8, §4.9): joins, leaves, replacements and cancellations.
 
-use crate::fixture::laying::record_of;
-use crate::fixture::{Fixture, How};
-use dynamo_core::message::{Body, Compare, Envelope};
+use crate::fixture::records::record_of;
+use crate::fixture::{Fixture, RequestOptions};
+use dynamo_core::message::{AntiEntropyMessage, Body, Envelope};
 use shared::error::Failure;
 use shared::id::{Boot, NodeId, OperationId};
 use shared::quorum::Quorum;
-use shared::wire::admin::{Admin, Commit, Done};
+use shared::wire::admin::{Commit, Done};
 use shared::wire::cluster::{Phase, Status};
-use shared::wire::look::Liveness;
+use shared::wire::control::Command;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::rpc::Verb;
+use shared::wire::status::Liveness;
 
 pub(crate) fn name(node: u64) -> shared::id::Name {
     format!("node-{node}").parse().unwrap()
@@ -32,7 +33,7 @@ pub(crate) fn fill(fixture: &mut Fixture, keys: usize) {
     }
 }
 
-fn assert_all_there(fixture: &mut Fixture, through: u64, keys: usize) {
+fn assert_readable(fixture: &mut Fixture, through: u64, keys: usize) {
     for key in 0..keys {
         assert_eq!(
             fixture.get(through, &format!("key-{key}")),
@@ -46,36 +47,36 @@ fn assert_all_there(fixture: &mut Fixture, through: u64, keys: usize) {
 fn a_node_waits_until_it_is_staged_and_committed_and_then_takes_its_share() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 40);
-    fixture.arrive(4);
+    fixture.add_node(4);
     assert_eq!(status(&mut fixture, 2, 4), Some(Status::Waiting), "every member hears of it");
-    assert!(fixture.declared(4).is_none(), "and it is told nothing of the cluster");
+    assert!(fixture.metadata(4).is_none(), "and it is told nothing of the cluster");
     let operation = fixture.change(1, &[join(4)]);
     assert_eq!(fixture.wait(2, operation), OperationState::Done);
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     assert_eq!(status(&mut fixture, 3, 4), Some(Status::Active));
     let view = fixture.cluster(4);
     let held: Vec<u32> = view.nodes.iter().map(|node| node.replicas).collect();
     assert_eq!(held, [12; 4], "16 partitions, three replicas each, on four nodes");
     let objects: usize = (1..=4).map(|node| fixture.objects(node)).sum();
     assert_eq!(objects, 3 * 40, "old copies are gone, and every key has three");
-    assert_all_there(&mut fixture, 4, 40);
+    assert_readable(&mut fixture, 4, 40);
 }
 
 #[test]
-fn who_leaves_hands_everything_over_and_serves_nothing_afterwards() {
+fn a_leaving_node_hands_over_and_stops_serving() {
     let mut fixture = Fixture::of(4);
     fill(&mut fixture, 40);
     let operation = fixture.change(1, &[Change::Leave { node: name(2) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     assert_eq!(fixture.objects(2), 0, "its copy has gone");
     assert_eq!(status(&mut fixture, 1, 2), Some(Status::Left));
-    let refused = fixture.put_with(2, "cart", Some("milk"), &How::default());
+    let refused = fixture.put_with(2, "cart", Some("milk"), &RequestOptions::default());
     assert!(matches!(refused, Err(Failure::Left { .. })), "{refused:?}");
-    assert_all_there(&mut fixture, 3, 40);
+    assert_readable(&mut fixture, 3, 40);
     fixture.stop(2);
     fixture.start(2);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!(status(&mut fixture, 1, 2), Some(Status::Left), "it does not come back");
 }
 
@@ -84,16 +85,16 @@ fn a_lost_member_is_replaced_from_the_other_replicas() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 40);
     fixture.stop(3);
-    fixture.arrive(4);
-    fixture.pass(6_000);
+    fixture.add_node(4);
+    fixture.run_for(6_000);
     let operation = fixture.change(1, &[Change::Replace { node: name(3), by: name(4) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     assert_eq!(fixture.objects(4), 40);
-    assert_all_there(&mut fixture, 4, 40);
+    assert_readable(&mut fixture, 4, 40);
     fixture.start(3);
-    fixture.pass(3_000);
-    let refused = fixture.put_with(3, "cart", Some("milk"), &How::default());
+    fixture.run_for(3_000);
+    let refused = fixture.put_with(3, "cart", Some("milk"), &RequestOptions::default());
     assert!(
         matches!(refused, Err(Failure::Left { .. })),
         "it comes back with old data and stays out: {refused:?}"
@@ -105,126 +106,135 @@ fn a_lost_member_is_removed_and_the_others_take_over() {
     let mut fixture = Fixture::of(4);
     fill(&mut fixture, 40);
     fixture.stop(4);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let operation = fixture.change(2, &[Change::Remove { node: name(4) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    fixture.pass(500);
+    fixture.run_for(500);
     let objects: usize = (1..=3).map(|node| fixture.objects(node)).sum();
     assert_eq!(objects, 3 * 40);
-    assert_all_there(&mut fixture, 1, 40);
+    assert_readable(&mut fixture, 1, 40);
 }
 
 #[test]
-fn an_operation_whose_joiner_dies_is_taken_back() {
+fn a_join_can_be_cancelled_after_the_joiner_dies() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 40);
-    fixture.arrive(4);
-    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    fixture.add_node(4);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
     let operation = fixture.change(1, &[join(4)]);
-    fixture.pass(500);
+    fixture.run_for(500);
     fixture.stop(4);
-    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
-    fixture.pass(8_000);
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
+    fixture.run_for(8_000);
     let stalled = fixture.cluster(1).operations[0].stalled.clone().unwrap();
     assert!(stalled.contains("node-4 is down"), "{stalled}");
-    assert!(matches!(fixture.admin(2, Admin::Cancel { operation }), Ok(Done::Cancelling { .. })));
+    assert!(matches!(fixture.admin(2, Command::Cancel { operation }), Ok(Done::Cancelling { .. })));
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
     assert_eq!(status(&mut fixture, 1, 4), None, "it is no member");
-    assert_all_there(&mut fixture, 2, 40);
+    assert_readable(&mut fixture, 2, 40);
 }
 
 /// Versions that a slow disk is still writing must not take effect after the eviction notice.
 #[test]
-fn who_was_dismissed_brings_nothing_into_force_that_its_disk_had_left_undone() {
+fn a_dismissed_joiner_ignores_metadata_writes_in_flight() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 40);
-    fixture.arrive(4);
+    fixture.add_node(4);
     let operation = fixture.change(1, &[join(4)]);
-    fixture.pass(50);
-    assert!(fixture.declared(4).is_some(), "it takes part");
-    fixture.disk_is_stuck(4);
-    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    fixture.run_for(50);
+    assert!(fixture.metadata(4).is_some(), "it takes part");
+    fixture.stall_disk(4);
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
     (1..=3).for_each(|member| fixture.split(4, member));
-    let body = Body::Farewell { version: fixture.cluster(1).version + 10, for_good: false };
+    let body = Body::EvictionNotice { version: fixture.cluster(1).version + 10, is_permanent: false };
     let (from, to) = (NodeId(1), NodeId(4));
-    fixture.say(Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body });
-    assert!(fixture.declared(4).is_none(), "it waits again");
-    assert!(fixture.disk_goes_on(4) > 1, "a version, and the farewell");
-    assert!(fixture.declared(4).is_none());
+    fixture.inject(Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body });
+    assert!(fixture.metadata(4).is_none(), "it waits again");
+    assert!(fixture.resume_disk(4) > 1, "a version, and the farewell");
+    assert!(fixture.metadata(4).is_none());
 }
 
 #[test]
 fn a_cancelled_operation_moves_back_what_was_handed_over() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 40);
-    fixture.arrive(4);
-    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    fixture.add_node(4);
+    fixture.admin(1, Command::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
     let operation = fixture.change(1, &[join(4)]);
     for _ in 0..200 {
         if fixture.cluster(1).operations[0].settled >= 2 {
             break;
         }
-        fixture.pass(100);
+        fixture.run_for(100);
     }
     assert!(fixture.cluster(1).operations[0].settled >= 2);
-    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
-    fixture.pass(2_500);
+    fixture.run_for(2_500);
     assert_eq!(status(&mut fixture, 1, 4), Some(Status::Waiting));
     let objects: usize = (1..=3).map(|node| fixture.objects(node)).sum();
     assert_eq!((objects, fixture.objects(4)), (3 * 40, 0));
-    let history = fixture.declared(1).unwrap().state.history.clone();
+    let history = fixture.metadata(1).unwrap().state.history.clone();
     assert!(history.iter().all(|change| change.operation != Some(operation)), "the ring is as it was");
-    assert_all_there(&mut fixture, 2, 40);
+    assert_readable(&mut fixture, 2, 40);
 }
 
 #[test]
 fn a_stale_plan_is_not_committed() {
     let mut fixture = Fixture::of(3);
-    fixture.arrive(4);
-    fixture.admin(1, Admin::Stage { changes: vec![join(4)] }).unwrap();
+    fixture.add_node(4);
+    fixture.admin(1, Command::Stage { changes: vec![join(4)], replicas: None }).unwrap();
     let read = fixture.plan(1).id;
-    fixture.admin(2, Admin::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }] }).unwrap();
+    fixture
+        .admin(
+            2,
+            Command::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }], replicas: None },
+        )
+        .unwrap();
     let refused =
-        fixture.admin(1, Admin::Commit(Commit { plan: read, insist: false, without_majority: None }));
+        fixture.admin(1, Command::Commit(Commit { plan: read, insist: false, without_majority: None }));
     assert!(matches!(refused, Err(Failure::Conflict { .. })), "{refused:?}");
     let plan = fixture.plan(1).id;
-    fixture.admin(1, Admin::Commit(Commit { plan, insist: false, without_majority: None })).unwrap();
-    let late = fixture.admin(3, Admin::Commit(Commit { plan, insist: false, without_majority: None }));
+    fixture.admin(1, Command::Commit(Commit { plan, insist: false, without_majority: None })).unwrap();
+    let late = fixture.admin(3, Command::Commit(Commit { plan, insist: false, without_majority: None }));
     assert!(matches!(late, Err(Failure::Conflict { .. })), "one transition at a time: {late:?}");
 }
 
 /// A member dies during a join. Cancellation must not wait for it, because it cannot be removed while the
 /// operation runs.
 #[test]
-fn an_operation_is_taken_back_though_a_member_is_lost() {
+fn cancellation_completes_with_a_member_down() {
     let mut fixture = Fixture::of(4);
     fill(&mut fixture, 40);
-    fixture.arrive(5);
-    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    fixture.add_node(5);
+    fixture.admin(1, Command::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
     let operation = fixture.change(1, &[join(5)]);
     for _ in 0..200 {
         if fixture.cluster(1).operations[0].settled >= 2 {
             break;
         }
-        fixture.pass(100);
+        fixture.run_for(100);
     }
     fixture.stop(3);
-    fixture.pass(8_000);
-    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    fixture.run_for(8_000);
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
-    let state = &fixture.declared(1).unwrap().state;
+    let state = &fixture.metadata(1).unwrap().state;
     let stayed = state.ring.lists().iter().filter(|owners| owners.contains(&NodeId(5))).count();
-    let told = state.history.iter().find(|change| change.operation == Some(operation)).unwrap();
+    let entry = state.history.iter().find(|change| change.operation == Some(operation)).unwrap();
     assert!(stayed > 0);
-    assert_eq!((told.before.len(), told.replicas_moved as usize), (stayed, stayed), "what stays is history");
+    assert_eq!(
+        (entry.before.len(), entry.replicas_moved as usize),
+        (stayed, stayed),
+        "what stays is history"
+    );
     let operation = fixture.change(1, &[Change::Remove { node: name(3) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    assert_all_there(&mut fixture, 2, 40);
+    assert_readable(&mut fixture, 2, 40);
 }
 
 #[test]
-fn a_node_that_flaps_has_to_be_steady_before_it_is_called_up_again() {
+fn a_flapping_node_must_be_stable_before_it_is_up() {
     let mut fixture = Fixture::of(3);
     let seen = |fixture: &mut Fixture| {
         let view = fixture.cluster(1);
@@ -232,9 +242,9 @@ fn a_node_that_flaps_has_to_be_steady_before_it_is_called_up_again() {
     };
     let fall = |fixture: &mut Fixture| {
         fixture.split(1, 3);
-        fixture.pass(2_000);
+        fixture.run_for(2_000);
         fixture.heal();
-        fixture.pass(300);
+        fixture.run_for(300);
         seen(fixture)
     };
     assert_eq!(fall(&mut fixture), Some(Liveness::Up), "once may happen to anybody");
@@ -242,55 +252,52 @@ fn a_node_that_flaps_has_to_be_steady_before_it_is_called_up_again() {
         fall(&mut fixture);
     }
     assert_eq!(fall(&mut fixture), Some(Liveness::Suspect), "it answers, and is not counted on yet");
-    fixture.pass(9_000);
+    fixture.run_for(9_000);
     assert_eq!(seen(&mut fixture), Some(Liveness::Up));
     assert_eq!(fixture.cluster(1).ring_version, 1, "the ring has not changed for it");
 }
 
 /// A joiner can be a fallback, so its hints may be acknowledged copies.
 #[test]
-fn a_joiner_hands_on_what_it_keeps_for_others_before_it_is_dismissed() {
+fn a_joiner_hands_off_its_hints_before_dismissal() {
     let mut fixture = Fixture::of(4);
     fill(&mut fixture, 40);
-    fixture.arrive(5);
-    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    fixture.add_node(5);
+    fixture.admin(1, Command::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
     let operation = fixture.change(1, &[join(5)]);
     while fixture.cluster(1).operations[0].settled < 4 {
-        fixture.pass(100);
+        fixture.run_for(100);
     }
-    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
     fixture.stop(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     (0..200).for_each(|key| _ = fixture.put(1, &format!("late-{key}"), "value"));
     assert!(fixture.hints(5, 3) > 0, "it keeps some for the one that is down");
     // Node 3 returns, but is cut off from the joiner.
     fixture.split(3, 5);
     fixture.start(3);
-    fixture.pass(2_000);
-    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
-    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    fixture.run_for(2_000);
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
     assert_eq!(fixture.hints(5, 3), 0);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!(status(&mut fixture, 1, 5), Some(Status::Waiting));
 }
 
 /// With W=3, stops a member during a join so that the joiner becomes its fallback, then cancels the join.
 /// Returns the joiner, the stopped member, the operation and the keys written meanwhile.
-fn a_joiner_that_stands_in_is_taken_back(
-    fixture: &mut Fixture,
-    members: u64,
-) -> (u64, u64, OperationId, Vec<String>) {
+fn cancel_join_with_hints(fixture: &mut Fixture, members: u64) -> (u64, u64, OperationId, Vec<String>) {
     let joiner = members + 1;
     fill(fixture, 40);
-    fixture.arrive(joiner);
-    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    fixture.add_node(joiner);
+    fixture.admin(1, Command::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
     let operation = fixture.change(1, &[join(joiner)]);
     while fixture.cluster(1).operations[0].settled == 0 {
-        fixture.pass(50);
+        fixture.run_for(50);
     }
-    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
-    let state = fixture.declared(1).unwrap().state.clone();
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    let state = fixture.metadata(1).unwrap().state.clone();
     // Choose a member that gave up no partition, so that all of the joiner's can move back.
     let settled = &state.transition.as_ref().unwrap().settled;
     let gave = |node| {
@@ -298,24 +305,24 @@ fn a_joiner_that_stands_in_is_taken_back(
     };
     let lost = (2..=members).find(|&node| !gave(NodeId(node))).unwrap();
     fixture.stop(lost);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     // Skip moving partitions, whose quorums need both the stopped member and the joiner.
     let rests =
         |key: &String| state.placed(state.partitions.of(fixture.row(key).token())).phase == Phase::Old;
     let late: Vec<String> = (0..60).map(|key| format!("late-{key}")).filter(rests).collect();
     late.iter().for_each(|key| _ = fixture.put(1, key, "value"));
     assert!(fixture.hints(joiner, lost) > 0, "the joiner is one of the three that have acknowledged");
-    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
-    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
     (joiner, lost, operation, late)
 }
 
 /// No other node can accept the joiner's hints. The operation must still end, or the lost member could never
 /// be removed.
 #[test]
-fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_can_be_removed() {
+fn a_cancelled_joiner_with_undeliverable_hints_stays() {
     let mut fixture = Fixture::with(3, Quorum::new(3, 2, 3).unwrap());
-    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut fixture, 3);
+    let (joiner, lost, operation, late) = cancel_join_with_hints(&mut fixture, 3);
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
     assert!(fixture.hints(joiner, lost) > 0, "nobody else could take it");
     assert_eq!(status(&mut fixture, 1, joiner), Some(Status::Active), "so it stays");
@@ -324,7 +331,7 @@ fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_
 
     let operation = fixture.change(1, &[Change::Remove { node: name(lost) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(fixture.hints(joiner, lost), 0, "the present owners have it");
     for key in &late {
         assert!(
@@ -332,16 +339,16 @@ fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_
             "{key}"
         );
     }
-    assert_all_there(&mut fixture, joiner, 40);
+    assert_readable(&mut fixture, joiner, 40);
 }
 
 /// With five members, a non-owner is always available to accept the hints.
 #[test]
-fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
+fn a_cancelled_joiner_passes_hints_to_other_fallbacks() {
     let mut fixture = Fixture::with(5, Quorum::new(3, 2, 3).unwrap());
-    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut fixture, 5);
+    let (joiner, lost, operation, late) = cancel_join_with_hints(&mut fixture, 5);
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!(status(&mut fixture, 1, joiner), Some(Status::Waiting), "it is no member");
     assert_eq!(fixture.hints(joiner, lost), 0);
     let row_of = |key: &String| fixture.row(key);
@@ -362,18 +369,18 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     let owners = fixture.owners("cart");
     let (leaver, holder, without) = (owners[0], owners[1], owners[2]);
     let record = record_of(1);
-    fixture.lay(leaver, "cart", &record);
-    fixture.lay(holder, "cart", &record);
+    fixture.insert_record(leaver, "cart", &record);
+    fixture.insert_record(holder, "cart", &record);
     fixture.stop(holder);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let damaged = fixture.row("cart");
     fixture.store_mut(leaver).damaged.insert(damaged);
-    let before = fixture.get_with(without, "cart", &How::default());
+    let before = fixture.get_with(without, "cart", &RequestOptions::default());
     assert!(before.is_err(), "nobody who can be reached knows: {before:?}");
 
     let operation = fixture.change(without, &[Change::Leave { node: name(leaver) }]);
-    fixture.pass(30_000);
-    let meanwhile = fixture.get_with(without, "cart", &How::default());
+    fixture.run_for(30_000);
+    let meanwhile = fixture.get_with(without, "cart", &RequestOptions::default());
     assert!(meanwhile.is_err(), "still nobody: {meanwhile:?}");
     let up = (1..=4).filter(|&node| node != holder);
     let why: Vec<String> =
@@ -382,67 +389,67 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
 
     fixture.start(holder);
     assert_eq!(fixture.wait(without, operation), OperationState::Done);
-    let after = fixture.get_with(without, "cart", &How::default()).unwrap();
+    let after = fixture.get_with(without, "cart", &RequestOptions::default()).unwrap();
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
 }
 
 /// A wiped node first receives a version in which it owns nothing yet, and then restarts.
 #[test]
-fn a_wiped_node_that_restarts_on_an_old_version_calls_no_key_absent() {
+fn a_wipe_is_detected_after_a_restart_on_stale_metadata() {
     let mut fixture = Fixture::of(3);
-    fixture.arrive(4);
-    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    fixture.add_node(4);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
     let operation = fixture.change(1, &[join(4)]);
     fixture.stop(1);
-    fixture.admin(2, Admin::Pause { pause: false }).unwrap();
+    fixture.admin(2, Command::Pause { pause: false }).unwrap();
     assert_eq!(fixture.wait(2, operation), OperationState::Done);
     let key = (0..200).map(|key| format!("key-{key}")).find(|key| !fixture.owners(key).contains(&3)).unwrap();
-    [2, 4].into_iter().for_each(|node| fixture.lay(node, &key, &record_of(1)));
+    [2, 4].into_iter().for_each(|node| fixture.insert_record(node, &key, &record_of(1)));
     (2..=4).for_each(|node| fixture.stop(node));
     fixture.wipe(4);
     [1, 4].into_iter().for_each(|node| fixture.start(node));
-    fixture.pass(4_000);
+    fixture.run_for(4_000);
     assert_eq!(fixture.lacks_data(4), Some(false), "it owns nothing in the version that node-1 has");
 
     fixture.stop(4);
     [4, 3].into_iter().for_each(|node| fixture.start(node));
     for _ in 0..2 {
-        fixture.pass(10_000);
-        let read = fixture.get_with(4, &key, &How::default());
+        fixture.run_for(10_000);
+        let read = fixture.get_with(4, &key, &RequestOptions::default());
         assert!(read.is_err(), "the only copy is on node-2: {read:?}");
         fixture.stop(4);
         fixture.start(4);
     }
     fixture.start(2);
-    fixture.pass(10_000);
-    assert_eq!(fixture.get_with(4, &key, &How::default()).unwrap().siblings.len(), 1);
+    fixture.run_for(10_000);
+    assert_eq!(fixture.get_with(4, &key, &RequestOptions::default()).unwrap().siblings.len(), 1);
     assert_eq!(fixture.lacks_data(4), Some(false));
 }
 
 /// Nodes 1, 2 and 3 are the fence; 4 and 5 are slow to store the version. A write of the old phase is on 5 and 3, which the joiner
 /// cannot reach, and arrives at 4 only after the joiner has compared itself with 1, 2 and 4.
 #[test]
-fn a_comparison_with_an_owner_outside_the_fence_does_not_complete_a_new_owner() {
+fn an_unfenced_source_does_not_complete_a_transfer() {
     let mut fixture = Fixture::with(5, Quorum::new(5, 3, 3).unwrap());
-    fixture.arrive(6);
-    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    fixture.add_node(6);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
     let operation = fixture.change(1, &[join(6)]);
-    fixture.pass(1_000);
-    [4, 5].into_iter().for_each(|node| fixture.disk_is_stuck(node));
+    fixture.run_for(1_000);
+    [4, 5].into_iter().for_each(|node| fixture.stall_disk(node));
     [1, 2, 4].into_iter().for_each(|node| fixture.lose(5, node));
     let keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
     let mut calls = Vec::new();
     for key in &keys {
-        let put = fixture.put_of(key, Some("milk"), &How::default());
+        let put = fixture.put_of(key, Some("milk"), &RequestOptions::default());
         calls.push(fixture.begin(60_000, 5, None, Verb::Put(put)));
     }
     let is_write = |sent: &&Envelope| matches!(sent.body, Body::Replicate(_) | Body::ReplicateEncoded(_));
-    let delayed: Vec<Envelope> = fixture.heard.iter().filter(is_write).cloned().collect();
+    let delayed: Vec<Envelope> = fixture.delivered.iter().filter(is_write).cloned().collect();
     fixture.heal();
     fixture.is_lost =
-        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
-    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
-    fixture.pass(1_000);
+        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_));
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
+    fixture.run_for(1_000);
     [3, 5].into_iter().for_each(|node| fixture.split(6, node));
     [1, 2, 4].into_iter().for_each(|node| fixture.lose(5, node));
     // Anti-entropy must not spread the write meanwhile.
@@ -451,15 +458,15 @@ fn a_comparison_with_an_owner_outside_the_fence_does_not_complete_a_new_owner() 
             body,
             Body::Replicate(_)
                 | Body::ReplicateEncoded(_)
-                | Body::Compare(Compare::Fetch { .. } | Compare::Stream(_))
+                | Body::AntiEntropy(AntiEntropyMessage::Fetch { .. } | AntiEntropyMessage::Stream(_))
         )
     };
-    fixture.pass(50_000);
+    fixture.run_for(50_000);
 
-    delayed.into_iter().for_each(|sent| fixture.say(Envelope { to: NodeId(4), ..sent }));
-    let state = fixture.declared(1).unwrap().state.clone();
+    delayed.into_iter().for_each(|sent| fixture.inject(Envelope { to: NodeId(4), ..sent }));
+    let state = fixture.metadata(1).unwrap().state.clone();
     for (key, call) in keys.iter().zip(calls) {
-        fixture.ended(call).expect("three owners have the write").unwrap();
+        fixture.take_result(call).expect("three owners have the write").unwrap();
         let readers = state.placed(state.partitions.of(fixture.row(key).token())).readers();
         let copies = readers.iter().filter(|node| fixture.object(node.0, key).is_some()).count();
         assert!(copies >= 3, "{key} is on {copies} of {readers:?}, so a read of three can miss it");
@@ -467,11 +474,11 @@ fn a_comparison_with_an_owner_outside_the_fence_does_not_complete_a_new_owner() 
 
     // Node 4 counts once it has stored the version and is compared again.
     fixture.is_lost = |_| false;
-    fixture.disk_goes_on(4);
-    fixture.pass(5_000);
+    fixture.resume_disk(4);
+    fixture.run_for(5_000);
     assert!(fixture.cluster(1).operations[0].settled > 0);
     fixture.heal();
-    fixture.disk_goes_on(5);
+    fixture.resume_disk(5);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
     keys.iter().for_each(|key| assert_eq!(fixture.get(6, key), ["milk"]));
 }

@@ -8,14 +8,14 @@ use shared::error::Failure;
 use shared::key::Key;
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
-use shared::wire::admin::{Admin, Commit, Done};
+use shared::wire::admin::{Commit, Done};
 use shared::wire::client::{Got, Listing};
 use shared::wire::cluster::Program;
 use shared::wire::control::Command;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Digest, RecordScan, Scan};
 
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 type Keys = BTreeSet<String>;
 
@@ -70,7 +70,7 @@ fn digests(fixture: &mut Fixture, node: u64) -> BTreeMap<PartitionId, Digest> {
 /// Drops all messages that would update a stale replica.
 fn stop_repairs(fixture: &mut Fixture) {
     fixture.is_lost =
-        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
+        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_));
 }
 
 /// Node 3 is cut off during some writes, and stays stale afterwards.
@@ -107,7 +107,7 @@ fn a_single_owner_lists_only_with_an_r_of_1() {
     let keys = write(&mut fixture, 1, "key");
     (2..=3).for_each(|node| fixture.stop(node));
     assert_eq!(list(&mut fixture, 1, Some(1)).unwrap(), keys);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     assert_eq!(
         list(&mut fixture, 1, None),
         Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 })
@@ -125,10 +125,10 @@ fn a_restarted_or_wiped_node_coordinates_but_does_not_count() {
             fixture.wipe(3);
         }
         fixture.start(3);
-        fixture.pass(2_000);
+        fixture.run_for(2_000);
         assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
         fixture.stop(1);
-        fixture.pass(6_000);
+        fixture.run_for(6_000);
         assert_eq!(
             list(&mut fixture, 3, None),
             Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 1 })
@@ -154,11 +154,11 @@ fn a_write_that_only_fallbacks_hold_is_listed() {
     for &owner in &owners {
         fallbacks.iter().for_each(|&fallback| fixture.split(owner, fallback));
     }
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     let keys = write(&mut fixture, fallbacks[0], "key");
     stop_repairs(&mut fixture);
     fixture.heal();
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     (1..=5).for_each(|node| assert_eq!(list(&mut fixture, node, None).unwrap(), keys));
     let records = pages(&mut fixture, owners[0], 7).unwrap().concat();
     assert!(records.len() == keys.len() && records.iter().all(|(_, got)| is_only(got, "milk")));
@@ -173,7 +173,7 @@ fn a_corrupt_row_is_never_taken_for_absent() {
     let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
     let row = fixture.row("key-7");
     fixture.stop(1);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.store_mut(2).damaged.insert(row);
     let failure = list(&mut fixture, 3, None).unwrap_err();
     assert!(failure.to_string().contains("key-7 is corrupt"), "{failure}");
@@ -181,7 +181,7 @@ fn a_corrupt_row_is_never_taken_for_absent() {
     let failure = list(&mut fixture, 3, Some(1)).unwrap_err();
     assert!(failure.to_string().contains("key-7 is corrupt"), "it may be a tombstone: {failure}");
     fixture.start(1);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     assert_eq!(list(&mut fixture, 3, Some(1)).unwrap(), keys);
 }
 
@@ -191,21 +191,21 @@ fn owners_of_the_first_release_count_towards_the_quorum() {
     fixture.stop(3);
     fixture.program = Program::this();
     fixture.start(3);
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
     let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
     assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
     assert!(matches!(pages(&mut fixture, 3, 7), Err(Failure::Refused { .. })));
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 0);
+    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Scan(_))), 0);
 }
 
 #[test]
 fn a_thousand_partitions_take_three_round_trips() {
-    let mut fixture = Fixture::cut_into(1_024, 3, Quorum::majority(3).unwrap(), Config::default());
+    let mut fixture = Fixture::with_partitions(1_024, 3, Quorum::majority(3).unwrap(), Config::default());
     let keys = write(&mut fixture, 1, "key");
     let asked = Verb::Scan(Scan::new(fixture.bucket()));
     let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
     assert_eq!((page.keys.len(), page.next), (keys.len(), None));
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 3 * 2);
+    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Scan(_))), 3 * 2);
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn records_equal_quorum_gets_even_if_the_coordinator_is_stale() {
     for records in scans {
         assert_eq!(records.len(), 79);
         for (key, scanned) in records {
-            let got = fixture.get_with(1, &key, &How::default()).unwrap();
+            let got = fixture.get_with(1, &key, &RequestOptions::default()).unwrap();
             assert_eq!(Got { replicas: got.replicas, ..scanned }, got, "{key}");
         }
     }
@@ -236,15 +236,15 @@ fn a_scan_by_majority_follows_the_replication_factor() {
     let mut scan = RecordScan::new(vec![fixture.bucket()]);
     // A majority of the old factor.
     (scan.r, scan.majority) = (Some(2), true);
-    fixture.command(Command::StageReplicas { changes: Vec::new(), replicas: 5 }).unwrap();
+    fixture.admin(1, Command::Stage { changes: Vec::new(), replicas: Some(5) }).unwrap();
     let commit = Commit { plan: fixture.plan(1).id, insist: false, without_majority: None };
-    let Ok(Done::Committed { operation, .. }) = fixture.admin(1, Admin::Commit(commit)) else {
+    let Ok(Done::Committed { operation, .. }) = fixture.admin(1, Command::Commit(commit)) else {
         panic!("refused")
     };
     fixture.wait(1, operation);
 
     (1..=2).for_each(|node| (3..=5).for_each(|other| fixture.split(node, other)));
-    fixture.pass(8_000);
+    fixture.run_for(8_000);
     let keys = write(&mut fixture, 3, "new");
     let result = fixture.ask_within(4_000, 1, None, Verb::Records(scan.clone()));
     assert!(matches!(result, Err(Failure::QuorumNotMet { needed: 3, reached: 2, .. })), "{result:?}");
@@ -262,7 +262,7 @@ fn pages_are_bounded_in_bytes_and_owners_that_agree_send_no_values() {
     assert!(pages.iter().all(|page| page.len() <= 4));
     assert_eq!(pages.concat().iter().filter(|(_, got)| is_only(got, &value)).count(), 20);
     assert_eq!(
-        fixture.heard_of(|body| matches!(body, Body::Scan(read) if read.detail == ScanDetail::Values)),
+        fixture.count_delivered(|body| matches!(body, Body::Scan(read) if read.detail == ScanDetail::Values)),
         0
     );
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_core::config::Config;
-use dynamo_core::message::{Body, Compare};
+use dynamo_core::message::{AntiEntropyMessage, Body};
 use dynamo_core::record::{Content, Record};
 use dynamo_core::row::Row;
 use dynamo_core::store::RecordPage;
@@ -15,15 +15,15 @@ use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 
 use crate::fixture::Fixture;
-use crate::fixture::laying::record_of;
+use crate::fixture::records::record_of;
 
 /// Stores the same records on three nodes.
 fn fill(fixture: &mut Fixture, keys: u64, record: impl Fn(u64) -> Arc<Record>) {
     for number in 0..keys {
         let record = record(number);
-        (1..=3).for_each(|node| fixture.lay(node, &format!("key-{number}"), &record));
+        (1..=3).for_each(|node| fixture.insert_record(node, &format!("key-{number}"), &record));
     }
-    fixture.heard.clear();
+    fixture.delivered.clear();
 }
 
 fn wipe(fixture: &mut Fixture, node: u64) {
@@ -34,8 +34,10 @@ fn wipe(fixture: &mut Fixture, node: u64) {
 
 /// The pages that a node has received, with their sources.
 fn pages(fixture: &Fixture, node: u64) -> impl Iterator<Item = (u64, &RecordPage)> {
-    fixture.heard.iter().filter_map(move |envelope| match &envelope.body {
-        Body::Compare(Compare::Page(reply)) if envelope.to.0 == node => Some((envelope.from.0, &reply.page)),
+    fixture.delivered.iter().filter_map(move |envelope| match &envelope.body {
+        Body::AntiEntropy(AntiEntropyMessage::Page(reply)) if envelope.to.0 == node => {
+            Some((envelope.from.0, &reply.page))
+        }
         _ => None,
     })
 }
@@ -60,7 +62,7 @@ fn assert_rebuilt(fixture: &Fixture) {
 }
 
 fn is_page(body: &Body) -> bool {
-    matches!(body, Body::Compare(Compare::Page(_)))
+    matches!(body, Body::AntiEntropy(AntiEntropyMessage::Page(_)))
 }
 
 #[test]
@@ -68,7 +70,7 @@ fn a_wiped_node_gets_each_record_once_and_both_peers_send() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 6_000, record_of);
     wipe(&mut fixture, 3);
-    fixture.pass(500);
+    fixture.run_for(500);
     assert_rebuilt(&fixture);
     assert_eq!(streamed(&fixture, 3).len(), 6_000);
     assert_eq!(pages(&fixture, 3).count(), 2 * 16);
@@ -80,7 +82,7 @@ fn a_wiped_node_gets_each_record_once_and_both_peers_send() {
 fn a_joiner_gets_each_record_once_and_all_owners_send() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 2_000, record_of);
-    fixture.arrive(4);
+    fixture.add_node(4);
     let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
     let operation = fixture.change(1, &[join]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
@@ -93,12 +95,12 @@ fn a_joiner_gets_each_record_once_and_all_owners_send() {
 fn resume_with(fixture: &mut Fixture, held: impl Iterator<Item = (u64, u64)>) {
     fixture.is_lost = is_page;
     wipe(fixture, 3);
-    fixture.pass(500);
-    held.for_each(|(key, record)| fixture.lay(3, &format!("key-{key}"), &record_of(record)));
+    fixture.run_for(500);
+    held.for_each(|(key, record)| fixture.insert_record(3, &format!("key-{key}"), &record_of(record)));
     fixture.stop(3);
     fixture.is_lost = |_| false;
     fixture.start(3);
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
 }
 
 #[test]
@@ -145,14 +147,16 @@ fn large_records_in_flight_stay_within_the_memory_limit() {
         Arc::new(record)
     });
     wipe(&mut fixture, 3);
-    fixture.pass(500);
+    fixture.run_for(500);
     assert_rebuilt(&fixture);
     assert_eq!(streamed(&fixture, 3).len(), 8);
     let mut open = std::collections::BTreeMap::new();
-    for envelope in &fixture.heard {
+    for envelope in &fixture.delivered {
         match &envelope.body {
-            Body::Compare(Compare::Stream(request)) => _ = open.insert(request.op, request.read.bytes_max),
-            Body::Compare(Compare::Page(reply)) => {
+            Body::AntiEntropy(AntiEntropyMessage::Stream(request)) => {
+                _ = open.insert(request.op, request.read.bytes_max);
+            }
+            Body::AntiEntropy(AntiEntropyMessage::Page(reply)) => {
                 let bytes = reply.page.records.iter().map(|(_, encoded)| encoded.bytes().len());
                 assert!(bytes.sum::<usize>() <= open.remove(&reply.op).unwrap());
             }
@@ -169,7 +173,7 @@ fn a_record_that_is_corrupt_at_one_source_comes_from_the_other() {
     let rows: Vec<Row> = (0..20).map(|number| fixture.row(&format!("key-{number}"))).collect();
     fixture.store_mut(1).damaged.extend(rows);
     wipe(&mut fixture, 3);
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
     assert!(pages(&fixture, 3).any(|(_, page)| !page.corrupt.is_empty()));
     assert_rebuilt(&fixture);
 }
@@ -178,21 +182,21 @@ fn a_record_that_is_corrupt_at_one_source_comes_from_the_other() {
 fn a_source_that_answers_only_pings_holds_no_partition_back() {
     let mut fixture = Fixture::of(3);
     fill(&mut fixture, 200, record_of);
-    fixture.disk_is_stuck(1);
+    fixture.stall_disk(1);
     wipe(&mut fixture, 3);
-    fixture.pass(8_000);
+    fixture.run_for(8_000);
     assert_eq!(fixture.objects(3), 200);
 }
 
 #[test]
-fn peers_of_an_older_release_rebuild_a_node_by_comparison() {
+fn older_peers_rebuild_a_node_without_streaming() {
     let mut fixture = Fixture::of_release(Program::first());
     fill(&mut fixture, 200, record_of);
     fixture.program = Program::this();
     wipe(&mut fixture, 3);
-    fixture.pass(500);
+    fixture.run_for(500);
     assert_rebuilt(&fixture);
-    assert_eq!(fixture.heard_of(is_page), 0);
+    assert_eq!(fixture.count_delivered(is_page), 0);
 }
 
 #[test]
@@ -200,15 +204,15 @@ fn four_pages_of_hints_are_sent_before_any_is_confirmed() {
     let config = Config { handoff_window: 5, ..Config::default() };
     let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
     fixture.stop(3);
-    fixture.pass(8_000);
+    fixture.run_for(8_000);
     (0..50).for_each(|number| _ = fixture.put(1, &format!("key-{number}"), "milk"));
-    fixture.heard.clear();
+    fixture.delivered.clear();
     fixture.is_lost = |body| matches!(body, Body::Stored { .. });
     fixture.start(3);
-    fixture.pass(1_000);
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::ReplicateEncoded(_))), 20);
+    fixture.run_for(1_000);
+    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::ReplicateEncoded(_))), 20);
     assert_eq!(fixture.hints(1, 3), 50);
     fixture.is_lost = |_| false;
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!((fixture.hints(1, 3), fixture.objects(3)), (0, 50));
 }

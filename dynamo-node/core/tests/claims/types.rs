@@ -15,7 +15,7 @@ use shared::wire::update::{
 };
 
 use crate::consensus::{updated, with_bucket};
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 pub(crate) const KEY: &str = "cart";
 
@@ -68,7 +68,7 @@ fn remove(member: &'static str) -> Operation {
 
 pub(crate) fn split(fixture: &mut Fixture, left: &[u64], right: &[u64]) {
     left.iter().for_each(|&one| right.iter().for_each(|&other| fixture.split(one, other)));
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_cart_is_writable_on_both_sides_and_merges() {
     assert!(matches!(run(&mut fixture, d, remove("milk")), Err(Failure::QuorumNotMet { .. })));
     assert_eq!(run(&mut fixture, d, add("bread")), Ok(Output::Integer(1)));
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     for node in [a, b, c, d] {
         assert_eq!(contents(&mut fixture, node), set_of(&["bread", "milk"]));
     }
@@ -99,14 +99,15 @@ fn a_request_chooses_what_happens_without_a_read_quorum() {
     lone.convergent.as_mut().unwrap().r = Some(1);
     assert!(send(&mut fixture, c, lone).unwrap().is_written);
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(contents(&mut fixture, a), Contents::Absent);
 }
 
 #[test]
 fn a_hot_counter_is_batched_and_each_increment_has_its_own_result() {
     let (mut fixture, nodes) = cluster();
-    let writes = |fixture: &Fixture| fixture.heard_of(|body| matches!(body, Body::ReplicateEncoded(_)));
+    let writes =
+        |fixture: &Fixture| fixture.count_delivered(|body| matches!(body, Body::ReplicateEncoded(_)));
     let calls: Vec<CallId> = (0..200)
         .map(|n| {
             let verb = Verb::Update(update(&fixture, vec![Operation::Increment(1)]));
@@ -156,12 +157,12 @@ fn a_conditional_increment_keeps_those_of_the_other_side() {
     run(&mut fixture, c, Operation::Increment(1)).unwrap();
     split(&mut fixture, &[a, b], &[c, d]);
     run(&mut fixture, c, Operation::Increment(2)).unwrap();
-    fixture.pass(100);
+    fixture.run_for(100);
     let mut exact = update(&fixture, vec![Operation::Increment(4)]);
     exact.convergent = None;
     assert_eq!(send(&mut fixture, a, exact).unwrap().results, [Ok(Output::Integer(5))]);
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(fixture.get(b, KEY), ["7"]);
 }
 
@@ -180,7 +181,7 @@ fn an_increment_without_a_quorum_is_unknown_and_counts_once() {
 fn a_put_from_a_slow_clock_is_told_to_exceed_the_entries() {
     let (mut fixture, [a, ..]) = cluster();
     run(&mut fixture, a, add("milk")).unwrap();
-    let put = Verb::Put(fixture.put_of(KEY, None, &How::default()));
+    let put = Verb::Put(fixture.put_of(KEY, None, &RequestOptions::default()));
     let mut request = Request::new(RequestId(1 << 40), fixture.now_ms, 4_000, put);
     request.options.stamping = Stamping::At((fixture.now_ms - 500) * 1_000);
     let Ok(Answer::Outranked(rank)) = fixture.send(a, request.clone()) else { panic!("it would be ignored") };
@@ -197,9 +198,9 @@ fn an_old_client_reads_a_counter_and_is_refused_a_collection() {
         assert_eq!(fixture.get(2, KEY), ["7"]);
         fixture.delete(2, KEY);
         run(&mut fixture, 3, add("milk")).unwrap();
-        let refusal = fixture.get_with(4, KEY, &How::default()).unwrap_err();
+        let refusal = fixture.get_with(4, KEY, &RequestOptions::default()).unwrap_err();
         assert!(refusal.to_string().contains("holds a set") && !refusal.is_worth_retrying(), "{refusal}");
-        fixture.pass(10);
+        fixture.run_for(10);
         fixture.put(1, KEY, "text");
         assert_eq!(fixture.get(2, KEY), ["text"]);
     }
@@ -251,7 +252,7 @@ fn expired_and_emptied_keys_leave_no_rows_and_live_ones_stay() {
             let mut fixture = with_bucket(ConflictPolicy::Lww, linearizable);
             run(&mut fixture, 1, add("milk")).unwrap();
             run(&mut fixture, 2, last).unwrap();
-            fixture.pass(40_000);
+            fixture.run_for(40_000);
             assert_eq!((1..=4).map(|node| fixture.objects(node)).sum::<usize>(), rows);
         }
     }
@@ -262,7 +263,7 @@ fn an_inspection_shows_each_replica_and_who_contributed() {
     let (mut fixture, [a, b, c, d]) = cluster();
     run(&mut fixture, a, Operation::Increment(1)).unwrap();
     fixture.stop(a);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.is_lost = |body| matches!(body, Body::ReplicateEncoded(_));
     run(&mut fixture, c, Operation::Increment(2)).unwrap();
     let Ok(Answer::Inspected(found)) = fixture.ask_within(4_000, d, None, Verb::Inspect(get(&fixture)))
@@ -304,12 +305,12 @@ fn an_isolated_side_does_not_erase_a_set_that_the_majority_has_renewed() {
     split(&mut fixture, &[a, b], &[c, d]);
     run(&mut fixture, a, ttl(3_600_000)).unwrap();
     let renewed = contents(&mut fixture, a).expires_ms();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(run(&mut fixture, c, add("bread")), Ok(Output::Integer(1)));
     assert_eq!(run(&mut fixture, c, add("bread")), Ok(Output::Integer(0)));
     assert!(matches!(send(&mut fixture, c, recreate), Err(Failure::QuorumNotMet { .. })));
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     let members = Collection::Set(["bread".into(), "milk".into()].into());
     assert_eq!(contents(&mut fixture, c), Contents::Collection(members, renewed));
 }
@@ -322,6 +323,6 @@ fn an_addition_on_an_isolated_side_does_not_revive_an_expired_set() {
     split(&mut fixture, &[a, b], &[c, d]);
     run(&mut fixture, c, add("bread")).unwrap();
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(contents(&mut fixture, a), set_of(&["bread"]));
 }

@@ -3,8 +3,9 @@
 
 use crate::fixture::Fixture;
 use shared::error::Failure;
-use shared::wire::admin::{Admin, Done};
+use shared::wire::admin::{BucketExpects, Done};
 use shared::wire::cluster::Program;
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::Change;
 use shared::wire::protocol::Protocol;
 
@@ -13,16 +14,16 @@ fn install(fixture: &mut Fixture, node: u64, program: Program) {
     fixture.program = program;
     fixture.stop(node);
     fixture.start(node);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
 }
 
 fn protocols(fixture: &Fixture) -> Vec<Protocol> {
-    (1..=3).map(|node| fixture.declared(node).unwrap().state.protocol).collect()
+    (1..=3).map(|node| fixture.metadata(node).unwrap().state.protocol).collect()
 }
 
 fn finish(fixture: &mut Fixture) -> Result<Done, Failure> {
-    let finished = fixture.admin(1, Admin::FinishUpgrade(Protocol::NEWEST));
-    fixture.pass(2_000);
+    let finished = fixture.admin(1, Command::FinishUpgrade(Protocol::NEWEST));
+    fixture.run_for(2_000);
     finished
 }
 
@@ -77,6 +78,48 @@ fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
 }
 
 #[test]
+fn only_settings_that_the_old_release_lacks_wait_for_the_upgrade() {
+    let mut fixture = Fixture::of_release(Program::first());
+    (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
+    let Ok(Report::Settings(before)) = fixture.query(1, Query::Settings) else { panic!("no settings") };
+    let after = changed!(before; w: 3);
+    let background = after.background.map(|pacing| changed!(pacing; max_percent: 77));
+    let cluster = |before, after| Command::SetCluster { before, version: None, after };
+    let bucket = |patch| Command::ConfigureBucket {
+        name: "carts".parse().unwrap(),
+        expects: BucketExpects::Either,
+        patch: Box::new(patch),
+    };
+    fixture.admin(1, cluster(before, after)).unwrap();
+    fixture.admin(1, bucket(patch!(w: Some(Some(1))))).unwrap();
+
+    let newer =
+        [cluster(after, changed!(after; background: background)), bucket(patch!(quota_keys: Some(Some(5))))];
+    for command in newer.clone() {
+        let refused = fixture.admin(1, command);
+        assert!(
+            matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("upgrade finish")),
+            "{refused:?}"
+        );
+    }
+    finish(&mut fixture).unwrap();
+    for command in newer {
+        fixture.admin(1, command).unwrap();
+    }
+
+    // An old tool knows neither setting, and must not reset them.
+    fixture.admin(1, cluster(changed!(after; background: None), changed!(before; background: None))).unwrap();
+    fixture.admin(1, bucket(patch!(w: Some(Some(2))))).unwrap();
+    assert_eq!(
+        fixture.query(1, Query::Settings),
+        Ok(Report::Settings(changed!(before; background: background)))
+    );
+    let Ok(Report::Buckets(buckets)) = fixture.query(1, Query::Buckets) else { panic!("no buckets") };
+    let carts = &buckets[&fixture.bucket_named("carts").unwrap()];
+    assert_eq!((carts.w, carts.quota.keys), (Some(2), Some(5)));
+}
+
+#[test]
 fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
     let mut fixture = Fixture::of(3);
     assert_eq!(
@@ -85,10 +128,10 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
         "whoever begins with one release has nothing to finish"
     );
     fixture.program = Program::first();
-    fixture.arrive(4);
+    fixture.add_node(4);
     let join = |name: &str| {
         let change = Change::Join { node: name.parse().unwrap(), weight: 1, zone: None };
-        Admin::Stage { changes: vec![change] }
+        Command::Stage { changes: vec![change], replicas: None }
     };
     let refused = fixture.admin(1, join("node-4"));
     assert!(
@@ -96,6 +139,6 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
         "{refused:?}"
     );
     fixture.program = Program::this();
-    fixture.arrive(5);
+    fixture.add_node(5);
     assert!(matches!(fixture.admin(1, join("node-5")), Ok(Done::Staged { .. })));
 }

@@ -3,10 +3,12 @@
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::quorum::Quorum;
-use shared::wire::admin::{Admin, Commit, Done};
+use shared::wire::admin::{Commit, Done};
 use shared::wire::cluster::Status;
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 use crate::fixture::Fixture;
 use crate::ring::{fill, join, name, status};
@@ -15,58 +17,57 @@ use crate::ring::{fill, join, name, status};
 fn a_minority_commits_nothing_without_an_override() {
     let mut fixture = Fixture::of(5);
     fill(&mut fixture, 20);
-    fixture.arrive(6);
+    fixture.add_node(6);
     for lost in [3, 4, 5] {
         fixture.stop(lost);
     }
-    fixture.pass(6_000);
-    let refused = fixture.admin(1, Admin::Stage { changes: vec![Change::Remove { node: name(5) }] });
+    fixture.run_for(6_000);
+    let refused =
+        fixture.admin(1, Command::Stage { changes: vec![Change::Remove { node: name(5) }], replicas: None });
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
     let changes: Vec<Change> = [3, 4].into_iter().map(|node| Change::Remove { node: name(node) }).collect();
     let changes = [changes, vec![Change::Replace { node: name(5), by: name(6) }]].concat();
-    let Ok(shared::wire::look::Seen::Plan(plan)) =
-        fixture.look(1, shared::wire::look::Look::Plan { changes: changes.clone() })
-    else {
+    let Ok(Report::Plan(plan)) = fixture.query(1, Query::Plan(PlanQuery::new(changes.clone(), None))) else {
         panic!("no plan")
     };
     let commit = Commit { plan: plan.id, insist: true, without_majority: Some(changes) };
-    let done = fixture.admin(1, Admin::Commit(commit));
+    let done = fixture.admin(1, Command::Commit(commit));
     let Ok(Done::Committed { operation, .. }) = done else { panic!("{done:?}") };
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
     fixture.start(3);
-    fixture.pass(3_000);
+    fixture.run_for(3_000);
     assert_eq!(status(&mut fixture, 1, 3), Some(Status::Left), "a removed node cannot rejoin");
 }
 
 #[test]
 fn one_of_two_concurrent_commits_gets_a_conflict() {
     let mut fixture = Fixture::of(5);
-    fixture.arrive(6);
-    fixture.admin(1, Admin::Stage { changes: vec![join(6)] }).unwrap();
+    fixture.add_node(6);
+    fixture.admin(1, Command::Stage { changes: vec![join(6)], replicas: None }).unwrap();
     let plan = fixture.plan(1).id;
-    let commit = || Admin::Commit(Commit { plan, insist: false, without_majority: None });
+    let commit = || Command::Commit(Commit { plan, insist: false, without_majority: None });
     let answers = fixture.admins(&[(1, commit()), (4, commit())]);
     let committed = answers.iter().filter(|answer| matches!(answer, Ok(Done::Committed { .. }))).count();
-    let told = answers.iter().filter(|answer| matches!(answer, Err(Failure::Conflict { .. }))).count();
-    assert_eq!((committed, told), (1, 1), "{answers:?}");
+    let conflicts = answers.iter().filter(|answer| matches!(answer, Err(Failure::Conflict { .. }))).count();
+    assert_eq!((committed, conflicts), (1, 1), "{answers:?}");
 }
 
 #[test]
 fn a_crashed_proposer_does_not_block_later_proposals() {
     let mut fixture = Fixture::of(5);
-    fixture.arrive(6);
+    fixture.add_node(6);
     for other in [2, 3] {
         fixture.split(1, other);
     }
     fixture.split(4, 5);
     // Node 1 is cut off from two members, proposes a change, and crashes.
-    fixture.pass(6_000);
-    let cut = fixture.admin(1, Admin::Stage { changes: vec![join(6)] });
+    fixture.run_for(6_000);
+    let cut = fixture.admin(1, Command::Stage { changes: vec![join(6)], replicas: None });
     assert!(matches!(cut, Ok(Done::Staged { .. }) | Err(Failure::NoMajority { .. })), "{cut:?}");
     fixture.stop(1);
     fixture.heal();
-    fixture.pass(6_000);
-    let next = fixture.admin(2, Admin::Pause { pause: true });
+    fixture.run_for(6_000);
+    let next = fixture.admin(2, Command::Pause { pause: true });
     assert!(matches!(next, Ok(Done::Set { .. })), "{next:?}");
     let versions: Vec<u64> = (2..=5).map(|node| fixture.cluster(node).version).collect();
     assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
@@ -74,7 +75,7 @@ fn a_crashed_proposer_does_not_block_later_proposals() {
 
 /// The metadata version of each node.
 fn versions(fixture: &Fixture, nodes: &[u64]) -> Vec<u64> {
-    nodes.iter().map(|&node| fixture.declared(node).unwrap().state.version).collect()
+    nodes.iter().map(|&node| fixture.metadata(node).unwrap().state.version).collect()
 }
 
 /// Nodes 1 and 3 decide a version without node 2. Node 3 is then wiped and learns the previous version from node 2.
@@ -84,28 +85,28 @@ fn a_wiped_voter_cannot_decide_a_version_twice() {
     let mut fixture = Fixture::of(3);
     fixture.split(1, 2);
     fixture.split(2, 3);
-    let first = fixture.admin(1, Admin::Pause { pause: true });
+    let first = fixture.admin(1, Command::Pause { pause: true });
     assert!(matches!(first, Ok(Done::Set { .. })), "{first:?}");
     assert_eq!(versions(&fixture, &[1, 2, 3]), [2, 1, 2]);
     [1, 3].into_iter().for_each(|node| fixture.stop(node));
     fixture.wipe(3);
     fixture.heal();
     fixture.start(3);
-    fixture.pass(4_000);
+    fixture.run_for(4_000);
     assert_eq!(versions(&fixture, &[2, 3]), [1, 1], "node 3 has the previous version");
-    let second = fixture.admin(2, Admin::Limit { bytes_per_second: Some(1), partitions_at_once: None });
+    let second = fixture.admin(2, Command::Limit { bytes_per_second: Some(1), partitions_at_once: None });
     let Err(Failure::NoMajority { silent, .. }) = &second else { panic!("{second:?}") };
     assert!(silent.contains("node-1") && silent.contains("node-3 (lost its voting state"), "{silent}");
 
     fixture.start(1);
-    fixture.pass(60_000);
-    let declared: Vec<_> = [1, 2, 3].into_iter().map(|node| fixture.declared(node).unwrap()).collect();
-    assert!(declared[0].state.limits.is_paused, "what was decided stands");
-    assert!(declared.iter().all(|other| *other == declared[0]));
-    assert!(declared[0].state.memories.contains_key(&NodeId(3)), "3 votes again");
+    fixture.run_for(60_000);
+    let metadata: Vec<_> = [1, 2, 3].into_iter().map(|node| fixture.metadata(node).unwrap()).collect();
+    assert!(metadata[0].state.limits.is_paused, "what was decided stands");
+    assert!(metadata.iter().all(|other| *other == metadata[0]));
+    assert!(metadata[0].state.storage_ids.contains_key(&NodeId(3)), "3 votes again");
     fixture.stop(1);
-    fixture.pass(6_000);
-    let third = fixture.admin(2, Admin::Pause { pause: false });
+    fixture.run_for(6_000);
+    let third = fixture.admin(2, Command::Pause { pause: false });
     assert!(matches!(third, Ok(Done::Set { .. })), "and its vote counts: {third:?}");
 }
 
@@ -119,15 +120,15 @@ fn wiped_voters_are_readmitted_once_all_members_respond() {
             lost.iter().for_each(|&node| fixture.stop(node));
             lost.iter().for_each(|&node| fixture.wipe(node));
             lost.iter().for_each(|&node| fixture.start(node));
-            fixture.pass(20_000);
-            let set = fixture.admin(nodes, Admin::Pause { pause: round == 1 });
+            fixture.run_for(20_000);
+            let set = fixture.admin(nodes, Command::Pause { pause: round == 1 });
             assert!(matches!(set, Ok(Done::Set { .. })), "{nodes} nodes, {lost:?} lost: {set:?}");
-            fixture.pass(120_000);
-            let state = &fixture.declared(nodes).unwrap().state;
+            fixture.run_for(120_000);
+            let state = &fixture.metadata(nodes).unwrap().state;
             assert!(
-                lost.iter().all(|node| state.memories.contains_key(&NodeId(*node))),
+                lost.iter().all(|node| state.storage_ids.contains_key(&NodeId(*node))),
                 "{:?}",
-                state.memories
+                state.storage_ids
             );
         }
     }
@@ -138,30 +139,30 @@ fn wiped_voters_are_readmitted_once_all_members_respond() {
 #[test]
 fn a_vote_from_a_restored_disk_does_not_count_after_all_nodes_restart() {
     let mut fixture = Fixture::of(3);
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     let old = fixture.backup(1);
     fixture.stop(1);
     fixture.start(1);
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     fixture.stop(2);
-    let decided = fixture.admin(1, Admin::Pause { pause: true });
+    let decided = fixture.admin(1, Command::Pause { pause: true });
     assert!(matches!(decided, Ok(Done::Set { .. })), "{decided:?}");
-    let version = fixture.declared(3).unwrap().state.version;
+    let version = fixture.metadata(3).unwrap().state.version;
     fixture.stop(1);
     fixture.stop(3);
     fixture.restore(1, old);
     fixture.start(1);
     fixture.start(2);
-    fixture.pass(5_000);
-    let limit = Admin::Limit { bytes_per_second: Some(1_000), partitions_at_once: None };
+    fixture.run_for(5_000);
+    let limit = Command::Limit { bytes_per_second: Some(1_000), partitions_at_once: None };
     let refused = fixture.admin(2, limit.clone());
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
     fixture.start(3);
-    fixture.pass(40_000);
+    fixture.run_for(40_000);
     let set = fixture.admin(2, limit);
     assert!(matches!(set, Ok(Done::Set { .. })), "{set:?}");
-    fixture.pass(2_000);
-    let [one, two, three] = [1, 2, 3].map(|node| fixture.declared(node).unwrap().state.clone());
+    fixture.run_for(2_000);
+    let [one, two, three] = [1, 2, 3].map(|node| fixture.metadata(node).unwrap().state.clone());
     assert!(one.version > version && one.limits.is_paused, "what was decided first stands: {one:?}");
     assert_eq!((&one, &one), (&two, &three));
 }
@@ -170,12 +171,12 @@ fn a_vote_from_a_restored_disk_does_not_count_after_all_nodes_restart() {
 #[test]
 fn a_joiner_s_vote_counts_as_soon_as_it_is_a_voter() {
     let mut fixture = Fixture::of(3);
-    fixture.arrive(4);
+    fixture.add_node(4);
     let operation = fixture.change(1, &[join(4)]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
-    let state = fixture.declared(1).unwrap().state.clone();
+    let state = fixture.metadata(1).unwrap().state.clone();
     assert!(state.voters().any(|voter| voter == NodeId(4)));
-    assert!(state.memories.contains_key(&NodeId(4)), "{:?}", state.memories);
-    fixture.pass(5_000);
-    assert_eq!(fixture.declared(1).unwrap().state.version, state.version, "nothing is left to be decided");
+    assert!(state.storage_ids.contains_key(&NodeId(4)), "{:?}", state.storage_ids);
+    fixture.run_for(5_000);
+    assert_eq!(fixture.metadata(1).unwrap().state.version, state.version, "nothing is left to be decided");
 }

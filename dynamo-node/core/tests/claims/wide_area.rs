@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use dynamo_core::message::{Body, Compare, ScanDetail, ScanSource};
+use dynamo_core::message::{AntiEntropyMessage, Body, ScanDetail, ScanSource};
 use dynamo_core::row::Row;
-use shared::wire::look::{Look, Seen};
+use shared::wire::control::{Query, Report};
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{RecordScan, Scan};
 
-use crate::fixture::laying::record_of;
-use crate::fixture::{Fixture, How};
+use crate::fixture::records::record_of;
+use crate::fixture::{Fixture, RequestOptions};
 
 const ROUND_TRIP_MS: u64 = 80;
 
 /// Stores records on their owners, except the `missing` nodes. Returns the rows that those missed.
-fn lay(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row> {
+fn insert_record(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row> {
     let mut missed = BTreeSet::new();
     for number in keys {
         let (key, record) = (format!("key-{number}"), record_of(number));
@@ -23,11 +23,11 @@ fn lay(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row
             if missing.contains(&owner) {
                 missed.insert(fixture.row(&key));
             } else {
-                fixture.lay(owner, &key, &record);
+                fixture.insert_record(owner, &key, &record);
             }
         }
     }
-    fixture.heard.clear();
+    fixture.delivered.clear();
     missed
 }
 
@@ -35,22 +35,22 @@ fn lay(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row
 fn ask(fixture: &mut Fixture, verb: Verb) -> (Answer, u64) {
     let (call, mut answer) = (fixture.submit(10_000, 1, None, verb), None);
     let ms = fixture.time_until(|fixture| {
-        answer = fixture.ended(call);
+        answer = fixture.take_result(call);
         answer.is_some()
     });
     (answer.unwrap().unwrap(), ms)
 }
 
 fn has_caught_up(fixture: &mut Fixture, node: u64) -> bool {
-    let Ok(Seen::Status(status)) = fixture.look(node, Look::Status) else { return false };
+    let Ok(Report::Status(status)) = fixture.query(node, Query::Status) else { return false };
     status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
 }
 
 /// The rows that were streamed to a node, each with its source.
 fn streamed(fixture: &Fixture, node: u64) -> Vec<(u64, Row)> {
     let mut rows = Vec::new();
-    for envelope in fixture.heard.iter().filter(|envelope| envelope.to.0 == node) {
-        if let Body::Compare(Compare::Page(reply)) = &envelope.body {
+    for envelope in fixture.delivered.iter().filter(|envelope| envelope.to.0 == node) {
+        if let Body::AntiEntropy(AntiEntropyMessage::Page(reply)) = &envelope.body {
             rows.extend(reply.page.records.iter().map(|(row, _)| (envelope.from.0, row.clone())));
         }
     }
@@ -65,7 +65,7 @@ fn has_all(fixture: &Fixture, node: u64, rows: &BTreeSet<Row>) -> bool {
 fn a_page_of_keys_takes_one_round_trip_for_hints_and_one_for_owners() {
     for partitions in [256, 1_024] {
         let mut fixture = Fixture::spread(partitions, 6, 3, ROUND_TRIP_MS);
-        lay(&mut fixture, 0..1_000, &[]);
+        insert_record(&mut fixture, 0..1_000, &[]);
         let scan = Verb::Scan(Scan::new(fixture.bucket()));
         let (Answer::Scanned(page), ms) = ask(&mut fixture, scan) else { panic!("no page") };
         assert_eq!((page.keys.len(), page.next, ms), (1_000, None, 2 * ROUND_TRIP_MS));
@@ -75,12 +75,12 @@ fn a_page_of_keys_takes_one_round_trip_for_hints_and_one_for_owners() {
 #[test]
 fn the_values_of_a_scan_come_from_the_zone_of_its_coordinator() {
     let mut fixture = Fixture::spread(64, 6, 3, ROUND_TRIP_MS);
-    lay(&mut fixture, 0..200, &[]);
+    insert_record(&mut fixture, 0..200, &[]);
     let scan = Verb::Records(RecordScan::new(vec![fixture.bucket()]));
     let (Answer::Records(page), ms) = ask(&mut fixture, scan) else { panic!("no page") };
     assert_eq!(page.records.iter().filter(|record| record.got.is_some()).count(), 200);
     assert_eq!(ms, 2 * ROUND_TRIP_MS);
-    for envelope in &fixture.heard {
+    for envelope in &fixture.delivered {
         if let Body::Scan(read) = &envelope.body
             && read.source != ScanSource::Hints
         {
@@ -94,22 +94,23 @@ fn a_scan_neither_skips_a_distant_member_nor_asks_it_twice() {
     let mut fixture = Fixture::spread(64, 4, 2, 450);
     let scan = Verb::Digests(RecordScan::new(vec![fixture.bucket()]));
     let (Answer::Digests(page), _) = ask(&mut fixture, scan) else { panic!("no page") };
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     assert_eq!((page.digests.len(), page.next), (64, None));
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 2 * 3);
+    assert_eq!(fixture.count_delivered(|body| matches!(body, Body::Scan(_))), 2 * 3);
 }
 
 #[test]
 fn hinted_handoff_fills_a_distant_link() {
     let mut fixture = Fixture::spread(16, 3, 3, ROUND_TRIP_MS);
     fixture.stop(3);
-    fixture.pass(8_000);
+    fixture.run_for(8_000);
     for batch in 0..10 {
         for number in 0..1_000 {
-            let put = fixture.put_of(&format!("key-{batch}-{number}"), Some("milk"), &How::default());
+            let put =
+                fixture.put_of(&format!("key-{batch}-{number}"), Some("milk"), &RequestOptions::default());
             fixture.submit(10_000, 1, None, Verb::Put(put));
         }
-        fixture.pass(300);
+        fixture.run_for(300);
     }
     assert_eq!(fixture.hints(1, 3), 10_000);
     fixture.start(3);
@@ -124,9 +125,9 @@ fn hinted_handoff_fills_a_distant_link() {
 fn a_restarted_node_without_hints_catches_up_in_few_round_trips_and_gets_each_record_once() {
     for (partitions, round_trips_max) in [(256, 40), (1_024, 60)] {
         let mut fixture = Fixture::spread(partitions, 6, 3, ROUND_TRIP_MS);
-        lay(&mut fixture, 0..20_000, &[]);
+        insert_record(&mut fixture, 0..20_000, &[]);
         fixture.stop(3);
-        let missed = lay(&mut fixture, 20_000..30_000, &[3]);
+        let missed = insert_record(&mut fixture, 20_000..30_000, &[3]);
         fixture.start(3);
         let round_trips = fixture.time_until(|fixture| has_caught_up(fixture, 3)) / ROUND_TRIP_MS;
         assert!(has_all(&fixture, 3, &missed));
@@ -138,10 +139,10 @@ fn a_restarted_node_without_hints_catches_up_in_few_round_trips_and_gets_each_re
 #[test]
 fn a_zone_that_was_cut_off_is_repaired_in_few_round_trips() {
     let mut fixture = Fixture::spread(256, 3, 3, ROUND_TRIP_MS);
-    lay(&mut fixture, 0..10_000, &[]);
+    insert_record(&mut fixture, 0..10_000, &[]);
     (1..=2).for_each(|node| fixture.split(node, 3));
-    fixture.pass(8_000);
-    let missed = lay(&mut fixture, 10_000..15_000, &[3]);
+    fixture.run_for(8_000);
+    let missed = insert_record(&mut fixture, 10_000..15_000, &[3]);
     fixture.heal();
     let round_trips = fixture.time_until(|fixture| fixture.objects(3) == 15_000) / ROUND_TRIP_MS;
     assert!(round_trips <= 50, "{round_trips}");
@@ -152,7 +153,7 @@ fn a_zone_that_was_cut_off_is_repaired_in_few_round_trips() {
 #[test]
 fn a_rebuild_takes_from_its_own_zone_what_is_there() {
     let mut fixture = Fixture::spread(64, 4, 2, ROUND_TRIP_MS);
-    lay(&mut fixture, 0..4_000, &[]);
+    insert_record(&mut fixture, 0..4_000, &[]);
     let held = fixture.store(1).objects.clone();
     fixture.stop(1);
     fixture.wipe(1);
@@ -170,7 +171,7 @@ fn a_rebuild_takes_from_its_own_zone_what_is_there() {
 fn a_near_source_that_cannot_read_is_not_waited_for() {
     let mut fixture = Fixture::spread(16, 3, 2, ROUND_TRIP_MS);
     fixture.stop(1);
-    let missed = lay(&mut fixture, 0..200, &[1]);
+    let missed = insert_record(&mut fixture, 0..200, &[1]);
     fixture.store_mut(3).damaged.extend(missed.iter().cloned());
     fixture.start(1);
     fixture.time_until(|fixture| has_caught_up(fixture, 1));
@@ -181,23 +182,25 @@ fn a_near_source_that_cannot_read_is_not_waited_for() {
 fn pages_that_are_lost_side_by_side_are_fetched_again_within_the_memory_limit() {
     let mut fixture = Fixture::spread(256, 3, 3, ROUND_TRIP_MS);
     fixture.stop(3);
-    let missed = lay(&mut fixture, 0..10_000, &[3]);
+    let missed = insert_record(&mut fixture, 0..10_000, &[3]);
     fixture.start(3);
     fixture.time_until(|fixture| fixture.objects(3) > 5_000);
 
     let (mut open, mut bytes_max) = (BTreeMap::new(), 0);
-    for envelope in &fixture.heard {
+    for envelope in &fixture.delivered {
         match &envelope.body {
-            Body::Compare(Compare::Stream(request)) => _ = open.insert(request.op, request.read.bytes_max),
-            Body::Compare(Compare::Page(reply)) => _ = open.remove(&reply.op),
+            Body::AntiEntropy(AntiEntropyMessage::Stream(request)) => {
+                _ = open.insert(request.op, request.read.bytes_max);
+            }
+            Body::AntiEntropy(AntiEntropyMessage::Page(reply)) => _ = open.remove(&reply.op),
             _ => {}
         }
         bytes_max = bytes_max.max(open.values().sum::<usize>());
     }
     assert!((9 << 20..=32 << 20).contains(&bytes_max), "{bytes_max}");
 
-    fixture.is_lost = |body| matches!(body, Body::Compare(Compare::Page(_)));
-    fixture.pass(6_000);
+    fixture.is_lost = |body| matches!(body, Body::AntiEntropy(AntiEntropyMessage::Page(_)));
+    fixture.run_for(6_000);
     assert!(!has_caught_up(&mut fixture, 3));
     fixture.is_lost = |_| false;
     fixture.time_until(|fixture| has_caught_up(fixture, 3));

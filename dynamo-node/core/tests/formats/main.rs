@@ -6,18 +6,19 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
 mod any;
-mod form;
+mod conversions;
+mod schema;
 
 use std::collections::BTreeSet;
 use std::fmt::{Debug, Write};
 use std::path::PathBuf;
 
 use any::{any, any_with};
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::message::Envelope;
 use dynamo_core::record::{Garbage, Record};
 use dynamo_core::store::QuarantineEntry;
-use form::Forms;
+use schema::Schemas;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::wire::admin::{Admin, AdminResult};
@@ -53,7 +54,7 @@ fn visit_all(visit: &mut impl Visit) {
         visit.visit::<Command>("command-request");
     }
     visit.visit::<Envelope>("peer-message");
-    visit.visit::<Kept>("stored-notes");
+    visit.visit::<PersistentState>("stored-notes");
     visit.visit::<Record>("stored-record");
     visit.visit::<QuarantineEntry>("stored-quarantine");
     visit_plain(visit);
@@ -66,16 +67,16 @@ fn visit_plain(visit: &mut impl Visit) {
     visit.visit::<Sample>("telemetry-sample");
 }
 
-impl Visit for Forms {
+impl Visit for Schemas {
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
         self.add::<T>(what);
     }
 }
 
-fn forms(protocol: Protocol, visit: impl FnOnce(&mut Forms)) -> String {
-    let mut forms = Forms::default();
-    speaking(protocol, || visit(&mut forms));
-    forms.to_string()
+fn schemas(protocol: Protocol, visit: impl FnOnce(&mut Schemas)) -> String {
+    let mut schemas = Schemas::default();
+    speaking(protocol, || visit(&mut schemas));
+    schemas.to_string()
 }
 
 /// A change to the unreleased protocol must not hide one to a released protocol.
@@ -83,41 +84,54 @@ fn oldest_first() -> impl Iterator<Item = Protocol> {
     (1..).map_while(Protocol::known)
 }
 
-fn file(protocol: Protocol, ending: &str) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("formats/protocol-{protocol}.{ending}"))
+fn file(protocol: Protocol, extension: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/formats/protocol-{protocol}.{extension}"))
 }
 
 /// Reads a golden file. With `UPDATE=1`, that of an unreleased protocol is regenerated first.
 #[expect(clippy::disallowed_methods, reason = "a test records what is true today")]
-fn recorded(protocol: Protocol, ending: &str, today: impl FnOnce() -> String) -> String {
-    let file = file(protocol, ending);
+fn recorded(protocol: Protocol, extension: &str, current: impl FnOnce() -> String) -> String {
+    let file = file(protocol, extension);
     if protocol.number() > RELEASED && std::env::var_os("UPDATE").is_some() {
-        std::fs::write(&file, today()).unwrap();
+        std::fs::write(&file, current()).unwrap();
     }
     std::fs::read_to_string(&file).unwrap_or_default()
 }
 
+/// Names are not encoded, so a rename needs only a line in `renamed.txt`: the released name, then the current one.
+fn with_released_names(schemas: &str) -> BTreeSet<String> {
+    let renamed =
+        std::fs::read_to_string(file(Protocol::FIRST, "txt").with_file_name("renamed.txt")).unwrap();
+    let is_separator = |letter: char| !letter.is_alphabetic() && letter != '_';
+    let restore = |token: &str| {
+        let name = token.trim_end_matches(is_separator);
+        let released = renamed.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' '));
+        token.replacen(name, released.unwrap_or(name), 1)
+    };
+    schemas.lines().map(|line| line.split_inclusive(is_separator).map(restore).collect()).collect()
+}
+
 #[test]
-fn everything_that_is_written_has_the_form_that_its_protocol_says() {
+fn schemas_match_the_golden_files() {
     for protocol in oldest_first() {
-        let today = forms(protocol, visit_all);
-        let recorded = recorded(protocol, "txt", || today.clone());
-        let (today, recorded): (BTreeSet<_>, BTreeSet<_>) =
-            (today.lines().collect(), recorded.lines().collect());
+        let current = schemas(protocol, visit_all);
+        let recorded = recorded(protocol, "txt", || current.clone());
+        let (current, recorded) = (with_released_names(&current), with_released_names(&recorded));
         let (gone, new): (Vec<_>, Vec<_>) =
-            (recorded.difference(&today).collect(), today.difference(&recorded).collect());
+            (recorded.difference(&current).collect(), current.difference(&recorded).collect());
         assert!(
             gone.is_empty() && new.is_empty(),
-            "a message of protocol {protocol} has changed. What was released never does: `shared::wire::protocol` tells how a message \
-             grows. If protocol {protocol} was not released yet, UPDATE=1 records it.\nrecorded: {gone:#?}\nnow: {new:#?}"
+            "a message of protocol {protocol} has changed. `shared::wire::protocol` explains how to extend \
+             a released one, and renamed.txt lists renames. UPDATE=1 records an unreleased protocol.\
+             \nrecorded: {gone:#?}\nnow: {new:#?}"
         );
     }
 }
 
 #[test]
-fn what_does_not_tell_its_protocol_never_grows() {
-    let first = forms(Protocol::FIRST, visit_plain);
-    assert_eq!(forms(Protocol::NEWEST, visit_plain), first);
+fn unversioned_types_never_change() {
+    let first = schemas(Protocol::FIRST, visit_plain);
+    assert_eq!(schemas(Protocol::NEWEST, visit_plain), first);
 }
 
 #[test]
@@ -133,16 +147,16 @@ fn a_record_is_stored_whole_and_a_plain_one_as_in_the_first_release() {
 }
 
 /// Generates one line per sample: its label and its bytes in hex.
-struct Sampling(String);
+struct Sampler(String);
 
-impl Visit for Sampling {
+impl Visit for Sampler {
     /// Generates a few thousand values, and keeps those that add coverage.
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
-        let mut met = BTreeSet::new();
+        let mut visited = BTreeSet::new();
         for seed in 0..4_000 {
             let (sample, new) = any_with::<T>(seed);
-            if !new.is_subset(&met) {
-                met.extend(new);
+            if !new.is_subset(&visited) {
+                visited.extend(new);
                 let bytes = encode_for(Protocol::NEWEST, &sample).unwrap();
                 write!(self.0, "{what} ").unwrap();
                 bytes.iter().for_each(|byte| write!(self.0, "{byte:02x}").unwrap());
@@ -153,12 +167,12 @@ impl Visit for Sampling {
 }
 
 /// Decodes and re-encodes the samples of a protocol.
-struct Reading<'a> {
+struct RoundTrip<'a> {
     protocol: Protocol,
     samples: &'a str,
 }
 
-impl Visit for Reading<'_> {
+impl Visit for RoundTrip<'_> {
     fn protocol(&self) -> Protocol {
         self.protocol
     }
@@ -180,29 +194,29 @@ impl Visit for Reading<'_> {
 }
 
 #[test]
-fn what_every_release_has_written_is_read_and_written_the_same() {
+fn recorded_samples_round_trip() {
     for protocol in oldest_first() {
         let samples = recorded(protocol, "samples", || {
-            let mut sampling = Sampling(String::new());
+            let mut sampling = Sampler(String::new());
             visit_all(&mut sampling);
             sampling.0
         });
-        visit_all(&mut Reading { protocol, samples: &samples });
+        visit_all(&mut RoundTrip { protocol, samples: &samples });
     }
 }
 
 #[test]
 fn the_released_request_and_response_types_still_read_protocol_2() {
     let protocol = Protocol::numbered(2);
-    let mut reading = Reading { protocol, samples: &recorded(protocol, "samples", String::new) };
+    let mut reading = RoundTrip { protocol, samples: &recorded(protocol, "samples", String::new) };
     reading.visit::<shared::wire::client::Request>("client-request");
     reading.visit::<shared::wire::client::Response>("client-answer");
 }
 
 /// Round-trips arbitrary values in every protocol, then decodes truncated and corrupted copies.
-struct Damaging;
+struct Corruptor;
 
-impl Visit for Damaging {
+impl Visit for Corruptor {
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
         for seed in 0..150 {
             let sample: T = any(seed);
@@ -227,6 +241,6 @@ impl Visit for Damaging {
 }
 
 #[test]
-fn any_value_comes_back_and_damaged_ones_are_refused_or_are_others() {
-    visit_all(&mut Damaging);
+fn values_round_trip_and_corruption_never_panics() {
+    visit_all(&mut Corruptor);
 }

@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 use shared::wire::plan::{Change, Plan};
 
-use super::{Administrators, Deed, give_up, healthy, lost, waiting};
+use super::{AdminAction, Administrators, healthy, lost, remove_or_replace, waiting};
 use crate::disk::Stop;
 use crate::event::Alarm;
 use crate::world::World;
@@ -29,7 +29,9 @@ pub(super) enum Point {
 impl Administrators {
     /// The reason why the final checks cannot assume a fixed N yet, if any.
     pub fn unfinished(&self, world: &World) -> Option<&'static str> {
-        if world.setup.changes_replicas() && self.all.iter().any(|one| one.waits.is_some()) {
+        if world.setup.changes_replicas()
+            && self.all.iter().any(|administrator| administrator.pending_call.is_some())
+        {
             return Some("an administrator waits for a response");
         }
         self.restores_replicas(world).then_some("the replica lists differ in length")
@@ -38,14 +40,14 @@ impl Administrators {
     /// Whether a plan has to give all lists the cluster's N again.
     pub(super) fn restores_replicas(&self, world: &World) -> bool {
         // Below N=3 a majority is all replicas, so no request can ask for all of a longer list.
-        let may_stay = self.leaves_mixed && world.in_force().quorum.n() >= 3;
+        let may_stay = self.leaves_mixed && world.current_state().quorum.n() >= 3;
         world.setup.changes_replicas() && !may_stay && world.has_mixed_factors()
     }
 
     /// Cancels the running operation if it has reached `point`, and otherwise polls again.
     pub(super) fn interrupt(&mut self, world: &mut World, number: usize, point: Point) {
-        let Some(one) = self.all.get_mut(number) else { return };
-        let state = world.in_force();
+        let Some(administrator) = self.all.get_mut(number) else { return };
+        let state = world.current_state();
         let Some(transition) = state.transition.as_ref().filter(|_| !state.limits.is_paused) else {
             return self.done(world, number);
         };
@@ -56,12 +58,12 @@ impl Administrators {
         if !is_reached {
             return world.alarm(POLL_US, Alarm::Administrator(number));
         }
-        one.todo = [Deed::Cancel(transition.operation)].into();
+        administrator.queue = [AdminAction::Cancel(transition.operation)].into();
         let victim = former_owner(state).and_then(|node| world.position_of(node));
         let mut wait_us = 0;
         if let Some(victim) = victim.filter(|_| point == Point::FormerOwnerDown && self.has_faults) {
             wait_us = world.setup.config.down_after_ms * 1_000 + 300_000;
-            world.was_disturbed = true;
+            world.had_faults = true;
             world.stop(victim, Stop::Killed);
             world.alarm(wait_us + 1_500_000, Alarm::Restart(victim));
         }
@@ -71,7 +73,7 @@ impl Administrators {
 
 /// The N that a plan leads to. Its own lists are shorter if it has too few members.
 pub(super) fn planned_factor(world: &World, plan: &Plan) -> usize {
-    let state = world.in_force();
+    let state = world.current_state();
     let wanted = state.replication.staged.as_ref().map_or(state.quorum.n(), |staged| staged.replicas);
     let replicas: u32 = plan.shares.iter().map(|share| share.replicas_after).sum();
     usize::from(wanted).max((replicas / state.partitions.count()) as usize)
@@ -85,12 +87,12 @@ fn former_owner(state: &ClusterState) -> Option<NodeId> {
 }
 
 /// The steps of a change of N, if an administrator wants one now.
-pub(super) fn think_of(world: &mut World) -> Option<VecDeque<Deed>> {
-    let state = world.in_force();
+pub(super) fn choose_next(world: &mut World) -> Option<VecDeque<AdminAction>> {
+    let state = world.current_state();
     if !world.setup.changes_replicas() || state.transition.is_some() || state.limits.is_paused {
         return None;
     }
-    let commit = [Deed::Plan, Deed::Commit { insist: world.rng.chance(500) }];
+    let commit = [AdminAction::Plan, AdminAction::Commit { insist: world.rng.chance(500) }];
     if world.has_mixed_factors() && world.rng.chance(300) {
         return Some(commit.into());
     }
@@ -99,20 +101,26 @@ pub(super) fn think_of(world: &mut World) -> Option<VecDeque<Deed>> {
         [Point::Phase(Phase::Joint), Point::Phase(Phase::Handover), Point::Settled, Point::FormerOwnerDown];
     let point = points.get(world.rng.index(2 * points.len())).copied();
     // A few partitions at a time leave some in every phase.
-    let limit = point.filter(|_| world.rng.chance(500)).map(|_| Deed::Limit(0, world.rng.pick(&[2, 4])));
-    Some(limit.into_iter().chain([stage]).chain(commit).chain(point.map(Deed::Interrupt)).collect())
+    let limit =
+        point.filter(|_| world.rng.chance(500)).map(|_| AdminAction::Limit(0, world.rng.pick(&[2, 4])));
+    Some(limit.into_iter().chain([stage]).chain(commit).chain(point.map(AdminAction::Interrupt)).collect())
 }
 
 /// Stages a different N with the joins that it needs, and sometimes other membership changes.
-fn stage(world: &mut World) -> Option<Deed> {
+fn stage(world: &mut World) -> Option<AdminAction> {
     let (lost, mut healthy, mut waiting) = (lost(world), healthy(world), waiting(world));
     let mut factors = world.setup.replication_factors.clone();
-    factors.retain(|&n| n != world.in_force().quorum.n() && usize::from(n) <= healthy.len() + waiting.len());
+    factors.retain(|&n| {
+        n != world.current_state().quorum.n() && usize::from(n) <= healthy.len() + waiting.len()
+    });
     let rng = &mut world.rng;
     let replicas = *factors.get(rng.index(factors.len()))?;
     let n = usize::from(replicas);
     if !lost.is_empty() {
-        return Some(Deed::StageReplicas(give_up(rng, &lost, &healthy, &waiting, n), replicas));
+        return Some(AdminAction::StageReplicas(
+            remove_or_replace(rng, &lost, &healthy, &waiting, n),
+            replicas,
+        ));
     }
     let joins = (n.saturating_sub(healthy.len()) + usize::from(rng.chance(200))).min(waiting.len());
     let mut changes: Vec<Change> =
@@ -120,5 +128,5 @@ fn stage(world: &mut World) -> Option<Deed> {
     while !healthy.is_empty() && healthy.len() + joins > n && rng.chance(250) {
         changes.push(Change::Leave { node: healthy.swap_remove(rng.index(healthy.len())) });
     }
-    Some(Deed::StageReplicas(changes, replicas))
+    Some(AdminAction::StageReplicas(changes, replicas))
 }

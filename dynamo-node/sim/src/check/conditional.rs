@@ -6,7 +6,7 @@ use super::linearizable::{self, Action, Condition, Operation, Outcome};
 use super::sequential::{Change, Observation, Stored, contradiction};
 use super::{Check, Violation};
 use crate::conditional::{BucketKind, Entry, KeyHistory, Usage};
-use crate::sometimes::Sometimes;
+use crate::coverage::Coverage;
 
 /// Clocks show whole milliseconds.
 const ROUNDING_US: u64 = 2_000;
@@ -27,17 +27,17 @@ pub(crate) struct Limits<'a> {
 /// When a check failed, and why.
 type Finding = Option<(u64, String)>;
 
-pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, sometimes: &mut Sometimes) -> Vec<Violation> {
+pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, coverage: &mut Coverage) -> Vec<Violation> {
     // Under faults, plain writes and updates have no common order. `races` checks them on a healthy cluster.
     let is_mixed = history.usage == Usage::Session && history.bucket != BucketKind::Linearizable;
     let end_us = if is_mixed { limits.void_us.min(limits.plain_void_us) } else { limits.void_us };
     let mut entries = until(&history.entries, end_us);
-    entries.iter().for_each(|entry| sometimes.count(coverage(history, entry)));
+    entries.iter().for_each(|entry| coverage.count(coverage_label(history, entry)));
     let mut findings = vec![(Check::UniqueVersions, repeated_version(&entries))];
     if limits.clock_changes_us.is_empty() {
         findings.push((Check::Expiry, outlived_ttl(&entries)));
     } else if history.usage == Usage::Lease {
-        sometimes.count("lease checked with skewed clocks");
+        coverage.count("lease checked with skewed clocks");
     }
     let expiries: Vec<Entry> = entries.iter().filter_map(|entry| expiry(entry, limits)).collect();
     entries.extend(expiries);
@@ -51,10 +51,10 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, sometimes: &mut S
     }
     let KeyHistory { key, bucket, usage, .. } = history;
     let violation = |(check, finding): (Check, Finding)| {
-        finding.map(|(at_us, what)| Violation {
+        finding.map(|(at_us, message)| Violation {
             check,
             at_us,
-            what: format!("{key} ({bucket:?}, {usage:?}): {what}"),
+            message: format!("{key} ({bucket:?}, {usage:?}): {message}"),
         })
     };
     findings.into_iter().filter_map(violation).collect()
@@ -70,7 +70,7 @@ fn until(entries: &[Entry], end_us: u64) -> Vec<Entry> {
     entries
 }
 
-fn coverage(history: &KeyHistory, entry: &Entry) -> &'static str {
+fn coverage_label(history: &KeyHistory, entry: &Entry) -> &'static str {
     match (entry.is_plain, entry.operation.outcome, history.bucket) {
         (false, Outcome::Applied, _) => "update applied",
         (false, Outcome::ConditionFalse, _) => "update found its condition false",

@@ -4,8 +4,8 @@
 //! `run` checks that the disks converge.
 
 pub mod catch_up;
+mod checker;
 pub(crate) mod conditional;
-mod judge;
 pub mod linearizable;
 mod past;
 pub(crate) mod sequential;
@@ -130,7 +130,7 @@ pub struct Violation {
     /// Simulated time.
     pub at_us: u64,
     /// A description of the failure.
-    pub what: String,
+    pub message: String,
 }
 
 impl fmt::Display for Violation {
@@ -141,14 +141,14 @@ impl fmt::Display for Violation {
             self.check,
             self.at_us / 1_000_000,
             self.at_us % 1_000_000,
-            self.what
+            self.message
         )
     }
 }
 
 /// The faults and settings that a history's checks must allow for.
 #[derive(Debug, Clone, Copy)]
-pub struct Circumstances {
+pub struct RunConditions {
     /// The normalised N; see `world::quorums`.
     pub n: u8,
     /// The most owners of one key that lost data to a wipe, a restore or corruption.
@@ -159,17 +159,17 @@ pub struct Circumstances {
     /// the rollback, and lacks later writes until it has repaired from all peers.
     pub restored: u8,
     /// When the restored backup was taken. The restore must not affect writes acknowledged before then.
-    pub copied_us: u64,
+    pub backup_us: u64,
     /// The smallest R and W that are guaranteed to overlap: the cluster's own if the ring changes,
     /// otherwise 1.
-    pub quorum_least: u8,
+    pub quorum_min: u8,
     /// Whether wall clocks jumped, which makes expiry times unpredictable.
     pub clocks_jumped: bool,
 }
 
 /// A write that is still on a disk when the run ends, whether or not it was read.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Left {
+pub struct StoredWrite {
     pub write: WriteId,
     /// Names the disk in a violation.
     pub disk: String,
@@ -177,20 +177,20 @@ pub struct Left {
 
 /// The result of checking a history.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Judgement {
+pub struct CheckReport {
     /// The first violation of each check, in time order.
     pub violations: Vec<Violation>,
     /// The number of reads checked against acknowledged writes.
-    pub reads_held: u64,
+    pub reads_checked: u64,
     /// The number of reads checked against their client's earlier reads.
-    pub sessions_held: u64,
+    pub sessions_checked: u64,
     /// How many keys listings had to include.
     pub live_keys_checked: u64,
     /// How many deleted keys they had to leave out.
     pub dead_keys_checked: u64,
 }
 
-impl Judgement {
+impl CheckReport {
     fn add(&mut self, violation: Violation) {
         if self.violations.iter().all(|before| before.check != violation.check) {
             self.violations.push(violation);
@@ -199,6 +199,6 @@ impl Judgement {
 }
 
 /// Checks a history, and the writes that remain on disk.
-pub fn check(history: &History, circumstances: Circumstances, left: &[Left]) -> Judgement {
-    judge::Judge::new(history, circumstances).judge(left)
+pub fn check(history: &History, conditions: RunConditions, left: &[StoredWrite]) -> CheckReport {
+    checker::Checker::new(history, conditions).run(left)
 }

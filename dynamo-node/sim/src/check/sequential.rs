@@ -42,7 +42,7 @@ pub(crate) fn contradiction(changes: &[Change], read: &Observation) -> Option<St
     let all = || changes.iter().chain([&absent]);
     let writes: Vec<&Change> = all().filter(|change| !change.changes_ttl_only).collect();
     let of_value: Vec<&Change> = all().filter(|change| value(change.result) == value(read.found)).collect();
-    let explain = |what: &str, among: &[&Change], is_found: &dyn Fn(&Change) -> bool| {
+    let explain = |message: &str, among: &[&Change], is_found: &dyn Fn(&Change) -> bool| {
         let last = among
             .iter()
             .filter(|change| change.is_before(read.began_us))
@@ -51,7 +51,7 @@ pub(crate) fn contradiction(changes: &[Change], read: &Observation) -> Option<St
             change.began_us <= read.ended_us && last.is_none_or(|last| !change.is_before(last.began_us))
         };
         (!among.iter().any(|change| is_found(change) && is_current(change)))
-            .then(|| format!("{read:?} has the wrong {what} after {last:?}"))
+            .then(|| format!("{read:?} has the wrong {message} after {last:?}"))
     };
     explain("value", &writes, &|change| value(change.result) == value(read.found))
         .or_else(|| explain("TTL", &of_value, &|change| change.result == read.found))

@@ -19,8 +19,8 @@ pub(super) struct Sessions {
 impl Sessions {
     /// The writes that this read's client has seen since the last disruption.
     pub(super) fn before(&self, read: &Read) -> Vec<WriteId> {
-        let reads = self.seen.get(&(read.client, read.place)).into_iter().flatten();
-        let binding = reads.filter(|(began_us, _)| *began_us > read.calm_since_us);
+        let reads = self.seen.get(&(read.client, read.test_key)).into_iter().flatten();
+        let binding = reads.filter(|(began_us, _)| *began_us > read.stable_since_us);
         let mut seen: Vec<WriteId> = binding.flat_map(|(_, seen)| seen.iter().copied()).collect();
         seen.sort_unstable();
         seen.dedup();
@@ -29,8 +29,8 @@ impl Sessions {
 
     /// Records a completed read, and drops those from before the last disruption.
     pub(super) fn ended(&mut self, read: &Read, seen: &[WriteId]) {
-        let reads = self.seen.entry((read.client, read.place)).or_default();
-        reads.retain(|(began_us, _)| *began_us > read.calm_since_us);
+        let reads = self.seen.entry((read.client, read.test_key)).or_default();
+        reads.retain(|(began_us, _)| *began_us > read.stable_since_us);
         reads.push((read.at_us, seen.to_vec()));
     }
 }

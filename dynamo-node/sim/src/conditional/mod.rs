@@ -104,7 +104,7 @@ impl Clients {
         }
     }
 
-    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+    pub(crate) fn on_reply(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let waiting = self.running.extract_if(.., |_, client| client.call == Some(call)).next();
         if let (Some((_, client)), Reply::Client(response)) = (waiting, reply) {
             self.answered(world, client, response.result.clone());
@@ -158,7 +158,7 @@ impl Clients {
                     && history.bucket == BucketKind::Linearizable
                     && entry.operation.action != Action::Read
                 {
-                    world.sometimes.count("linearizable put resent");
+                    world.coverage.count("linearizable put resent");
                 }
                 return self.wait(world, pause_ms, Client { call: None, ..client });
             }
@@ -172,7 +172,7 @@ impl Clients {
             Next::Done(Err(failure)) if failure.outcome() == error::Outcome::Unchanged => {
                 entry.operation.outcome = Outcome::NothingWritten;
                 if matches!(failure, Failure::Conflict { .. }) {
-                    world.sometimes.count("linearizable put had a stale context");
+                    world.coverage.count("linearizable put had a stale context");
                     entry.conflicted();
                 }
             }

@@ -17,6 +17,6 @@ impl Mutant {
         setup.wan = Some(Wan { latencies_us: [15_000; 3], bytes_per_second: 125_000_000 });
         // A coordinator in the zone without a replica has no record to compare with.
         setup.quorum = Quorum::new(2, 2, 1).expect("no more than N");
-        options.manners.quorums = Some((2, 1));
+        options.client_workload.quorums = Some((2, 1));
     }
 }

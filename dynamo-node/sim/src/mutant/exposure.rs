@@ -3,7 +3,7 @@
 use shared::wire::Protocol;
 
 use super::Mutant;
-use crate::administrators::Government;
+use crate::administrators::AdminWorkload;
 use crate::fault::Class;
 use crate::options::Options;
 
@@ -26,7 +26,7 @@ impl Mutant {
     }
 
     /// Whether only tombstone purges expose it.
-    fn needs_reaping(self) -> bool {
+    fn needs_purging(self) -> bool {
         matches!(
             self,
             Self::ReapsOnATimer
@@ -42,34 +42,34 @@ impl Mutant {
     pub(crate) fn expose(self, options: &mut Options) {
         options.classes = self.classes().to_vec();
         options.often = 8;
-        options.manners.clients = 5;
-        options.manners.think_ms = 40;
-        options.manners.buffers = false;
-        options.government = None;
+        options.client_workload.clients = 5;
+        options.client_workload.think_ms = 40;
+        options.client_workload.buffers = false;
+        options.admin_workload = None;
         options.setup.spares = 0;
         options.setup.config.flaws = self.flaws();
         if self.needs_administrators() {
             options.setup.spares = 2;
-            options.government =
-                Some(Government { administrators: 2, loses: self == Self::LeftUnsaid, think_ms: 300 });
+            options.admin_workload =
+                Some(AdminWorkload { administrators: 2, loses: self == Self::LeftUnsaid, think_ms: 300 });
             options.duration_us = 12_000_000;
         }
-        if self.needs_reaping() {
-            options.setup = options.setup.clone().reaping();
+        if self.needs_purging() {
+            options.setup = options.setup.clone().with_purging();
             options.setup.nodes = 5;
-            let manners = &mut options.manners;
-            manners.keys = 3;
-            manners.writes_per_mille = 350;
-            manners.blind_per_mille = 200;
-            manners.clears_per_mille = 600;
-            manners.season_ms = Some(4_000);
-            manners.patience_max_ms = 1_200;
+            let client_workload = &mut options.client_workload;
+            client_workload.keys = 3;
+            client_workload.writes_per_mille = 350;
+            client_workload.blind_per_mille = 200;
+            client_workload.clears_per_mille = 600;
+            client_workload.season_ms = Some(4_000);
+            client_workload.timeout_max_ms = 1_200;
             options.often = 2;
             options.duration_us = 25_000_000;
         }
         if self.needs_fallbacks() {
             options.setup.nodes = 5;
-            options.manners.keys = 1;
+            options.client_workload.keys = 1;
             options.duration_us = 20_000_000;
         }
         match self {
@@ -85,44 +85,44 @@ impl Mutant {
             }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {
                 (options.is_thorough, options.setup.nodes) = (true, 3);
-                (options.manners.keys, options.manners.clears_per_mille) = (16, 600);
+                (options.client_workload.keys, options.client_workload.clears_per_mille) = (16, 600);
             }
             Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
             Self::NeverWaitsLonger => {
                 options.setup.record_us = 60_000;
                 options.setup.config.handoff_window = 64;
-                options.manners.keys = 24;
+                options.client_workload.keys = 24;
             }
             Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => options.setup.disk_slowness = 30,
             Self::ActorReused => {
                 options.setup.disk_slowness = 30;
-                options.manners.keys = 10;
+                options.client_workload.keys = 10;
             }
             Self::AbsenceAlwaysCounts => {
                 options.setup.nodes = 5;
                 options.setup.delay_max_us = 50_000;
-                options.manners.quorums = Some((1, 3));
-                options.manners.keys = 6;
-                options.manners.think_ms = 20;
-                options.manners.clients = 12;
+                options.client_workload.quorums = Some((1, 3));
+                options.client_workload.keys = 6;
+                options.client_workload.think_ms = 20;
+                options.client_workload.clients = 12;
             }
             // Writes from before the hint's deletion must survive as siblings of later ones.
             Self::MinterOutlivesForgetting => {
-                options.manners.blind_per_mille = 1_000;
-                options.manners.think_ms = 300;
+                options.client_workload.blind_per_mille = 1_000;
+                options.client_workload.think_ms = 300;
             }
             // Few writes per key, so that no record overflows its list of request ids.
             Self::RetrySaidToBeSentOnce => {
                 options.setup.nodes = 3;
-                options.manners.keys = 16;
-                options.manners.blind_per_mille = 100;
+                options.client_workload.keys = 16;
+                options.client_workload.blind_per_mille = 100;
             }
             Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
             // Without fallbacks, a returning node gets missed writes only from the other owners.
             Self::ReapsOnATimer => options.setup.nodes = 3,
             Self::ReadsLagBehind => {
                 options.setup.disk_slowness = 50;
-                options.manners.quorums = Some((3, 1));
+                options.client_workload.quorums = Some((3, 1));
             }
             _ => self.expose_consensus(options),
         }

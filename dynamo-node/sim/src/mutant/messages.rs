@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_core::effect::Reply;
-use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing, Transfer};
+use dynamo_core::message::{AntiEntropyMessage, Body, Envelope, Held, ReadValidity, Replicate, Transfer};
 use dynamo_core::record::{Encoded, Record};
 use dynamo_core::time::Timestamp;
 use shared::error::Failure;
@@ -28,16 +28,18 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
                 .retain(|entry| entry.record.as_ref().is_none_or(|record| record.is_visible(Timestamp(0))));
         }
         (Mutant::HidesHigherStamp, Body::Stored { outranked_by, .. }) => *outranked_by = None,
-        (Mutant::LeftUnsaid, body @ Body::Farewell { .. }) => *body = Body::Ping,
-        (Mutant::AbsenceAlwaysCounts, Body::Holding { standing, .. }) => *standing = Standing::Compared,
-        (Mutant::DifferencesHidden, Body::Compare(Compare::Differ { partitions, .. })) => partitions.clear(),
+        (Mutant::LeftUnsaid, body @ Body::EvictionNotice { .. }) => *body = Body::Ping,
+        (Mutant::AbsenceAlwaysCounts, Body::ReadReply { validity, .. }) => *validity = ReadValidity::CaughtUp,
+        (Mutant::DifferencesHidden, Body::AntiEntropy(AntiEntropyMessage::RootsReply { partitions, .. })) => {
+            partitions.clear();
+        }
         (Mutant::CallsWaitingStalled, Body::Transfer(Transfer::Progress(progress)))
             if progress.filled.is_empty() =>
         {
             progress.stalled = Some("nothing has arrived".to_owned());
         }
-        (Mutant::DigestTrusted, Body::Holding { held: held @ Held::Digest(_), .. }) => *held = Held::Same,
-        (Mutant::RepliesNotMerged, Body::Holding { held, .. }) => {
+        (Mutant::DigestTrusted, Body::ReadReply { held: held @ Held::Digest(_), .. }) => *held = Held::Same,
+        (Mutant::RepliesNotMerged, Body::ReadReply { held, .. }) => {
             if matches!(held, Held::Record(_)) {
                 *held = Held::Same;
             }
@@ -47,10 +49,10 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
 }
 
 /// Applies the mutant to an incoming message.
-pub(crate) fn hearing(mutant: Option<Mutant>, envelope: &mut Envelope) {
+pub(crate) fn receiving(mutant: Option<Mutant>, envelope: &mut Envelope) {
     match (mutant, &mut envelope.body) {
         (Some(Mutant::BootsForgotten), Body::Digest(digest)) => digest.your_boot = Boot(0),
-        (Some(Mutant::BootsForgotten), Body::HintsHeld { your_start, .. }) => *your_start = None,
+        (Some(Mutant::BootsForgotten), Body::HintsHeld { your_incarnation, .. }) => *your_incarnation = None,
         _ => {}
     }
 }

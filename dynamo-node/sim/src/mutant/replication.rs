@@ -17,6 +17,6 @@ impl Mutant {
         (setup.nodes, setup.spares, setup.replication_factors) = (5, 1, vec![3, 5]);
         setup.quorum = Quorum::majority(n).expect("a small N");
         // Later writes and anti-entropy soon hide a missed write.
-        (options.manners.keys, setup.config.repair_interval_ms) = (32, 5_000);
+        (options.client_workload.keys, setup.config.repair_interval_ms) = (32, 5_000);
     }
 }

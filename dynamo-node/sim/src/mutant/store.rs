@@ -7,7 +7,8 @@ use dynamo_core::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
-    Change, Effected, LaneOp, MemoryStore, OpKind, Query, Raised, ReapEpoch, StoreFailure, StoreView, Ticket,
+    Change, LaneOp, MemoryStore, OpKind, PurgeEpoch, Raised, StoreFailure, StoreQuery, StoreView, Ticket,
+    WriteResult,
 };
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::{Actor, Dot};
@@ -20,12 +21,12 @@ use super::{Mutant, decoded, typed};
 /// An empty store with the mutant's bugs enabled.
 pub(crate) fn empty_store(mutant: Option<Mutant>) -> MemoryStore {
     let mut store = MemoryStore::default();
-    store.damage_is_absence = mutant == Some(Mutant::DamageIsAbsence);
+    store.corruption_is_absence = mutant == Some(Mutant::DamageIsAbsence);
     store.forgets_leaves = mutant == Some(Mutant::LeavesForgotten);
     store
 }
 
-pub(super) type Done = Result<(Effected, Vec<Change>), StoreFailure>;
+pub(super) type Done = Result<(WriteResult, Vec<Change>), StoreFailure>;
 
 /// Runs a lane's operation as the mutant would, if there is one.
 pub(crate) fn run(
@@ -54,28 +55,28 @@ pub(crate) fn run(
         (Some(Mutant::MergeOverwrites), OpKind::MergeEncoded { encoded, .. }) => {
             overwrite(contents, &op.row, &decoded(encoded));
         }
-        (Some(Mutant::ForgetsWhatCameSince), OpKind::ForgetIf { owner, hash }) => {
+        (Some(Mutant::ForgetsWhatCameSince), OpKind::DeleteHint { owner, hash }) => {
             *hash = contents.hinted(*owner, &op.row).map_or(*hash, |record| record.hash());
         }
         (
             Some(mutant),
-            OpKind::Merge { stamped, .. }
-            | OpKind::MergeEncoded { stamped, .. }
-            | OpKind::Refill { stamped, .. }
-            | OpKind::Keep { stamped, .. },
+            OpKind::Merge { purge_epoch, .. }
+            | OpKind::MergeEncoded { purge_epoch, .. }
+            | OpKind::Repair { purge_epoch, .. }
+            | OpKind::StoreHint { purge_epoch, .. },
         ) => {
             let raised = contents.epoch(partition).raised;
             match mutant {
-                Mutant::StampsIgnored => *stamped = raised.max(*stamped),
-                Mutant::RestoresUnnoticed if *stamped > raised => {
-                    contents.apply(&raise_to(partition, *stamped));
+                Mutant::StampsIgnored => *purge_epoch = raised.max(*purge_epoch),
+                Mutant::RestoresUnnoticed if *purge_epoch > raised => {
+                    contents.apply(&raise_to(partition, *purge_epoch));
                 }
                 _ => {}
             }
         }
         _ => {}
     }
-    let forgets = matches!(op.kind, OpKind::ForgetIf { .. });
+    let forgets = matches!(op.kind, OpKind::DeleteHint { .. });
     let mut done = run(op, contents, minters);
     if let (Some(mutant), Ok((_, changes))) = (mutant, &mut done) {
         changes.retain(|change| !is_forgotten(mutant, change));
@@ -103,20 +104,20 @@ pub(crate) fn raising(
 ) {
     let (raised, changes) = done;
     if mutant == Some(Mutant::RestoresUnnoticed) && raised.is_behind {
-        let epoch = ReapEpoch { raised: to, had_leftovers: false };
+        let epoch = PurgeEpoch { raised: to, had_leftovers: false };
         *raised = Raised { epoch, is_behind: false };
         changes.push(raise_to(partition, to));
     }
 }
 
 fn raise_to(partition: PartitionId, to: u64) -> Change {
-    Change::Epoch { partition, epoch: ReapEpoch { raised: to, had_leftovers: false } }
+    Change::Epoch { partition, epoch: PurgeEpoch { raised: to, had_leftovers: false } }
 }
 
 /// Whether the mutant serves this read from synced instead of applied rows.
-pub(crate) fn lags(mutant: Option<Mutant>, query: &Query, ticket: Ticket) -> bool {
+pub(crate) fn lags(mutant: Option<Mutant>, query: &StoreQuery, ticket: Ticket) -> bool {
     mutant == Some(Mutant::ReadsLagBehind)
-        && matches!(query, Query::Held { .. } | Query::HeldUnless { .. })
+        && matches!(query, StoreQuery::Held { .. } | StoreQuery::HeldUnless { .. })
         && ticket.0.count_ones().is_multiple_of(2)
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::Record;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::{Effected, LaneOp, MemoryStore, OpKind, Reaped};
+use dynamo_core::store::{LaneOp, MemoryStore, OpKind, Purged, WriteResult};
 use dynamo_core::time::Timestamp;
 
 use super::store::Done;
@@ -26,7 +26,7 @@ impl Mutant {
             _ => return,
         };
         options.setup.has_updates = true;
-        (options.manners.clients, options.manners.think_ms) = (1, 2_000);
+        (options.client_workload.clients, options.client_workload.think_ms) = (1, 2_000);
         options.typed = Some(Profile {
             kinds: vec![kind],
             turn_ms: 1_000,
@@ -40,17 +40,17 @@ impl Mutant {
 
 /// Changes the next operation of a lane whose clock shows this time.
 pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, wall: Timestamp) {
-    let (mut record, stamped) = match kind {
-        OpKind::Reap { what: what @ Reaped::Expiry(()), .. } if mutant == Mutant::ReapsEntries => {
-            return *what = Reaped::Record;
+    let (mut record, purge_epoch) = match kind {
+        OpKind::Purge { what: what @ Purged::Expiry(()), .. } if mutant == Mutant::ReapsEntries => {
+            return *what = Purged::Record;
         }
         OpKind::Coordinate { write, .. } if mutant == Mutant::SupersedesUnshown => {
             let siblings = held.into_iter().flat_map(|held| held.siblings.iter());
             let covered = siblings.filter(|(dot, _)| write.past.clock.contains(**dot));
             return write.past.requests.extend(covered.map(|(_, sibling)| sibling.request));
         }
-        OpKind::Merge { record, stamped } => (Arc::clone(record), *stamped),
-        OpKind::MergeEncoded { encoded, stamped } => (decoded(encoded), *stamped),
+        OpKind::Merge { record, purge_epoch } => (Arc::clone(record), *purge_epoch),
+        OpKind::MergeEncoded { encoded, purge_epoch } => (decoded(encoded), *purge_epoch),
         _ => return,
     };
     match (mutant, held) {
@@ -60,7 +60,7 @@ pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, w
         }
         _ => return,
     }
-    *kind = OpKind::Merge { record, stamped };
+    *kind = OpKind::Merge { record, purge_epoch };
 }
 
 /// Runs an update, and drops the clock entries of actors that own nothing in its result.
@@ -70,13 +70,13 @@ pub(super) fn run_and_cut(
     minters: &mut Minters,
     run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
 ) -> Done {
-    let (effected, mut changes) = run(op.clone(), contents, minters)?;
+    let (write_result, mut changes) = run(op.clone(), contents, minters)?;
     let mut updated = contents.clone();
     changes.iter().for_each(|change| updated.apply(change));
-    let Some(record) = updated.objects.get(&op.row) else { return Ok((effected, changes)) };
-    let what = Reaped::Entries(record.spare_entries().collect());
+    let Some(record) = updated.objects.get(&op.row) else { return Ok((write_result, changes)) };
+    let what = Purged::Entries(record.spare_entries().collect());
     let (cut, more) =
-        run(LaneOp { kind: OpKind::Reap { hash: record.hash(), what, epoch: 0 }, ..op }, &updated, minters)?;
+        run(LaneOp { kind: OpKind::Purge { hash: record.hash(), what, epoch: 0 }, ..op }, &updated, minters)?;
     changes.extend(more);
-    Ok((Effected { record: cut.record, encoded: None, ..effected }, changes))
+    Ok((WriteResult { record: cut.record, encoded: None, ..write_result }, changes))
 }

@@ -27,6 +27,12 @@ impl Options {
             ..Setup::of(rng.pick(&[3, 4, 5]))
         };
         let races = Some(Profile::draw(rng.below(4), &mut rng));
-        Self { setup: setup.reaping(), races, classes: Vec::new(), government: None, ..Self::plain(seed).0 }
+        Self {
+            setup: setup.with_purging(),
+            races,
+            classes: Vec::new(),
+            admin_workload: None,
+            ..Self::plain(seed).0
+        }
     }
 }

@@ -4,7 +4,7 @@ use shared::quorum::Quorum;
 use shared::wire::Protocol;
 
 use super::Options;
-use crate::administrators::Government;
+use crate::administrators::AdminWorkload;
 use crate::fault::Class;
 use crate::rng::Rng;
 
@@ -30,8 +30,8 @@ impl Options {
             return self;
         }
         let mut rng = Rng::new(self.seed ^ 0x04e5_12e0);
-        if self.government.is_none() {
-            self.government = Some(Government::of(&self.classes, &mut rng));
+        if self.admin_workload.is_none() {
+            self.admin_workload = Some(AdminWorkload::of(&self.classes, &mut rng));
             self.duration_us += 6_000_000;
         }
         let (nodes, spares, factors) = rng.pick(&LAYOUTS);

@@ -79,7 +79,7 @@ pub(crate) struct Clients {
 impl Clients {
     pub(crate) fn new(world: &mut World, profile: &Profile) -> Self {
         let mut clients = Self { has_true_time: profile.skew_ms == 0, ..Self::default() };
-        for partition in world.in_force().partitions.iter().take(profile.keys).collect::<Vec<_>>() {
+        for partition in world.current_state().partitions.iter().take(profile.keys).collect::<Vec<_>>() {
             clients.add_key(world, partition);
         }
         clients
@@ -127,7 +127,7 @@ impl Clients {
         }
     }
 
-    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+    pub(crate) fn on_reply(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let awaits =
             |client: &Client| client.request.as_ref().is_some_and(|sending| sending.call == Some(call));
         let waiting = self.running.extract_if(.., |_, client| awaits(client)).next();
@@ -141,7 +141,7 @@ impl Clients {
     }
 
     fn add_key(&mut self, world: &mut World, partition: PartitionId) -> usize {
-        let (key, partitions) = (self.keys.len(), world.in_force().partitions);
+        let (key, partitions) = (self.keys.len(), world.current_state().partitions);
         let row = (0..u32::MAX)
             .map(|suffix| Row::new(LWW, Key::new(format!("race-{key}-{suffix}")).expect("a short key")))
             .find(|row| partitions.of(row.token()) == partition)
@@ -154,7 +154,7 @@ impl Clients {
 
     fn race(&mut self, world: &mut World, mut key: usize) {
         if let Some(full) = self.keys.get(key).filter(|key| key.entries.len() > REQUESTS_MAX) {
-            let partition = world.in_force().partitions.of(full.row.token());
+            let partition = world.current_state().partitions.of(full.row.token());
             key = self.add_key(world, partition);
         }
         for _ in 0..world.rng.between(2, 4) {
@@ -216,7 +216,7 @@ impl Clients {
             && !sending.may_fail(world, failure)
         {
             let what = format!("race-{key} request {position} failed in a healthy cluster: {failure}");
-            world.broken.push((Check::Service, what));
+            world.pending_violations.push((Check::Service, what));
         }
         let Some(entry) = self.keys.get_mut(key).and_then(|key| key.entries.get_mut(position)) else {
             return;
@@ -253,7 +253,7 @@ impl Sending {
         let has_context = matches!(self.retries.request(0).verb, Verb::Put(put) if put.context.is_some());
         let is_stale = has_context
             && matches!(failure, Failure::Conflict { .. })
-            && world.in_force().is_linearizable(LWW);
+            && world.current_state().is_linearizable(LWW);
         is_stale || !serves(world, self.machine)
     }
 
@@ -264,5 +264,5 @@ impl Sending {
 
 /// Whether a machine's node considers itself a member.
 fn serves(world: &World, machine: usize) -> bool {
-    world.machine(machine).node.as_ref().is_some_and(|node| node.declared().is_some() && !node.has_left())
+    world.machine(machine).node.as_ref().is_some_and(|node| node.metadata().is_some() && !node.has_left())
 }

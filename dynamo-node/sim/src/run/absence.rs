@@ -3,16 +3,16 @@
 use shared::quorum::Quorum;
 
 use crate::check::{Check, Violation};
+use crate::client_workload::{ClientAction, Job};
 use crate::disk::Stop;
-use crate::manners::{Deed, Job};
-use crate::network::{Rule, Side, What};
-use crate::platters::differences_without;
+use crate::disk_checks::differences_without;
+use crate::network::{NetworkFault, Rule, Side};
 
 use super::Run;
 use crate::world::{POLL_US, quorum_of};
 
 /// The request timeout with a member down, including retries. Slow links extend it.
-const PATIENCE_MS: u64 = 3_000;
+const TIMEOUT_MS: u64 = 3_000;
 
 /// How long the other members may take to converge, in half seconds.
 const ROUNDS_MAX: usize = 40;
@@ -35,7 +35,7 @@ impl Run {
     /// Takes one member down and restarts another. Every key must stay available at the cluster's R and W,
     /// and the remaining members must converge.
     pub(super) fn absence(&mut self) -> Result<(), Violation> {
-        let (state, members) = (self.world.in_force(), self.world.members());
+        let (state, members) = (self.world.current_state(), self.world.members());
         let needs_all = |quorum: Quorum| quorum.r().max(quorum.w()) >= quorum.n();
         if self.world.lists().any(|list| needs_all(quorum_of(state, list)))
             || members.len() < usize::from(state.quorum.n())
@@ -53,7 +53,7 @@ impl Run {
             Away::FullDisk,
             Away::SlowDisk,
         ]);
-        self.take_away(away, how);
+        self.make_unavailable(away, how);
         self.pause(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
         let others: Vec<usize> = members.into_iter().filter(|&member| member != away).collect();
         if self.world.rng.chance(700) {
@@ -63,17 +63,17 @@ impl Run {
             self.pause(300_000)?;
             self.world.start(restarted);
             self.pause(4_000_000)?;
-            self.world.sometimes.count("restarted while another member was away");
+            self.world.coverage.count("restarted while another member was away");
         }
         if self.serve(&format!("{} is away ({how:?})", self.world.machine(away).me.name))? {
-            self.world.sometimes.count("served with a member away");
+            self.world.coverage.count("served with a member away");
         }
         self.update_all(None, &[away])?;
         self.increment_without(&[away])?;
         if matches!(how, Away::Stopped | Away::CutOff) {
             self.pause(2 * POLL_US)?;
-            if let Some(what) = self.world.member_that_is_wrong(Some(away)) {
-                self.violations.push(self.violation(Check::Belief, what));
+            if let Some(message) = self.world.member_with_wrong_status(Some(away)) {
+                self.violations.push(self.violation(Check::Belief, message));
             }
         }
         if how == Away::Stopped {
@@ -83,16 +83,16 @@ impl Run {
         let disk = &mut self.world.machine_mut(away).disk;
         (disk.is_full, disk.slowness) = (false, 1);
         self.world.start(away);
-        self.world.look_at_links();
+        self.world.update_links();
         Ok(())
     }
 
-    fn take_away(&mut self, away: usize, how: Away) {
+    fn make_unavailable(&mut self, away: usize, how: Away) {
         let world = &mut self.world;
         world.trace.line(world.now_us, Some(away), || format!("goes away for good: {how:?}"));
-        world.was_disturbed = true;
+        world.had_faults = true;
         let one = Side::of([away]);
-        let cut = |from, to| Rule { from, to, what: What::Cut };
+        let cut = |from, to| Rule { from, to, what: NetworkFault::Cut };
         let (hears, speaks) = (cut(one.others(), one), cut(one, one.others()));
         match how {
             Away::Stopped => world.stop(away, Stop::Killed),
@@ -105,27 +105,27 @@ impl Run {
             }
             Away::SlowDisk => world.machine_mut(away).disk.slowness = 300,
         }
-        world.look_at_links();
+        world.update_links();
     }
 
     /// Reads and writes every key with the cluster's R and W. Returns whether all requests succeeded.
     pub(super) fn serve(&mut self, circumstance: &str) -> Result<bool, Violation> {
         let setup = &self.options.setup;
-        let patience_ms = PATIENCE_MS + (20 * setup.record_us + 10 * setup.round_trip_max_us()) / 1_000;
-        for place in 0..self.places() {
-            let write = Deed::Write {
+        let timeout_ms = TIMEOUT_MS + (20 * setup.record_us + 10 * setup.round_trip_max_us()) / 1_000;
+        for test_key in 0..self.test_keys() {
+            let write = ClientAction::Write {
                 context: None,
                 deletes: false,
-                lives_ms: None,
+                ttl_ms: None,
                 durability: None,
                 is_forged: false,
             };
-            for (deed, what) in [(Deed::Read { is_last: false }, "read"), (write, "written")] {
+            for (action, message) in [(ClientAction::Read { is_final: false }, "read"), (write, "written")] {
                 let before = self.answered();
-                self.job(Job { place, deed, strict: None, quorum: None, patience_ms })?;
+                self.job(Job { test_key, action, strict: None, quorum: None, timeout_ms })?;
                 if self.answered() == before {
-                    let what = format!("place {place} cannot be {what} while {circumstance}");
-                    self.violations.push(self.violation(Check::Service, what));
+                    let message = format!("place {test_key} cannot be {message} while {circumstance}");
+                    self.violations.push(self.violation(Check::Service, message));
                     return Ok(false);
                 }
             }
@@ -134,17 +134,17 @@ impl Run {
     }
 
     fn converge_without(&mut self, away: usize) -> Result<(), Violation> {
-        let mut apart = String::new();
+        let mut last_difference = String::new();
         for _ in 0..ROUNDS_MAX {
             self.pause(500_000)?;
             match differences_without(&self.world, Some(away)) {
                 None => return Ok(()),
-                Some(difference) => apart = difference,
+                Some(difference) => last_difference = difference,
             }
         }
         let name = &self.world.machine(away).me.name;
-        let what = format!("while {name} is away: {apart}");
-        self.violations.push(self.violation(Check::Convergence, what));
+        let message = format!("while {name} is away: {last_difference}");
+        self.violations.push(self.violation(Check::Convergence, message));
         Ok(())
     }
 }

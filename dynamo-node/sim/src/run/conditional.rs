@@ -3,23 +3,23 @@
 use dynamo_core::input::Input;
 use shared::map::ConflictPolicy;
 use shared::token::PartitionId;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::admin::BucketExpects;
 use shared::wire::cluster::Program;
 use shared::wire::control::Command;
-use shared::wire::options::BucketOptionsPatch;
 use shared::wire::plan::Author;
 use shared::wire::protocol::Protocol;
+use shared::wire::settings::BucketConfigPatch;
 
-use super::{REAP_AFTER_MAX_MS, Run};
+use super::{PURGE_AFTER_MAX_MS, Run};
 use crate::check::conditional::{Limits, check};
 use crate::check::linearizable::{Action, Outcome};
 use crate::check::{Check, Violation};
 use crate::conditional::BucketKind;
 use crate::disk::Stop;
+use crate::disk_checks::unpurged;
 use crate::event::Alarm;
-use crate::fault::{Misfortune, Scheduled};
+use crate::fault::{Fault, Scheduled};
 use crate::machine::name;
-use crate::platters::unpurged;
 use crate::setup::LINEARIZABLE_NAME;
 
 /// How often an update is sent before its key counts as unavailable, and how long each attempt may take.
@@ -28,11 +28,9 @@ pub(super) const PROBE_TIMEOUT_US: u64 = 5_000_000;
 
 /// Creates or converts a bucket.
 pub(super) fn make_linearizable(bucket: &str) -> Command {
-    let mut options = BucketOptionsPatch::default();
-    options.linearizable = Some(true);
-    let patch =
-        Box::new(BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() });
-    Command::SetBucket { name: name(bucket), expects: BucketExpects::Either, patch, options }
+    let mut patch = Box::<BucketConfigPatch>::default();
+    (patch.conflict_policy, patch.linearizable) = (Some(ConflictPolicy::Lww), Some(true));
+    Command::ConfigureBucket { name: name(bucket), expects: BucketExpects::Either, patch }
 }
 
 impl Run {
@@ -80,14 +78,14 @@ impl Run {
     /// Times a burst or a wipe to coincide with a partition's purge or move.
     pub(super) fn aim_at(&mut self, partition: PartitionId) {
         let (round_us, world) = (self.round_us(), &mut self.world);
-        let state = world.in_force();
+        let state = world.current_state();
         let mut rows = self.conditional.keys.iter().map(|key| key.row(world));
         let key = rows.position(|row| row.is_some_and(|row| state.partitions.of(row.token()) == partition));
         let (Some(profile), Some(_)) = (&self.options.conditional, key) else { return };
         let placed = state.placed(partition);
         let joiner = placed.next.into_iter().flatten().find(|node| !placed.current.contains(node));
         let joiner = joiner.and_then(|&node| world.position_of(node));
-        let is_first = !self.schedule.scheduled.iter().any(|fault| matches!(fault.what, Misfortune::Wipe(_)));
+        let is_first = !self.schedule.scheduled.iter().any(|fault| matches!(fault.what, Fault::Wipe(_)));
         if let Some(joiner) = joiner.filter(|_| profile.wipes_joiner && is_first && world.rng.chance(700)) {
             let longest_us = world.rng.pick(&[2 * round_us, 400_000]);
             let (in_us, for_us) = (world.rng.below(longest_us), world.rng.pick(&[1_000, 100_000, 2_000_000]));
@@ -95,7 +93,7 @@ impl Run {
             self.schedule.scheduled.push(Scheduled {
                 at_us: world.now_us + in_us,
                 for_us,
-                what: Misfortune::Wipe(joiner),
+                what: Fault::Wipe(joiner),
             });
             world.alarm(in_us.saturating_sub(round_us), Alarm::Burst(key));
             world.alarm(in_us, Alarm::Begin(number));
@@ -109,8 +107,8 @@ impl Run {
     /// Takes the next step of a rolling upgrade, and then creates the linearizable bucket if there is none.
     pub(super) fn upgrade(&mut self) {
         let world = &mut self.world;
-        if world.linearizable_bucket().is_some() && world.in_force().protocol == Protocol::NEWEST {
-            return world.sometimes.add(
+        if world.linearizable_bucket().is_some() && world.current_state().protocol == Protocol::NEWEST {
+            return world.coverage.add(
                 "linearizable bucket created after an upgrade",
                 world.setup.predates_consensus().into(),
             );
@@ -121,11 +119,11 @@ impl Run {
         if let Some(old) =
             world.machines.iter().position(|one| one.is_running() && one.me.program != Program::this())
         {
-            world.was_disturbed = true;
+            world.had_faults = true;
             world.stop(old, Stop::Killed);
             world.start(old);
-        } else if world.in_force().protocol < Protocol::NEWEST {
-            world.ask(member, |call| Input::Admin(call, author, Admin::FinishUpgrade(Protocol::NEWEST)));
+        } else if world.current_state().protocol < Protocol::NEWEST {
+            world.ask(member, |call| Input::Command(call, author, Command::FinishUpgrade(Protocol::NEWEST)));
         } else {
             world.ask(member, |call| Input::Command(call, author, make_linearizable(LINEARIZABLE_NAME)));
         }
@@ -134,7 +132,7 @@ impl Run {
 
     /// Updates every key through a member that is not in `away`. `None` writes a new value.
     pub(super) fn update_all(&mut self, action: Option<Action>, away: &[usize]) -> Result<(), Violation> {
-        if !self.world.in_force().has_consensus() {
+        if !self.world.current_state().has_consensus() {
             return Ok(());
         }
         for key in 0..self.conditional.keys.len() {
@@ -145,10 +143,10 @@ impl Run {
                 let when = if away.is_empty() { "after healing".to_owned() } else { self.without(away) };
                 return Err(self.violation(Check::Progress, format!("{row:?} cannot be updated {when}")));
             }
-            let state = self.world.in_force();
+            let state = self.world.current_state();
             let placed = state.placed(state.partitions.of(row.token()));
             if away.iter().any(|&away| placed.is_holder(self.world.machine(away).me.node)) {
-                self.world.sometimes.count("update applied with an owner away");
+                self.world.coverage.count("update applied with an owner away");
             }
         }
         Ok(())
@@ -185,19 +183,19 @@ impl Run {
 
     /// Every key was deleted, and purging has ended: no row may be left, not even a promise.
     pub(super) fn check_purged(&mut self) {
-        if self.options.setup.config.reap_after_ms > REAP_AFTER_MAX_MS
-            || !self.world.in_force().has_consensus()
+        if self.options.setup.config.reap_after_ms > PURGE_AFTER_MAX_MS
+            || !self.world.current_state().has_consensus()
         {
             return;
         }
         let conditional = self.conditional.keys.iter().filter_map(|key| key.row(&self.world));
         let mut rows = conditional.chain(self.typed.keys.iter().map(|key| key.row.clone()));
-        if let Some(what) = rows.find_map(|row| unpurged(&self.world, &row)) {
-            self.violations.push(self.violation(Check::Purged, what));
+        if let Some(message) = rows.find_map(|row| unpurged(&self.world, &row)) {
+            self.violations.push(self.violation(Check::Purged, message));
         }
     }
 
-    pub(super) fn judge_conditional(&mut self, data_lost_us: u64) {
+    pub(super) fn check_conditional(&mut self, data_lost_us: u64) {
         let world = &mut self.world;
         for key in &self.conditional.keys {
             let Some(row) = key.row(world) else { continue };
@@ -210,9 +208,9 @@ impl Run {
                     data_lost_us
                 },
                 clock_changes_us: &world.exemptions.clock_changes_us,
-                is_truncated: world.cut_rows.contains(&row) || world.forgetful_rows.contains(&row),
+                is_truncated: world.truncated_rows.contains(&row) || world.overflowed_rows.contains(&row),
             };
-            self.violations.extend(check(key, &limits, &mut world.sometimes));
+            self.violations.extend(check(key, &limits, &mut world.coverage));
         }
     }
 }

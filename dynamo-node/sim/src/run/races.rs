@@ -1,12 +1,14 @@
 //! Runs planned maintenance as the manual describes it while clients race, and checks the order of their writes.
 
 use dynamo_core::effect::Reply;
-use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::error::Failure;
-use shared::wire::admin::{Admin, Commit};
-use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
+use shared::wire::admin::Commit;
+use shared::wire::control::{Command, Query, Report};
+use shared::wire::node::NodeReport;
 use shared::wire::plan::{Author, Change};
+use shared::wire::replication::PlanQuery;
+use shared::wire::status::Liveness;
 
 use super::Run;
 use super::conditional::make_linearizable;
@@ -44,9 +46,9 @@ impl Run {
         self.converge()?;
         self.races.read_all(&mut self.world);
         self.await_that("all keys are read", |run| Ok(run.races.is_idle()))?;
-        let sometimes = &mut self.world.sometimes;
+        let coverage = &mut self.world.coverage;
         self.violations
-            .extend(self.races.keys.iter().find_map(|key| check_races(key, profile.skew_ms, sometimes)));
+            .extend(self.races.keys.iter().find_map(|key| check_races(key, profile.skew_ms, coverage)));
         Ok(())
     }
 
@@ -58,16 +60,16 @@ impl Run {
 
     fn maintain(&mut self, operation: Maintenance) -> Result<(), Violation> {
         let (target, world) = (self.target(), &self.world);
-        let state = world.in_force();
+        let state = world.current_state();
         let mut nodes = world.machines.iter().map(|machine| &machine.me);
         let spare =
             nodes.find(|me| !state.members.contains_key(&me.node) && !state.left.contains_key(&me.node));
         let done = match (operation, spare) {
             (Maintenance::Drain, _) => {
-                self.administer(target, Admin::Drain { drain: true })?;
+                self.administer(target, Command::Drain { drain: true })?;
                 let longest_us = self.world.rng.pick(&[5_000, 300_000]);
                 self.race_for(longest_us)?;
-                self.administer(target, Admin::Drain { drain: false })?;
+                self.administer(target, Command::Drain { drain: false })?;
                 "raced through a drain"
             }
             (Maintenance::Restart, _) => {
@@ -86,7 +88,7 @@ impl Run {
                 self.await_status("all members are up", target, |status| {
                     status.peers.iter().all(|peer| peer.liveness == Liveness::Up)
                 })?;
-                self.request(target, |call, author| Input::Command(call, author, make_linearizable("lww")))?;
+                self.administer(target, make_linearizable("lww"))?;
                 "raced through a conversion"
             }
             _ => {
@@ -96,7 +98,7 @@ impl Run {
                 return self.pause(pause_ms * 1_000);
             }
         };
-        self.world.sometimes.count(done);
+        self.world.coverage.count(done);
         Ok(())
     }
 
@@ -105,12 +107,12 @@ impl Run {
         let world = &mut self.world;
         let (partition, rank) =
             (world.rng.pick(&self.races.partitions()), world.rng.pick(&[0, 0, 0, 0, 1, 2]));
-        let owner = world.in_force().ring.owners(partition).get(rank);
+        let owner = world.current_state().ring.owners(partition).get(rank);
         owner.and_then(|&owner| world.position_of(owner)).expect("three owners")
     }
 
     fn restart_gracefully(&mut self, machine: usize) -> Result<(), Violation> {
-        self.administer(machine, Admin::Drain { drain: true })?;
+        self.administer(machine, Command::Drain { drain: true })?;
         self.races.closed = Some(machine);
         self.await_status("the drain ends", machine, |status| {
             status.drain.is_some_and(|drain| drain.is_drained())
@@ -140,10 +142,10 @@ impl Run {
         let member = self.target();
         // A member that has just restarted learns of waiting nodes by gossip.
         self.await_that("the change is staged", |run| {
-            let stage = Admin::Stage { changes: vec![change.clone()] };
-            match run.call(member, TIMEOUT_US, |call| Input::Admin(call, author(), stage))? {
-                Some(Reply::Admin(Ok(_))) => Ok(true),
-                Some(Reply::Admin(Err(Failure::Conflict { .. })))
+            let stage = Command::Stage { changes: vec![change.clone()], replicas: None };
+            match run.call(member, TIMEOUT_US, |call| Input::Command(call, author(), stage))? {
+                Some(Reply::Command(Ok(_))) => Ok(true),
+                Some(Reply::Command(Err(Failure::Conflict { .. })))
                     if matches!(change, Change::Join { .. }) =>
                 {
                     Ok(false)
@@ -151,54 +153,47 @@ impl Run {
                 other => Err(run.violation(Check::Service, format!("staging got {other:?}"))),
             }
         })?;
-        let plan = match self
-            .call(member, TIMEOUT_US, |call| Input::Look(call, Look::Plan { changes: Vec::new() }))?
-        {
-            Some(Reply::Look(Ok(Seen::Plan(plan)))) => plan.id,
+        let plan = match self.call(member, TIMEOUT_US, |call| {
+            Input::Query(call, Query::Plan(PlanQuery::new(Vec::new(), None)))
+        })? {
+            Some(Reply::Query(Ok(Report::Plan(plan)))) => plan.id,
             other => return Err(self.violation(Check::Service, format!("no plan: {other:?}"))),
         };
-        self.administer(member, Admin::Commit(Commit { plan, insist: true, without_majority: None }))?;
+        self.administer(member, Command::Commit(Commit { plan, insist: true, without_majority: None }))?;
         self.await_that("the ring change ends", |run| {
-            Ok(run.world.in_force().transition.is_none() && run.world.member_that_is_behind().is_none())
+            Ok(run.world.current_state().transition.is_none()
+                && run.world.member_with_stale_metadata().is_none())
         })
     }
 
-    fn administer(&mut self, machine: usize, admin: Admin) -> Result<(), Violation> {
-        self.request(machine, |call, author| Input::Admin(call, author, admin))
-    }
-
-    fn request(
-        &mut self,
-        machine: usize,
-        input: impl FnOnce(CallId, Author) -> Input,
-    ) -> Result<(), Violation> {
-        match self.call(machine, TIMEOUT_US, |call| input(call, author()))? {
-            Some(Reply::Admin(Ok(_))) => Ok(()),
+    fn administer(&mut self, machine: usize, command: Command) -> Result<(), Violation> {
+        match self.call(machine, TIMEOUT_US, |call| Input::Command(call, author(), command))? {
+            Some(Reply::Command(Ok(_))) => Ok(()),
             other => Err(self.violation(Check::Service, format!("an admin request got {other:?}"))),
         }
     }
 
     fn await_status(
         &mut self,
-        what: &str,
+        message: &str,
         machine: usize,
-        holds: fn(&NodeStatus) -> bool,
+        holds: fn(&NodeReport) -> bool,
     ) -> Result<(), Violation> {
-        self.await_that(what, |run| {
-            let reply = run.call(machine, TIMEOUT_US, |call| Input::Look(call, Look::Status))?;
-            Ok(matches!(reply, Some(Reply::Look(Ok(Seen::Status(status)))) if holds(&status)))
+        self.await_that(message, |run| {
+            let reply = run.call(machine, TIMEOUT_US, |call| Input::Query(call, Query::Status))?;
+            Ok(matches!(reply, Some(Reply::Query(Ok(Report::Status(status)))) if holds(&status)))
         })
     }
 
     fn await_that(
         &mut self,
-        what: &str,
+        message: &str,
         holds: impl Fn(&mut Self) -> Result<bool, Violation>,
     ) -> Result<(), Violation> {
         let until_us = self.world.now_us + TIMEOUT_US;
         while !holds(self)? {
             if self.world.now_us > until_us {
-                return Err(self.violation(Check::Service, format!("timed out waiting until {what}")));
+                return Err(self.violation(Check::Service, format!("timed out waiting until {message}")));
             }
             self.pause(POLL_US)?;
         }

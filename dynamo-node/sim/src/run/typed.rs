@@ -24,12 +24,13 @@ impl Run {
                 self.world.alarm(at_us, Alarm::TypedBurst);
             }
         }
-        let (place, partitions) = (self.workload.history.places.first(), self.world.in_force().partitions);
-        self.typed.target = place.map(|place| partitions.of(Token::of(place.bucket, &place.key)));
+        let (test_key, partitions) =
+            (self.workload.history.test_keys.first(), self.world.current_state().partitions);
+        self.typed.target = test_key.map(|test_key| partitions.of(Token::of(test_key.bucket, &test_key.key)));
     }
 
     pub(super) fn typed_burst(&mut self) {
-        let is_enabled = self.world.in_force().has_consensus();
+        let is_enabled = self.world.current_state().has_consensus();
         let Some(profile) = self.options.typed.as_ref().filter(|_| is_enabled) else { return };
         let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
         if let Some(key) = self.typed.key_of(&self.world, profile, turn % profile.kinds.len()) {
@@ -40,7 +41,7 @@ impl Run {
     /// May start bursts on the keys of a partition that is being purged or moved.
     pub(super) fn aim_typed_burst(&mut self, partition: PartitionId) {
         let Some(profile) = &self.options.typed else { return };
-        let partitions = self.world.in_force().partitions;
+        let partitions = self.world.current_state().partitions;
         for key in 0..self.typed.keys.len() {
             if self.typed.keys.get(key).is_some_and(|key| partitions.of(key.row.token()) == partition)
                 && self.world.rng.chance(profile.aimed_per_mille)
@@ -52,7 +53,7 @@ impl Run {
 
     /// Checks that a convergent update succeeds through a member that is not in `away`.
     pub(super) fn increment_without(&mut self, away: &[usize]) -> Result<(), Violation> {
-        if self.options.typed.is_none() || !self.world.in_force().has_consensus() {
+        if self.options.typed.is_none() || !self.world.current_state().has_consensus() {
             return Ok(());
         }
         let members: Vec<usize> =
@@ -62,7 +63,7 @@ impl Run {
             let key = self.typed.probe(&mut self.world, member, PROBE_TIMEOUT_US);
             self.await_typed_clients()?;
             if key.is_some_and(|key| self.is_acknowledged(key)) {
-                self.world.sometimes.count("convergent update applied with a member away");
+                self.world.coverage.count("convergent update applied with a member away");
                 return Ok(());
             }
         }
@@ -73,8 +74,8 @@ impl Run {
     pub(super) fn finish_typed(&mut self, command: &Command) -> Result<(), Violation> {
         for key in 0..self.typed.keys.len() {
             if !self.is_finished(key, command)? {
-                let what = format!("typed-{key} does not answer {command:?} after healing");
-                return Err(self.violation(Check::Availability, what));
+                let message = format!("typed-{key} does not answer {command:?} after healing");
+                return Err(self.violation(Check::Availability, message));
             }
         }
         Ok(())
@@ -103,16 +104,16 @@ impl Run {
         Ok(())
     }
 
-    pub(super) fn judge_typed(&mut self, data_lost_us: u64) {
+    pub(super) fn check_typed(&mut self, data_lost_us: u64) {
         let exemptions = &self.world.exemptions;
         let limits = Limits {
-            circumstances: self.circumstances(),
+            conditions: self.conditions(),
             data_lost_us,
             void_us: exemptions.void_us.unwrap_or(u64::MAX),
             clock_jumped_us: exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
         };
         for key in &self.typed.keys {
-            self.violations.extend(check(key, &limits, &mut self.world.sometimes));
+            self.violations.extend(check(key, &limits, &mut self.world.coverage));
         }
     }
 }

@@ -39,9 +39,9 @@ impl Run {
             disks: lost.len(),
             wiped_us: (!is_replaced).then_some(world.now_us),
         });
-        world.sometimes.count(if is_replaced { "zone lost for good" } else { "zone wiped" });
-        world.sometimes.add("zone with several members destroyed", (lost.len() > 1).into());
-        world.was_disturbed = true;
+        world.coverage.count(if is_replaced { "zone lost for good" } else { "zone wiped" });
+        world.coverage.add("zone with several members destroyed", (lost.len() > 1).into());
+        world.had_faults = true;
         for at in lost {
             if is_replaced {
                 world.destroy(at);
@@ -63,7 +63,7 @@ impl Run {
         // The client that checks is in the first zone.
         let zone = 1 + world.rng.index(world.setup.zones - 1);
         let keeps_quorums = world.lists().all(|list| {
-            let quorum = quorum_of(world.in_force(), list);
+            let quorum = quorum_of(world.current_state(), list);
             let needed = quorum.r().max(quorum.w()).max(quorum.n() / 2 + 1);
             list.len() - inside(world, zone, list) >= usize::from(needed)
         });
@@ -71,19 +71,19 @@ impl Run {
             return Ok(false);
         }
         world.trace.line(world.now_us, None, || format!("zone {zone} is cut off"));
-        world.was_disturbed = true;
+        world.had_faults = true;
         world.cut_off(zone);
         let away = world.setup.machines_in(zone);
         self.workload.unreachable.clone_from(&away);
         self.pause(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
         if self.serve(&format!("zone {zone} is cut off"))? {
-            self.world.sometimes.count("served with a zone cut off");
+            self.world.coverage.count("served with a zone cut off");
         }
         self.update_all(None, &away)?;
         self.increment_without(&away)?;
         self.workload.unreachable.clear();
         self.world.network.heal();
-        self.world.look_at_links();
+        self.world.update_links();
         Ok(true)
     }
 }
@@ -96,7 +96,7 @@ fn inside(world: &World, zone: usize, nodes: &[NodeId]) -> usize {
 
 /// Whether every quorum of every list, and a majority of the voters, has a member outside a zone.
 fn tolerates_loss_of(world: &World, zone: usize) -> bool {
-    let state = world.in_force();
+    let state = world.current_state();
     let voters: Vec<NodeId> = state.voters().collect();
     let survives = |list: &[NodeId]| {
         let (quorum, lost) = (quorum_of(state, list), inside(world, zone, list));
@@ -111,7 +111,7 @@ fn tolerates_loss_of(world: &World, zone: usize) -> bool {
 
 /// Whether N machines remain without these, counting those that wait to join.
 fn can_replace(world: &World, lost: &[usize]) -> bool {
-    let state = world.in_force();
+    let state = world.current_state();
     let is_usable = |machine: &&Machine| !state.left.contains_key(&machine.me.node);
     world.machines.iter().filter(is_usable).count() - lost.len() >= usize::from(state.quorum.n())
 }

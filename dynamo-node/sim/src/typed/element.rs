@@ -2,7 +2,7 @@
 //!
 //! Request n adds 4^n to a counter, so an increment that counts twice sets an odd bit. To a collection it adds its
 //! *marker*, the name n, and maybe a name that other requests add too. A field's value is n. Records travel whole, so
-//! whoever sees a marker has seen everything that its request wrote.
+//! a reader that sees a marker has seen everything that its request wrote.
 
 use std::collections::BTreeMap;
 

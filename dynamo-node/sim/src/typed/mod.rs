@@ -106,7 +106,7 @@ impl Clients {
     }
 
     fn create(&mut self, world: &World, usage: Usage, shape: Shape) -> Option<usize> {
-        let (key, partitions) = (self.keys.len(), world.in_force().partitions);
+        let (key, partitions) = (self.keys.len(), world.current_state().partitions);
         let bucket = if usage == Usage::Linearizable { world.linearizable_bucket()? } else { LWW };
         let row = |suffix| Row::new(bucket, Key::new(format!("typed-{key}-{suffix}")).expect("a short key"));
         let target = self.target.filter(|_| key.is_multiple_of(2));
@@ -165,7 +165,7 @@ impl Clients {
         }
     }
 
-    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+    pub(crate) fn on_reply(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let awaits = |client: &Client| client.request.as_ref().is_some_and(|sent| sent.call == Some(call));
         let waiting = self.running.extract_if(.., |_, client| awaits(client)).next();
         if let (Some((_, client)), Reply::Client(response)) = (waiting, reply) {
@@ -185,7 +185,7 @@ impl Clients {
         let key = self.history(client.key);
         let Some(left) = client.left.checked_sub(1).filter(|_| key.is_open(REQUESTS_MAX)) else { return };
         if self.changes_actors {
-            let partition = world.in_force().partitions.of(key.row.token());
+            let partition = world.current_state().partitions.of(key.row.token());
             world.machines.iter_mut().for_each(|machine| _ = machine.disk.minters.remove(&partition));
         }
         let mut chooser = Chooser {

@@ -34,13 +34,13 @@ impl World {
         let free: Vec<SocketAddr> = all.filter(is_free).collect();
         let address = self.rng.pick(&free);
         self.machine_mut(position).me.address = address;
-        self.sometimes.count("machine came back under another address");
+        self.coverage.count("machine came back under another address");
         self.trace.line(self.now_us, Some(position), || format!("moves to {address}"));
     }
 
     /// Describes a member whose address in the metadata is stale, if any.
-    pub fn member_declared_elsewhere(&self) -> Option<String> {
-        self.in_force().members.iter().find_map(|(&node, member)| {
+    pub fn member_with_stale_address(&self) -> Option<String> {
+        self.current_state().members.iter().find_map(|(&node, member)| {
             let address = self.machine(self.position_of(node)?).me.address;
             (address != member.address)
                 .then(|| format!("{} is at {address}, and declared at {}", member.name, member.address))
@@ -80,10 +80,11 @@ impl World {
 
     /// Lets a node discover the peer at its seed address.
     pub(super) fn ask_seed(&mut self, position: usize) {
-        let active = self.in_force().members.iter().filter(|(_, member)| member.status != Status::Joining);
+        let active =
+            self.current_state().members.iter().filter(|(_, member)| member.status != Status::Joining);
         let is_seed = |&seed: &usize| seed != position && !self.machine(seed).is_destroyed;
         let seed = active.filter_map(|(&node, _)| self.position_of(node)).find(is_seed);
-        if let Some(seed) = seed.filter(|&seed| self.receiving_life(position, seed).is_some()) {
+        if let Some(seed) = seed.filter(|&seed| self.peer_incarnation(position, seed).is_some()) {
             let me = &self.machine(seed).me;
             self.note_address(position, me.node, Some(me.address));
         }
@@ -91,7 +92,7 @@ impl World {
 
     fn is_linked(&self, from: usize, node: NodeId) -> bool {
         let to = self.position_of(node).filter(|&to| to != from);
-        to.is_some_and(|to| self.knows_address(from, to) && self.receiving_life(from, to).is_some())
+        to.is_some_and(|to| self.knows_address(from, to) && self.peer_incarnation(from, to).is_some())
     }
 
     /// Updates an address, and notifies the node if that connects or disconnects the peer.
@@ -103,8 +104,13 @@ impl World {
             None => addresses.remove(&node),
         };
         if self.is_linked(position, node) != was_linked {
-            let input = if was_linked { Input::Unlinked(node) } else { Input::Linked(node) };
-            self.arrange(position, self.machine(position).life, 1_000, Local::Ask(Box::new(input)));
+            let input = if was_linked { Input::Disconnected(node) } else { Input::Connected(node) };
+            self.schedule_event(
+                position,
+                self.machine(position).incarnation,
+                1_000,
+                Local::Ask(Box::new(input)),
+            );
         }
     }
 }

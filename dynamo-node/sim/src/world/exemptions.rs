@@ -43,13 +43,18 @@ impl World {
     pub(super) fn note_rollback(&mut self, position: usize, boot: Boot) {
         let node = self.machine(position).me.node;
         let knows = |other: usize| {
-            let known = self.machine(other).disk.kept.as_ref().and_then(|kept| kept.lives.get(&node));
+            let known = self
+                .machine(other)
+                .disk
+                .persisted
+                .as_ref()
+                .and_then(|persisted| persisted.incarnations.get(&node));
             other == position || known.is_some_and(|&(latest, _)| latest > boot)
         };
         if !self.members().into_iter().all(knows) {
             self.void_guarantees();
         }
-        self.exemptions.rolled_back = Some((position, self.memory_of(position)));
+        self.exemptions.rolled_back = Some((position, self.storage_id_of(position)));
         self.count_losses();
     }
 
@@ -63,10 +68,10 @@ impl World {
 
     /// Records a wipe or a restore.
     pub(super) fn note_data_loss(&mut self, position: usize) {
-        let (state, node) = (self.in_force(), self.machine(position).me.node);
-        let mut placements = self.ledger.keys().map(|row| state.placed(state.partitions.of(row.token())));
+        let (state, node) = (self.current_state(), self.machine(position).me.node);
+        let mut placements = self.consensus.keys().map(|row| state.placed(state.partitions.of(row.token())));
         let is_joiner = placements.any(|placed| placed.is_holder(node) && !placed.current.contains(&node));
-        self.sometimes.add("new owner wiped while a decided key moved", is_joiner.into());
+        self.coverage.add("new owner wiped while a decided key moved", is_joiner.into());
         if self.unaware_of_rollback().is_some_and(|unaware| unaware != position) {
             self.void_guarantees();
         }
@@ -77,11 +82,12 @@ impl World {
     pub(crate) fn count_losses(&mut self) {
         let rebuilds = |member: usize| {
             let Machine { disk, was_wiped, .. } = self.machine(member);
-            let is_rebuilt = !disk.is_known_copy && disk.kept.as_ref().is_some_and(|kept| !kept.lacks_data);
+            let is_rebuilt =
+                !disk.is_known_copy && disk.persisted.as_ref().is_some_and(|persisted| !persisted.lacks_data);
             (*was_wiped && !is_rebuilt) || self.unaware_of_rollback() == Some(member)
         };
         let is_corrupt = |member: usize| {
-            self.ledger.keys().any(|row| self.machine(member).disk.live.damaged.contains(row))
+            self.consensus.keys().any(|row| self.machine(member).disk.live.damaged.contains(row))
         };
         let members = self.members();
         let lacks = |member: &usize| rebuilds(*member) || is_corrupt(*member);
@@ -97,18 +103,18 @@ impl World {
     }
 
     fn unaware_of_rollback(&self) -> Option<usize> {
-        let (position, memory) = self.exemptions.rolled_back?;
-        (self.memory_of(position) == memory).then_some(position)
+        let (position, storage_id) = self.exemptions.rolled_back?;
+        (self.storage_id_of(position) == storage_id).then_some(position)
     }
 
-    fn memory_of(&self, position: usize) -> Option<u64> {
-        self.machine(position).disk.kept.as_ref()?.memory
+    fn storage_id_of(&self, position: usize) -> Option<u64> {
+        self.machine(position).disk.persisted.as_ref()?.storage_id
     }
 
     fn void_guarantees(&mut self) {
         if self.setup.has_updates && self.exemptions.void_us.is_none() {
             self.exemptions.void_us = Some(self.now_us);
-            self.sometimes.count("guarantees of consensus voided");
+            self.coverage.count("guarantees of consensus voided");
         }
     }
 }

@@ -34,8 +34,8 @@ impl World {
 
     /// Records a row's owners when a machine purges all or part of it.
     pub(super) fn note_owners_at_purge(&mut self, position: usize, row: &Row) {
-        let declared = self.machine(position).node.as_ref().and_then(|node| node.declared());
-        let state = declared.map_or(self.in_force(), |declared| &declared.state);
+        let metadata = self.machine(position).node.as_ref().and_then(|node| node.metadata());
+        let state = metadata.map_or(self.current_state(), |metadata| &metadata.state);
         let owners = state.ring.owners(state.partitions.of(row.token()));
         let owners = owners.iter().filter_map(|&owner| self.position_of(owner)).collect();
         self.expiries.purges.entry(row.clone()).or_default().push((self.now_us, owners));

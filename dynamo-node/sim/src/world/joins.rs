@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::store::{LaneOp, OpKind, Reaped};
+use dynamo_core::store::{LaneOp, OpKind, Purged};
 
 use super::World;
 use crate::check::Check;
@@ -17,7 +17,7 @@ const SAMPLES: usize = 3;
 pub(super) enum Pending {
     /// The store must end up with this join.
     Merge(Record),
-    Reap(Reaped),
+    Purge(Purged),
     Other,
 }
 
@@ -44,7 +44,7 @@ impl World {
         let disk = &self.machines.get(position)?.disk;
         let LaneOp { row, kind, .. } = disk.next_op(lane)?;
         if let OpKind::Update { as_owner, .. } = kind {
-            self.sometimes.add("convergent update coordinated by a fallback", (!as_owner).into());
+            self.coverage.add("convergent update coordinated by a fallback", (!as_owner).into());
         }
         if !self.typed_states.contains_key(row) {
             return Some(Pending::Other);
@@ -52,9 +52,9 @@ impl World {
         let incoming = match kind {
             OpKind::Merge { record, .. } => Record::clone(record),
             OpKind::MergeEncoded { encoded, .. } => encoded.decode().ok()?,
-            OpKind::Reap { what, .. } => return Some(Pending::Reap(what.clone())),
-            OpKind::Keep { .. } => {
-                self.sometimes.count("typed record kept as a hint");
+            OpKind::Purge { what, .. } => return Some(Pending::Purge(what.clone())),
+            OpKind::StoreHint { .. } => {
+                self.coverage.count("typed record kept as a hint");
                 return None;
             }
             _ => return Some(Pending::Other),
@@ -62,7 +62,7 @@ impl World {
         let Some(held) = disk.object(row) else { return Some(Pending::Merge(incoming)) };
         let joined = join(held, &incoming);
         let is_concurrent = joined.typed != held.typed && joined.typed != incoming.typed;
-        self.sometimes.add("concurrent typed records merged", is_concurrent.into());
+        self.coverage.add("concurrent typed records merged", is_concurrent.into());
         Some(Pending::Merge(joined))
     }
 
@@ -71,18 +71,18 @@ impl World {
         let stored = self.machine(position).disk.live.objects.get(row).map(Arc::clone);
         match pending {
             Pending::Merge(joined) if stored.as_deref() != Some(&joined) => {
-                self.breaks(
+                self.report_violation(
                     Check::JoinLaws,
                     format!("{row:?}: the join is {joined:?}, but a store made {stored:?}"),
                 );
             }
-            Pending::Reap(what) if has_removed => {
-                self.sometimes.count(match what {
-                    Reaped::Record => "typed record purged",
-                    Reaped::Entries(_) => "clock entry of a typed record retired",
+            Pending::Purge(what) if has_removed => {
+                self.coverage.count(match what {
+                    Purged::Record => "typed record purged",
+                    Purged::Entries(_) => "clock entry of a typed record retired",
                     _ => "expiry of a typed record stored by a purge",
                 });
-                self.alarm(0, Alarm::Aim(self.declared.state.partitions.of(row.token())));
+                self.alarm(0, Alarm::Aim(self.metadata.state.partitions.of(row.token())));
             }
             _ => {}
         }
@@ -94,18 +94,18 @@ impl World {
     }
 
     fn check_laws(&mut self, row: &Row, record: Arc<Record>) {
-        let state = self.in_force();
+        let state = self.current_state();
         let is_moving = state.placed(state.partitions.of(row.token())).next.is_some();
         let is_resizing = self.is_resizing(row.token());
         let states = self.typed_states.entry(row.clone()).or_default();
         if states.contains(&record) {
             return;
         }
-        self.sometimes.add("typed record written during a move", is_moving.into());
-        self.sometimes.add("typed record written while N changed", is_resizing.into());
+        self.coverage.add("typed record written during a move", is_moving.into());
+        self.coverage.add("typed record written while N changed", is_resizing.into());
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
-        let is_exempt = self.cut_rows.contains(row)
-            || self.forgetful_rows.contains(row)
+        let is_exempt = self.truncated_rows.contains(row)
+            || self.overflowed_rows.contains(row)
             || (self.exemptions.void_us.is_some() && record.votes.is_some());
         let broken = states.front().zip(states.back()).filter(|_| !is_exempt).and_then(|(oldest, newest)| {
             let law = broken_law(&record, newest, oldest)?;
@@ -116,7 +116,7 @@ impl World {
         }
         states.push_back(record);
         if let Some(what) = broken {
-            self.breaks(Check::JoinLaws, what);
+            self.report_violation(Check::JoinLaws, what);
         }
     }
 }

@@ -4,58 +4,59 @@
 //! them.
 
 mod addressing;
-mod comparing;
+mod catch_up;
+mod connections;
+mod consensus;
+mod delivery;
+mod dispatch;
 mod exemptions;
 mod expiry;
-mod hearsay;
 mod joins;
-mod ledger;
-mod life;
-mod linking;
-mod post;
+mod lifecycle;
 mod quorums;
 mod replication;
+mod ring_checks;
+mod status_checks;
 mod storage;
-mod telling;
-mod watching;
 mod zones;
 
 pub(crate) use addressing::AddressBook;
-pub(crate) use comparing::Snapshot;
+pub(crate) use catch_up::Snapshot;
 pub(crate) use quorums::{Access, quorum_of};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use dynamo_core::durable::{Kept, Recovery};
+use dynamo_core::durable::{PersistentState, Recovery};
 use dynamo_core::effect::{Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::message::Envelope;
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::state::Declared;
+use dynamo_core::state::ClusterMetadata;
 use dynamo_core::store::Ticket;
 use shared::id::{ClusterId, NodeId};
 use shared::wire::Protocol;
-use shared::wire::look::{Counters, NodeStatus};
+use shared::wire::node::NodeReport;
+use shared::wire::status::Counters;
 
 use crate::check::Check;
 use crate::clock::Clock;
+use crate::coverage::Coverage;
 use crate::digest::Digest;
 use crate::disk::Disk;
 use crate::event::{Alarm, Event, Local, Queue};
 use crate::links::Links;
-use crate::machine::{Machine, me_at, name};
+use crate::machine::{Machine, identity_at, name};
 use crate::mutant::Mutant;
-use crate::network::{Hold, Network, Rule, Side, What};
-use crate::register::Register;
+use crate::network::{Hold, Network, NetworkFault, Rule, Side};
+use crate::observer::Observer;
+use crate::registry::Registry;
 use crate::rng::Rng;
 use crate::setup::Setup;
-use crate::sometimes::Sometimes;
 use crate::trace::Trace;
-use crate::witness::Witness;
 
 /// The call id of the simulator's own status requests.
 const POLL: CallId = CallId(0);
@@ -68,11 +69,11 @@ const DISK_TO_LINK: u64 = 10;
 
 /// The result of a step, for the driver.
 #[derive(Debug)]
-pub enum Happening {
+pub enum StepResult {
     Replied(CallId, Box<Reply>),
     Alarm(Alarm),
     /// An internal event that needs no action.
-    Inside,
+    Internal,
 }
 
 /// A simulated cluster and its environment.
@@ -83,7 +84,7 @@ pub struct World {
     /// How many events have happened.
     pub events: u64,
     /// The time of the last crash, data loss or placement change.
-    pub calm_since_us: u64,
+    pub stable_since_us: u64,
     /// The time by which all delayed messages and all events for paused nodes will have been delivered.
     pub late_until_us: u64,
     /// The number of records sent between nodes.
@@ -102,36 +103,36 @@ pub struct World {
     pub network: Network,
     pub setup: Setup,
     /// The initial cluster metadata, or the template for bootstrap.
-    pub declared: Declared,
-    pub sometimes: Sometimes,
+    pub metadata: ClusterMetadata,
+    pub coverage: Coverage,
     pub trace: Trace,
-    pub witness: Witness,
+    pub observer: Observer,
     pub mutant: Option<Mutant>,
     /// The first violation of `Check::Conduct`.
-    pub misbehaviour: Option<String>,
+    pub contract_violation: Option<String>,
     /// A hint that was deleted before its owner had it.
     pub hint_lost: Option<String>,
     /// A node that falsely claimed to have caught up.
     pub behind: Option<String>,
     /// Other violations that the driver has not collected yet.
-    pub broken: Vec<(Check, String)>,
-    pub register: Register,
+    pub pending_violations: Vec<(Check, String)>,
+    pub registry: Registry,
     /// Whether any row was ever corrupted. Anti-entropy cannot compare such rows.
-    pub was_damaged: bool,
+    pub was_corrupted: bool,
     /// Whether any fault has been injected.
-    pub was_disturbed: bool,
+    pub had_faults: bool,
     /// Whether downgrades have stopped.
     pub(crate) is_upgraded: bool,
     /// The proposals and decisions of per-key consensus.
-    ledger: BTreeMap<Row, ledger::Rounds>,
+    consensus: BTreeMap<Row, consensus::Rounds>,
     /// The latest states of each row that has had a typed part.
     typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
     pub(crate) exemptions: exemptions::Exemptions,
     expiries: expiry::Expiries,
     /// Rows whose clocks were ever truncated, and so do not fully reflect causality.
-    pub cut_rows: BTreeSet<Row>,
+    pub truncated_rows: BTreeSet<Row>,
     /// Rows that ever dropped a superseded request id.
-    pub forgetful_rows: BTreeSet<Row>,
+    pub overflowed_rows: BTreeSet<Row>,
     /// Pending hint deletions that are safe because the current owners have the data.
     rerouted: BTreeSet<(usize, Ticket)>,
     hold: Option<Hold>,
@@ -143,7 +144,7 @@ pub struct World {
     calls: u64,
     counters: BTreeMap<(usize, u64), Counters>,
     /// Each node's latest status, by machine index.
-    statuses: BTreeMap<usize, Box<NodeStatus>>,
+    statuses: BTreeMap<usize, Box<NodeReport>>,
     spare: Effects,
 }
 
@@ -154,7 +155,7 @@ impl World {
         let cluster = ClusterId(rng.draw_u128());
         let mut machines = Vec::new();
         for position in 0..setup.nodes + setup.spares {
-            let mut me = me_at(position, cluster, NodeId(rng.draw()));
+            let mut me = identity_at(position, cluster, NodeId(rng.draw()));
             if let Some(zone) = position.checked_rem(setup.zones) {
                 me.zone = name(&format!("z{}", zone + 1));
             }
@@ -170,20 +171,20 @@ impl World {
         }
         let founders = machines.iter().take(setup.nodes);
         let members: Vec<_> = founders.map(|machine| machine.me.clone()).collect();
-        let declared = setup.declare(cluster, &members, &mut rng);
+        let metadata = setup.initial_metadata(cluster, &members, &mut rng);
         if setup.founded {
             for machine in machines.iter_mut().take(setup.nodes) {
                 machine.recovery = Recovery::Intact;
-                machine.disk.kept = Some(Kept::of(Arc::new(declared.clone())));
+                machine.disk.persisted = Some(PersistentState::of(Arc::new(metadata.clone())));
             }
         }
         let mut network = Network::default();
-        let usual = What::Delay { min_us: 100, max_us: setup.delay_max_us };
+        let usual = NetworkFault::Delay { min_us: 100, max_us: setup.delay_max_us };
         network.add(Rule { from: Side::ALL, to: Side::ALL, what: usual });
         Self {
             now_us: 0,
             events: 0,
-            calm_since_us: 0,
+            stable_since_us: 0,
             late_until_us: 0,
             records_sent: 0,
             bytes_sent: 0,
@@ -194,25 +195,25 @@ impl World {
             machines,
             network,
             setup,
-            declared,
-            sometimes: Sometimes::default(),
+            metadata,
+            coverage: Coverage::default(),
             trace,
-            witness: Witness::default(),
+            observer: Observer::default(),
             mutant,
-            misbehaviour: None,
+            contract_violation: None,
             hint_lost: None,
             behind: None,
-            broken: Vec::new(),
-            register: Register::default(),
-            was_damaged: false,
-            was_disturbed: false,
+            pending_violations: Vec::new(),
+            registry: Registry::default(),
+            was_corrupted: false,
+            had_faults: false,
             is_upgraded: false,
-            ledger: BTreeMap::new(),
+            consensus: BTreeMap::new(),
             typed_states: BTreeMap::new(),
             exemptions: exemptions::Exemptions::default(),
             expiries: expiry::Expiries::default(),
-            cut_rows: BTreeSet::new(),
-            forgetful_rows: BTreeSet::new(),
+            truncated_rows: BTreeSet::new(),
+            overflowed_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),
             hold: None,
             held: Vec::new(),
@@ -227,26 +228,26 @@ impl World {
     }
 
     /// Runs the next event. `None` if the queue is empty.
-    pub fn step(&mut self) -> Option<Happening> {
+    pub fn step(&mut self) -> Option<StepResult> {
         let (at_us, event) = self.queue.pop()?;
         self.now_us = self.now_us.max(at_us);
         self.events += 1;
         self.digest.absorb(at_us);
         Some(match event {
-            Event::Local { machine, life, what } => {
-                self.local(machine, life, what);
-                Happening::Inside
+            Event::Local { machine, incarnation, what } => {
+                self.local(machine, incarnation, what);
+                StepResult::Internal
             }
-            Event::Rise(pair) => {
-                self.rise(pair);
-                Happening::Inside
+            Event::Connect(pair) => {
+                self.connect(pair);
+                StepResult::Internal
             }
-            Event::Fall(pair) => {
-                self.fall(pair);
-                Happening::Inside
+            Event::Disconnect(pair) => {
+                self.disconnect(pair);
+                StepResult::Internal
             }
-            Event::Replied(call, reply) => Happening::Replied(call, reply),
-            Event::Alarm(alarm) => Happening::Alarm(alarm),
+            Event::Replied(call, reply) => StepResult::Replied(call, reply),
+            Event::Alarm(alarm) => StepResult::Alarm(alarm),
         })
     }
 
@@ -273,8 +274,8 @@ impl World {
     fn ask_in(&mut self, latency_us: u64, machine: usize, question: impl FnOnce(CallId) -> Input) -> CallId {
         let call = self.next_call();
         let delay_us = latency_us + self.rng.between(50, 800);
-        let life = self.machine(machine).life;
-        self.arrange(machine, life, delay_us, Local::Ask(Box::new(question(call))));
+        let incarnation = self.machine(machine).incarnation;
+        self.schedule_event(machine, incarnation, delay_us, Local::Ask(Box::new(question(call))));
         call
     }
 
@@ -296,12 +297,18 @@ impl World {
         self.machines.iter().position(|machine| machine.me.node == node)
     }
 
-    fn deliver_at(&mut self, machine: usize, life: u64, at_us: u64, (protocol, bytes): (Protocol, Bytes)) {
+    fn deliver_at(
+        &mut self,
+        machine: usize,
+        incarnation: u64,
+        at_us: u64,
+        (protocol, bytes): (Protocol, Bytes),
+    ) {
         self.late_until_us = self.late_until_us.max(at_us);
-        self.arrange(machine, life, at_us - self.now_us, Local::Deliver(protocol, bytes));
+        self.schedule_event(machine, incarnation, at_us - self.now_us, Local::Deliver(protocol, bytes));
     }
 
-    fn arrange(&mut self, machine: usize, life: u64, in_us: u64, what: Local) {
-        self.queue.push(self.now_us + in_us, Event::Local { machine, life, what });
+    fn schedule_event(&mut self, machine: usize, incarnation: u64, in_us: u64, what: Local) {
+        self.queue.push(self.now_us + in_us, Event::Local { machine, incarnation, what });
     }
 }

@@ -46,7 +46,7 @@ impl World {
 
     /// The R or W that a client sends for a normalised count.
     pub(crate) fn explicit(&self, count: u8) -> u8 {
-        self.scale().scale(count, self.in_force().quorum.n())
+        self.scale().scale(count, self.current_state().quorum.n())
     }
 
     /// The R or W of a client that needs at least this normalised count. No explicit number is a majority of
@@ -59,10 +59,10 @@ impl World {
     pub(crate) fn oldest_version(&self) -> u64 {
         let serves = |machine: &&Machine| {
             let node = machine.node.as_ref();
-            !machine.is_destroyed && node.is_none_or(|node| node.declared().is_some() && !node.has_left())
+            !machine.is_destroyed && node.is_none_or(|node| node.metadata().is_some() && !node.has_left())
         };
-        let editions = self.machines.iter().filter(serves).filter_map(|machine| machine.edition);
-        editions.map(|edition| edition.version).min().unwrap_or(0)
+        let editions = self.machines.iter().filter(serves).filter_map(|machine| machine.version_id);
+        editions.map(|version_id| version_id.version).min().unwrap_or(0)
     }
 
     /// The count of a request that has just succeeded, by any version since `oldest`. A listing has no token.
@@ -85,7 +85,7 @@ impl World {
 
     /// The quorums of the cluster and of each of a key's lists, in every version since `oldest`.
     fn quorums_since(&self, oldest: u64, token: Option<Token>) -> impl Iterator<Item = (Quorum, Quorum)> {
-        let states = self.register.states.iter().map(|declared| &declared.state);
+        let states = self.registry.states.iter().map(|metadata| &metadata.state);
         states.filter(move |state| state.version >= oldest).flat_map(move |state| {
             let partitions = state.partitions.iter();
             partitions
@@ -97,19 +97,19 @@ impl World {
 
     /// Whether a key's lists differ in length.
     pub(crate) fn is_resizing(&self, token: Token) -> bool {
-        let state = self.in_force();
+        let state = self.current_state();
         let placed = state.placed(state.partitions.of(token));
         placed.next.is_some_and(|next| next.len() != placed.current.len())
     }
 
     /// All current replica lists, including both lists of a moving partition.
     pub(crate) fn lists(&self) -> impl Iterator<Item = &[NodeId]> {
-        let state = self.in_force();
+        let state = self.current_state();
         state.partitions.iter().flat_map(|partition| state.placed(partition).lists())
     }
 
     /// Whether some list has another length than the cluster's N.
     pub fn has_mixed_factors(&self) -> bool {
-        self.lists().any(|list| list.len() != usize::from(self.in_force().quorum.n()))
+        self.lists().any(|list| list.len() != usize::from(self.current_state().quorum.n()))
     }
 }

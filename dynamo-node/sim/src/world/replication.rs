@@ -8,12 +8,12 @@ use super::World;
 use crate::check::Check;
 
 impl World {
-    /// Checks an operation that ended in `state`. [`Self::in_force`] still returns the previous version.
+    /// Checks an operation that ended in `state`. [`Self::current_state`] still returns the previous version.
     pub(super) fn note_replicas(&mut self, state: &ClusterState, ended: &Operation) {
         if !self.setup.changes_replicas() {
             return;
         }
-        let (from, to) = (self.in_force().quorum, state.quorum);
+        let (from, to) = (self.current_state().quorum, state.quorum);
         let is_mixed = |state: &ClusterState| {
             let mut lists = state.partitions.iter().flat_map(|partition| state.placed(partition).lists());
             lists.any(|list| list.len() != usize::from(state.quorum.n()))
@@ -21,15 +21,15 @@ impl World {
         let is_done = ended.state == OperationState::Done;
         let expected = if is_done { from.resized(to.n()).ok() } else { Some(from) };
         if expected != Some(to) || (is_done && is_mixed(state)) {
-            let what = format!(
+            let message = format!(
                 "operation {} is {:?} and leads from {from} to {to}, with the lists {:?}",
                 ended.id,
                 ended.state,
                 state.ring.lists()
             );
-            self.breaks(Check::Distinct, what);
+            self.report_violation(Check::Distinct, message);
         }
-        let states = || self.register.states.iter().rev().skip(1).map(|declared| &declared.state);
+        let states = || self.registry.states.iter().rev().skip(1).map(|metadata| &metadata.state);
         let was_mixed = states().find(|state| state.transition.is_none()).is_some_and(is_mixed);
         let has_resized = states().take_while(|state| state.transition.is_some()).any(is_mixed);
         let has = |is: fn(&Change) -> bool| from != to && ended.changes.iter().any(is);
@@ -45,7 +45,7 @@ impl World {
             ("mixed lists made equal", is_done && was_mixed),
         ];
         for (case, applies) in cases {
-            self.sometimes.add(case, applies.into());
+            self.coverage.add(case, applies.into());
         }
     }
 }

@@ -7,7 +7,7 @@ use shared::token::Token;
 
 use super::World;
 use crate::event::Local;
-use crate::network::{Rule, RuleId, Side, What};
+use crate::network::{NetworkFault, Rule, RuleId, Side};
 
 /// The round trip within a zone, in microseconds.
 const LAN_ROUND_TRIP_US: u64 = 200;
@@ -15,13 +15,16 @@ const LAN_ROUND_TRIP_US: u64 = 200;
 impl World {
     /// Cuts a zone and its clients off from the others. Returns the rules that do it.
     pub fn cut_off(&mut self, zone: usize) -> [RuleId; 3] {
-        self.sometimes.count("zone cut off");
+        self.coverage.count("zone cut off");
         let inside = Side::of(self.setup.machines_in(zone));
         let outside = inside.others();
-        let rules =
-            [(inside, outside, What::Cut), (outside, inside, What::Cut), (inside, outside, What::CutClients)]
-                .map(|(from, to, what)| self.network.add(Rule { from, to, what }));
-        self.look_at_links();
+        let rules = [
+            (inside, outside, NetworkFault::Cut),
+            (outside, inside, NetworkFault::Cut),
+            (inside, outside, NetworkFault::CutClients),
+        ]
+        .map(|(from, to, what)| self.network.add(Rule { from, to, what }));
+        self.update_links();
         rules
     }
 
@@ -38,7 +41,7 @@ impl World {
         if self.network.is_isolated(zone) || self.network.is_isolated(machine) {
             return self.next_call();
         }
-        self.sometimes.count("client asked a node in another zone");
+        self.coverage.count("client asked a node in another zone");
         let latency_us = wan.latency_us(zone, other);
         let call = self.ask_in(latency_us, machine, question);
         self.far_calls.insert(call, latency_us);
@@ -47,7 +50,7 @@ impl World {
 
     /// Where a client in a zone sends a request first: to an owner in its zone, or else to any member there.
     pub(crate) fn nearest(&mut self, zone: usize, token: Token) -> Option<usize> {
-        let state = self.in_force();
+        let state = self.current_state();
         let owners = state.placed(state.partitions.of(token)).readers();
         let mut local = self.members();
         local.retain(|&at| self.setup.zone_of(at) == zone);
@@ -60,7 +63,7 @@ impl World {
         let (from, to) = (self.setup.zone_of(from), self.setup.zone_of(to));
         let Some(wan) = self.setup.wan.filter(|_| from != to) else { return ready_us };
         let busy_until_us = self.wan_busy_until_us.entry((from, to)).or_default();
-        self.sometimes.add("message queued between zones", (*busy_until_us > self.now_us).into());
+        self.coverage.add("message queued between zones", (*busy_until_us > self.now_us).into());
         *busy_until_us = self.now_us.max(*busy_until_us) + wan.transmission_us(bytes);
         ready_us.max(*busy_until_us) + wan.latency_us(from, to)
     }
@@ -72,6 +75,6 @@ impl World {
         let input = Input::RoundTrip(peer, 2 * latency_us + LAN_ROUND_TRIP_US);
         // Some requests come before the report.
         let in_us = self.rng.pick(&[0, 0, 0, 200_000]);
-        self.arrange(position, self.machine(position).life, in_us, Local::Ask(Box::new(input)));
+        self.schedule_event(position, self.machine(position).incarnation, in_us, Local::Ask(Box::new(input)));
     }
 }

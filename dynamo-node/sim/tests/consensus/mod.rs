@@ -8,7 +8,7 @@ mod moves;
 
 use dynamo_core::flaws::Flaws;
 use dynamo_core::ids::CallId;
-use dynamo_core::message::{Body, Question, Reap};
+use dynamo_core::message::{Body, PurgeMessage, Question};
 use dynamo_core::record::Motion;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
@@ -42,8 +42,8 @@ fn kind_of(body: &Body) -> Option<Kind> {
             Question::Vote(Motion::Commit(..)) => Commit,
         },
         Body::Voted(_) => Vote,
-        Body::Compare(_) | Body::Replicate(_) | Body::ReplicateEncoded(_) => Repair,
-        Body::Reap(Reap::Go { .. }) => Purge,
+        Body::AntiEntropy(_) | Body::Replicate(_) | Body::ReplicateEncoded(_) => Repair,
+        Body::Purge(PurgeMessage::Delete { .. }) => Purge,
         Body::Transfer(_) => Transfer,
         _ => return None,
     })
@@ -66,7 +66,7 @@ fn rounds_among<const N: usize>(t: &mut Cluster, nodes: [usize; N]) {
 /// Starts an increment, and lets it get as far as it can.
 fn increment(t: &mut Cluster, node: usize) -> CallId {
     let call = t.node(node).begin_update(KEY, Operation::Increment(1));
-    t.pass(1_000);
+    t.advance(1_000);
     call
 }
 
@@ -77,9 +77,9 @@ fn await_purge(t: &mut Cluster, nodes: &[usize]) -> bool {
 /// Runs a race of two increments among the key's three owners.
 fn race(flaws: Flaws, script: fn(&mut Cluster, [usize; 3]) -> [CallId; 2]) {
     let violation = |flaws| {
-        let mut setup = Setup { has_updates: true, spares: 1, ..Setup::of(3) }.reaping();
+        let mut setup = Setup { has_updates: true, spares: 1, ..Setup::of(3) }.with_purging();
         setup.config.flaws = flaws;
-        let mut t = Cluster::made_of(setup);
+        let mut t = Cluster::with_setup(setup);
         let owners = t.owners(KEY).try_into().unwrap();
         allow(&mut t, |_, _, _| true);
         let calls = script(&mut t, owners);
@@ -88,7 +88,7 @@ fn race(flaws: Flaws, script: fn(&mut Cluster, [usize; 3]) -> [CallId; 2]) {
         assert!(first.is_ok() || second.is_ok(), "{first:?}, {second:?}");
         (first == second).then(|| format!("both returned {first:?}")).or(t
             .world
-            .broken
+            .pending_violations
             .pop()
             .map(|(_, what)| what))
     };
@@ -104,7 +104,7 @@ fn a_wiped_owner_votes_only_after_repairing_from_all_others() {
         t.node(c).wipe();
         t.node(c).start();
         allow(t, move |from, to, _| from != a && to != a);
-        t.pass(15_000);
+        t.advance(15_000);
         [first, increment(t, b)]
     });
 }
@@ -120,10 +120,10 @@ fn a_promise_that_a_wiped_owner_gave_is_found_at_its_proposer() {
         t.node(wiped).wipe();
         t.node(wiped).start();
         allow(t, move |from, to, kind| kind == Repair || (from != high && to != high));
-        t.pass(4_000);
+        t.advance(4_000);
         rounds_among(t, [low, wiped]);
         let second = increment(t, low);
-        t.pass(3_000);
+        t.advance(3_000);
         [first, second]
     });
 }
@@ -136,7 +136,7 @@ fn a_proposal_that_repair_has_copied_is_not_a_vote() {
         allow(t, move |from, to, kind| from != b && to != b && kind == Repair);
         assert!(t.until(|t| t.record(c, KEY).is_pending()));
         rounds_among(t, [a, c]);
-        t.pass(500);
+        t.advance(500);
         calls
     });
 }
@@ -175,7 +175,7 @@ fn an_accept_from_before_a_purge_is_prepared_again() {
 
 #[test]
 fn a_pending_proposal_is_completed_instead_of_purged() {
-    race(Flaws { reaps_pending: true, ..Flaws::default() }, |t, [a, b, c]| {
+    race(Flaws { purges_pending: true, ..Flaws::default() }, |t, [a, b, c]| {
         allow(t, |_, _, kind| kind != Accept);
         let first = increment(t, c);
         allow(t, move |_, to, kind| (to, kind) != (c, Vote));
@@ -191,12 +191,12 @@ fn a_round_during_a_move_reaches_a_majority_of_the_new_owners() {
         allow(t, move |from, _, kind| (from, kind) != (joiner, Transfer));
         let leave = Change::Leave { node: name(&format!("n{leaver}")) };
         t.change(a, vec![Change::Join { node: name("n4"), weight: 1, zone: None }, leave]).unwrap();
-        t.pass(5_000);
+        t.advance(5_000);
         rounds_among(t, [a, leaver, joiner]);
         let first = increment(t, a);
         allow(t, |_, _, kind| kind == Transfer);
         assert!(t.until(|t| t.owners(KEY).contains(&joiner)));
-        t.pass(1_000);
+        t.advance(1_000);
         rounds_among(t, [b, joiner]);
         [first, increment(t, b)]
     });

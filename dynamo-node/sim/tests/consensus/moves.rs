@@ -37,8 +37,11 @@ fn hold_at_random(t: &mut Cluster, rng: &mut Rng) {
 
 /// Whether every member has rebuilt what it had lost.
 fn is_rebuilt(t: &Cluster) -> bool {
-    let kept = |member| t.world.machine(member).disk.kept.as_ref();
-    t.world.members().into_iter().all(|member| kept(member).is_some_and(|kept| !kept.lacks_data))
+    let persisted = |member| t.world.machine(member).disk.persisted.as_ref();
+    t.world
+        .members()
+        .into_iter()
+        .all(|member| persisted(member).is_some_and(|persisted| !persisted.lacks_data))
 }
 
 fn violation(seed: u64, flaws: Flaws) -> Option<String> {
@@ -48,7 +51,7 @@ fn violation(seed: u64, flaws: Flaws) -> Option<String> {
         (usize::from(n), rng.pick(&[1, 2, 3]), Quorum::new(n, n / 2 + 1, n / 2 + 1).unwrap());
     let mut setup = Setup { has_updates: true, spares, quorum, ..Setup::of(nodes) };
     setup.config.flaws = flaws;
-    let mut t = Cluster::made_of(setup);
+    let mut t = Cluster::with_setup(setup);
     let swap = |number| {
         let [leaver, joiner] = [number, nodes + number].map(|number| name(&format!("n{number}")));
         [Change::Join { node: joiner, weight: 1, zone: None }, Change::Leave { node: leaver }]
@@ -61,7 +64,7 @@ fn violation(seed: u64, flaws: Flaws) -> Option<String> {
         hold_at_random(&mut t, &mut rng);
         for _ in 0..3 {
             calls.push(t.node(rng.pick(&t.members())).begin_update(KEY, Operation::Increment(1)));
-            t.pass(rng.pick(&[2, 20, 300, 900]));
+            t.advance(rng.pick(&[2, 20, 300, 900]));
         }
         if step >= wipes_from && rng.chance(500) {
             t.lose_held();
@@ -74,10 +77,10 @@ fn violation(seed: u64, flaws: Flaws) -> Option<String> {
         }
     }
     t.hold(|_, _, _| false);
-    let is_moved = t.until(|t| t.world.in_force().transition.is_none() && is_rebuilt(t));
+    let is_moved = t.until(|t| t.world.current_state().transition.is_none() && is_rebuilt(t));
     let is_served = is_moved
         && (0..5).any(|_| {
-            t.pass(500);
+            t.advance(500);
             t.node(nodes + 1).update(KEY, Operation::Increment(1)).is_ok()
         });
     calls.retain(|&call| t.is_answered(call));
@@ -85,8 +88,10 @@ fn violation(seed: u64, flaws: Flaws) -> Option<String> {
     let results = calls.into_iter().filter_map(|call| t.updated(call).ok());
     let repeated =
         results.map(|updated| format!("{:?}", updated.results)).find(|sum| !sums.insert(sum.clone()));
-    let broken = t.world.broken.first().map(|(_, what)| what.clone());
-    broken.or(repeated).or((!is_served).then(|| format!("no progress after healing; moved: {is_moved}")))
+    let pending_violations = t.world.pending_violations.first().map(|(_, what)| what.clone());
+    pending_violations
+        .or(repeated)
+        .or((!is_served).then(|| format!("no progress after healing; moved: {is_moved}")))
 }
 
 #[test]

@@ -1,12 +1,12 @@
 //! Correct behaviour that the checks must accept, and similar behaviour that they must reject.
 
 use dynamo_sim::check::catch_up::{Claim, Owners};
-use dynamo_sim::check::{Check, Circumstances, check};
-use dynamo_sim::manners::{Deed, Job, Manners};
+use dynamo_sim::check::{Check, RunConditions, check};
+use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};
 use dynamo_sim::options::Options;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::workload::Workload;
-use dynamo_sim::world::Happening;
+use dynamo_sim::world::StepResult;
 use dynamo_sim::{Alarm, Cluster};
 use shared::id::NodeId;
 
@@ -25,14 +25,14 @@ fn has_caught_up(lost_data: bool, sources: &[u64], lists: [&[u64]; 3]) -> bool {
 }
 
 #[test]
-fn a_comparison_with_the_old_owners_counts_after_a_handover() {
+fn catch_up_from_old_owners_counts_after_a_handover() {
     let lists: [&[u64]; 3] = [&[1, 2, 5], &[1, 2, 3], &[1, 2, 4]];
     assert!(has_caught_up(true, &[2, 3], lists));
     assert!(!has_caught_up(true, &[3, 4], lists));
 }
 
 #[test]
-fn a_comparison_with_the_old_owners_counts_after_the_move_has_ended() {
+fn catch_up_from_old_owners_counts_after_a_move() {
     let lists: [&[u64]; 3] = [&[1, 2, 3], &[1, 2, 4], &[1, 2, 4]];
     assert!(has_caught_up(false, &[3], lists));
     assert!(!has_caught_up(true, &[3], lists));
@@ -48,37 +48,39 @@ fn a_partition_that_a_wiped_member_gains_needs_only_its_transfer() {
 
 /// Two of three decide a version, and lose their disks before the third hears of it.
 #[test]
-fn a_version_that_no_disk_has_any_more_may_be_decided_again() {
+fn version_lost_from_all_disks_may_be_decided_again() {
     let mut t = Cluster::of(3);
     t.split(&[3]);
     t.limit(1, 5);
-    let lost = t.world.in_force().version;
+    let lost = t.world.current_state().version;
     t.node(1).wipe();
     t.node(2).wipe();
-    t.pass(1_000);
+    t.advance(1_000);
     t.heal();
-    assert!(t.until(|t| t.world.machine(2).edition.is_some_and(|edition| edition.version >= lost)));
-    assert_ne!(t.world.in_force().limits.partitions_at_once, 5);
-    assert_eq!(t.world.broken, []);
+    assert!(t.until(|t| t.world.machine(2).version_id.is_some_and(|version_id| version_id.version >= lost)));
+    assert_ne!(t.world.current_state().limits.partitions_at_once, 5);
+    assert_eq!(t.world.pending_violations, []);
 }
 
 fn workload() -> Workload {
-    Workload::new(Manners { clients: 1, keys: 1, ..Options::with_faults(0).manners })
+    Workload::new(ClientWorkload { clients: 1, keys: 1, ..Options::with_faults(0).client_workload })
 }
 
 /// Runs one request of the workload's client on [`KEY`].
-fn request(t: &mut Cluster, workload: &mut Workload, deed: Deed, quorum: u8) {
+fn request(t: &mut Cluster, workload: &mut Workload, action: ClientAction, quorum: u8) {
     let world = &mut t.world;
     workload.begin(
         world,
         0,
-        Job { place: 0, deed, strict: Some(true), quorum: Some(quorum), patience_ms: 4_000 },
+        Job { test_key: 0, action, strict: Some(true), quorum: Some(quorum), timeout_ms: 4_000 },
     );
     while !workload.is_idle(0) {
         match world.step().unwrap() {
-            Happening::Replied(call, reply) => workload.replied(world, call, *reply),
-            Happening::Alarm(Alarm::Attempt(client, call)) => workload.attempt_timed_out(world, client, call),
-            Happening::Alarm(Alarm::Again(client, call)) => workload.again_now(world, client, call),
+            StepResult::Replied(call, reply) => workload.on_reply(world, call, *reply),
+            StepResult::Alarm(Alarm::Attempt(client, call)) => {
+                workload.attempt_timed_out(world, client, call);
+            }
+            StepResult::Alarm(Alarm::Again(client, call)) => workload.retry_now(world, client, call),
             _ => {}
         }
     }
@@ -86,23 +88,24 @@ fn request(t: &mut Cluster, workload: &mut Workload, deed: Deed, quorum: u8) {
 
 /// Writes a value that lives for an hour, lets it vanish, and returns whether that is a violation.
 fn is_loss_reported(t: &mut Cluster, vanish: impl Fn(&mut Cluster, usize)) -> bool {
-    let (mut workload, lives_ms) = (workload(), Some(HOUR_MS.unsigned_abs()));
-    let write = Deed::Write { context: None, deletes: false, lives_ms, durability: None, is_forged: false };
+    let (mut workload, ttl_ms) = (workload(), Some(HOUR_MS.unsigned_abs()));
+    let write =
+        ClientAction::Write { context: None, deletes: false, ttl_ms, durability: None, is_forged: false };
     request(t, &mut workload, write, 3);
     t.owners(KEY).into_iter().for_each(|owner| vanish(t, owner));
     assert!(t.until(|t| t.owners(KEY).into_iter().all(|owner| t.record(owner, KEY).is_empty())));
-    request(t, &mut workload, Deed::Read { is_last: true }, 3);
+    request(t, &mut workload, ClientAction::Read { is_final: true }, 3);
     workload.settle(&t.world);
-    let circumstances = Circumstances {
+    let conditions = RunConditions {
         n: 3,
         wiped: 0,
         disks_wiped: 0,
         restored: 0,
-        copied_us: 0,
-        quorum_least: 1,
+        backup_us: 0,
+        quorum_min: 1,
         clocks_jumped: true,
     };
-    check(&workload.history, circumstances, &[])
+    check(&workload.history, conditions, &[])
         .violations
         .iter()
         .any(|violation| violation.check == Check::Survival)
@@ -110,14 +113,14 @@ fn is_loss_reported(t: &mut Cluster, vanish: impl Fn(&mut Cluster, usize)) -> bo
 
 #[test]
 fn a_value_may_expire_early_only_while_the_clocks_of_all_its_owners_are_ahead() {
-    let mut t = Cluster::made_of(Setup::of(4).reaping());
+    let mut t = Cluster::with_setup(Setup::of(4).with_purging());
     assert!(!is_loss_reported(&mut t, |t, owner| t.node(owner).jump(2 * HOUR_MS)));
 
     // Three clocks are still ahead, but one owner's is right again. A jump that the world does not record stands for a bug.
     let (owner, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
     t.node(owner).jump(-2 * HOUR_MS);
     t.node(other).jump(2 * HOUR_MS);
-    t.pass(10);
+    t.advance(10);
     assert!(is_loss_reported(&mut t, |t, node| {
         if node == owner {
             t.world.machine_mut(node - 1).clock.wall_offset_ms = 2 * HOUR_MS;
@@ -134,9 +137,9 @@ fn a_client_does_not_retry_on_nodes_that_are_cut_off() {
     t.node(2).stop();
     workload.unreachable = vec![0, 1];
     let retries = (0..20).map(|_| {
-        let before = t.world.sometimes.times("request retried");
-        request(&mut t, &mut workload, Deed::Read { is_last: true }, 1);
-        t.world.sometimes.times("request retried") - before
+        let before = t.world.coverage.times("request retried");
+        request(&mut t, &mut workload, ClientAction::Read { is_final: true }, 1);
+        t.world.coverage.times("request retried") - before
     });
     assert_eq!(retries.max(), Some(1));
 }

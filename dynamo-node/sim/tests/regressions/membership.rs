@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_core::message::{Body, Compare, Transfer};
+use dynamo_core::message::{AntiEntropyMessage, Body, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;
-use shared::wire::admin::Admin;
+use shared::wire::control::Command;
 use shared::wire::plan::Change;
 
 use super::{JOINER, join, sound_and_flawed, with_spare};
 
 fn has_moved_all(t: &Cluster) -> bool {
-    t.world.in_force().transition.as_ref().is_some_and(|transition| transition.moves.is_empty())
+    t.world.current_state().transition.as_ref().is_some_and(|transition| transition.moves.is_empty())
 }
 
 /// Two nodes that answer every digest with a digest multiply each duplicate until nothing else gets through.
@@ -22,9 +22,9 @@ fn a_node_that_is_behind_does_not_answer_every_digest() {
         let is_digest = |body: &Body| matches!(body, Body::Digest(_));
         t.hold(|_, to, _| to == 3);
         t.limit(1, 5);
-        t.pass(20_000);
+        t.advance(20_000);
         t.hold(move |from, to, body| from == 3 || (to == 3 && !(from == 1 && is_digest(body))));
-        t.pass(50);
+        t.advance(50);
         t.held(3, 1).filter(|body| is_digest(body)).count()
     };
     let [sound, flawed] = sound_and_flawed(Setup::of(3), |flaws| flaws.answers_every_digest = true, answers);
@@ -33,37 +33,37 @@ fn a_node_that_is_behind_does_not_answer_every_digest() {
 
 /// The report is from a cancelled join, and names a store id that the joiner no longer has.
 #[test]
-fn a_late_report_does_not_take_a_joiner_s_vote_away() {
+fn late_report_does_not_revoke_a_joiners_vote() {
     let tolerates_a_failure = |t: &mut Cluster| {
         let is_report = |body: &Body| matches!(body, Body::Transfer(Transfer::Progress(_)));
         t.hold(move |from, _, body| from == JOINER && is_report(body));
         let operation = join(t);
-        t.pass(1_000);
-        let old = t.world.machine(JOINER - 1).disk.kept.as_ref().unwrap().memory;
+        t.advance(1_000);
+        let old = t.world.machine(JOINER - 1).disk.persisted.as_ref().unwrap().storage_id;
         t.node(JOINER).wipe();
-        t.admin(1, Admin::Cancel { operation }).unwrap();
-        assert!(t.ends(operation));
+        t.admin(1, Command::Cancel { operation }).unwrap();
+        assert!(t.await_operation(operation));
         t.node(JOINER).start();
-        t.pass(3_000);
+        t.advance(3_000);
 
         // Without the others' reports the last step has to wait.
         t.hold(move |from, _, body| {
-            matches!(body, Body::Transfer(Transfer::Progress(report)) if from != JOINER || report.memory == old)
+            matches!(body, Body::Transfer(Transfer::Progress(report)) if from != JOINER || report.storage_id == old)
         });
         join(t);
         assert!(t.until(has_moved_all));
-        t.pass(1_000);
+        t.advance(1_000);
         t.hold(move |from, _, body| from != JOINER && is_report(body));
-        t.pass(10);
+        t.advance(10);
         // The joiner could otherwise have its store id recorded again before a voter fails.
         t.hold(|from, _, body| from == JOINER && matches!(body, Body::Consensus(_)));
-        assert!(t.until(|t| t.world.in_force().transition.is_none()));
-        t.pass(1_000);
+        assert!(t.until(|t| t.world.current_state().transition.is_none()));
+        t.advance(1_000);
 
         t.node(3).stop();
         t.lose_held();
         super::release_all(t);
-        t.admin(1, Admin::Pause { pause: true }).is_ok()
+        t.admin(1, Command::Pause { pause: true }).is_ok()
     };
     let results =
         sound_and_flawed(with_spare(), |flaws| flaws.trusts_late_reports = true, tolerates_a_failure);
@@ -73,20 +73,23 @@ fn a_late_report_does_not_take_a_joiner_s_vote_away() {
 /// While an owner is down, a leaving node asks the others to verify all its copies. Retrying all at once would overload it.
 #[test]
 fn an_owner_verifies_few_old_copies_at_a_time() {
-    let verified_at_once = |t: &mut Cluster| {
+    let concurrent_verifications = |t: &mut Cluster| {
         t.hold(|from, _, body| from == 4 && matches!(body, Body::Transfer(Transfer::Verify { .. })));
         t.change(1, vec![Change::Leave { node: name("n4") }]).unwrap();
         assert!(t.until(has_moved_all));
         t.node(3).stop();
-        t.pass(4_000);
-        t.hold(|_, to, body| to == 4 && matches!(body, Body::Compare(_)));
-        t.pass(300);
+        t.advance(4_000);
+        t.hold(|_, to, body| to == 4 && matches!(body, Body::AntiEntropy(_)));
+        t.advance(300);
         let roots = t.held(1, 4).filter_map(|body| match body {
-            Body::Compare(Compare::Roots { roots, .. }) => Some(roots),
+            Body::AntiEntropy(AntiEntropyMessage::Roots { roots, .. }) => Some(roots),
             _ => None,
         });
         roots.flatten().map(|(partition, ..)| partition).collect::<BTreeSet<_>>().len()
     };
     let setup = Setup { partitions: 32, ..Setup::of(4) };
-    assert_eq!(sound_and_flawed(setup, |flaws| flaws.verifies_all_at_once = true, verified_at_once), [8, 24]);
+    assert_eq!(
+        sound_and_flawed(setup, |flaws| flaws.verifies_all_at_once = true, concurrent_verifications),
+        [8, 24]
+    );
 }

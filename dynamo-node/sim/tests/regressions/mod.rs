@@ -26,7 +26,7 @@ const JOINER: usize = 4;
 fn sound_and_flawed<T>(setup: Setup, enable: fn(&mut Flaws), script: impl Fn(&mut Cluster) -> T) -> [T; 2] {
     let mut flawed = setup.clone();
     enable(&mut flawed.config.flaws);
-    [setup, flawed].map(|setup| script(&mut Cluster::made_of(setup)))
+    [setup, flawed].map(|setup| script(&mut Cluster::with_setup(setup)))
 }
 
 fn with_spare() -> Setup {
@@ -43,7 +43,7 @@ fn owners(t: &Cluster) -> [usize; 3] {
 }
 
 fn is_replication(body: &Body) -> bool {
-    matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_))
+    matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_))
 }
 
 fn release_all(t: &mut Cluster) {

@@ -3,46 +3,50 @@
 use dynamo_core::message::{Body, Delta, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
-use dynamo_sim::story::Wish;
-use shared::wire::admin::Admin;
+use shared::wire::control::Command;
 
 use super::{JOINER, KEY, is_replication, join, owners, release_all, sound_and_flawed, with_spare};
 
 /// Purges another key of the partition twice. A copy from before that has to be quarantined.
 fn purge_twice(t: &mut Cluster) {
-    let partition = |key: &str| t.world.in_force().partitions.of(t.row(key).token());
+    let partition = |key: &str| t.world.current_state().partitions.of(t.row(key).token());
     let other =
         (0..1_000).map(|n| format!("other-{n}")).find(|key| partition(key) == partition(KEY)).unwrap();
     for _ in 0..2 {
-        t.node(1).write(&other, None, Wish { w: Some(3), ..Wish::default() }).unwrap();
+        t.node(1).write(&other, None, RequestOptions { w: Some(3), ..RequestOptions::default() }).unwrap();
         assert!(t.until(|t| (1..=3).all(|node| t.record(node, &other).is_empty())));
     }
 }
 
 fn reports_absence(t: &mut Cluster, node: usize, r: u8) -> bool {
-    let got = t.node(node).read(KEY, &Wish { r: Some(r), strict: Some(true), ..Wish::default() });
+    let got = t
+        .node(node)
+        .read(KEY, &RequestOptions { r: Some(r), strict: Some(true), ..RequestOptions::default() });
     got.is_ok_and(|got| got.siblings.is_empty())
 }
 
 /// A restored replica equals the others until its quarantine removes the records.
 #[test]
-fn a_comparison_before_a_quarantine_does_not_count() {
+fn catch_up_before_a_quarantine_does_not_count() {
     let loses_write = |t: &mut Cluster| {
-        t.node(1).write(KEY, Some("milk"), Wish { w: Some(3), ..Wish::default() }).unwrap();
+        t.node(1)
+            .write(KEY, Some("milk"), RequestOptions { w: Some(3), ..RequestOptions::default() })
+            .unwrap();
         t.node(3).back_up();
         purge_twice(t);
         t.node(3).restore();
         t.node(3).start();
         assert!(t.until(|t| t.world.machine(2).node.as_ref().unwrap().lacks_data()));
         t.node(3).stall_writes(2_000);
-        t.pass(1_500);
+        t.advance(1_500);
         t.split(&[3]);
         assert!(t.until(|t| t.record(3, KEY).is_empty()));
         reports_absence(t, 3, 1)
     };
     let results = sound_and_flawed(
-        Setup::of(3).reaping(),
+        Setup::of(3).with_purging(),
         |flaws| flaws.compares_before_quarantine = true,
         loses_write,
     );
@@ -51,18 +55,18 @@ fn a_comparison_before_a_quarantine_does_not_count() {
 
 /// In the old version it is still joining, so an empty store looks complete.
 #[test]
-fn a_wiped_member_that_hears_an_old_version_first_knows_what_it_lacks() {
+fn wiped_member_detects_data_loss_despite_stale_metadata() {
     let loses_write = |t: &mut Cluster| {
         t.hold(|_, to, body| to == JOINER && matches!(body, Body::Delta(_)));
         let operation = join(t);
-        t.pass(2_000);
-        let admission = t.world.in_force().version;
+        t.advance(2_000);
+        let admission = t.world.current_state().version;
         let is_late = move |from, to, body: &Body| {
             (from, to) == (1, JOINER)
-                && matches!(body, Body::Delta(Delta { declared: Some(old), .. }) if old.state.version <= admission)
+                && matches!(body, Body::Delta(Delta { metadata: Some(old), .. }) if old.state.version <= admission)
         };
         t.hold(is_late);
-        assert!(t.ends(operation));
+        assert!(t.await_operation(operation));
         // Gossip can then correct its incarnation number while it has no metadata, so that this does not reveal the wipe.
         t.node(JOINER).stop();
         t.node(JOINER).start();
@@ -71,18 +75,20 @@ fn a_wiped_member_that_hears_an_old_version_first_knows_what_it_lacks() {
         let others: Vec<usize> = owners(t).into_iter().filter(|&owner| owner != JOINER).collect();
         let [holder, stale] = others.try_into().unwrap();
         t.hold(move |from, to, body| is_late(from, to, body) || (to == stale && is_replication(body)));
-        t.node(JOINER).write(KEY, Some("milk"), Wish { strict: Some(true), ..Wish::default() }).unwrap();
+        t.node(JOINER)
+            .write(KEY, Some("milk"), RequestOptions { strict: Some(true), ..RequestOptions::default() })
+            .unwrap();
         t.node(JOINER).wipe();
         t.hold(|_, _, body| matches!(body, Body::Delta(_)) || is_replication(body));
         t.node(JOINER).start();
-        t.pass(2_000);
+        t.advance(2_000);
         t.hold(move |from, to, body| (to == JOINER && !is_late(from, to, body)) || is_replication(body));
-        assert!(t.until(|t| t.world.machine(JOINER - 1).edition.is_some()));
+        assert!(t.until(|t| t.world.machine(JOINER - 1).version_id.is_some()));
 
         t.node(holder).stop();
         t.lose_held();
         release_all(t);
-        t.pass(8_000);
+        t.advance(8_000);
         reports_absence(t, stale, 2)
     };
     assert_eq!(
@@ -99,39 +105,43 @@ fn a_joiner_that_abstains_does_not_record_a_data_loss() {
         t.hold(|from, _, body| from == JOINER && matches!(body, Body::Transfer(Transfer::Progress(_))));
         let operation = join(t);
         assert!(t.until(|t| !t.record(JOINER, KEY).is_empty()));
-        t.pass(100);
+        t.advance(100);
         t.node(JOINER).stop();
-        t.admin(1, Admin::Cancel { operation }).unwrap();
-        assert!(t.ends(operation));
+        t.admin(1, Command::Cancel { operation }).unwrap();
+        assert!(t.await_operation(operation));
         t.lose_held();
         purge_twice(t);
 
         t.hold(|_, _, body| is_replication(body));
         t.node(JOINER).start();
-        t.pass(3_000);
+        t.advance(3_000);
         t.lose_held();
         let operation = join(t);
-        t.pass(2_000);
+        t.advance(2_000);
         release_all(t);
-        assert!(t.until(|t| t.world.sometimes.times("partition set aside after a restore") > 0));
+        assert!(t.until(|t| t.world.coverage.times("partition set aside after a restore") > 0));
         t.hold(|_, _, body| is_replication(body));
         t.limit(1, 5);
-        t.pass(1_000);
+        t.advance(1_000);
         release_all(t);
-        assert!(t.ends(operation));
-        t.world.broken.iter().any(|(check, _)| *check == Check::Belief)
+        assert!(t.await_operation(operation));
+        t.world.pending_violations.iter().any(|(check, _)| *check == Check::Belief)
     };
-    let results =
-        sound_and_flawed(with_spare().reaping(), |flaws| flaws.abstention_is_data_loss = true, records_loss);
+    let results = sound_and_flawed(
+        with_spare().with_purging(),
+        |flaws| flaws.abstention_is_data_loss = true,
+        records_loss,
+    );
     assert_eq!(results, [false, true]);
 }
 
 /// By its own metadata it is still an owner, and has missed two purges like a restored store.
 #[test]
 fn an_owner_that_was_dismissed_unknowingly_records_its_quarantine_and_recovers() {
-    let t = &mut Cluster::made_of(with_spare().reaping());
-    let lacks_data =
-        |t: &Cluster| t.world.machine(JOINER - 1).disk.kept.as_ref().is_some_and(|kept| kept.lacks_data);
+    let t = &mut Cluster::with_setup(with_spare().with_purging());
+    let lacks_data = |t: &Cluster| {
+        t.world.machine(JOINER - 1).disk.persisted.as_ref().is_some_and(|persisted| persisted.lacks_data)
+    };
     t.node(1).put(KEY, "milk");
     // Late gossip from before its admission makes it look like a waiting node again.
     let is_late =
@@ -141,28 +151,28 @@ fn an_owner_that_was_dismissed_unknowingly_records_its_quarantine_and_recovers()
     });
     assert!(t.until(|t| t.held(JOINER, 1).next().is_some()));
     let operation = join(t);
-    t.pass(5_000);
+    t.advance(5_000);
     assert!(t.owners(KEY).contains(&JOINER));
     t.node(JOINER).stop();
-    t.admin(1, Admin::Cancel { operation }).unwrap();
+    t.admin(1, Command::Cancel { operation }).unwrap();
     t.hold(is_late);
-    assert!(t.ends(operation));
+    assert!(t.await_operation(operation));
     purge_twice(t);
 
     t.hold(|from, to, _| from == JOINER || to == JOINER);
     t.node(JOINER).start();
-    t.pass(2_000);
+    t.advance(2_000);
     t.hold(move |from, to, body| (from == JOINER || to == JOINER) && !is_late(from, to, body));
-    t.pass(100);
+    t.advance(100);
     let operation = join(t);
     t.lose_held();
-    t.hold(|_, to, body| to == JOINER && matches!(body, Body::Delta(_) | Body::Farewell { .. }));
-    t.pass(1_000);
+    t.hold(|_, to, body| to == JOINER && matches!(body, Body::Delta(_) | Body::EvictionNotice { .. }));
+    t.advance(1_000);
     t.node(1).put(KEY, "tea");
     assert!(t.until(lacks_data));
     t.lose_held();
     release_all(t);
-    assert!(t.ends(operation) && t.until(|t| !lacks_data(t)));
+    assert!(t.await_operation(operation) && t.until(|t| !lacks_data(t)));
     assert_eq!(t.node(JOINER).holds(KEY), ["milk", "tea"]);
-    assert_eq!(t.world.broken, []);
+    assert_eq!(t.world.pending_violations, []);
 }

@@ -5,12 +5,12 @@ use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::clock::EPOCH_MS;
 use dynamo_sim::mutant::Mutant;
+use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::{LWW, SIBLINGS, Setup};
-use dynamo_sim::story::{Wish, values};
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
 use shared::wire::Protocol;
-use shared::wire::admin::Admin;
+use shared::wire::control;
 use shared::wire::rpc::{Answer, Stamping, Verb};
 use shared::wire::scan::Scan;
 
@@ -25,8 +25,8 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
         t.bucket = LWW;
         let ([stale, current, _], now_us) = (owners(&t), (EPOCH_MS + t.now_ms()) * 1_000);
         let set = |t: &mut Cluster, node, value, id, stamping| {
-            let wish = Wish { id: Some(RequestId(id)), stamping, ..Wish::default() };
-            let call = t.node(node).begin_write(KEY, Some(value), wish);
+            let options = RequestOptions { id: Some(RequestId(id)), stamping, ..RequestOptions::default() };
+            let call = t.node(node).begin_write(KEY, Some(value), options);
             t.answer(call).unwrap()
         };
         t.hold(move |_, to, body| to == stale && is_replication(body));
@@ -35,12 +35,17 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
             panic!("the first round is not outranked")
         };
 
-        let got = t.node(current).read(KEY, &Wish { r: Some(3), ..Wish::default() }).unwrap();
+        let got =
+            t.node(current).read(KEY, &RequestOptions { r: Some(3), ..RequestOptions::default() }).unwrap();
         assert_eq!(values(&got), ["old"]);
         let expire = Command::Expire(Expiry::Never, Condition::Always);
         let expire = expire.decide(Some(&got), ConflictPolicy::Lww, now_us).unwrap().unwrap();
-        let wish = Wish { context: expire.context, stamping: expire.stamping, ..Wish::default() };
-        t.node(stale).write(KEY, Some("old"), wish).unwrap();
+        let options = RequestOptions {
+            context: expire.context,
+            stamping: expire.stamping,
+            ..RequestOptions::default()
+        };
+        t.node(stale).write(KEY, Some("old"), options).unwrap();
 
         assert!(matches!(set(&mut t, stale, "new", 2, Stamping::Above(rank)), Answer::Written(_)));
         release_all(&mut t);
@@ -59,13 +64,15 @@ fn a_put_does_not_count_a_copy_that_was_repaired_without_it() {
         t.node(coordinator).put(KEY, "milk");
         t.settle();
         t.hold(|_, _, body| is_replication(body));
-        let put = t.node(coordinator).begin_write(KEY, Some("eggs"), Wish::default());
-        t.pass(20);
-        t.node(coordinator).damage(KEY);
+        let put = t.node(coordinator).begin_write(KEY, Some("eggs"), RequestOptions::default());
+        t.advance(20);
+        t.node(coordinator).corrupt(KEY);
         t.node(coordinator).get(KEY);
-        t.pass(20);
+        t.advance(20);
         assert_eq!(t.node(coordinator).holds(KEY), ["milk"]);
-        t.hold(move |_, to, body| is_replication(body) && (to != second || matches!(body, Body::Compare(_))));
+        t.hold(move |_, to, body| {
+            is_replication(body) && (to != second || matches!(body, Body::AntiEntropy(_)))
+        });
         t.answer(put).is_ok()
     };
     let results =
@@ -79,11 +86,11 @@ fn a_drained_owner_coordinates_when_the_others_are_full() {
         t.bucket = bucket;
         let [first, second, full] = owners(t);
         for node in [first, second] {
-            t.admin(node, Admin::Drain { drain: true }).unwrap();
+            t.admin(node, control::Command::Drain { drain: true }).unwrap();
         }
-        t.pass(1_000);
+        t.advance(1_000);
         t.world.machine_mut(full - 1).disk.is_full = true;
-        t.node(first).write(KEY, Some("milk"), Wish::default()).is_ok()
+        t.node(first).write(KEY, Some("milk"), RequestOptions::default()).is_ok()
     };
     let results = sound_and_flawed(
         Setup::of(3),
@@ -97,10 +104,10 @@ fn a_drained_owner_coordinates_when_the_others_are_full() {
 #[test]
 fn a_corrupt_tombstone_is_not_listed() {
     let is_listed = |t: &mut Cluster| {
-        t.node(1).write(KEY, None, Wish { w: Some(3), ..Wish::default() }).unwrap();
+        t.node(1).write(KEY, None, RequestOptions { w: Some(3), ..RequestOptions::default() }).unwrap();
         t.split(&[1]);
-        t.pass(3_000);
-        t.node(1).damage(KEY);
+        t.advance(3_000);
+        t.node(1).corrupt(KEY);
         let mut scan = Scan::new(t.bucket);
         scan.r = Some(1);
         matches!(t.node(1).request(None, Verb::Scan(scan)), Ok(Answer::Scanned(page)) if !page.keys.is_empty())

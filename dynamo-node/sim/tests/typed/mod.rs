@@ -3,11 +3,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in a test is a finding")]
 
-use dynamo_core::message::{Body, Reap};
+use dynamo_core::message::{Body, PurgeMessage};
 use dynamo_sim::Cluster;
 use dynamo_sim::mutant::Mutant;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::{LWW, Setup};
-use dynamo_sim::story::Wish;
 use shared::wire::update::Operation::{AddMembers, Increment, Put, RemoveMembers};
 use shared::wire::update::{Expiry, Operation, TtlCondition};
 
@@ -16,7 +16,7 @@ const HOUR_MS: u64 = 3_600_000;
 
 /// A cluster that purges soon, and the key's owners in order.
 fn cluster(nodes: usize, mutant: Option<Mutant>) -> (Cluster, [usize; 3]) {
-    let mut t = Cluster::with_mutant(Setup { has_updates: true, ..Setup::of(nodes) }.reaping(), mutant);
+    let mut t = Cluster::with_mutant(Setup { has_updates: true, ..Setup::of(nodes) }.with_purging(), mutant);
     t.bucket = LWW;
     let owners = t.owners(KEY).try_into().unwrap();
     (t, owners)
@@ -25,14 +25,14 @@ fn cluster(nodes: usize, mutant: Option<Mutant>) -> (Cluster, [usize; 3]) {
 /// Splits the network, and waits until both sides have noticed.
 fn split(t: &mut Cluster, side: &[usize]) {
     t.split(side);
-    t.pass(2_000);
+    t.advance(2_000);
 }
 
 /// Heals the cluster, and returns what every node then reads.
 fn healed(t: &mut Cluster) -> Vec<String> {
     t.heal();
     t.settle();
-    t.pass(2_000);
+    t.advance(2_000);
     let found = t.node(1).elements(KEY);
     for node in 2..=t.world.machines.len() {
         assert_eq!(t.node(node).elements(KEY), found);
@@ -68,38 +68,38 @@ fn a_member_that_a_fallback_adds_again_survives_its_concurrent_removal() {
 /// The increment joins a total that the deletion has seen, and is lost with it.
 #[test]
 fn an_increment_does_not_bring_back_a_deleted_count() {
-    let story = |mutant| {
+    let scenario = |mutant| {
         let (mut t, [a, b, _]) = cluster(3, mutant);
         t.node(a).converge(KEY, 3, [Increment(100)]);
         split(&mut t, &[a]);
-        t.node(b).write(KEY, None, Wish::default()).unwrap();
-        t.pass(100);
+        t.node(b).write(KEY, None, RequestOptions::default()).unwrap();
+        t.advance(100);
         t.node(a).converge(KEY, 1, [Increment(1)]);
         healed(&mut t)
     };
-    assert_eq!(story(None), [""; 0]);
-    assert_eq!(story(Some(Mutant::RestampsTotals)), ["101"]);
+    assert_eq!(scenario(None), [""; 0]);
+    assert_eq!(scenario(Some(Mutant::RestampsTotals)), ["101"]);
 }
 
 #[test]
 fn two_sides_that_restart_an_expired_counter_keep_both_increments() {
-    let story = |mutant| {
+    let scenario = |mutant| {
         let (mut t, [a, b, _]) = cluster(3, mutant);
         t.node(a).converge(KEY, 3, [Increment(100), expire_after(500)]);
         split(&mut t, &[a]);
         t.node(a).converge(KEY, 1, [Increment(1)]);
-        t.pass(500);
+        t.advance(500);
         t.node(b).converge(KEY, 2, [Increment(2)]);
         healed(&mut t)
     };
-    assert_eq!(story(None), ["3"]);
-    assert_eq!(story(Some(Mutant::ResetsAtNow)), ["2"]);
+    assert_eq!(scenario(None), ["3"]);
+    assert_eq!(scenario(Some(Mutant::ResetsAtNow)), ["2"]);
 }
 
 /// Lets the next step of a purge reach two owners and cuts off the third. Then the counter starts again with a long TTL.
 fn restart_after_partial_purge(t: &mut Cluster, [a, b, c]: [usize; 3]) -> Vec<String> {
     let before = t.record(c, KEY);
-    t.hold(move |_, to, body| to == c && matches!(body, Body::Reap(Reap::Go { .. })));
+    t.hold(move |_, to, body| to == c && matches!(body, Body::Purge(PurgeMessage::Delete { .. })));
     assert!(t.until(|t| t.record(a, KEY) != before && t.record(b, KEY) != before));
     split(t, &[c]);
     t.lose_held();
@@ -111,7 +111,7 @@ fn restart_after_partial_purge(t: &mut Cluster, [a, b, c]: [usize; 3]) -> Vec<St
 
 #[test]
 fn an_expired_count_does_not_return_from_an_owner_that_missed_its_purge() {
-    let story = |mutant| {
+    let scenario = |mutant| {
         let (mut t, owners @ [a, b, _]) = cluster(3, mutant);
         t.node(a).converge(KEY, 3, [Increment(100), expire_after(500)]);
         // The next increment comes from another actor, whose dot does not cover this one.
@@ -120,15 +120,15 @@ fn an_expired_count_does_not_return_from_an_owner_that_missed_its_purge() {
         t.node(b).elements(KEY);
         restart_after_partial_purge(&mut t, owners)
     };
-    assert_eq!(story(None), ["1"]);
-    assert_eq!(story(Some(Mutant::ReapsEntries)), ["101"]);
+    assert_eq!(scenario(None), ["1"]);
+    assert_eq!(scenario(Some(Mutant::ReapsEntries)), ["101"]);
 }
 
 #[test]
 fn a_new_ttl_does_not_revive_a_partly_purged_plain_value() {
     let (mut t, owners @ [a, ..]) = cluster(3, None);
     t.node(a).update(KEY, Put("100".into(), Expiry::After(500))).unwrap();
-    t.pass(200);
+    t.advance(200);
     assert_eq!(restart_after_partial_purge(&mut t, owners), ["1"]);
 }
 

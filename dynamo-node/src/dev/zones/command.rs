@@ -32,7 +32,7 @@ pub(in crate::dev) async fn run(args: &DevArgs, command: &ZoneCommand) -> Result
         ZoneCommand::Clients { zone } => Request::PlaceClients(zone.clone()),
         ZoneCommand::Zones { .. } => Request::Show,
     };
-    let state = control::ask(&layout, &request).await?;
+    let state = control::call(&layout, &request).await?;
     let text = match command {
         ZoneCommand::Zones { json: true } => serde_json::json!(state).to_string(),
         _ => table(&state),

@@ -53,7 +53,7 @@ pub(in crate::dev) struct ZoneState {
 }
 
 /// Sends a request to the running `dev`.
-pub(in crate::dev) async fn ask(layout: &Layout, request: &Request) -> Result<State, DevError> {
+pub(in crate::dev) async fn call(layout: &Layout, request: &Request) -> Result<State, DevError> {
     let exchange = async {
         let mut stream = UnixStream::connect(&SocketPath::open(layout)?.path).await?;
         send(&mut stream, request).await?;

@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_take_the_zones_in_turn() {
+    fn zones_are_assigned_round_robin() {
         let zones: Vec<String> = (1..=5).map(|number| zone_of(number, 3).to_string()).collect();
         assert_eq!(zones, ["a", "b", "c", "a", "b"]);
     }

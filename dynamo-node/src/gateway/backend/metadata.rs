@@ -7,30 +7,33 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use dynamo_core::effect::Reply;
-use dynamo_core::state::Declared;
+use dynamo_core::state::ClusterMetadata;
 use shared::error::Failure;
 use shared::id::Name;
 use shared::map::ConflictPolicy;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::admin::BucketExpects;
+use shared::wire::control::Command;
 use shared::wire::plan::Author;
 use shared::wire::rpc::Verb;
+use shared::wire::settings::BucketConfigPatch;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Backend, Bucket, TIMEOUT, unexpected_response};
 use crate::audit::Caller;
-use crate::inbox::Intake;
+use crate::control;
+use crate::inbox::{Intake, NodeRequest};
 
 /// The backoff between attempts to create a bucket, which can lose to concurrent metadata changes.
 const CREATE_PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
 /// If the node cannot confirm its metadata this long after startup, it uses its stored copy, like any
 /// partitioned node.
-const STARTUP: Duration = Duration::from_secs(10);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets concurrent requests share one metadata confirmation or bucket creation.
 #[derive(Debug)]
-pub(super) struct Metadata {
+pub(super) struct MetadataSync {
     started: Instant,
     was_confirmed: AtomicBool,
     /// When the last confirmation began, and its result.
@@ -38,7 +41,7 @@ pub(super) struct Metadata {
     creating: Mutex<()>,
 }
 
-impl Metadata {
+impl MetadataSync {
     pub(super) fn new() -> Self {
         Self {
             started: Instant::now(),
@@ -51,9 +54,9 @@ impl Metadata {
 
 impl Backend {
     /// This node's current cluster metadata.
-    pub(in crate::gateway) fn declared(&self) -> Result<Arc<Declared>, Failure> {
+    pub(in crate::gateway) fn metadata(&self) -> Result<Arc<ClusterMetadata>, Failure> {
         self.server
-            .declared
+            .metadata
             .borrow()
             .clone()
             .ok_or_else(|| Failure::Waiting { node: self.server.name.to_string() })
@@ -62,7 +65,7 @@ impl Backend {
     /// Looks up a bucket in the local metadata, which may be stale. Only [`Self::find_bucket`] can prove
     /// absence.
     pub(in crate::gateway) fn bucket(&self, name: &Name) -> Result<Bucket, Failure> {
-        let state = &self.declared()?.state;
+        let state = &self.metadata()?.state;
         let found = state.buckets.iter().find(|(_, bucket)| bucket.name == *name);
         let (&id, bucket) = found.ok_or_else(|| Failure::NoSuchBucket { name: name.to_string() })?;
         Ok(Bucket {
@@ -74,24 +77,26 @@ impl Backend {
 
     /// Creates a last-writer-wins bucket unless it already exists. The change is audited like any other.
     pub(in crate::gateway) async fn create(&self, name: &Name, from: SocketAddr) -> Result<Bucket, Failure> {
-        let _alone = self.metadata.creating.lock().await;
+        let _guard = self.metadata.creating.lock().await;
         let mut failure = unexpected_response();
         for pause_ms in CREATE_PAUSES_MS {
             if self.bucket(name).is_ok() {
                 break;
             }
-            let patch = Box::new(BucketPatch {
-                conflict_policy: Some(ConflictPolicy::Lww),
-                ..BucketPatch::default()
-            });
-            let admin = Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch };
+            let mut patch = Box::<BucketConfigPatch>::default();
+            patch.conflict_policy = Some(ConflictPolicy::Lww);
+            let command =
+                Command::ConfigureBucket { name: name.clone(), expects: BucketExpects::Absent, patch };
             let author =
                 Author { name: format!("the gateway of {}", self.server.name), serial: String::new() };
             let caller = Caller { known: Some((author.name.clone(), String::new())), from };
-            let ask = self.server.audit_request(&caller, author, admin).await?;
-            match self.ask(|to| self.server.dispatcher.ask(ask, to)).await? {
-                Reply::Admin(Err(lost @ Failure::NoMajority { .. })) => return Err(lost),
-                Reply::Admin(Err(refused)) => failure = refused,
+            let command = control::audit(&self.server, &caller, author, command).await?;
+            match self
+                .dispatch(|to| self.server.dispatcher.request_node(NodeRequest::Command(command, to)))
+                .await?
+            {
+                Reply::Command(Err(lost @ Failure::NoMajority { .. })) => return Err(lost),
+                Reply::Command(Err(refused)) => failure = refused,
                 _ => {}
             }
             sleep(Duration::from_millis(pause_ms)).await;
@@ -112,7 +117,7 @@ impl Backend {
 
     /// Whether the node has just started, and may have missed a revocation while it was down.
     pub(in crate::gateway) fn is_starting(&self) -> bool {
-        !self.metadata.was_confirmed.load(Relaxed) && self.metadata.started.elapsed() < STARTUP
+        !self.metadata.was_confirmed.load(Relaxed) && self.metadata.started.elapsed() < STARTUP_TIMEOUT
     }
 
     /// Waits until this node knows every change that was decided before the call. A failure is retryable.
@@ -122,19 +127,19 @@ impl Backend {
         if let Some((_, result)) = last.as_ref().filter(|(began, _)| *began > called) {
             return result.clone();
         }
-        let (began, result) = (Instant::now(), self.ask_voters().await);
+        let (began, result) = (Instant::now(), self.query_voters().await);
         self.metadata.was_confirmed.fetch_or(result.is_ok(), Relaxed);
         *last = Some((began, result.clone()));
         result
     }
 
-    async fn ask_voters(&self) -> Result<(), Failure> {
+    async fn query_voters(&self) -> Result<(), Failure> {
         let mut request = self.new_request(Verb::Map { known_version: u64::MAX });
         request.options.confirms_metadata = true;
         let response = self.attempt(request, Intake::Unlimited).await?;
         response.result?;
         // The runtime may publish the version after it has answered.
-        let mut published = self.server.declared.subscribe();
+        let mut published = self.server.metadata.subscribe();
         let version = Some(response.state_version);
         let current = published.wait_for(|known| known.as_ref().map(|known| known.state.version) >= version);
         timeout(TIMEOUT, current).await.map(drop).map_err(|_| self.busy())

@@ -18,16 +18,16 @@ impl Backend {
 
     /// Fails until the upgrade that enables updates is finished.
     pub(in crate::gateway) fn check_updates(&self) -> Result<(), Failure> {
-        check_enabled(&self.declared()?.state)
+        check_enabled(&self.metadata()?.state)
     }
 
     pub(in crate::gateway) fn is_linearizable(&self, bucket: Bucket) -> bool {
-        self.declared().is_ok_and(|declared| declared.state.is_linearizable(bucket.id))
+        self.metadata().is_ok_and(|metadata| metadata.state.is_linearizable(bucket.id))
     }
 
     /// Whether the bucket's puts and updates take turns on each key (rule P19).
     pub(in crate::gateway) fn is_ordered(&self, bucket: Bucket) -> bool {
-        self.declared().is_ok_and(|declared| declared.state.is_ordered(bucket.id))
+        self.metadata().is_ok_and(|metadata| metadata.state.is_ordered(bucket.id))
     }
 
     /// The environment for evaluating operations in the gateway. `None` is a bucket that does not exist yet.
@@ -36,7 +36,7 @@ impl Backend {
         bucket: Option<Bucket>,
         now_ms: u64,
     ) -> Result<Environment, Failure> {
-        let state = &self.declared()?.state;
+        let state = &self.metadata()?.state;
         Ok(Environment {
             now_ms,
             default_ttl_ms: bucket.and_then(|bucket| state.buckets.get(&bucket.id)?.time_to_live_ms),

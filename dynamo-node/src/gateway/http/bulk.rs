@@ -7,19 +7,19 @@ use serde_json::{Value, json};
 use shared::key::Key;
 use shared::wire::client::{KEYS_PAGE_MAX, Put};
 
-use super::form::{self, JsonBytes, Page, Problem, merged};
 use super::key::context;
 use super::lines::Lines;
+use super::render::{self, HttpResponse, JsonBytes, Problem, merged};
 use super::upload::{Line, Upload};
 use super::{Call, query, types};
 use crate::gateway::access::Access;
 use crate::gateway::backend::METER;
-use crate::gateway::listing::Walk;
+use crate::gateway::listing::KeyScanner;
 use crate::gateway::memory::Claim;
 
 fn line(key: &Key, result: Result<Value, Problem>) -> Value {
     merged(
-        json!({ "key": form::of_bytes(key.as_bytes()) }),
+        json!({ "key": render::bytes_json(key.as_bytes()) }),
         result.unwrap_or_else(|problem| json!({ "error": problem.to_json() })),
     )
 }
@@ -40,25 +40,26 @@ async fn end(call: &Call, output: Lines, result: Result<Value, Problem>) {
     output.end(result).await;
 }
 
-pub(super) fn list(call: Call) -> Result<Page, Problem> {
-    let walk = Walk::new(&call.backend, call.bucket.id, call.query.after.clone())?.with_r(call.query.r);
-    let (mut output, page) = Lines::open(&call.backend.memory.buffers);
+pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
+    let scanner =
+        KeyScanner::new(&call.backend, call.bucket.id, call.query.after.clone())?.with_r(call.query.r);
+    let (mut output, response) = Lines::open(&call.backend.memory.buffers);
     tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
         let call = Arc::new(call);
-        let result = send_keys(&call, walk, &mut output).await;
+        let result = send_keys(&call, scanner, &mut output).await;
         end(&call, output, result).await;
     }));
-    Ok(page)
+    Ok(response)
 }
 
-async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Result<Value, Problem> {
+async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines) -> Result<Value, Problem> {
     let (pool, mut left) = (&call.backend.memory.buffers, call.query.limit.unwrap_or(usize::MAX));
-    while let Some(mut keys) = output.during(walk.next(&call.backend, KEYS_PAGE_MAX)).await?? {
-        output.during(call.caller.pace(&call.backend)).await?;
+    while let Some(mut keys) = output.drive_while(scanner.next(&call.backend, KEYS_PAGE_MAX)).await?? {
+        output.drive_while(call.caller.pace(&call.backend)).await?;
         keys.retain(|key| key.as_bytes().starts_with(&call.query.prefix));
         let held = pool.charge();
         output
-            .during(held.reserve(keys.iter().map(|key| size_of::<Key>() + key.as_bytes().len()).sum()))
+            .drive_while(held.reserve(keys.iter().map(|key| size_of::<Key>() + key.as_bytes().len()).sum()))
             .await??;
         for key in keys {
             if left == 0 {
@@ -66,9 +67,9 @@ async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Resu
             }
             left -= 1;
             if call.query.values {
-                output.during(call.caller.pace(&call.backend)).await?;
+                output.drive_while(call.caller.pace(&call.backend)).await?;
             }
-            call.may(Access::Read)?;
+            call.authorise(Access::Read)?;
             let (call, returns_value) = (Arc::clone(call), call.query.values);
             let claim = Claim { key: Some(key.clone().into()), access: Access::Read, returns_value };
             let work = async move {
@@ -81,16 +82,20 @@ async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Resu
 }
 
 /// Reads or writes the key of each line of the body.
-pub(super) async fn each_line(call: Call, access: Access, mut body: Upload) -> Result<Page, Problem> {
+pub(super) async fn process_lines(
+    call: Call,
+    access: Access,
+    mut body: Upload,
+) -> Result<HttpResponse, Problem> {
     // Read before starting the response, or a client that waits for `100 Continue` never sends the body.
     let first = body.line(line_bytes_max(&call)).await?;
-    let (mut output, page) = Lines::open(&call.backend.memory.buffers);
+    let (mut output, response) = Lines::open(&call.backend.memory.buffers);
     tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
         let call = Arc::new(call);
-        let result = answer(&call, access, first, body, &mut output).await;
+        let result = process_body(&call, access, first, body, &mut output).await;
         end(&call, output, result).await;
     }));
-    Ok(page)
+    Ok(response)
 }
 
 /// JSON escaping expands a byte to at most six.
@@ -98,7 +103,7 @@ fn line_bytes_max(call: &Call) -> usize {
     usize::try_from(call.bucket.value_bytes_max * 6 + (128 << 10)).unwrap_or(usize::MAX)
 }
 
-async fn answer(
+async fn process_body(
     call: &Arc<Call>,
     access: Access,
     mut next: Option<Line>,
@@ -109,20 +114,20 @@ async fn answer(
         let put = (!text.trim_ascii().is_empty()).then(|| parse(call, access, &text));
         drop(text);
         if let Some(put) = put {
-            output.during(call.caller.pace(&call.backend)).await?;
-            call.may(access)?;
+            output.drive_while(call.caller.pace(&call.backend)).await?;
+            call.authorise(access)?;
             let key = put.as_ref().ok().map(|put| put.key.clone().into());
             let (call, claim) =
                 (Arc::clone(call), Claim { key, access, returns_value: access == Access::Read });
-            let work = Box::pin(async move { answer_one(&call, access, number, put).await });
+            let work = Box::pin(async move { process_line(&call, access, number, put).await });
             output.add(claim, charge, body.is_unfinished(), work).await?;
         }
-        next = output.during(body.line(line_bytes_max(call))).await??;
+        next = output.drive_while(body.line(line_bytes_max(call))).await??;
     }
     Ok(Value::Null)
 }
 
-async fn answer_one(call: &Call, access: Access, number: usize, put: Result<Put, Problem>) -> Value {
+async fn process_line(call: &Call, access: Access, number: usize, put: Result<Put, Problem>) -> Value {
     match (put, access) {
         (Err(problem), _) => {
             call.count(Some(&problem));
@@ -132,7 +137,7 @@ async fn answer_one(call: &Call, access: Access, number: usize, put: Result<Put,
         (Ok(put), Access::Write) => {
             let key = put.key.clone();
             let result =
-                call.write(put).await.map(|written| form::of_written(&written)).map_err(Problem::from);
+                call.write(put).await.map(|written| render::written_json(&written)).map_err(Problem::from);
             call.count(result.as_ref().err());
             line(&key, result)
         }
@@ -141,7 +146,7 @@ async fn answer_one(call: &Call, access: Access, number: usize, put: Result<Put,
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+struct RequestLine {
     key: JsonBytes,
     value: Option<JsonBytes>,
     #[serde(default)]
@@ -152,19 +157,16 @@ struct Asked {
 
 fn parse(call: &Call, access: Access, text: &[u8]) -> Result<Put, Problem> {
     let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
-    let asked: Asked = serde_json::from_slice(text).map_err(|error| Problem::malformed(error.to_string()))?;
-    if access == Access::Write && asked.value.is_some() == asked.delete {
+    let parsed: RequestLine =
+        serde_json::from_slice(text).map_err(|error| Problem::malformed(error.to_string()))?;
+    if access == Access::Write && parsed.value.is_some() == parsed.delete {
         return Err(Problem::malformed("each line must have either `value` or `\"delete\": true`"));
     }
+    let ttl = parsed.ttl.as_deref().map(query::time_to_live_ms).transpose();
     Ok(Put {
-        value: asked.value.map(|JsonBytes(value)| value.into()),
-        context: asked.context.as_deref().map(context).transpose()?,
-        time_to_live_ms: asked
-            .ttl
-            .as_deref()
-            .map(query::time_to_live_ms)
-            .transpose()
-            .map_err(Problem::malformed)?,
-        ..call.bucket.put(form::key(asked.key.0)?)
+        value: parsed.value.map(|JsonBytes(value)| value.into()),
+        context: parsed.context.as_deref().map(context).transpose()?,
+        time_to_live_ms: ttl.map_err(Problem::malformed)?,
+        ..call.bucket.put(render::key(parsed.key.0)?)
     })
 }

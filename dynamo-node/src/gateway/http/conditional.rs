@@ -8,8 +8,8 @@ use shared::wire::update::{Expiry, Operation, Precondition, Update, Updated, Ver
 
 use super::Call;
 use super::etag::{if_match, if_none_match, precondition_failed, with_etag};
-use super::form::{CONTEXT, Page, Problem, json_page, with_context, written};
 use super::headers::list;
+use super::render::{CONTEXT, HttpResponse, Problem, json_response, with_context, written};
 
 /// Empty for a plain write.
 pub(super) fn preconditions(call: &Call, headers: &HeaderMap) -> Result<Vec<Precondition>, Problem> {
@@ -37,18 +37,18 @@ pub(super) async fn write(
     key: Key,
     value: Option<Value>,
     preconditions: Vec<Precondition>,
-) -> Result<Page, Problem> {
+) -> Result<HttpResponse, Problem> {
     let expiry = Expiry::from_time_to_live_ms(call.query.ttl_ms);
     let operation = value.map_or(Operation::Delete, |value| Operation::Put(value, expiry));
     let mut update = Update::new(call.bucket.id, key, vec![operation]);
     update.preconditions = preconditions;
-    let majority = call.backend.declared()?.state.key_majority();
+    let majority = call.backend.metadata()?.state.key_majority();
     let updated = send(call, update).await?;
     if !updated.is_applied {
-        return Ok(not_met(updated.version));
+        return Ok(condition_failed(updated.version));
     }
     let context = updated.context.as_ref();
-    Ok(with_etag(with_context(json_page(&written(context, 1, majority)), context), updated.version))
+    Ok(with_etag(with_context(json_response(&written(context, 1, majority)), context), updated.version))
 }
 
 /// Runs an update at most once.
@@ -62,7 +62,7 @@ pub(super) async fn send(call: &Call, update: Update) -> Result<Updated, Problem
 }
 
 /// A 412 has no context, which would replace a value that the client has not read.
-pub(super) fn not_met(version: Version) -> Page {
+pub(super) fn condition_failed(version: Version) -> HttpResponse {
     let detail = if version.is_absent() {
         "the key has no value; nothing was written"
     } else {
@@ -91,9 +91,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_outcome_invites_no_retry() {
+    fn unknown_outcome_has_no_retry_after() {
         let problem = problem(Failure::OutcomeUnknown { needed: 2, reached: 1 }, true);
         assert_eq!((problem.status.as_u16(), problem.outcome), (504, Outcome::Unknown));
-        assert!(!problem.into_page().headers().contains_key(RETRY_AFTER));
+        assert!(!problem.into_response().headers().contains_key(RETRY_AFTER));
     }
 }

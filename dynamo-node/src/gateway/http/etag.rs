@@ -1,15 +1,16 @@
 //! Entity tags, which are key versions, and the preconditions on them (RFC 9110, section 13).
 
-use dynamo_core::version::context::Past;
+use dynamo_core::version::context::CausalContext;
 use hyper::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
+use shared::error::ErrorCode;
 use shared::wire::update::{Precondition, Version};
 
-use super::form::{Page, Problem, with_header};
 use super::headers::list;
+use super::render::{HttpResponse, Problem, with_header};
 
 /// The version of a newly written value without siblings, if its dot can be identified from the context.
-pub(super) fn of_written(past: &Past) -> Option<Version> {
+pub(super) fn written_version(past: &CausalContext) -> Option<Version> {
     let written = past.stamp?.wall;
     let mut dots = past.clock.entries().filter(|(_, at)| *at == written).map(|(dot, _)| dot);
     let dot = past.lww.map(|(_, dot)| dot).or_else(|| dots.next().filter(|_| dots.next().is_none()))?;
@@ -55,12 +56,12 @@ fn versions<'a>(tags: impl Iterator<Item = &'a str>) -> Vec<Version> {
     words.filter_map(|word| word.get(..32)?.parse().ok()).collect()
 }
 
-pub(super) fn with_etag(page: Page, version: Version) -> Page {
-    with_header(page, ETAG, &format!("\"{version}\""))
+pub(super) fn with_etag(response: HttpResponse, version: Version) -> HttpResponse {
+    with_header(response, ETAG, &format!("\"{version}\""))
 }
 
-pub(super) fn precondition_failed(detail: &str) -> Page {
-    Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail).into_page()
+pub(super) fn precondition_failed(detail: &str) -> HttpResponse {
+    Problem::new(StatusCode::PRECONDITION_FAILED, ErrorCode::PreconditionFailed, detail).into_response()
 }
 
 #[cfg(test)]

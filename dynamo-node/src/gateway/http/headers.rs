@@ -5,8 +5,9 @@ use hyper::header::{
     TRANSFER_ENCODING,
 };
 use hyper::{HeaderMap, StatusCode};
+use shared::error::ErrorCode;
 
-use super::form::Problem;
+use super::render::Problem;
 
 /// The elements of a comma-separated header, from all of its lines.
 pub(super) fn list(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &str> {
@@ -54,7 +55,7 @@ pub(super) fn require_plain_body(headers: &HeaderMap) -> Result<(), Problem> {
             let detail = format!(
                 "the only supported {name} is {plain}, so nothing was written; decode the body, or omit the header to store the bytes as they are"
             );
-            return Err(Problem::new(status, "malformed", detail));
+            return Err(Problem::new(status, ErrorCode::Malformed, detail));
         }
     }
     Ok(())

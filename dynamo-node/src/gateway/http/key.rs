@@ -6,7 +6,7 @@ use dynamo_core::version::context::open;
 use hyper::header::{HeaderName, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
 use shared::context::Context;
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::key::{Key, Value};
 use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Written};
@@ -15,10 +15,11 @@ use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::etag::{self, precondition_failed, with_etag};
-use super::form::{
-    self, CONTEXT, Page, Problem, charged_page, json_page, page, with_context, with_header, with_status,
-};
 use super::headers::prefers_multipart;
+use super::render::{
+    self, CONTEXT, HttpResponse, Problem, charged_response, json_response, response, with_context,
+    with_status,
+};
 use super::types::{self, Kind};
 use super::upload::Upload;
 use super::{Call, conditional, watch};
@@ -49,7 +50,7 @@ pub(super) async fn get(
     kind: Option<Kind>,
     headers: &HeaderMap,
     hung_up: impl Future<Output = ()>,
-) -> Result<Page, Problem> {
+) -> Result<HttpResponse, Problem> {
     let (got, is_known) = if let Some(wait) = call.query.wait {
         let (timeout, closing) = (sleep(wait), call.backend.lifecycle().closing());
         let end = async {
@@ -66,18 +67,19 @@ pub(super) async fn get(
     let document = match types::document(call, kind, &got) {
         Ok(document) => document,
         // Without a context, which would replace a value that the client has not read.
-        Err(problem) => return Ok(with_etag(problem.into_page(), tag)),
+        Err(problem) => return Ok(with_etag(problem.into_response(), tag)),
     };
-    let page = || document.map_or_else(|| represent(call, &got, headers), |document| document.page());
-    let page = match (!is_known).then(page) {
+    let response = || document.map_or_else(|| represent(call, &got, headers), |document| document.response());
+    let response = match (!is_known).then(response) {
         Some(error) if !error.status().is_success() => error,
         _ if !etag::is_expected(tag, headers) => {
             precondition_failed("the key's ETag does not match If-Match; read it without that header")
         }
-        Some(page) => page,
-        None => with_status(Page::default(), StatusCode::NOT_MODIFIED),
+        Some(response) => response,
+        None => with_status(HttpResponse::default(), StatusCode::NOT_MODIFIED),
     };
-    charged_page(&call.backend.memory.buffers, with_context(with_etag(page, tag), Some(&got.context))).await
+    charged_response(&call.backend.memory.buffers, with_context(with_etag(response, tag), Some(&got.context)))
+        .await
 }
 
 /// Waits for a version that the client does not know, or for `end`. Returns the last read, and whether the client knows it.
@@ -110,7 +112,7 @@ async fn await_change(
                 polled = polls.changed() => polled.is_err(),
                 () = &mut end => true,
             };
-            call.may(Access::Read)?;
+            call.authorise(Access::Read)?;
             if has_ended || *polls.borrow() != Some(tag) {
                 break;
             }
@@ -118,7 +120,7 @@ async fn await_change(
     }
 }
 
-fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
+fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> HttpResponse {
     let found = Found::of(got);
     let alternative = match found {
         _ if call.query.all => "application/json",
@@ -127,14 +129,15 @@ fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
     };
     match found {
         Found::One(_) | Found::Several if prefers_multipart(headers, alternative) => multipart(got),
-        _ if call.query.all => json_page(&form::of_got(got)),
-        Found::Nothing => Problem::new(StatusCode::NOT_FOUND, "not-found", "key not found").into_page(),
+        _ if call.query.all => json_response(&render::siblings_json(got)),
+        Found::Nothing => {
+            Problem::new(StatusCode::NOT_FOUND, ErrorCode::NotFound, "key not found").into_response()
+        }
         Found::One(sibling) => {
-            let page = page(
-                "application/octet-stream",
-                sibling.value.clone().map(|value| value.0).unwrap_or_default(),
-            );
-            sibling.expires_ms.iter().fold(page, |page, at_ms| with_header(page, EXPIRES, &at_ms.to_string()))
+            let value = sibling.value.clone().map(|value| value.0).unwrap_or_default();
+            let mut response = response("application/octet-stream", value);
+            response.headers_mut().extend(sibling.expires_ms.map(|at_ms| (EXPIRES, at_ms.into())));
+            response
         }
         // Not 300: `curl -f` and many libraries treat that as success, and would use this document as the
         // value.
@@ -143,12 +146,13 @@ fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
                 "the key has {} siblings; merge them, and PUT the result with this context",
                 got.siblings.len()
             );
-            Problem::new(StatusCode::CONFLICT, "siblings", detail).with_members(form::of_got(got))
+            Problem::new(StatusCode::CONFLICT, ErrorCode::Siblings, detail)
+                .with_members(render::siblings_json(got))
         }
     }
 }
 
-fn multipart(got: &Got) -> Page {
+fn multipart(got: &Got) -> HttpResponse {
     let occurs = |boundary: &str| {
         let mut values = got.siblings.iter().flat_map(|sibling| &sibling.value);
         values
@@ -172,7 +176,7 @@ fn multipart(got: &Got) -> Page {
         body.extend(b"\r\n");
     }
     body.extend(format!("--{boundary}--\r\n").bytes());
-    page(&format!("multipart/mixed; boundary={boundary}"), body)
+    response(&format!("multipart/mixed; boundary={boundary}"), body)
 }
 
 /// Writes the body, or deletes if there is none.
@@ -181,7 +185,7 @@ pub(super) async fn put(
     key: Key,
     headers: &HeaderMap,
     body: Option<Upload>,
-) -> Result<Page, Problem> {
+) -> Result<HttpResponse, Problem> {
     let preconditions = conditional::preconditions(call, headers)?;
     let context =
         headers.get(CONTEXT).map(|value| context(&String::from_utf8_lossy(value.as_bytes()))).transpose()?;
@@ -195,10 +199,12 @@ pub(super) async fn put(
     let token = value.is_some().then(|| Token::of(call.bucket.id, &key));
     let written = call.write(Put { value, context, ..call.bucket.put(key) }).await?;
     let tag = token.and_then(|token| {
-        etag::of_written(&open(&call.backend.declared().ok()?.secret, token, written.context.as_ref()?).ok()?)
+        etag::written_version(
+            &open(&call.backend.metadata().ok()?.secret, token, written.context.as_ref()?).ok()?,
+        )
     });
-    let page = tag.into_iter().fold(json_page(&form::of_written(&written)), with_etag);
-    Ok(with_context(page, written.context.as_ref()))
+    let response = tag.into_iter().fold(json_response(&render::written_json(&written)), with_etag);
+    Ok(with_context(response, written.context.as_ref()))
 }
 
 pub(super) fn context(text: &str) -> Result<Context, Problem> {

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, interval};
 
-use super::form::{Page, Problem, charged, merged, with_header};
+use super::render::{HttpResponse, Problem, charged, merged, with_header};
 use crate::gateway::memory::{Buffer, CHECK_INTERVAL, Charge, Claim, Exhausted, Pipeline, Pool, Priority};
 
 /// A client that has more to send and reads nothing for this long is assumed to be blocked on sending.
-const STALL_MAX: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 struct Line {
     text: String,
@@ -41,7 +41,7 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    pub(super) fn open(pool: &Arc<Pool>) -> (Self, Page) {
+    pub(super) fn open(pool: &Arc<Pool>) -> (Self, HttpResponse) {
         let (client, mut chunks) = mpsc::channel::<Bytes>(1);
         let frames = stream::poll_fn(move |cx| {
             chunks.poll_recv(cx).map(|next| match next {
@@ -60,14 +60,8 @@ impl Lines {
             count: 0,
             failed: 0,
         };
-        (
-            lines,
-            with_header(
-                Page::new(StreamBody::new(frames).boxed_unsync()),
-                CONTENT_TYPE,
-                "application/x-ndjson",
-            ),
-        )
+        let response = HttpResponse::new(StreamBody::new(frames).boxed_unsync());
+        (lines, with_header(response, CONTENT_TYPE, "application/x-ndjson"))
     }
 
     /// Starts the work for one more line, as soon as the pipeline allows. `is_sending`: the client has not sent its whole request.
@@ -86,7 +80,7 @@ impl Lines {
             if self.running.admit(&claim, &charge, self.unread.len(), priority) {
                 break;
             }
-            if stalled > STALL_MAX && self.running.is_empty() {
+            if stalled > STALL_TIMEOUT && self.running.is_empty() {
                 return Err(Problem::malformed(
                     "too much of the response is unread, so the remaining lines were not processed; \
                      read while sending, or send fewer lines",
@@ -101,7 +95,7 @@ impl Lines {
     }
 
     /// Awaits `other` while driving the pending lines.
-    pub(super) async fn during<T>(&mut self, other: impl Future<Output = T>) -> Result<T, Problem> {
+    pub(super) async fn drive_while<T>(&mut self, other: impl Future<Output = T>) -> Result<T, Problem> {
         let mut other = pin!(other);
         loop {
             tokio::select! {

@@ -8,17 +8,17 @@
 //! | `types` | counters, sets and maps |
 //! | `bulk`, `lines` | bulk requests and their streamed responses |
 //! | `query`, `headers`, `upload` | the parts of a request |
-//! | `form` | response bodies |
+//! | `render` | response bodies |
 //! | `socket` | detects clients that lag or disconnect |
 
 mod bulk;
 mod conditional;
 mod etag;
-mod form;
 mod headers;
 mod key;
 mod lines;
 mod query;
+mod render;
 mod socket;
 mod types;
 mod upload;
@@ -44,18 +44,18 @@ use hyper::{HeaderMap, Method, Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::id::Name;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{interval, sleep};
 
-use self::form::{Failed, Page, Problem, page, with_header};
 use self::query::Query;
+use self::render::{Failed, HttpResponse, Problem, response, with_header};
 use self::socket::Socket;
 use self::types::Kind;
 use self::upload::Upload;
 pub(super) use self::watch::Watches;
-use super::access::{Access, Caller, Proof};
+use super::access::{Access, Auth, Caller};
 use super::backend::{Backend, Bucket};
 use super::memory::{CHECK_INTERVAL, EVICTED};
 use crate::clients::ErrorKey;
@@ -87,7 +87,7 @@ impl Call {
         parameters: &[&str],
     ) -> Result<Self, Problem> {
         let name: Name = bucket.parse().map_err(|_| Failure::NoSuchBucket { name: bucket.to_owned() })?;
-        caller.may(backend, access, &name)?;
+        caller.authorise(backend, access, &name)?;
         let query = Query::parse(query, parameters)?;
         let bucket = backend.find_bucket(&name).await?;
         Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, query })
@@ -101,8 +101,8 @@ impl Call {
     }
 
     /// Rechecks access during a long request, since the token may have been revoked.
-    fn may(&self, access: Access) -> Result<(), Failure> {
-        self.caller.may(&self.backend, access, &self.name)
+    fn authorise(&self, access: Access) -> Result<(), Failure> {
+        self.caller.authorise(&self.backend, access, &self.name)
     }
 }
 
@@ -137,7 +137,7 @@ pub(super) async fn serve(
             }
             _ = checks.tick() => {
                 if socket.unread().is_some_and(|(bytes, since)| backend.memory.buffers.evicts(bytes, since)) {
-                    backend.note_refusal(caller.from, "busy", EVICTED);
+                    backend.record_refusal(caller.from, ErrorCode::Busy.as_str(), EVICTED);
                     return Err(io::Error::other(EVICTED));
                 }
             }
@@ -145,47 +145,56 @@ pub(super) async fn serve(
     }
 }
 
+/// The whole response to a connection over the limit. Applications retry on `busy`, so only statistics use
+/// the more specific `connection-limit`.
+pub(super) fn too_many_connections() -> String {
+    let detail = "too many connections; try another node, or raise gateway.connections_max";
+    let body = Problem::new(StatusCode::SERVICE_UNAVAILABLE, ErrorCode::Busy, detail).to_json().to_string();
+    format!(
+        "HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\n\
+         content-type: application/problem+json\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    )
+}
+
 async fn respond(
     backend: Arc<Backend>,
     caller: Caller,
     request: Request<Incoming>,
     hung_up: impl Future<Output = ()>,
-) -> Result<Page, Infallible> {
-    let page = if let Some(page) =
-        crate::telemetry::http::health(backend.lifecycle(), request.method(), request.uri().path())
+) -> Result<HttpResponse, Infallible> {
+    let response = if let Some(response) =
+        crate::observe::http::health(backend.lifecycle(), request.method(), request.uri().path())
     {
-        page.map(form::boxed)
+        response.map(render::boxed)
     } else {
         let (meter, uri) = (Arc::clone(&caller.meter), request.uri().clone());
-        let page = match admit(&backend, caller, request.headers()).await {
+        let response = match admit(&backend, caller, request.headers()).await {
             Ok(caller) => match caller.charge(&backend, 1) {
                 Ok(()) => Box::pin(route(&backend, caller, request, hung_up))
                     .await
-                    .unwrap_or_else(Problem::into_page),
-                Err(limited) => form::rate_limited(&limited),
+                    .unwrap_or_else(Problem::into_response),
+                Err(limited) => render::rate_limited(&limited),
             },
             Err(failure) => with_header(refusal(failure), CONNECTION, "close"),
         };
         let bucket =
             || backend.bucket(&uri.path().split('/').nth(3)?.parse().ok()?).ok().map(|bucket| bucket.id);
-        meter.count(1, page.extensions().get().map(|Failed(code)| ErrorKey::new(code, bucket())));
-        backend.clients().http_response(page.status().as_u16());
-        page
+        meter.count(1, response.extensions().get().map(|&Failed(code)| ErrorKey::new(code, bucket())));
+        backend.clients().http_response(response.status().as_u16());
+        response
     };
-    Ok(with_header(with_header(page, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
+    Ok(with_header(with_header(response, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
 }
 
 /// Only invalid credentials get a 401. A node that cannot check them returns an error to retry on another
 /// node.
-fn refusal(failure: Failure) -> Page {
+fn refusal(failure: Failure) -> HttpResponse {
     if !matches!(failure, Failure::NotAuthorised { .. }) {
-        return Problem::from(failure).into_page();
+        return Problem::from(failure).into_response();
     }
-    with_header(
-        Problem { status: StatusCode::UNAUTHORIZED, ..failure.into() }.into_page(),
-        WWW_AUTHENTICATE,
-        "Bearer",
-    )
+    let problem = Problem { status: StatusCode::UNAUTHORIZED, ..failure.into() };
+    with_header(problem.into_response(), WWW_AUTHENTICATE, "Bearer")
 }
 
 async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result<Caller, Failure> {
@@ -204,7 +213,7 @@ async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result
     let is_loopback = |host: &str| {
         host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
     };
-    if matches!(caller.proof, Proof::Nothing)
+    if matches!(caller.auth, Auth::Anonymous)
         && (headers.contains_key(ORIGIN) || host.is_some_and(|host| !is_loopback(host.host())))
     {
         return Err(Failure::NotAuthorised {
@@ -222,7 +231,7 @@ async fn route(
     caller: Caller,
     request: Request<Incoming>,
     hung_up: impl Future<Output = ()>,
-) -> Result<Page, Problem> {
+) -> Result<HttpResponse, Problem> {
     let (head, body) = request.into_parts();
     let body = Upload::new(body, &backend.memory.buffers);
     if matches!(head.method, Method::PUT | Method::POST) {
@@ -233,107 +242,82 @@ async fn route(
     let call = |bucket, access, parameters: &'static [&'static str]| {
         Call::new(backend, &caller, bucket, access, query, parameters)
     };
-    let named = |key: &str| form::key(percent_decode_str(key).collect());
+    let parse_key = |key: &str| render::key(percent_decode_str(key).collect());
     let method = if head.method == Method::HEAD { "GET" } else { head.method.as_str() };
     if let ["v1", "buckets", bucket, segment, key] = path.as_slice()
-        && let Some(kind) = Kind::of_segment(segment)
+        && let Some(kind) = Kind::from_segment(segment)
     {
         return match method {
             "GET" => {
                 let call = call(bucket, Access::Read, &["r", "wait"]).await?;
-                key::get(&call, named(key)?, Some(kind), &head.headers, hung_up).await
+                key::get(&call, parse_key(key)?, Some(kind), &head.headers, hung_up).await
             }
             "POST" => {
                 let call = call(bucket, Access::Write, &["r", "w", "ttl", "keep_ttl"]).await?;
-                Box::pin(types::update(&call, named(key)?, kind, &head.headers, body)).await
+                Box::pin(types::update(&call, parse_key(key)?, kind, &head.headers, body)).await
             }
             "DELETE" => {
                 let call = call(bucket, Access::Write, &["r", "w"]).await?;
-                Box::pin(types::delete(&call, named(key)?, kind, &head.headers)).await
+                Box::pin(types::delete(&call, parse_key(key)?, kind, &head.headers)).await
             }
             _ => Ok(not_allowed("GET, HEAD, POST, DELETE")),
         };
     }
-    let allowed = match (method, path.as_slice()) {
-        ("GET", ["openapi.json"] | ["v1", "openapi.json"]) => return Ok(page("application/json", OPENAPI)),
-        ("GET", ["v1", "buckets"]) => return buckets(backend, &caller),
+    match (method, path.as_slice()) {
+        ("GET", ["openapi.json"] | ["v1", "openapi.json"]) => Ok(response("application/json", OPENAPI)),
+        ("GET", ["v1", "buckets"]) => buckets(backend, &caller),
         ("GET", ["v1", "buckets", bucket, "keys"]) => {
-            return bulk::list(
-                call(bucket, Access::Read, &["prefix", "after", "limit", "values", "collections", "r"])
-                    .await?,
-            );
+            let parameters = &["prefix", "after", "limit", "values", "collections", "r"];
+            bulk::list(call(bucket, Access::Read, parameters).await?)
         }
         ("POST", ["v1", "buckets", bucket, "read"]) => {
-            return bulk::each_line(
-                call(bucket, Access::Read, &["r", "collections"]).await?,
-                Access::Read,
-                body,
-            )
-            .await;
+            let call = call(bucket, Access::Read, &["r", "collections"]).await?;
+            bulk::process_lines(call, Access::Read, body).await
         }
         ("POST", ["v1", "buckets", bucket, "write"]) => {
             headers::refuse_conditions(&head.headers)?;
-            return bulk::each_line(call(bucket, Access::Write, &["w", "ttl"]).await?, Access::Write, body)
-                .await;
+            let call = call(bucket, Access::Write, &["w", "ttl"]).await?;
+            bulk::process_lines(call, Access::Write, body).await
         }
         ("GET", ["v1", "buckets", bucket, "keys", key]) => {
-            return key::get(
-                &call(bucket, Access::Read, &["r", "all", "wait"]).await?,
-                named(key)?,
-                None,
-                &head.headers,
-                hung_up,
-            )
-            .await;
+            let call = call(bucket, Access::Read, &["r", "all", "wait"]).await?;
+            key::get(&call, parse_key(key)?, None, &head.headers, hung_up).await
         }
         ("PUT", ["v1", "buckets", bucket, "keys", key]) => {
-            return key::put(
-                &call(bucket, Access::Write, &["w", "ttl"]).await?,
-                named(key)?,
-                &head.headers,
-                Some(body),
-            )
-            .await;
+            let call = call(bucket, Access::Write, &["w", "ttl"]).await?;
+            key::put(&call, parse_key(key)?, &head.headers, Some(body)).await
         }
         ("DELETE", ["v1", "buckets", bucket, "keys", key]) => {
-            return key::put(
-                &call(bucket, Access::Write, &["w", "r"]).await?,
-                named(key)?,
-                &head.headers,
-                None,
-            )
-            .await;
+            let call = call(bucket, Access::Write, &["w", "r"]).await?;
+            key::put(&call, parse_key(key)?, &head.headers, None).await
         }
-        (_, ["v1", "buckets", _, "keys", _]) => "GET, HEAD, PUT, DELETE",
-        (_, ["v1", "buckets", _, "read" | "write"]) => "POST",
+        (_, ["v1", "buckets", _, "keys", _]) => Ok(not_allowed("GET, HEAD, PUT, DELETE")),
+        (_, ["v1", "buckets", _, "read" | "write"]) => Ok(not_allowed("POST")),
         (_, ["openapi.json"] | ["v1", "buckets" | "openapi.json"] | ["v1", "buckets", _, "keys"]) => {
-            "GET, HEAD"
+            Ok(not_allowed("GET, HEAD"))
         }
         _ => {
-            let problem = Problem::malformed(
-                "unknown path; keys are at /v1/buckets/BUCKET/keys/KEY, and /openapi.json lists all routes",
-            );
-            return Err(Problem { status: StatusCode::NOT_FOUND, ..problem });
+            let detail =
+                "unknown path; keys are at /v1/buckets/BUCKET/keys/KEY, and /openapi.json lists all routes";
+            Err(Problem::new(StatusCode::NOT_FOUND, ErrorCode::Malformed, detail))
         }
-    };
-    Ok(not_allowed(allowed))
+    }
 }
 
-fn not_allowed(allowed: &str) -> Page {
-    let problem = Problem {
-        status: StatusCode::METHOD_NOT_ALLOWED,
-        ..Problem::malformed(format!("method not allowed; this path supports {allowed}"))
-    };
-    with_header(problem.into_page(), ALLOW, allowed)
+fn not_allowed(allowed: &str) -> HttpResponse {
+    let detail = format!("method not allowed; this path supports {allowed}");
+    let problem = Problem::new(StatusCode::METHOD_NOT_ALLOWED, ErrorCode::Malformed, detail);
+    with_header(problem.into_response(), ALLOW, allowed)
 }
 
-fn buckets(backend: &Backend, caller: &Caller) -> Result<Page, Problem> {
-    let state = &backend.declared()?.state;
-    let mut seen: Vec<_> = state.buckets.values().filter(|bucket| caller.sees(state, &bucket.name)).collect();
-    seen.sort_by_key(|bucket| &bucket.name);
-    let buckets: Vec<_> = seen
+fn buckets(backend: &Backend, caller: &Caller) -> Result<HttpResponse, Problem> {
+    let state = &backend.metadata()?.state;
+    let mut visible: Vec<_> =
+        state.buckets.values().filter(|bucket| caller.can_access(state, &bucket.name)).collect();
+    visible.sort_by_key(|bucket| &bucket.name);
+    let buckets: Vec<_> = visible
         .iter()
         .map(|bucket| json!({ "name": bucket.name, "conflict_policy": bucket.conflict_policy }))
         .collect();
-    Ok(form::json_page(&json!({ "buckets": buckets })))
+    Ok(render::json_response(&json!({ "buckets": buckets })))
 }

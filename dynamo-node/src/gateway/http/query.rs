@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use shared::key::Key;
 use shared::quantity;
 
-use super::form::{self, Problem};
+use super::render::{self, Problem};
 
 const WAIT_MAX: Duration = Duration::from_mins(10);
 
@@ -67,7 +67,7 @@ impl Query {
             "all" => self.all = flag()?,
             "values" => self.values = flag()?,
             "collections" => self.collections = flag()?,
-            "after" => self.after = Some(form::key(bytes).map_err(|problem| problem.detail)?),
+            "after" => self.after = Some(render::key(bytes).map_err(|problem| problem.detail)?),
             _ => self.prefix = bytes,
         }
         Ok(())

@@ -7,15 +7,15 @@ use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::StatusCode;
 use hyper::body::{Body, Incoming};
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::key::Value;
 use tokio::time::{Instant, timeout};
 
-use super::form::Problem;
+use super::render::Problem;
 use crate::gateway::memory::{CHECK_INTERVAL, Charge, Exhausted, Pool};
 
 /// How long a value, or one line of a stream, may take to arrive.
-const BODY_MAX: Duration = Duration::from_secs(30);
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Dropping it drains the rest of the body, because many clients read no response until they have sent
 /// everything.
@@ -51,13 +51,13 @@ impl Upload {
         // Reserve everything up front, so that uploads do not each hold a part while waiting for the rest.
         let charge = self.pool.charge();
         charge.reserve(usize::try_from(announced).unwrap_or(usize::MAX)).await?;
-        let (mut value, mut begun) = (Vec::with_capacity(charge.bytes()), Instant::now());
-        while self.fill(&charge, begun).await? {
+        let (mut value, mut started) = (Vec::with_capacity(charge.bytes()), Instant::now());
+        while self.fill(&charge, started).await? {
             if (value.len() + self.rest.len()) as u64 > max {
                 let detail = format!("the value exceeds the limit of {max} bytes");
-                return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "value-too-long", detail));
+                return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, ErrorCode::ValueTooLong, detail));
             }
-            begun += self.consume(self.rest.len(), &mut value, &charge).await?;
+            started += self.consume(self.rest.len(), &mut value, &charge).await?;
         }
         value.shrink_to_fit();
         Ok((value.into(), charge))
@@ -65,9 +65,9 @@ impl Upload {
 
     /// Reads the next line, or returns `None` at the end of the body.
     pub(super) async fn line(&mut self, max: usize) -> Result<Option<Line>, Problem> {
-        let (mut text, charge, mut begun) = (Vec::new(), self.pool.charge(), Instant::now());
+        let (mut text, charge, mut started) = (Vec::new(), self.pool.charge(), Instant::now());
         self.lines += 1;
-        while !text.ends_with(b"\n") && self.fill(&charge, begun).await? {
+        while !text.ends_with(b"\n") && self.fill(&charge, started).await? {
             let bytes =
                 self.rest.iter().position(|byte| *byte == b'\n').map_or(self.rest.len(), |end| end + 1);
             if text.len() + bytes > max {
@@ -77,7 +77,7 @@ impl Upload {
                     self.lines
                 )));
             }
-            begun += self.consume(bytes, &mut text, &charge).await?;
+            started += self.consume(bytes, &mut text, &charge).await?;
         }
         Ok((!text.is_empty()).then_some(Line { number: self.lines, text, charge }))
     }
@@ -98,15 +98,15 @@ impl Upload {
     }
 
     /// Waits until `rest` has bytes. Returns false at the end.
-    async fn fill(&mut self, held: &Charge, begun: Instant) -> Result<bool, Problem> {
+    async fn fill(&mut self, held: &Charge, started: Instant) -> Result<bool, Problem> {
         while self.rest.is_empty() {
             let Some(body) = &mut self.body else { return Ok(false) };
-            if self.pool.evicts(held.bytes(), begun) {
+            if self.pool.evicts(held.bytes(), started) {
                 return Err(Exhausted::Busy.into());
             }
-            if begun.elapsed() > BODY_MAX {
-                let detail = format!("the body did not arrive within {} seconds", BODY_MAX.as_secs());
-                return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "malformed", detail));
+            if started.elapsed() > BODY_TIMEOUT {
+                let detail = format!("the body did not arrive within {} seconds", BODY_TIMEOUT.as_secs());
+                return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, ErrorCode::Malformed, detail));
             }
             match timeout(CHECK_INTERVAL, body.frame()).await {
                 Ok(Some(Ok(frame))) => self.rest = frame.into_data().unwrap_or_default(),
@@ -127,7 +127,7 @@ impl Drop for Upload {
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
             runtime.spawn(async move {
-                timeout(BODY_MAX, async { while let Some(Ok(_)) = body.frame().await {} }).await
+                timeout(BODY_TIMEOUT, async { while let Some(Ok(_)) = body.frame().await {} }).await
             });
         }
     }

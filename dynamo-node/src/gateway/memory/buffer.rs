@@ -78,10 +78,10 @@ impl Buffer {
     pub(in crate::gateway) async fn read_from(
         &mut self,
         reader: &mut (impl AsyncRead + Unpin),
-        expects_much: bool,
+        expects_large: bool,
     ) -> io::Result<usize> {
         if self.tail.len() == self.tail.capacity() {
-            let empty = BytesMut::with_capacity(if expects_much { CHUNK_BYTES } else { PAGE_BYTES });
+            let empty = BytesMut::with_capacity(if expects_large { CHUNK_BYTES } else { PAGE_BYTES });
             let full = std::mem::replace(&mut self.tail, empty);
             self.chunks.extend(Some(full).filter(|full| !full.is_empty()));
         }

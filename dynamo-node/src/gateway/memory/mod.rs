@@ -23,7 +23,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 
 pub(super) use self::buffer::Buffer;
-pub(super) use self::pipeline::{AT_ONCE, Claim, Job, Pipeline};
+pub(super) use self::pipeline::{CONCURRENCY_MAX, Claim, Job, Pipeline};
 
 /// A request of this size is never refused, and no connection is evicted for holding this much.
 pub(super) const SMALL_BYTES: usize = 16 << 10;
@@ -147,7 +147,7 @@ pub(super) enum Priority {
 
 impl Priority {
     /// The priority of optional memory, for a connection that would then hold this much.
-    pub(super) fn of_holder(bytes: usize) -> Self {
+    pub(super) fn for_held_bytes(bytes: usize) -> Self {
         if bytes > FAIR_BYTES { Self::Low } else { Self::Normal }
     }
 }
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_evicted_without_a_shortage_and_a_wait_ends() {
+    fn eviction_needs_a_shortage_and_waits_time_out() {
         let (pool, long_ago) = (Pool::new(MIB), Instant::now() - 2 * WAIT_MAX);
         assert!(!pool.evicts(MIB, long_ago));
         assert_eq!(pool.keep_waiting(long_ago), Err(Exhausted::Busy));

@@ -12,7 +12,7 @@ use super::{Charge, Priority, SMALL_BYTES};
 use crate::gateway::access::Access;
 
 /// The maximum number of concurrent requests per client.
-pub(in crate::gateway) const AT_ONCE: usize = 64;
+pub(in crate::gateway) const CONCURRENCY_MAX: usize = 64;
 
 /// The maximum number of pipelined requests that await a reply.
 const UNANSWERED_MAX: usize = 1024;
@@ -177,15 +177,15 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
             OVERHEAD_BYTES + 2 * charge.bytes() + if claim.returns_value { self.reply_bytes } else { 0 };
         let held = unread + self.held;
         held < UNREAD_BYTES_MAX
-            && charge.try_add(needed, priority.unwrap_or(Priority::of_holder(held + needed)))
+            && charge.try_add(needed, priority.unwrap_or(Priority::for_held_bytes(held + needed)))
     }
 
     fn has_slot_for(&self, claim: &Claim) -> bool {
         // The size of a value is only estimated, so few of them may be outstanding.
-        (!claim.returns_value || self.with_values < AT_ONCE)
+        (!claim.returns_value || self.with_values < CONCURRENCY_MAX)
             && self.slots.len() < UNANSWERED_MAX
             && self.slots.front().is_none_or(|first| first.claim.key.is_some() && claim.key.is_some())
-            && (self.queues.len() < AT_ONCE || self.queues.contains_key(&claim.key))
+            && (self.queues.len() < CONCURRENCY_MAX || self.queues.contains_key(&claim.key))
     }
 
     /// Adds an admitted request. It starts only in [`Self::next`], so that those added meanwhile can share its work.
@@ -215,13 +215,13 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
             self.reply_bytes = charge.bytes().max(self.reply_bytes - self.reply_bytes / 4);
         }
         if self.is_empty() {
-            self.slots.shrink_to(AT_ONCE);
+            self.slots.shrink_to(CONCURRENCY_MAX);
         }
         reply
     }
 
     fn start_ready(&mut self) {
-        while self.running.len() < AT_ONCE
+        while self.running.len() < CONCURRENCY_MAX
             && let Some(key) = self.ready.pop_front()
         {
             let Some(queue) = self.queues.get_mut(&key) else { continue };
@@ -322,8 +322,8 @@ mod tests {
             pipeline.slots.len()
         };
         assert_eq!(admitted(1 << 30, 1, Access::Write), UNANSWERED_MAX);
-        assert_eq!(admitted(1 << 30, 1, Access::Read), AT_ONCE);
-        assert_eq!(admitted(1 << 30, usize::MAX, Access::Write), AT_ONCE);
+        assert_eq!(admitted(1 << 30, 1, Access::Read), CONCURRENCY_MAX);
+        assert_eq!(admitted(1 << 30, usize::MAX, Access::Write), CONCURRENCY_MAX);
         assert_eq!(admitted(8 * OVERHEAD_BYTES, 1, Access::Write), 8);
     }
 }

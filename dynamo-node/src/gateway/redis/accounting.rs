@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use shared::wire::clients::code;
+use shared::error::ErrorCode;
 
-use super::codec::{Error, Outcome, Reply};
+use super::codec::{Error, Outcome, Prefix, Reply};
 use super::database::Database;
 use super::decoder::Request;
 use super::session::Session;
@@ -24,13 +24,8 @@ const OTHER_COMMANDS: &str = "bitcount bitpos blmove blmpop brpoplpush bzpopmax 
     xdel xgroup xinfo xlen xpending xreadgroup xrevrange xtrim zcount zinterstore zmscore zpopmax zremrangebyrank zremrangebyscore \
     zrevrange zrevrangebyscore zrevrank zunionstore";
 
-/// The codes that error replies carry in brackets.
-const CODES: &str = "bad-quorum bucket-keeps-siblings busy collection-too-large conflict context-foreign context-forged \
-    deadline-passed full left malformed no-majority not-authorised outcome-unknown partition-unreachable quorum-not-met rate-limited \
-    refused script-limit siblings-too-large stopping store-failed too-many-siblings unknown-bucket value-too-long waiting";
-
-fn find(list: &'static str, word: &[u8]) -> Option<&'static str> {
-    list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(word))
+fn find(list: &'static str, arg: &[u8]) -> Option<&'static str> {
+    list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(arg))
 }
 
 /// The number of keys in a command, at least 1.
@@ -50,7 +45,7 @@ pub(super) fn throttle(session: &mut Session, request: &mut Request) {
         Some(admission) => admission.map(|()| caller.add_cost(backend, cost as usize)),
         None => caller
             .charge(backend, cost)
-            .map_err(|limited| Error(format!("TRYAGAIN {limited} [{}]", code::RATE_LIMITED))),
+            .map_err(|limited| Prefix::TryAgain.error(limited).tagged(ErrorCode::RateLimited)),
     };
     if let Err(error) = &admission {
         request.command = Err(error.clone());
@@ -108,10 +103,11 @@ impl Running {
             let elapsed = self.began.map(|began| began.elapsed()).unwrap_or_default();
             command.record(elapsed, self.is_rejected, outcome.is_err());
         }
-        let error = first_error(self.name, outcome).and_then(|Error(text)| {
+        let error = first_error(self.name, outcome).and_then(|error| {
             stats.errors.fetch_add(1, Relaxed);
+            let is_probe = error.prefix != Prefix::WrongPass && find(PROBES, self.name.as_bytes()).is_some();
             let bucket = self.database.bucket().ok().flatten().map(|bucket| bucket.id);
-            Some(ErrorKey { code: error_code(self.name, text)?, bucket, command: Some(self.name) })
+            Some(ErrorKey { code: error.code.filter(|_| !is_probe)?, bucket, command: Some(self.name) })
         });
         self.database.caller.meter.count(self.cost.into(), error);
     }
@@ -125,24 +121,4 @@ fn first_error<'a>(command: &str, outcome: &'a Outcome) -> Option<&'a Error> {
         }
         outcome => outcome.as_ref().err(),
     }
-}
-
-/// `None` if the error is part of normal use, or repeats an earlier one.
-pub(super) fn error_code(command: &str, text: &str) -> Option<&'static str> {
-    let bracketed = || find(CODES, text.rsplit_once('[')?.1.split_once(']')?.0.as_bytes());
-    Some(match text.split(' ').next()? {
-        "WRONGPASS" => code::UNAUTHENTICATED,
-        "NOSCRIPT" => return None,
-        "EXECABORT" if text.contains("previous errors") => return None,
-        _ if find(PROBES, command.as_bytes()).is_some() => return None,
-        "NOAUTH" => code::UNAUTHENTICATED,
-        "OOM" => code::OVER_QUOTA,
-        "WRONGTYPE" => "wrong-type",
-        "SIBLINGS" => code::SIBLINGS,
-        _ if text.starts_with("ERR unknown command") || text.contains(" is not supported") => {
-            code::REFUSED_COMMAND
-        }
-        "TRYAGAIN" => bracketed().unwrap_or("busy"),
-        _ => bracketed().unwrap_or("malformed"),
-    })
 }

@@ -74,7 +74,7 @@ impl Call {
         Ok(match (output, &self.format) {
             (output, Format::Collection(view)) => return view.reply(output),
             (Output::Expires(at_ms), Format::Time(unit)) => {
-                Reply::Integer(at_ms.map_or(-1, |at_ms| unit.express(at_ms, now_ms)))
+                Reply::Integer(at_ms.map_or(-1, |at_ms| unit.convert(at_ms, now_ms)))
             }
             (Output::Absent, Format::Time(_)) => Reply::Integer(-2),
             (Output::Type(data_type), _) => Reply::Status(type_name(data_type)),
@@ -104,14 +104,14 @@ fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error {
         OperationError::WrongType(_) => Error::wrong_type(),
         OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
             Error::new(format_args!(
-                "{error}; the command wrote nothing: remove entries from {key}, or spread them over several keys [collection-too-large]"
-            ))
+                "{error}; the command wrote nothing: remove entries from {key}, or spread them over several keys"
+            )).tagged(error.kind())
         }
         OperationError::BucketKeepsSiblings => Error::new(format_args!(
             "bucket {bucket} keeps siblings, so it cannot hold sets or hashes; the command wrote nothing: select another \
-             database, or run `dynamo-ctl bucket set {bucket} --conflicts lww` [bucket-keeps-siblings]"
-        )),
-        error => Error::new(error),
+             database, or run `dynamo-ctl bucket set {bucket} --conflicts lww`"
+        )).tagged(error.kind()),
+        error => Error::new(error).with_code(error.kind()),
     }
 }
 

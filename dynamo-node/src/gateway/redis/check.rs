@@ -7,51 +7,45 @@ use std::slice;
 use bytes::Bytes;
 use shared::error::Failure;
 
-use super::codec::Error;
-use super::database::{Database, count_of, key_of};
+use super::codec::{Error, Prefix};
+use super::database::{Database, parse_key};
+use super::strings;
 use super::table::{Command, Run};
-use super::{eval, keyspace, strings};
 
-pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> Result<(), Error> {
+pub(super) fn check(database: &Database, command: &Command, args: &[Bytes]) -> Result<(), Error> {
     if !matches!(command.run, Run::Session(_)) {
-        database.may(command.access)?;
+        database.authorise(command.access)?;
         // This node's metadata may just be stale, so the error is retryable.
-        database.bucket().map_err(|_| {
-            Error(format!(
-                "TRYAGAIN this node does not know the bucket {}; retry, or check gateway.databases",
-                database.name
-            ))
+        database.bucket().map_err(|failure| {
+            let name = &database.name;
+            let message =
+                format!("this node does not know the bucket {name}; retry, or check gateway.databases");
+            Prefix::TryAgain.error(message).with_code(failure.kind())
         })?;
     }
-    command.keys(words).try_for_each(|key| key_of(slice::from_ref(key)).map(drop))?;
-    let fits = |value: &Bytes| check_value(database, value);
-    match (command.name, words) {
-        // The permissions of the queued commands were checked for the present caller.
-        ("auth" | "hello", _) => Err(Error::new("Command not allowed inside a transaction")),
-        ("dynamo.set", [_, _, value, ..]) => strings::parse_set_with_context(words).and(fits(value)),
-        _ if matches!(command.run, Run::Script) => eval::split(words).map(drop),
-        _ if matches!(command.run, Run::Key(_) | Run::Keys(..)) => command
-            .calls(words)?
-            .0
-            .iter()
-            .filter_map(|(_, call)| call.operation.value())
-            .try_for_each(|value| fits(&value.0)),
-        ("keys", [pattern]) => keyspace::pattern(pattern).map(drop),
-        ("scan", _) => keyspace::parse_scan(words).map(drop),
-        ("flushdb", _) => keyspace::check_flush(slice::from_ref(database), words),
-        ("flushall", _) => {
-            let all: Vec<_> =
-                (0..count_of(&database.backend.config)).filter_map(|number| database.other(number)).collect();
-            keyspace::check_flush(&all, words)
+    command.keys(args).try_for_each(|key| parse_key(slice::from_ref(key)).map(drop))?;
+    if matches!(command.run, Run::Key(_) | Run::Keys(..)) {
+        for value in command.calls(args)?.0.iter().filter_map(|(_, call)| call.operation.value()) {
+            check_value(database, &value.0)?;
         }
-        _ => Ok(()),
     }
+    (command.check)(database, args)
+}
+
+/// The permissions of the queued commands were checked for the present caller.
+pub(super) fn changes_caller(_: &Database, _: &[Bytes]) -> Result<(), Error> {
+    Err(Error::new("Command not allowed inside a transaction"))
+}
+
+pub(super) fn set_with_context(database: &Database, args: &[Bytes]) -> Result<(), Error> {
+    strings::parse_set_with_context(args)?;
+    args.get(2).map_or(Ok(()), |value| check_value(database, value))
 }
 
 fn check_value(database: &Database, value: &[u8]) -> Result<(), Error> {
     let max = match database.bucket()? {
         Some(bucket) => bucket.value_bytes_max,
-        None => database.backend.declared()?.state.value_bytes_max,
+        None => database.backend.metadata()?.state.value_bytes_max,
     };
     let bytes = value.len() as u64;
     if bytes > max { Err(Failure::ValueTooLong { bytes, max }.into()) } else { Ok(()) }

@@ -1,9 +1,9 @@
 //! Replies and their encoding, and arguments as numbers and keywords.
 
 use bytes::Bytes;
-use shared::error::{Failure, Outcome as Known};
 
-use crate::gateway::memory::{Buffer, Exhausted};
+pub(super) use super::error::{Error, Prefix};
+use crate::gateway::memory::Buffer;
 
 /// The size limit of a command, transaction or reply.
 pub(super) const BYTES_MAX: usize = 64 << 20;
@@ -42,10 +42,6 @@ pub(super) enum Reply {
 
 pub(super) const OK: Reply = Reply::Status("OK");
 
-/// An error reply, with its code word first.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Error(pub(super) String);
-
 pub(super) type Outcome = Result<Reply, Error>;
 
 impl Reply {
@@ -53,9 +49,8 @@ impl Reply {
         size_of::<Self>()
             + match self {
                 Self::Bulk(bytes) | Self::Verbatim(_, bytes) => bytes.len(),
-                Self::Line(text) | Self::Double(text) | Self::BigNumber(text) | Self::Error(Error(text)) => {
-                    text.len()
-                }
+                Self::Line(text) | Self::Double(text) | Self::BigNumber(text) => text.len(),
+                Self::Error(error) => error.message.len(),
                 Self::Array(all) | Self::MixedSet(all) | Self::MixedMap(all) => {
                     all.iter().map(Self::size).sum()
                 }
@@ -80,72 +75,22 @@ impl Reply {
     }
 }
 
-impl Error {
-    pub(super) fn new(words: impl std::fmt::Display) -> Self {
-        Self(format!("ERR {words}"))
-    }
-
-    pub(super) fn syntax() -> Self {
-        Self::new("syntax error")
-    }
-
-    pub(super) fn arity(command: &str) -> Self {
-        Self::new(format_args!("wrong number of arguments for '{command}' command"))
-    }
-
-    /// Whether a valid command hit a limit that Redis does not have.
-    pub(super) fn is_limit(&self) -> bool {
-        ["[collection-too-large]", "[value-too-long]", "[bucket-keeps-siblings]", "[script-limit]"]
-            .iter()
-            .any(|code| self.0.ends_with(code))
-    }
-
-    pub(super) fn is_over_quota(&self) -> bool {
-        self.0.starts_with("OOM ")
-    }
-
-    pub(super) fn wrong_type() -> Self {
-        Self("WRONGTYPE Operation against a key holding the wrong kind of value".to_owned())
-    }
-}
-
-impl From<Failure> for Error {
-    fn from(failure: Failure) -> Self {
-        let word = match failure {
-            Failure::NotAuthorised { .. } => "NOPERM",
-            _ if failure.is_over_quota() => "OOM",
-            _ if failure.outcome() == Known::Unchanged && failure.is_worth_retrying() => "TRYAGAIN",
-            _ => "ERR",
-        };
-        Self(format!("{word} {failure} [{}]", failure.code()))
-    }
-}
-
-impl From<Exhausted> for Error {
-    fn from(exhausted: Exhausted) -> Self {
-        match exhausted {
-            Exhausted::Busy => Self(format!("TRYAGAIN {exhausted} [busy]")),
-            Exhausted::TooLarge => Self::new(exhausted),
-        }
-    }
-}
-
 /// An argument as a number. Unlike Redis, release 0.2 accepted a plus sign and leading zeros, so they stay valid.
-pub(super) fn integer(word: &[u8]) -> Result<i64, Error> {
-    str::from_utf8(word)
+pub(super) fn integer(arg: &[u8]) -> Result<i64, Error> {
+    str::from_utf8(arg)
         .ok()
         .and_then(|text| text.parse().ok())
         .ok_or_else(|| Error::new("value is not an integer or out of range"))
 }
 
 /// An argument in upper case, truncated to fit in an error message.
-pub(super) fn keyword(word: &[u8]) -> String {
-    String::from_utf8_lossy(word.get(..64).unwrap_or(word)).to_ascii_uppercase()
+pub(super) fn keyword(arg: &[u8]) -> String {
+    String::from_utf8_lossy(arg.get(..64).unwrap_or(arg)).to_ascii_uppercase()
 }
 
 /// Roughly the memory that a reply takes.
 pub(super) fn size(outcome: &Outcome) -> usize {
-    outcome.as_ref().map_or_else(|Error(words)| words.len(), Reply::size)
+    outcome.as_ref().map_or_else(|error| error.message.len(), Reply::size)
 }
 
 /// Frees each element of an array as it is written, so a large reply is never held twice.
@@ -154,11 +99,9 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
         |kind: char, text: &dyn std::fmt::Display| output.extend(format!("{kind}{text}\r\n").as_bytes());
     match outcome {
         // A line break in the message would start another reply.
-        Err(Error(words)) | Ok(Reply::Error(Error(words))) => {
-            line('-', &words.replace(char::is_control, " "));
-        }
-        Ok(Reply::Line(words)) => line('+', &words.replace(char::is_control, " ")),
-        Ok(Reply::Status(word)) => line('+', &word),
+        Err(error) | Ok(Reply::Error(error)) => line('-', &error.to_string().replace(char::is_control, " ")),
+        Ok(Reply::Line(message)) => line('+', &message.replace(char::is_control, " ")),
+        Ok(Reply::Status(status)) => line('+', &status),
         Ok(Reply::Integer(number)) => line(':', &number),
         Ok(Reply::Null | Reply::NullArray) if is_resp3 => line('_', &""),
         Ok(Reply::Null) => line('$', &-1),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use shared::error::ErrorCode;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, interval, sleep};
 
@@ -21,11 +22,11 @@ use crate::gateway::memory::{
 };
 
 /// How long a client has to finish sending a command.
-const COMMAND_MAX: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A client that reads nothing for this long while its input buffer is full is assumed to be blocked on
 /// sending.
-const STALL_MAX: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Connection<'a> {
     backend: &'a Backend,
@@ -69,19 +70,19 @@ pub(in crate::gateway) async fn serve(
 impl Connection<'_> {
     async fn run(&mut self, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
         let (mut reader, mut writer) = tokio::io::split(stream);
-        let (mut is_flushed, mut is_at_end) = (true, false);
+        let (mut is_flushed, mut is_eof) = (true, false);
         let mut checks = interval(CHECK_INTERVAL);
         let mut closing = pin!(self.backend.lifecycle().closing());
         loop {
             self.start_commands().await;
             let is_quiet = self.running.is_empty();
             let is_answered = is_quiet && self.output.is_empty() && is_flushed;
-            if is_answered && (self.session.is_closing || (is_at_end && self.starved_since.is_none())) {
+            if is_answered && (self.session.is_closing || (is_eof && self.starved_since.is_none())) {
                 return Ok(());
             }
             let wants_write = self.output.len() >= SMALL_BYTES || (is_quiet && !is_answered);
-            let (wants_input, is_half_read) = (!is_at_end && self.wants_input(), self.is_half_read());
-            let expects_much = self.decoder.held() + self.input.len() > SMALL_BYTES;
+            let (wants_input, has_partial_input) = (!is_eof && self.wants_input(), self.has_partial_input());
+            let expects_large = self.decoder.held() + self.input.len() > SMALL_BYTES;
             tokio::select! {
                 biased;
                 Some(outcome) = self.running.next(), if !is_quiet => {
@@ -97,11 +98,11 @@ impl Connection<'_> {
                     self.session.database.caller.meter.sent(written);
                     (is_flushed, self.active) = (written == 0, Instant::now());
                 }
-                read = self.input.read_from(&mut reader, expects_much), if wants_input => {
+                read = self.input.read_from(&mut reader, expects_large), if wants_input => {
                     let read = read?;
                     self.session.database.caller.meter.received(read);
-                    is_at_end = read == 0;
-                    if is_answered && !is_half_read {
+                    is_eof = read == 0;
+                    if is_answered && !has_partial_input {
                         self.active = Instant::now();
                     }
                 }
@@ -111,7 +112,7 @@ impl Connection<'_> {
                     self.check_timeouts()?;
                 }
                 // Clients reconnect after a closed connection, but pass an error reply on to the application.
-                () = &mut closing, if is_answered && !is_half_read && self.session.is_between_requests() => return Ok(()),
+                () = &mut closing, if is_answered && !has_partial_input && self.session.is_between_requests() => return Ok(()),
             }
         }
     }
@@ -126,8 +127,8 @@ impl Connection<'_> {
         }
     }
 
-    fn is_half_read(&self) -> bool {
-        !self.input.is_empty() || self.decoder.is_begun()
+    fn has_partial_input(&self) -> bool {
+        !self.input.is_empty() || self.decoder.has_partial_command()
     }
 
     /// Whether commands have been blocked for `duration` because the client is not reading replies.
@@ -136,7 +137,9 @@ impl Connection<'_> {
     }
 
     fn can_read_ahead(&self) -> bool {
-        self.session.is_known() && self.input.len() < BYTES_MAX && self.pool.has_space(Priority::Normal)
+        self.session.is_authenticated()
+            && self.input.len() < BYTES_MAX
+            && self.pool.has_space(Priority::Normal)
     }
 
     /// Many clients read no reply until they have sent their whole pipeline. Backpressure would deadlock them.
@@ -155,7 +158,7 @@ impl Connection<'_> {
             let claim =
                 command.as_ref().map_or_else(|_| Claim::exclusive(), |command| command.claim(arguments));
             let unread = self.output.len();
-            let may_buffer = unread < SMALL_BYTES || self.session.is_known();
+            let may_buffer = unread < SMALL_BYTES || self.session.is_authenticated();
             if !(may_buffer && self.running.admit(&claim, charge, unread, None)) {
                 return self.session.accepted.push_front(request);
             }
@@ -172,7 +175,7 @@ impl Connection<'_> {
         let starved_since = self.starved_since.take();
         while !self.session.is_closing {
             let before = self.input.len();
-            match self.decoder.next(&mut self.input, self.session.is_known()) {
+            match self.decoder.next(&mut self.input, self.session.is_authenticated()) {
                 Ok(Decoded::Request(mut request)) => {
                     throttle(&mut self.session, &mut request);
                     self.backend.stats.commands.fetch_add(1, Relaxed);
@@ -213,7 +216,7 @@ impl Connection<'_> {
         if self.output.len() >= SMALL_BYTES && self.pool.evicts(held, self.unread_since) {
             // Disconnect: an error in place of the dropped replies would report executed commands as failed.
             self.backend.stats.evicted.fetch_add(1, Relaxed);
-            self.backend.note_refusal(self.session.database.caller.from, "busy", EVICTED);
+            self.backend.record_refusal(self.session.database.caller.from, ErrorCode::Busy.as_str(), EVICTED);
             return Err(io::Error::other(EVICTED));
         }
         if self.running.is_empty() && self.pool.evicts(self.decoder.held(), self.active) {
@@ -231,11 +234,11 @@ impl Connection<'_> {
         }
         let (idle, waited) = (Duration::from_millis(self.backend.config.idle_ms), self.active.elapsed());
         let is_open = !self.session.is_closing;
-        if is_open && self.is_stalled(STALL_MAX) && !self.input.is_empty() && !self.can_read_ahead() {
+        if is_open && self.is_stalled(STALL_TIMEOUT) && !self.input.is_empty() && !self.can_read_ahead() {
             self.close_with(Error::new(
                 "too many replies are unread, so this command and those after it were not executed; send shorter pipelines",
             ));
-        } else if is_open && self.decoder.is_begun() && waited > COMMAND_MAX.min(idle) {
+        } else if is_open && self.decoder.has_partial_command() && waited > COMMAND_TIMEOUT.min(idle) {
             self.close_with(Error::new("timed out waiting for the rest of the command; it was not executed"));
         } else if waited > idle {
             return Err(io::ErrorKind::TimedOut.into());

@@ -46,7 +46,7 @@ impl Contexts {
         let size = |context: &Context| size_of::<(Token, Context)>() + context.as_bytes().len();
         let [newer, older] = &mut *self.generations();
         let bytes = newer.charge.bytes();
-        let has_space = self.pool.has_space(Priority::of_holder(bytes + older.charge.bytes()));
+        let has_space = self.pool.has_space(Priority::for_held_bytes(bytes + older.charge.bytes()));
         if bytes > if has_space { GENERATION_BYTES_MAX } else { GENERATION_BYTES_MIN } {
             *older = std::mem::replace(newer, Generation::new(&self.pool));
         }

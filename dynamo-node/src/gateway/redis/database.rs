@@ -17,7 +17,7 @@ use shared::wire::types::DataType;
 use shared::wire::update::Version;
 use tokio::time::Instant;
 
-use super::codec::{Error, Reply};
+use super::codec::{Error, Prefix};
 use super::contexts::Contexts;
 use super::watch::Watch;
 use crate::gateway::GatewayConfig;
@@ -42,11 +42,11 @@ pub(super) struct Database {
     watch: Arc<Mutex<Watch>>,
 }
 
-pub(super) fn count_of(config: &GatewayConfig) -> usize {
+pub(super) fn database_count(config: &GatewayConfig) -> usize {
     if config.databases.is_empty() { DATABASES } else { config.databases.len() }
 }
 
-fn name_of(config: &GatewayConfig, number: usize) -> Name {
+fn bucket_name(config: &GatewayConfig, number: usize) -> Name {
     config
         .databases
         .get(number)
@@ -55,19 +55,19 @@ fn name_of(config: &GatewayConfig, number: usize) -> Name {
 }
 
 /// The first argument as a key.
-pub(super) fn key_of(words: &[Bytes]) -> Result<Key, Error> {
-    Key::new(words.first().cloned().unwrap_or_default()).map_err(Error::new)
+pub(super) fn parse_key(args: &[Bytes]) -> Result<Key, Error> {
+    Key::new(args.first().cloned().unwrap_or_default()).map_err(Error::new)
 }
 
-pub(super) fn value_of(entry: Option<Entry>) -> Reply {
-    entry.map_or(Reply::Null, |entry| Reply::Bulk(entry.value.0))
+pub(super) fn parse_keys<All: FromIterator<Key>>(args: &[Bytes]) -> Result<All, Error> {
+    args.iter().map(|arg| parse_key(std::slice::from_ref(arg))).collect()
 }
 
 impl Database {
     pub(super) fn first(backend: Arc<Backend>, caller: Caller) -> Self {
         let contexts = Arc::new(Contexts::new(&backend.memory));
         Self {
-            name: name_of(&backend.config, 0),
+            name: bucket_name(&backend.config, 0),
             number: 0,
             backend,
             caller,
@@ -78,14 +78,14 @@ impl Database {
 
     /// Database `number` for the same connection, if it exists.
     pub(super) fn other(&self, number: usize) -> Option<Self> {
-        (number < count_of(&self.backend.config)).then(|| Self {
+        (number < database_count(&self.backend.config)).then(|| Self {
             number,
-            name: name_of(&self.backend.config, number),
+            name: bucket_name(&self.backend.config, number),
             ..self.clone()
         })
     }
 
-    pub(super) fn of_scripts(&self) -> Self {
+    pub(super) fn script_store(&self) -> Self {
         Self { number: SCRIPTS, name: "redis-scripts".parse().expect("it is a valid name"), ..self.clone() }
     }
 
@@ -94,19 +94,19 @@ impl Database {
         self.watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn may(&self, access: Access) -> Result<(), Error> {
-        Ok(self.caller.may(&self.backend, access, &self.name)?)
+    pub(super) fn authorise(&self, access: Access) -> Result<(), Error> {
+        Ok(self.caller.authorise(&self.backend, access, &self.name)?)
     }
 
     /// Whether the bucket is dedicated to Redis clients.
-    pub(super) fn is_own(&self) -> bool {
+    pub(super) fn is_dedicated(&self) -> bool {
         self.number == SCRIPTS || self.name.as_str() == format!("redis-{}", self.number)
     }
 
     /// `None` if the bucket is created on first write and is not in the local metadata yet.
     pub(super) fn bucket(&self) -> Result<Option<Bucket>, Failure> {
         match self.backend.bucket(&self.name) {
-            Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
+            Err(Failure::NoSuchBucket { .. }) if self.is_dedicated() => Ok(None),
             found => found.map(Some),
         }
     }
@@ -114,7 +114,7 @@ impl Database {
     /// `None` if no write through any node has created the bucket yet.
     pub(super) async fn existing_bucket(&self) -> Result<Option<Bucket>, Failure> {
         match self.backend.find_bucket(&self.name).await {
-            Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
+            Err(Failure::NoSuchBucket { .. }) if self.is_dedicated() => Ok(None),
             found => found.map(Some),
         }
     }
@@ -124,17 +124,19 @@ impl Database {
             return Ok(bucket);
         }
         Box::pin(self.backend.create(&self.name, self.caller.from)).await.map_err(|failure| match failure {
-            Failure::NoMajority { .. } | Failure::Conflict { .. } => Error(format!(
-                "TRYAGAIN no key was written, because the bucket {} cannot be created now: {failure} [{}]",
-                self.name,
-                failure.code()
-            )),
+            Failure::NoMajority { .. } | Failure::Conflict { .. } => {
+                let message = format!(
+                    "no key was written, because the bucket {} cannot be created now: {failure}",
+                    self.name
+                );
+                Prefix::TryAgain.error(message).tagged(failure.kind())
+            }
             failure => failure.into(),
         })
     }
 
     /// Reads all siblings, without recording their context as seen by the client.
-    pub(super) async fn look(&self, key: &Key) -> Result<Option<Got>, Failure> {
+    pub(super) async fn fetch(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let Some(bucket) = self.existing_bucket().await? else { return Ok(None) };
         let got = self.backend.get(bucket.get(key.clone())).await?;
         self.watch().observe(self.number, key, || Version::of(&got));
@@ -144,33 +146,32 @@ impl Database {
     /// Reads the single value, or `None` for a collection, without recording its context as seen by the
     /// client.
     pub(super) async fn peek(&self, key: &Key) -> Result<Option<Entry>, Error> {
-        self.look(key).await?.filter(|got| !is_collection(got)).map_or(Ok(None), |got| only(key, &got))
+        let Some(got) = self.fetch(key).await?.filter(|got| !is_collection(got)) else { return Ok(None) };
+        Entry::of(&got).map_err(|Conflict(count)| siblings(key, count))
     }
 
-    pub(super) fn has_seen(&self, key: &Key, context: Context) {
+    pub(super) fn remember_context(&self, key: &Key, context: Context) {
         if let Some(token) = self.token(key) {
             self.contexts.insert(token, context);
         }
     }
 
     /// The context of the client's last read or write of `key`, in a bucket that keeps siblings.
-    pub(super) fn seen(&self, key: &Key) -> Option<Context> {
-        // In a linearizable bucket, a context would make the write conditional.
-        self.contexts
-            .get(self.token(key)?)
-            .filter(|_| !matches!(self.bucket(), Ok(Some(bucket)) if self.backend.is_linearizable(bucket)))
+    pub(super) fn last_context(&self, key: &Key) -> Option<Context> {
+        self.contexts.get(self.token(key)?)
     }
 
     /// Writes a value that replaces the versions that the client has seen.
     pub(super) async fn set(&self, key: &Key, value: Bytes, expiry: Expiry) -> Result<(), Error> {
-        let command = Command::Set { value: Value(value), expiry: Some(expiry), context: self.seen(key) };
+        let command =
+            Command::Set { value: Value(value), expiry: Some(expiry), context: self.last_context(key) };
         self.apply(key, command, None, false).await
     }
 
     /// Fails if the read took too long, as when the process was suspended: its result may predate a tombstone
     /// that has since been purged.
-    pub(super) async fn look_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
-        let (began, got) = (Instant::now(), self.look(key).await?);
+    pub(super) async fn fetch_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
+        let (began, got) = (Instant::now(), self.fetch(key).await?);
         if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy()) } else { Ok(got) }
     }
 
@@ -188,10 +189,11 @@ impl Database {
             context.clone_from(&shown);
         }
         // A change of TTL alone does not show the value to the client.
-        let is_seen = is_shown || !matches!(command, Command::Expire(..)) || self.seen(key).as_ref() == read;
+        let is_seen =
+            is_shown || !matches!(command, Command::Expire(..)) || self.last_context(key).as_ref() == read;
         // After an error the client has seen nothing.
         if let Some(context) = self.write(key, command, got).await?.unwrap_or(shown).filter(|_| is_seen) {
-            self.has_seen(key, context);
+            self.remember_context(key, context);
         }
         Ok(())
     }
@@ -222,25 +224,23 @@ impl Database {
     }
 
     fn with_request(&self, key: &Key, before: Option<&Context>, id: RequestId) -> Option<Context> {
-        let (token, declared) = (self.token(key)?, self.backend.declared().ok()?);
+        let (token, metadata) = (self.token(key)?, self.backend.metadata().ok()?);
         let mut past =
-            before.and_then(|context| open(&declared.secret, token, context).ok()).unwrap_or_default();
+            before.and_then(|context| open(&metadata.secret, token, context).ok()).unwrap_or_default();
         // This gateway's request ids increase. The last few are enough for a lagging replica.
         while past.requests.len() >= 16 {
             past.requests.pop_first();
         }
         past.requests.insert(id);
-        seal(&declared.secret, token, past).ok()
+        seal(&metadata.secret, token, past).ok()
     }
 
-    /// `None` in a bucket without siblings, where contexts are not tracked.
+    /// `None` in a bucket without siblings, where contexts are not tracked. In a linearizable bucket, a context
+    /// would make the write conditional.
     fn token(&self, key: &Key) -> Option<Token> {
-        self.bucket()
-            .ok()?
-            .filter(|bucket| {
-                bucket.policy == ConflictPolicy::Siblings && !self.backend.is_linearizable(*bucket)
-            })
-            .map(|bucket| Token::of(bucket.id, key))
+        let bucket = self.bucket().ok()??;
+        let has_siblings = bucket.policy == ConflictPolicy::Siblings && !self.backend.is_linearizable(bucket);
+        has_siblings.then(|| Token::of(bucket.id, key))
     }
 }
 
@@ -248,12 +248,8 @@ pub(super) fn is_collection(got: &Got) -> bool {
     DataType::of(got).is_some_and(DataType::is_collection)
 }
 
-fn only(key: &Key, got: &Got) -> Result<Option<Entry>, Error> {
-    Entry::of(got).map_err(|Conflict(count)| siblings(key, count))
-}
-
 pub(super) fn siblings(key: &Key, count: usize) -> Error {
-    Error(format!(
-        "SIBLINGS {key} has {count} concurrent values: DYNAMO.GET key returns them with their context, and DYNAMO.SET key context value replaces them"
+    Prefix::Siblings.error(format_args!(
+        "{key} has {count} concurrent values: DYNAMO.GET key returns them with their context, and DYNAMO.SET key context value replaces them"
     ))
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use shared::error::ErrorCode;
 
 use super::codec::{BYTES_MAX, Error, integer};
 use super::inline;
@@ -25,16 +26,16 @@ pub(super) struct Request {
 }
 
 impl Request {
-    pub(super) fn new(mut words: Vec<Bytes>, refusal: Option<Error>, charge: Charge) -> Self {
-        let name = if words.is_empty() { Bytes::new() } else { words.remove(0) };
-        let command = refusal.map_or_else(|| table::find(&name, words.len()), Err);
-        Self { name, command, arguments: words, charge }
+    pub(super) fn new(mut args: Vec<Bytes>, refusal: Option<Error>, charge: Charge) -> Self {
+        let name = if args.is_empty() { Bytes::new() } else { args.remove(0) };
+        let command = refusal.map_or_else(|| table::find(&name, args.len()), Err);
+        Self { name, command, arguments: args, charge }
     }
 }
 
 /// The memory used by the arguments.
-pub(super) fn size(words: &[Bytes]) -> usize {
-    words.iter().map(|word| word.len() + size_of::<Bytes>()).sum()
+pub(super) fn size(args: &[Bytes]) -> usize {
+    args.iter().map(|arg| arg.len() + size_of::<Bytes>()).sum()
 }
 
 pub(super) enum Decoded {
@@ -62,14 +63,14 @@ pub(super) struct Decoder {
     /// How many arguments are not complete yet.
     missing: usize,
     line: Vec<u8>,
-    word: Vec<u8>,
-    words: Vec<Bytes>,
+    arg: Vec<u8>,
+    args: Vec<Bytes>,
     charge: Charge,
     /// Why the rest of the command is skipped.
     refusal: Option<Error>,
 }
 
-fn broken(why: &str) -> Error {
+fn protocol_error(why: &str) -> Error {
     Error::new(format_args!("Protocol error: {why}"))
 }
 
@@ -80,14 +81,14 @@ impl Decoder {
             expects: Expects::Command,
             missing: 0,
             line: Vec::new(),
-            word: Vec::new(),
-            words: Vec::new(),
+            arg: Vec::new(),
+            args: Vec::new(),
             charge: pool.charge(),
             refusal: None,
         }
     }
 
-    pub(super) fn is_begun(&self) -> bool {
+    pub(super) fn has_partial_command(&self) -> bool {
         self.expects != Expects::Command || !self.line.is_empty()
     }
 
@@ -99,18 +100,18 @@ impl Decoder {
     /// Frees the incomplete command. It is answered with this error once the client has sent all of it.
     pub(super) fn refuse(&mut self, error: Error) {
         // The name stays, since a refused WATCH affects the next transaction.
-        self.words = self.words.first().filter(|name| name.len() <= 64).cloned().into_iter().collect();
-        self.word = Vec::new();
+        self.args = self.args.first().filter(|name| name.len() <= 64).cloned().into_iter().collect();
+        self.arg = Vec::new();
         self.charge.set(0);
         self.refusal = Some(error);
     }
 
     /// Decodes the next command. Errors are fatal for the connection.
-    pub(super) fn next(&mut self, input: &mut Buffer, is_known: bool) -> Result<Decoded, Error> {
+    pub(super) fn next(&mut self, input: &mut Buffer, is_authenticated: bool) -> Result<Decoded, Error> {
         loop {
             match self.expects {
                 Expects::Memory(length) => {
-                    if !self.reserve(length, is_known)? {
+                    if !self.reserve(length, is_authenticated)? {
                         return Ok(Decoded::NeedsMemory);
                     }
                     self.expects = Expects::Argument(length);
@@ -120,16 +121,16 @@ impl Decoder {
                 Expects::Argument(left) => {
                     let piece = input.front().get(..left).unwrap_or(input.front());
                     if self.refusal.is_none() {
-                        self.word.extend_from_slice(piece);
+                        self.arg.extend_from_slice(piece);
                     }
                     self.expects = Expects::Argument(left - piece.len());
                     input.advance(piece.len());
                 }
                 Expects::Command | Expects::Length | Expects::LineEnd => {
-                    if self.read_line(input, is_known)? && self.parse_line()? {
+                    if self.read_line(input, is_authenticated)? && self.parse_line()? {
                         let charge = std::mem::replace(&mut self.charge, self.pool.charge());
-                        let words = std::mem::take(&mut self.words);
-                        return Ok(Decoded::Request(Request::new(words, self.refusal.take(), charge)));
+                        let args = std::mem::take(&mut self.args);
+                        return Ok(Decoded::Request(Request::new(args, self.refusal.take(), charge)));
                     }
                 }
             }
@@ -137,21 +138,24 @@ impl Decoder {
     }
 
     /// Returns whether the argument can be read or skipped now.
-    fn reserve(&mut self, length: usize, is_known: bool) -> Result<bool, Error> {
+    fn reserve(&mut self, length: usize, is_authenticated: bool) -> Result<bool, Error> {
         if self.refusal.is_some() {
             return Ok(true);
         }
         let bytes = length.saturating_add(size_of::<Bytes>());
         let total = self.held().saturating_add(bytes);
-        if !is_known && total > PRE_AUTH_BYTES_MAX {
-            return Err(broken(&format!("commands are limited to {PRE_AUTH_BYTES_MAX} bytes before AUTH")));
+        if !is_authenticated && total > PRE_AUTH_BYTES_MAX {
+            return Err(protocol_error(&format!(
+                "commands are limited to {PRE_AUTH_BYTES_MAX} bytes before AUTH"
+            )));
         }
         if total > BYTES_MAX {
-            self.refuse(Error::new("the command is larger than 64 MiB and was not executed; split it"));
+            let error = Error::new("the command is larger than 64 MiB and was not executed; split it");
+            self.refuse(error.with_code(ErrorCode::ValueTooLong));
             return Ok(true);
         }
         match self.charge.try_grow(bytes) {
-            Ok(()) => self.word = Vec::with_capacity(length),
+            Ok(()) => self.arg = Vec::with_capacity(length),
             Err(Exhausted::Busy) => return Ok(false),
             Err(too_large) => self.refuse(too_large.into()),
         }
@@ -159,10 +163,11 @@ impl Decoder {
     }
 
     /// Returns whether the line is complete.
-    fn read_line(&mut self, input: &mut Buffer, is_known: bool) -> Result<bool, Error> {
+    fn read_line(&mut self, input: &mut Buffer, is_authenticated: bool) -> Result<bool, Error> {
         let piece = input.front().split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default();
-        if self.line.len() + piece.len() > if is_known { LINE_BYTES_MAX } else { PRE_AUTH_BYTES_MAX } {
-            return Err(broken("too big inline request"));
+        if self.line.len() + piece.len() > if is_authenticated { LINE_BYTES_MAX } else { PRE_AUTH_BYTES_MAX }
+        {
+            return Err(protocol_error("too big inline request"));
         }
         self.line.extend_from_slice(piece);
         input.advance(piece.len());
@@ -175,26 +180,27 @@ impl Decoder {
         let mut announced = None;
         match (self.expects, self.line.as_slice()) {
             (Expects::Command, [b'*', digits @ ..]) => {
-                self.missing = length(digits).ok_or_else(|| broken("invalid multibulk length"))?;
+                self.missing = length(digits).ok_or_else(|| protocol_error("invalid multibulk length"))?;
             }
             (Expects::Command, line) => {
-                self.words = inline::split(line).ok_or_else(|| broken("unbalanced quotes in request"))?;
+                self.args =
+                    inline::split(line).ok_or_else(|| protocol_error("unbalanced quotes in request"))?;
                 self.line = Vec::new();
-                if let Err(exhausted) = self.charge.grow(size(&self.words)) {
+                if let Err(exhausted) = self.charge.grow(size(&self.args)) {
                     self.refuse(exhausted.into());
                 }
             }
             (Expects::Length, [b'$', digits @ ..]) => {
-                announced = Some(length(digits).ok_or_else(|| broken("invalid bulk length"))?);
+                announced = Some(length(digits).ok_or_else(|| protocol_error("invalid bulk length"))?);
             }
-            (Expects::Length, _) => return Err(broken("expected '$'")),
+            (Expects::Length, _) => return Err(protocol_error("expected '$'")),
             (_, b"\r\n") => {
                 self.missing -= 1;
                 if self.refusal.is_none() {
-                    self.words.push(std::mem::take(&mut self.word).into());
+                    self.args.push(std::mem::take(&mut self.arg).into());
                 }
             }
-            _ => return Err(broken("an argument exceeds its bulk length")),
+            _ => return Err(protocol_error("an argument exceeds its bulk length")),
         }
         self.line.clear();
         self.expects = match announced {
@@ -202,7 +208,7 @@ impl Decoder {
             None if self.missing > 0 => Expects::Length,
             None => Expects::Command,
         };
-        Ok(self.missing == 0 && (self.refusal.is_some() || !self.words.is_empty()))
+        Ok(self.missing == 0 && (self.refusal.is_some() || !self.args.is_empty()))
     }
 }
 
@@ -216,25 +222,25 @@ mod tests {
     use super::*;
 
     /// Decodes `sent` in chunks of `size` bytes, and returns each command's name and arguments.
-    fn decode(sent: &[u8], size: usize, is_known: bool) -> Result<Vec<Vec<Bytes>>, Error> {
+    fn decode(sent: &[u8], size: usize, is_authenticated: bool) -> Result<Vec<Vec<Bytes>>, Error> {
         let pool = Pool::new(64 << 10);
         let (mut decoder, mut input, mut read) = (Decoder::new(&pool), Buffer::new(&pool), Vec::new());
         for piece in sent.chunks(size) {
             input.extend(piece);
-            while let Decoded::Request(request) = decoder.next(&mut input, is_known)? {
+            while let Decoded::Request(request) = decoder.next(&mut input, is_authenticated)? {
                 read.push([vec![request.name], request.arguments].concat());
             }
         }
         Ok(read)
     }
 
-    fn pack(words: &[Vec<u8>]) -> Vec<u8> {
-        let bulk = |word: &Vec<u8>| [format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat();
-        format!("*{}\r\n", words.len()).bytes().chain(words.iter().flat_map(bulk)).collect()
+    fn pack(args: &[Vec<u8>]) -> Vec<u8> {
+        let bulk = |arg: &Vec<u8>| [format!("${}\r\n", arg.len()).as_bytes(), arg, b"\r\n"].concat();
+        format!("*{}\r\n", args.len()).bytes().chain(args.iter().flat_map(bulk)).collect()
     }
 
     #[test]
-    fn commands_are_the_same_wherever_the_bytes_are_cut() {
+    fn decoding_is_independent_of_chunking() {
         let sent = b"*3\r\n$3\r\nSET\r\n$0\r\n\r\n$4\r\na\r\nb\r\n\r\n*0\r\nECHO 'a b'\r\n";
         for size in 1..sent.len() {
             assert_eq!(decode(sent, size, false).unwrap(), [vec!["SET", "", "a\r\nb"], vec!["ECHO", "a b"]]);
@@ -242,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_nested_too_long_or_miscounted_is_refused_before_it_is_kept() {
+    fn rejects_nested_oversized_and_malformed_frames() {
         let many = format!("*999999\r\n{}", "$0\r\n\r\n".repeat(200));
         for sent in [
             "*1\r\n*1\r\n",
@@ -258,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_inside_a_skipped_command_is_taken_for_a_command() {
+    fn skipped_arguments_are_not_parsed_as_commands() {
         let large = pack(&[b"MSET".into(), b"DEL k\r\n".repeat(20_000), b"DEL k".into()]);
         assert_eq!(decode(&[large, b"PING\r\n".into()].concat(), 999, true).unwrap(), [["MSET"], ["PING"]]);
     }
@@ -267,13 +273,13 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn packed_commands_are_read_back(commands in vec(vec(vec(any::<u8>(), 0..20), 1..5), 0..5), size in 1..50_usize) {
-            let sent: Vec<u8> = commands.iter().flat_map(|words| pack(words)).collect();
+        fn commands_round_trip(commands in vec(vec(vec(any::<u8>(), 0..20), 1..5), 0..5), size in 1..50_usize) {
+            let sent: Vec<u8> = commands.iter().flat_map(|args| pack(args)).collect();
             prop_assert_eq!(decode(&sent, size, true).unwrap(), commands);
         }
 
         #[test]
-        fn garbage_has_one_result_however_it_is_cut(
+        fn invalid_input_is_independent_of_chunking(
             parts in vec(select(&["*1\r\n", "*", "$", "$1\r\n", "9223372036854775807", "0", "a", "\r\n", "\n", "\"", "\\"][..]), 0..12),
         ) {
             let sent = parts.concat();

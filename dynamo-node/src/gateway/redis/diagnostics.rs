@@ -8,8 +8,8 @@ use shared::wire::clients::Port;
 use shared::wire::slowlog::{SlowLogQuery, SlowRequest};
 use shared::wire::types::Collection;
 
-use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, key_of};
+use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
+use super::database::{Database, parse_key};
 use crate::clients::{RedisSession, Tally};
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Found, now_ms};
@@ -40,8 +40,8 @@ pub(super) fn client_info(database: &Database) -> Reply {
 }
 
 /// A token that is restricted to some buckets sees only its own connections.
-pub(super) fn client_list(database: &Database, words: &[Bytes]) -> Outcome {
-    let ids: Vec<i64> = match (words.first().map(|word| keyword(word)).as_deref(), words) {
+pub(super) fn client_list(database: &Database, args: &[Bytes]) -> Outcome {
+    let ids: Vec<i64> = match (args.first().map(|arg| keyword(arg)).as_deref(), args) {
         (None, _) => Vec::new(),
         (Some("TYPE"), [_, kind]) => match keyword(kind).as_str() {
             "NORMAL" => Vec::new(),
@@ -54,12 +54,12 @@ pub(super) fn client_list(database: &Database, words: &[Bytes]) -> Outcome {
         _ => return Err(Error::syntax()),
     };
     let Database { backend, caller, .. } = database;
-    let sees_all = caller.sees_all(&backend.declared()?.state);
+    let can_access_all = caller.can_access_all(&backend.metadata()?.state);
     caller.meter.tally().redis.command = Some("client|list");
     let (own, mut text) = (caller.meter.tally().id.credential.clone(), String::new());
     backend.clients().collect(|tally| {
         let is_wanted = ids.is_empty() || ids.contains(&tally.redis.id.cast_signed());
-        if tally.id.port == Port::Redis && is_wanted && (sees_all || tally.id.credential == own) {
+        if tally.id.port == Port::Redis && is_wanted && (can_access_all || tally.id.credential == own) {
             text.push_str(&client_line(tally, LISTED_NAME_BYTES_MAX));
         }
     });
@@ -67,16 +67,18 @@ pub(super) fn client_list(database: &Database, words: &[Bytes]) -> Outcome {
 }
 
 /// Shows the requests of all protocols, in the buckets that the caller may read.
-pub(super) fn slow_log(database: &Database, words: &[Bytes]) -> Outcome {
-    let (verb, rest) = words.split_first().ok_or_else(Error::syntax)?;
+pub(super) fn slow_log(database: &Database, args: &[Bytes]) -> Outcome {
+    let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
     let Database { backend, caller, .. } = database;
-    let (declared, mut query) = (backend.declared()?, SlowLogQuery::default());
+    let (metadata, mut query) = (backend.metadata()?, SlowLogQuery::default());
     query.after = backend.stats.slow_log_reset.load(Relaxed);
-    let (page, sees_all) = (backend.clients().slow_log.page(&query), caller.sees_all(&declared.state));
+    let (page, can_access_all) =
+        (backend.clients().slow_log.page(&query), caller.can_access_all(&metadata.state));
     let entries = page.entries.into_iter().rev().filter(|entry| {
-        sees_all || entry.bucket.as_ref().is_some_and(|bucket| caller.sees(&declared.state, bucket))
+        can_access_all
+            || entry.bucket.as_ref().is_some_and(|bucket| caller.can_access(&metadata.state, bucket))
     });
-    match (keyword(verb).as_str(), rest) {
+    match (keyword(subcommand).as_str(), rest) {
         ("LEN", []) => Ok(Reply::number(entries.count())),
         ("GET", [] | [_]) => {
             let count = match rest.first().map_or(Ok(10), |count| integer(count))? {
@@ -86,12 +88,12 @@ pub(super) fn slow_log(database: &Database, words: &[Bytes]) -> Outcome {
             Ok(Reply::Array(entries.take(count).map(slow_entry).collect()))
         }
         // An application cannot erase what `dynamo-ctl slowlog` shows.
-        ("RESET", []) if sees_all => {
-            database.may(Access::Write)?;
+        ("RESET", []) if can_access_all => {
+            database.authorise(Access::Write)?;
             backend.stats.slow_log_reset.store(page.cursor, Relaxed);
             Ok(OK)
         }
-        ("RESET", []) => Err(Error("NOPERM SLOWLOG RESET requires a token for all buckets".to_owned())),
+        ("RESET", []) => Err(Prefix::NoPerm.error("SLOWLOG RESET requires a token for all buckets")),
         _ => Err(Error::new("use SLOWLOG GET [count], SLOWLOG LEN or SLOWLOG RESET")),
     }
 }
@@ -114,8 +116,8 @@ fn slow_entry(entry: SlowRequest) -> Reply {
 }
 
 /// The length of the key and of all its siblings, or of the entries of its collection.
-pub(super) async fn memory(database: &Database, words: &[Bytes]) -> Outcome {
-    let Some((_, rest)) = words.split_first().filter(|(verb, _)| keyword(verb) == "USAGE") else {
+pub(super) async fn memory(database: &Database, args: &[Bytes]) -> Outcome {
+    let Some((_, rest)) = args.split_first().filter(|(subcommand, _)| keyword(subcommand) == "USAGE") else {
         return Err(Error::new("only MEMORY USAGE is supported; see INFO memory"));
     };
     match rest {
@@ -123,8 +125,8 @@ pub(super) async fn memory(database: &Database, words: &[Bytes]) -> Outcome {
         [_, option, count] if keyword(option) == "SAMPLES" => _ = integer(count)?,
         _ => return Err(Error::syntax()),
     }
-    let key = key_of(rest)?;
-    let got = database.look(&key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
+    let key = parse_key(rest)?;
+    let got = database.fetch(&key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
     Ok(got.map_or(Reply::Null, |got| {
         let collection = got.siblings.iter().find_map(Collection::of);
         let bytes = collection.map_or_else(|| value_bytes(&got), |collection| collection.bytes());

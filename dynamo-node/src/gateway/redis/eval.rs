@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use dynamo_core::update::Draft;
+use shared::error::ErrorCode;
 use shared::id::Name;
 use shared::key::Key;
 use shared::wire::clients::Credential;
 
-use super::accounting::error_code;
 use super::call::Combine;
-use super::codec::{self, Error, Outcome, Reply, integer};
-use super::database::{Database, key_of};
+use super::codec::{self, Error, Outcome, Prefix, Reply, integer};
+use super::database::{Database, parse_key};
 use super::optimistic::{self, Step};
 use super::table::{self, Command};
 use super::{lua, scripts, server};
@@ -38,8 +38,8 @@ pub(super) struct Eval {
 }
 
 /// The `KEYS` and `ARGV` among the arguments of EVAL.
-pub(super) fn split(words: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), Error> {
-    let [_, count, rest @ ..] = words else { return Err(Error::syntax()) };
+pub(super) fn split(args: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), Error> {
+    let [_, count, rest @ ..] = args else { return Err(Error::syntax()) };
     let count =
         usize::try_from(integer(count)?).map_err(|_| Error::new("Number of keys can't be negative"))?;
     rest.split_at_checked(count)
@@ -47,12 +47,12 @@ pub(super) fn split(words: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), Error> {
 }
 
 impl Eval {
-    pub(super) fn parse(database: Arc<Database>, command: &Command, words: &[Bytes]) -> Result<Self, Error> {
-        let (keys, arguments) = split(words)?;
+    pub(super) fn parse(database: Arc<Database>, command: &Command, args: &[Bytes]) -> Result<Self, Error> {
+        let (keys, arguments) = split(args)?;
         Ok(Self {
             database,
             command: command.name,
-            script: words.first().cloned().unwrap_or_default(),
+            script: args.first().cloned().unwrap_or_default(),
             keys: keys.to_vec(),
             arguments: arguments.to_vec(),
             source: OnceLock::new(),
@@ -62,7 +62,7 @@ impl Eval {
     }
 
     pub(super) fn declared_key(&self) -> Option<Key> {
-        key_of(&self.keys).ok()
+        parse_key(&self.keys).ok()
     }
 
     /// Loads the script's source. Must be called before `evaluate`.
@@ -120,12 +120,12 @@ impl Eval {
             self.source.get().ok_or_else(no_script)?,
             &self.keys,
             &self.arguments,
-            &mut |words, reserve| {
-                let (command, words) = match self.command(words) {
+            &mut |args, reserve| {
+                let (command, args) = match self.command(args) {
                     Ok(found) => found,
                     Err(error) => return Ok(Err(error)),
                 };
-                for used in command.keys(words).filter_map(|word| key_of(slice::from_ref(word)).ok()) {
+                for used in command.keys(args).filter_map(|arg| parse_key(slice::from_ref(arg)).ok()) {
                     if Some(&used) != key {
                         let error = other_key(&used);
                         self.replace_wanted((!has_used_key).then_some(used));
@@ -133,7 +133,7 @@ impl Eval {
                     }
                     has_used_key = true;
                 }
-                match call(&self.database.name, command, words, &mut changed, reserve) {
+                match call(&self.database.name, command, args, &mut changed, reserve) {
                     // Redis has no such limits, so a script that ignores errors does not expect to commit without this command.
                     Err(error) if error.is_limit() => Err(error),
                     outcome => Ok(outcome),
@@ -145,16 +145,16 @@ impl Eval {
     }
 
     /// Resolves and authorises a command that the script calls, and returns it with its arguments.
-    fn command<'a>(&self, words: &'a [Bytes]) -> Result<(&'static Command, &'a [Bytes]), Error> {
-        let (name, words) = words.split_first().ok_or_else(|| Error::new("redis.call needs a command"))?;
-        let command = table::find(name, words.len())?;
+    fn command<'a>(&self, args: &'a [Bytes]) -> Result<(&'static Command, &'a [Bytes]), Error> {
+        let (name, args) = args.split_first().ok_or_else(|| Error::new("redis.call needs a command"))?;
+        let command = table::find(name, args.len())?;
         if command.access == Access::Write {
             if self.command.ends_with("_ro") {
                 return Err(Error::new("Write commands are not allowed from read-only scripts"));
             }
-            self.write_permission.get_or_init(|| self.database.may(Access::Write)).clone()?;
+            self.write_permission.get_or_init(|| self.database.authorise(Access::Write)).clone()?;
         }
-        Ok((command, words))
+        Ok((command, args))
     }
 
     fn replace_wanted(&self, key: Option<Key>) -> Option<Key> {
@@ -178,25 +178,25 @@ pub(super) async fn timed<T>(
     let operation = Operation::begin_script(&database.caller.meter, bucket, key.cloned());
     let result = running.await;
     let error = result.as_ref().map_or_else(Some, error_in);
-    operation.end_script(error.and_then(|Error(text)| error_code("eval", text)));
+    operation.end_script(error.and_then(|error| error.code));
     result
 }
 
 fn call(
     bucket: &Name,
     command: &Command,
-    words: &[Bytes],
+    args: &[Bytes],
     draft: &mut Draft,
     reserve: &mut lua::Reserve<'_>,
 ) -> Outcome {
     match command.name {
-        "ping" | "echo" => server::ping(words),
+        "ping" | "echo" => server::ping(args),
         "time" => {
             let parts = [draft.now_ms() / 1000, draft.now_ms() % 1000 * 1000];
             Ok(Reply::Array(parts.map(|part| Reply::text(part.to_string())).into()))
         }
         _ => {
-            let (calls, combine) = command.calls(words)?;
+            let (calls, combine) = command.calls(args)?;
             let mut outcomes = Vec::with_capacity(calls.len());
             for (key, call) in &calls {
                 let outcome = call.apply(bucket, key, draft);
@@ -209,11 +209,11 @@ fn call(
 }
 
 fn no_script() -> Error {
-    Error("NOSCRIPT No matching script. Please use EVAL.".to_owned())
+    Prefix::NoScript.error("No matching script. Please use EVAL.")
 }
 
 fn other_key(key: &Key) -> Error {
     Error::new(format_args!(
-        "a script on a second key ({key}) is not supported, and it wrote nothing; use one key, which inside MULTI must be KEYS[1] [script-limit]"
-    ))
+        "a script on a second key ({key}) is not supported, and it wrote nothing; use one key, which inside MULTI must be KEYS[1]"
+    )).tagged(ErrorCode::ScriptLimit)
 }

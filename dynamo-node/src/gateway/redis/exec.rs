@@ -10,9 +10,9 @@ use shared::error::Failure;
 use shared::key::Key;
 use shared::wire::update::{OPERATIONS_MAX, Version};
 
-use super::AT_ONCE;
+use super::CONCURRENCY_MAX;
 use super::call::{Call, Combine};
-use super::codec::{self, BYTES_MAX, Error, Outcome, Reply};
+use super::codec::{self, BYTES_MAX, Error, Outcome, Prefix, Reply};
 use super::database::Database;
 use super::eval::Eval;
 use super::optimistic::{self, Step};
@@ -68,28 +68,28 @@ impl Plan {
         &mut self,
         session: &mut Session,
         command: &Command,
-        words: Vec<Bytes>,
+        args: Vec<Bytes>,
     ) -> Result<(), Error> {
         let (database, first) = (Arc::clone(&session.database), self.slots.outcomes.len());
         // The token may have been revoked since the command was queued.
         if !matches!(command.run, Run::Session(_)) {
-            database.may(command.access)?;
+            database.authorise(command.access)?;
         }
         let mut combine = Combine::Last;
         match command.run {
             Run::Session(run) => {
                 let slot = self.slots.add();
-                self.slots.fill(slot, run(session, &words));
+                self.slots.fill(slot, run(session, &args));
             }
             Run::Key(_) | Run::Keys(..) => {
                 let calls;
-                (calls, combine) = command.calls(&words)?;
+                (calls, combine) = command.calls(&args)?;
                 for (key, call) in calls {
                     self.add_step(&database, key, Step::Call(call));
                 }
             }
             Run::Script => {
-                let eval = Eval::parse(Arc::clone(&database), command, &words)?;
+                let eval = Eval::parse(Arc::clone(&database), command, &args)?;
                 match eval.declared_key() {
                     Some(key) => self.add_step(&database, key, Step::Script(Arc::new(eval))),
                     None => {
@@ -97,7 +97,7 @@ impl Plan {
                     }
                 }
             }
-            Run::Database(run) => self.stages.push(Stage::Alone(self.slots.add(), run(database, words))),
+            Run::Database(run) => self.stages.push(Stage::Alone(self.slots.add(), run(database, args))),
         }
         self.commands.push((self.slots.outcomes.len() - first, combine));
         Ok(())
@@ -128,7 +128,7 @@ impl Plan {
                 .map(|((_, key), mut group)| async move {
                     (std::mem::take(&mut group.slots), group.run(&key).await)
                 })
-                .buffer_unordered(AT_ONCE);
+                .buffer_unordered(CONCURRENCY_MAX);
             while let Some((slots, result)) = running.next().await {
                 let outcomes = match result {
                     Ok(Some(outcomes)) => outcomes,
@@ -150,11 +150,9 @@ impl Plan {
 
 /// A batch that is partly written must not look safe to repeat.
 fn partial(error: Error) -> Error {
-    match error.0.strip_prefix("TRYAGAIN ") {
-        Some(why) => {
-            Error::new(format_args!("this command failed, but others in the transaction may have run: {why}"))
-        }
-        None => error,
+    match error.prefix {
+        Prefix::TryAgain => error.causing("this command failed, but others in the transaction may have run"),
+        _ => error,
     }
 }
 

@@ -41,13 +41,13 @@ impl Unit {
     }
 
     /// Converts `at_ms` to this unit, rounding to nearest.
-    pub(super) fn express(self, at_ms: u64, now_ms: u64) -> i64 {
+    pub(super) fn convert(self, at_ms: u64, now_ms: u64) -> i64 {
         let (zero_ms, step_ms) = self.scale(now_ms);
         (i64::try_from(at_ms).unwrap_or(i64::MAX) - zero_ms).max(0).saturating_add(step_ms / 2) / step_ms
     }
 
     /// Parses an expiry time, which must be positive.
-    pub(super) fn life(self, time: &[u8], command: &str) -> Result<Expiry, Error> {
+    pub(super) fn parse_expiry(self, time: &[u8], command: &str) -> Result<Expiry, Error> {
         Some(integer(time)?)
             .filter(|time| *time > 0)
             .and_then(|time| self.expiry(time))
@@ -60,7 +60,7 @@ fn invalid(command: &str) -> Error {
 }
 
 /// Parses an option such as `EX 10`.
-pub(super) fn life_of(option: &[u8], time: &[u8], command: &str) -> Result<Expiry, Error> {
+pub(super) fn parse_expiry_option(option: &[u8], time: &[u8], command: &str) -> Result<Expiry, Error> {
     let unit = match keyword(option).as_str() {
         "EX" => Unit::Seconds,
         "PX" => Unit::Milliseconds,
@@ -68,15 +68,15 @@ pub(super) fn life_of(option: &[u8], time: &[u8], command: &str) -> Result<Expir
         "PXAT" => Unit::UnixMilliseconds,
         _ => return Err(Error::syntax()),
     };
-    unit.life(time, command)
+    unit.parse_expiry(time, command)
 }
 
 pub(super) fn ttl(unit: Unit) -> Call {
     Call { operation: Operation::GetExpiry, format: Format::Time(unit) }
 }
 
-pub(super) fn expire(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
-    let [_, time, options @ ..] = words else { return Err(Error::syntax()) };
+pub(super) fn expire(args: &[Bytes], unit: Unit) -> Result<Call, Error> {
+    let [_, time, options @ ..] = args else { return Err(Error::syntax()) };
     let mut options: Vec<String> = options.iter().map(|option| keyword(option)).collect();
     options.sort();
     options.dedup();
@@ -94,11 +94,11 @@ pub(super) fn expire(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
 
 pub(super) const PERSIST: Operation = Operation::Expire(Expiry::Never, Condition::HasTtl);
 
-pub(super) fn get_expiring(words: &[Bytes]) -> Result<Call, Error> {
-    Ok(Call::from(match words {
+pub(super) fn get_expiring(args: &[Bytes]) -> Result<Call, Error> {
+    Ok(Call::from(match args {
         [_] => Operation::Get,
         [_, option] if keyword(option) == "PERSIST" => Operation::GetAndExpire(Expiry::Never),
-        [_, option, time] => Operation::GetAndExpire(life_of(option, time, "getex")?),
+        [_, option, time] => Operation::GetAndExpire(parse_expiry_option(option, time, "getex")?),
         _ => return Err(Error::syntax()),
     }))
 }

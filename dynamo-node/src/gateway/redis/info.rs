@@ -10,7 +10,7 @@ use super::database::Database;
 use super::server::REDIS_VERSION;
 use super::table::COMMANDS;
 use crate::gateway::backend::Backend;
-use crate::telemetry::resident_bytes;
+use crate::observe::process::resident_bytes;
 
 /// The lines of a section.
 type Section = fn(&Database) -> Vec<String>;
@@ -29,13 +29,13 @@ const SECTIONS: [(&str, Section); 9] = [
     ("Keyspace", keyspace),
 ];
 
-pub(super) fn info(database: &Database, words: &[Bytes]) -> Reply {
-    let is_asked = |name: &str| words.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
-    let wants_all = is_asked("all") || is_asked("everything");
-    let wants_default = words.is_empty() || is_asked("default");
+pub(super) fn info(database: &Database, args: &[Bytes]) -> Reply {
+    let is_requested = |name: &str| args.iter().any(|arg| arg.eq_ignore_ascii_case(name.as_bytes()));
+    let wants_all = is_requested("all") || is_requested("everything");
+    let wants_default = args.is_empty() || is_requested("default");
     let sections: Vec<_> = SECTIONS
         .into_iter()
-        .filter(|(name, _)| wants_all || is_asked(name) || (wants_default && *name != "Commandstats"))
+        .filter(|(name, _)| wants_all || is_requested(name) || (wants_default && *name != "Commandstats"))
         .map(|(name, lines)| {
             lines(database).iter().fold(format!("# {name}\r\n"), |text, line| text + line + "\r\n")
         })
@@ -109,11 +109,11 @@ fn commands(backend: &Backend) -> Vec<String> {
 
 /// The databases that have keys, and that the caller may read. Parsers require `avg_ttl`; 0 means unknown.
 fn keyspace(current: &Database) -> Vec<String> {
-    let Ok(declared) = current.backend.declared() else { return Vec::new() };
+    let Ok(metadata) = current.backend.metadata() else { return Vec::new() };
     let report = current.backend.usage();
     let lines = (0..).map_while(|number| current.other(number)).filter_map(|database| {
         let usage = report.buckets.iter().find(|bucket| bucket.name == database.name)?.usage;
-        (usage.keys > 0 && current.caller.sees(&declared.state, &database.name)).then(|| {
+        (usage.keys > 0 && current.caller.can_access(&metadata.state, &database.name)).then(|| {
             format!("db{}:keys={},expires={},avg_ttl=0", database.number, usage.keys, usage.expiring)
         })
     });

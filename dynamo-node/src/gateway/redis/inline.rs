@@ -5,17 +5,17 @@ use bytes::Bytes;
 
 /// `None`: the quotes are unbalanced.
 pub(super) fn split(mut line: &[u8]) -> Option<Vec<Bytes>> {
-    let mut words = Vec::new();
+    let mut args = Vec::new();
     while let [first, rest @ ..] = line {
         if is_space(*first) {
             line = rest;
         } else {
-            let mut word = Vec::new();
-            line = unquoted(line, &mut word)?;
-            words.push(word.into());
+            let mut arg = Vec::new();
+            line = unquoted(line, &mut arg)?;
+            args.push(arg.into());
         }
     }
-    Some(words)
+    Some(args)
 }
 
 fn is_space(byte: u8) -> bool {
@@ -23,20 +23,20 @@ fn is_space(byte: u8) -> bool {
 }
 
 /// Reads one word, and returns what follows it.
-fn unquoted<'a>(mut line: &'a [u8], word: &mut Vec<u8>) -> Option<&'a [u8]> {
+fn unquoted<'a>(mut line: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [u8]> {
     loop {
         match line {
             [] | [b' ' | b'\t' | b'\r' | b'\n', ..] => return Some(line),
-            [quote @ (b'"' | b'\''), rest @ ..] => return quoted(*quote, rest, word),
+            [quote @ (b'"' | b'\''), rest @ ..] => return quoted(*quote, rest, arg),
             [byte, rest @ ..] => {
-                word.push(*byte);
+                arg.push(*byte);
                 line = rest;
             }
         }
     }
 }
 
-fn quoted<'a>(quote: u8, mut line: &'a [u8], word: &mut Vec<u8>) -> Option<&'a [u8]> {
+fn quoted<'a>(quote: u8, mut line: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [u8]> {
     loop {
         let (byte, rest) = match (quote, line) {
             (_, []) => return None,
@@ -52,7 +52,7 @@ fn quoted<'a>(quote: u8, mut line: &'a [u8], word: &mut Vec<u8>) -> Option<&'a [
             }
             (_, [byte, rest @ ..]) => (*byte, rest),
         };
-        word.push(byte);
+        arg.push(byte);
         line = rest;
     }
 }
@@ -80,9 +80,9 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn any_bytes_survive_quoting(words in vec(vec(any::<u8>(), 0..20), 0..5)) {
-            let quoted: Vec<_> = words.iter().map(|word| format!("\"{}\"", word.escape_ascii())).collect();
-            prop_assert_eq!(split(quoted.join(" ").as_bytes()).unwrap(), words);
+        fn any_bytes_survive_quoting(args in vec(vec(any::<u8>(), 0..20), 0..5)) {
+            let quoted: Vec<_> = args.iter().map(|arg| format!("\"{}\"", arg.escape_ascii())).collect();
+            prop_assert_eq!(split(quoted.join(" ").as_bytes()).unwrap(), args);
         }
 
         #[test]

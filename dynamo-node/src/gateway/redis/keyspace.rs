@@ -11,13 +11,13 @@ use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::types::DataType;
 use shared::wire::update::Operation;
 
-use super::AT_ONCE;
+use super::CONCURRENCY_MAX;
 use super::call::type_name;
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, count_of, key_of};
+use super::database::{Database, database_count, parse_keys};
 use crate::gateway::access::Access;
 use crate::gateway::backend::Found;
-use crate::gateway::listing::Walk;
+use crate::gateway::listing::KeyScanner;
 
 /// A cursor is the leading bits of the last key's token, plus one. Any node can resume from it, and it fits a
 /// JavaScript number.
@@ -32,35 +32,35 @@ const PATTERN_BYTES_MAX: usize = 512;
 /// Under a rate limit, listing this many keys costs one request.
 const LISTED_KEYS_PER_REQUEST: usize = 100;
 
-async fn next_keys(database: &Database, walk: &mut Walk, limit: u32) -> Result<Option<Vec<Key>>, Error> {
-    let keys = walk.next(&database.backend, limit).await?;
+async fn next_keys(
+    database: &Database,
+    scanner: &mut KeyScanner,
+    limit: u32,
+) -> Result<Option<Vec<Key>>, Error> {
+    let keys = scanner.next(&database.backend, limit).await?;
     database.caller.add_cost(&database.backend, keys.as_ref().map_or(0, Vec::len) / LISTED_KEYS_PER_REQUEST);
     Ok(keys)
 }
 
 /// `None`: the key is absent.
 async fn type_of(database: &Database, key: &Key) -> Result<Option<DataType>, Error> {
-    let got = database.look(key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
+    let got = database.fetch(key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
     Ok(got.map(|got| DataType::of(&got).unwrap_or(DataType::String)))
 }
 
-fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
-    words.iter().map(|word| key_of(slice::from_ref(word))).collect()
-}
-
-pub(super) async fn exists(database: &Database, words: &[Bytes]) -> Outcome {
+pub(super) async fn exists(database: &Database, args: &[Bytes]) -> Outcome {
     let mut count = 0;
-    for keys in keys_of::<Vec<_>>(words)?.chunks(AT_ONCE) {
+    for keys in parse_keys::<Vec<_>>(args)?.chunks(CONCURRENCY_MAX) {
         count += try_join_all(keys.iter().map(|key| type_of(database, key))).await?.iter().flatten().count();
     }
     Ok(Reply::number(count))
 }
 
-pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
-    let keys = Vec::from_iter(keys_of::<BTreeSet<_>>(words)?);
+pub(super) async fn delete(database: &Database, args: &[Bytes]) -> Outcome {
+    let keys = Vec::from_iter(parse_keys::<BTreeSet<_>>(args)?);
     match delete_all(database, &keys).await {
-        Err(Error(why)) if keys.len() > 1 => {
-            Err(Error(format!("{why}; DEL is not atomic, so other keys may have been deleted")))
+        Err(error) if keys.len() > 1 => {
+            Err(error.with_note("DEL is not atomic, so other keys may have been deleted"))
         }
         result => result.map(Reply::number),
     }
@@ -68,7 +68,7 @@ pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
 
 pub(super) async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
     let mut count = 0;
-    for keys in keys.chunks(AT_ONCE) {
+    for keys in keys.chunks(CONCURRENCY_MAX) {
         count += join_all(keys.iter().map(|key| delete_one(database, key)))
             .await
             .into_iter()
@@ -84,19 +84,20 @@ async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
 
 pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Integer(0)) };
-    let (mut walk, mut count) = (Walk::new(&database.backend, bucket.id, None)?, 0);
-    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
+    let (mut scanner, mut count) = (KeyScanner::new(&database.backend, bucket.id, None)?, 0);
+    while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
         count += keys.len();
     }
     Ok(Reply::number(count))
 }
 
-pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
-    let pattern = pattern(words.first().ok_or_else(Error::syntax)?)?;
+pub(super) async fn keys(database: &Database, args: &[Bytes]) -> Outcome {
+    let pattern = pattern(args.first().ok_or_else(Error::syntax)?)?;
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };
-    let (mut walk, mut found, mut bytes) = (Walk::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
+    let (mut scanner, mut found, mut bytes) =
+        (KeyScanner::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
     let held = database.backend.memory.buffers.charge();
-    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
+    while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
         let before = bytes;
         for key in keys.into_iter().filter(|key| matches(pattern, key.as_bytes())) {
             bytes += key.as_bytes().len() + size_of::<Reply>();
@@ -119,8 +120,8 @@ pub(super) struct ScanArguments<'a> {
     pub(super) type_name: Option<String>,
 }
 
-pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
-    let (cursor, options) = words.split_first().ok_or_else(Error::syntax)?;
+pub(super) fn parse_scan(args: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
+    let (cursor, options) = args.split_first().ok_or_else(Error::syntax)?;
     let cursor = integer(cursor)
         .ok()
         .and_then(|cursor| u64::try_from(cursor).ok())
@@ -141,23 +142,23 @@ pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
     Ok(ScanArguments { cursor, wanted, count, type_name })
 }
 
-pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
-    let ScanArguments { cursor, wanted, count, type_name } = parse_scan(words)?;
+pub(super) async fn scan(database: &Database, args: &[Bytes]) -> Outcome {
+    let ScanArguments { cursor, wanted, count, type_name } = parse_scan(args)?;
     let count = if database.backend.has_far_members() { count.max(FAR_COUNT_MIN) } else { count };
     let (next, mut keys) = page(database, cursor, count).await?;
     keys.retain(|key| matches(wanted, key.as_bytes()));
     if let Some(name) = type_name {
-        keys = of_type(database, &keys, &name).await?;
+        keys = filter_by_type(database, &keys, &name).await?;
     }
     let keys = keys.into_iter().map(|key| Reply::Bulk(key.into()));
     Ok(Reply::Array(vec![Reply::text(next.to_string()), Reply::Array(keys.collect())]))
 }
 
 /// A listing has no types, so this reads every key.
-async fn of_type(database: &Database, keys: &[Key], name: &str) -> Result<Vec<Key>, Error> {
+async fn filter_by_type(database: &Database, keys: &[Key], name: &str) -> Result<Vec<Key>, Error> {
     database.caller.add_cost(&database.backend, keys.len());
     let mut found = Vec::new();
-    for keys in keys.chunks(AT_ONCE) {
+    for keys in keys.chunks(CONCURRENCY_MAX) {
         let types = try_join_all(keys.iter().map(|key| type_of(database, key))).await?;
         let wanted = keys.iter().zip(types).filter(|(_, held)| held.map(type_name) == Some(name));
         found.extend(wanted.map(|(key, _)| key.clone()));
@@ -176,9 +177,9 @@ async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<
     let Some(first) = u128::from(cursor).checked_mul(1 << (u128::BITS - CURSOR_BITS)) else {
         return Ok((0, Vec::new()));
     };
-    let mut walk = Walk::starting_at(bucket, Token(first));
+    let mut scanner = KeyScanner::starting_at(bucket, Token(first));
     let mut found: Vec<Key> = Vec::new();
-    while let Some(keys) = next_keys(database, &mut walk, count + 1).await? {
+    while let Some(keys) = next_keys(database, &mut scanner, count + 1).await? {
         for key in keys {
             if let Some(last) =
                 found.last().filter(|last| found.len() >= count as usize && cursor_of(last) < cursor_of(&key))
@@ -191,24 +192,26 @@ async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<
     Ok((0, found))
 }
 
-pub(super) async fn flush(database: &Database, words: &[Bytes]) -> Outcome {
-    empty("FLUSHDB", slice::from_ref(database), words).await
+pub(super) async fn flush(database: &Database, args: &[Bytes]) -> Outcome {
+    flush_databases("FLUSHDB", slice::from_ref(database), args).await
 }
 
-pub(super) async fn flush_all(database: &Database, words: &[Bytes]) -> Outcome {
-    let all: Vec<_> =
-        (0..count_of(&database.backend.config)).filter_map(|number| database.other(number)).collect();
-    empty("FLUSHALL", &all, words).await
+pub(super) async fn flush_all(database: &Database, args: &[Bytes]) -> Outcome {
+    flush_databases("FLUSHALL", &all_databases(database), args).await
 }
 
-pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(), Error> {
-    if words.len() > 1 || words.iter().any(|word| !["SYNC", "ASYNC"].contains(&keyword(word).as_str())) {
+pub(super) fn all_databases(database: &Database) -> Vec<Database> {
+    (0..database_count(&database.backend.config)).filter_map(|number| database.other(number)).collect()
+}
+
+pub(super) fn check_flush(databases: &[Database], args: &[Bytes]) -> Result<(), Error> {
+    if args.len() > 1 || args.iter().any(|arg| !["SYNC", "ASYNC"].contains(&keyword(arg).as_str())) {
         return Err(Error::syntax());
     }
     for database in databases {
-        database.may(Access::Write)?;
-        database.caller.may_flush(&database.backend)?;
-        if !database.is_own() {
+        database.authorise(Access::Write)?;
+        database.caller.authorise_flush(&database.backend)?;
+        if !database.is_dedicated() {
             let name = &database.name;
             return Err(Error::new(format_args!(
                 "bucket {name} may be shared with other applications, so nothing was flushed; use \
@@ -219,27 +222,27 @@ pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(),
     Ok(())
 }
 
-async fn empty(command: &str, databases: &[Database], words: &[Bytes]) -> Outcome {
-    check_flush(databases, words)?;
+async fn flush_databases(command: &str, databases: &[Database], args: &[Bytes]) -> Outcome {
+    check_flush(databases, args)?;
     let mut has_begun = false;
-    match empty_each(command, databases, &mut has_begun).await {
-        Err(Error(why)) if has_begun => {
-            Err(Error(format!("{why}; the flush is incomplete: some keys may be deleted already")))
+    match flush_each(command, databases, &mut has_begun).await {
+        Err(error) if has_begun => {
+            Err(error.with_note("the flush is incomplete: some keys may be deleted already"))
         }
         outcome => outcome,
     }
 }
 
-async fn empty_each(command: &str, databases: &[Database], has_begun: &mut bool) -> Outcome {
+async fn flush_each(command: &str, databases: &[Database], has_begun: &mut bool) -> Outcome {
     for database in databases {
         let Some(bucket) = database.existing_bucket().await? else { continue };
         let Database { backend, caller, name, .. } = database;
-        let (walk, mut deleted) = (Walk::new(backend, bucket.id, None)?, 0);
+        let (scanner, mut deleted) = (KeyScanner::new(backend, bucket.id, None)?, 0);
         let entry = backend.auditor().flush_starting(&caller.for_audit(backend), command, name).await;
-        let result = delete_listed(database, walk, has_begun, &mut deleted).await;
+        let result = delete_listed(database, scanner, has_begun, &mut deleted).await;
         if let Some(entry) = entry {
-            let error = result.as_ref().err().map(|Error(why)| why.as_str());
-            backend.auditor().flush_ended(entry, deleted, error).await;
+            let error = result.as_ref().err().map(Error::to_string);
+            backend.auditor().flush_ended(entry, deleted, error.as_deref()).await;
         }
         result?;
     }
@@ -248,12 +251,12 @@ async fn empty_each(command: &str, databases: &[Database], has_begun: &mut bool)
 
 async fn delete_listed(
     database: &Database,
-    mut walk: Walk,
+    mut scanner: KeyScanner,
     has_begun: &mut bool,
     deleted: &mut u64,
 ) -> Result<(), Error> {
-    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
-        for keys in keys.chunks(AT_ONCE) {
+    while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
+        for keys in keys.chunks(CONCURRENCY_MAX) {
             *has_begun = true;
             database.caller.add_cost(&database.backend, keys.len());
             database.caller.meter.count(keys.len() as u64, None);
@@ -263,9 +266,9 @@ async fn delete_listed(
     Ok(())
 }
 
-pub(super) fn pattern(word: &[u8]) -> Result<&[u8], Error> {
-    if word.len() <= PATTERN_BYTES_MAX {
-        Ok(word)
+pub(super) fn pattern(arg: &[u8]) -> Result<&[u8], Error> {
+    if arg.len() <= PATTERN_BYTES_MAX {
+        Ok(arg)
     } else {
         Err(Error::new(format_args!("patterns are limited to {PATTERN_BYTES_MAX} bytes")))
     }
@@ -280,7 +283,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
             continue;
         }
         let [byte, after @ ..] = text else { return pattern.is_empty() };
-        match (one(pattern, *byte), star) {
+        match (match_one(pattern, *byte), star) {
             (Some(rest), _) => (pattern, text) = (rest, after),
             (None, Some((rest, [_, later @ ..]))) => {
                 (pattern, text, star) = (rest, later, Some((rest, later)));
@@ -291,7 +294,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
 }
 
 /// Matches the pattern's first element against `byte`, and returns the rest of the pattern.
-fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (mut class, is_negated) = match pattern {
         [] => return None,
         [b'?', rest @ ..] => return Some(rest),

@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `connection` | I/O, timeouts and limits for one client |
-//! | `decoder`, `inline`, `codec` | read commands and write replies |
+//! | `decoder`, `inline`, `codec`, `error` | read commands and write replies |
 //! | `table` | the command table |
 //! | `session` | dispatch and connection commands |
 //! | `task` | runs a dispatched command, batched with its neighbours if possible |
@@ -26,6 +26,7 @@ mod contexts;
 mod database;
 mod decoder;
 mod diagnostics;
+mod error;
 mod eval;
 mod exec;
 mod expiry;
@@ -47,7 +48,7 @@ mod workers;
 
 pub(super) use self::connection::serve;
 pub(super) use self::scripts::Scripts;
-use super::memory::AT_ONCE;
+use super::memory::CONCURRENCY_MAX;
 
 pub(super) fn command_count() -> usize {
     table::COMMANDS.len()

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use dynamo_core::update::{Change, Draft};
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::id::{BucketId, Name};
 use shared::key::Key;
 use shared::wire::clients::Credential;
@@ -19,7 +19,7 @@ use shared::wire::update::{Update, Version};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use super::AT_ONCE;
+use super::CONCURRENCY_MAX;
 use super::call::Call;
 use super::codec::{self, Error, Outcome};
 use super::database::Database;
@@ -89,7 +89,7 @@ impl Queues {
     fn next_batch(&self, id: &QueueId) -> Option<Waiting> {
         let mut queues = self.lock();
         let Entry::Occupied(mut queue) = queues.entry(id.clone()) else { return None };
-        let count = queue.get().len().min(AT_ONCE);
+        let count = queue.get().len().min(CONCURRENCY_MAX);
         if count == 0 {
             queue.remove();
             return None;
@@ -179,7 +179,7 @@ async fn commit_batch(
 ) -> (Vec<JobResult>, Option<Duration>) {
     match commit(backend, bucket, id, jobs).await {
         Ok(committed) => committed,
-        Err(error) if jobs.len() > 1 && error.is_over_quota() => {
+        Err(error) if jobs.len() > 1 && error.code == Some(ErrorCode::OverQuota) => {
             let mut results = Vec::new();
             for job in jobs {
                 let alone = commit(backend, bucket, id, slice::from_ref(job)).await;
@@ -221,7 +221,7 @@ async fn commit(
             reservation = None;
             // They succeeded on the draft, so only a bucket setting that has just changed can refuse one.
             if let Some(error) = found.results.iter().find_map(|result| result.as_ref().err()) {
-                return Err(Error::new(format_args!("{error}; nothing was written")));
+                return Err(Error::new(error).with_code(error.kind()).with_note("nothing was written"));
             }
             if found.is_applied {
                 return Ok((results, Some(began.elapsed())));
@@ -244,7 +244,7 @@ async fn commit(
 
 /// Whether key reservations are supported. Coordinators of release 0.3 ignore them.
 fn has_reservations(backend: &Backend) -> bool {
-    backend.declared().is_ok_and(|declared| declared.state.has_write_order())
+    backend.metadata().is_ok_and(|metadata| metadata.state.has_write_order())
 }
 
 async fn evaluate(
@@ -271,9 +271,8 @@ impl Job {
         for step in &self.steps {
             worker.yield_if_due();
             if Instant::now() > self.deadline {
-                return Err(Error(
-                    "TRYAGAIN timed out competing with other writes to the key; nothing was written [busy]"
-                        .to_owned(),
+                return Err(Error::busy(
+                    "timed out competing with other writes to the key; nothing was written",
                 ));
             }
             let outcome = match step {

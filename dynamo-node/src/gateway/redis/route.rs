@@ -4,7 +4,7 @@ use std::slice;
 
 use dynamo_core::gateway::{Command, Condition, is_conditionally_written};
 use dynamo_core::update::Draft;
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::key::Key;
 use shared::wire::client::Got;
 use shared::wire::types::DataType;
@@ -59,14 +59,14 @@ impl Database {
 
     /// For buckets whose writes have no single order: with siblings, with R+W<=N, or before an upgrade is finished.
     async fn read_then_write(&self, bucket: Bucket, key: &Key, call: &Call, command: Command) -> Outcome {
-        let (operation, got) = (&call.operation, self.look_before_write(key).await?);
+        let (operation, got) = (&call.operation, self.fetch_before_write(key).await?);
         // A plain write that copies the value or its TTL would reset a typed key, and could undo a concurrent update.
         match got.as_ref().filter(|_| command != Command::Delete) {
             Some(got) if DataType::of(got).is_some() => self.change_typed(bucket, key, call, got).await,
             Some(got) if is_conditionally_written(got) => {
                 // A client that has seen this version keeps its context through the change.
                 let mode = Mode::IfVersion(Version::of(got));
-                if self.seen(key).as_ref() == Some(&got.context)
+                if self.last_context(key).as_ref() == Some(&got.context)
                     && let Some(outcomes) =
                         Box::pin(self.update(bucket, key, slice::from_ref(call), mode)).await?
                 {
@@ -78,7 +78,7 @@ impl Database {
                 let reply = self.evaluate(key, call, got.as_ref())?;
                 match self.apply(key, command, got.as_ref(), returns_old(operation)).await {
                     // A quota cannot tell a put that changes the TTL from one that adds data.
-                    Err(error) if error.is_over_quota() && !operation.may_grow() => {
+                    Err(error) if error.code == Some(ErrorCode::OverQuota) && !operation.may_grow() => {
                         self.update_one(bucket, key, call, Mode::Conditional).await
                     }
                     result => result.map(|()| reply),
@@ -89,7 +89,7 @@ impl Database {
 
     /// Answers read-only calls from one plain read.
     pub(super) async fn read(&self, key: &Key, calls: &[Call]) -> Result<Vec<Outcome>, Error> {
-        let got = self.look(key).await?;
+        let got = self.fetch(key).await?;
         let (mut draft, mut outcomes) = (self.draft(got.as_ref())?, Vec::with_capacity(calls.len()));
         let (held, mut is_seen) = (self.backend.memory.buffers.charge(), false);
         for call in calls {
@@ -100,7 +100,7 @@ impl Database {
             outcomes.push(outcome);
         }
         if let Some(got) = got.filter(|_| is_seen) {
-            self.has_seen(key, got.context);
+            self.remember_context(key, got.context);
         }
         Ok(outcomes)
     }
@@ -123,8 +123,9 @@ impl Database {
         match Box::pin(self.update(bucket, key, slice::from_ref(call), mode)).await {
             Err(Failure::ValueTooLong { bytes, .. }) if call.operation.value().is_none() => {
                 Err(Error::new(format_args!(
-                    "arguments of {bytes} bytes are too large for a set or hash; the command wrote nothing [collection-too-large]"
-                )))
+                    "arguments of {bytes} bytes are too large for a set or hash; the command wrote nothing"
+                ))
+                .tagged(ErrorCode::CollectionTooLarge))
             }
             outcomes => Combine::Last.of(outcomes?.into_iter().flatten()),
         }
@@ -163,7 +164,7 @@ impl Database {
         // A coordinator of release 0.3 applies the other operations, and the replies must reflect that.
         let is_aborted = aborts_at_limit && !updated.is_written && abort_at_limit(&mut outcomes);
         if let Some(context) = updated.context.filter(|_| is_seen && !is_aborted) {
-            self.has_seen(key, context);
+            self.remember_context(key, context);
         }
         Ok(updated.is_applied.then_some(outcomes))
     }
@@ -184,7 +185,7 @@ impl Database {
         }
         match operation {
             Operation::Set { value, expiry, condition: SetCondition::Always, .. } => {
-                Some(Command::Set { value: value.clone(), expiry: *expiry, context: self.seen(key) })
+                Some(Command::Set { value: value.clone(), expiry: *expiry, context: self.last_context(key) })
             }
             Operation::Delete => Some(Command::Delete),
             Operation::Expire(expiry, condition) => Some(Command::Expire(*expiry, *condition)),

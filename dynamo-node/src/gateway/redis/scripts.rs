@@ -7,19 +7,20 @@ use std::{fmt, slice};
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use shared::error::ErrorCode;
 use shared::key::Key;
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::clients::Credential;
 use shared::wire::update::Expiry;
 
-use super::codec::{Error, OK, Outcome, Reply, keyword};
-use super::database::{Database, key_of};
+use super::codec::{Error, OK, Outcome, Prefix, Reply, keyword};
+use super::database::{Database, parse_key};
 use super::eval::{credential, timed};
 use super::optimistic::Queues;
 use super::workers::Workers;
-use super::{AT_ONCE, keyspace, lua};
+use super::{CONCURRENCY_MAX, keyspace, lua};
 use crate::gateway::access::Access;
-use crate::gateway::listing::Walk;
+use crate::gateway::listing::KeyScanner;
 
 /// The cache holds two generations of this size.
 const GENERATION_BYTES_MAX: usize = 4 << 20;
@@ -129,23 +130,23 @@ pub(super) async fn find(database: &Database, sha: &[u8]) -> Result<Option<Bytes
     if let Some(source) = scripts.cache().get(&sha) {
         return Ok(Some(source));
     }
-    let source = stored(&database.of_scripts(), &key_of(slice::from_ref(&sha))?).await?;
+    let source = stored(&database.script_store(), &parse_key(slice::from_ref(&sha))?).await?;
     Ok(source.inspect(|source| scripts.cache().insert(&sha, source)))
 }
 
 /// The script under a key. Other clients can write to the bucket, so a value counts only under its own SHA-1.
 async fn stored(store: &Database, key: &Key) -> Result<Option<Bytes>, Error> {
-    let siblings = store.look(key).await?.into_iter().flat_map(|got| got.siblings);
+    let siblings = store.fetch(key).await?.into_iter().flat_map(|got| got.siblings);
     let mut values = siblings.filter_map(|sibling| Some(sibling.value?.0));
-    Ok(values.find(|source| name_of(source).is_ok_and(|sha| sha == key.as_bytes())))
+    Ok(values.find(|source| script_sha(source).is_ok_and(|sha| sha == key.as_bytes())))
 }
 
 /// Deletes nothing but scripts, since an operator may keep other data in their bucket.
 async fn flush(store: &Database) -> Outcome {
     let Some(bucket) = store.existing_bucket().await? else { return Ok(OK) };
-    let mut walk = Walk::new(&store.backend, bucket.id, None)?;
-    while let Some(keys) = walk.next(&store.backend, KEYS_PAGE_MAX).await? {
-        for keys in keys.chunks(AT_ONCE) {
+    let mut scanner = KeyScanner::new(&store.backend, bucket.id, None)?;
+    while let Some(keys) = scanner.next(&store.backend, KEYS_PAGE_MAX).await? {
+        for keys in keys.chunks(CONCURRENCY_MAX) {
             let found = try_join_all(keys.iter().map(|key| stored(store, key))).await?;
             let scripts: Vec<_> =
                 keys.iter().zip(found).filter_map(|(key, source)| source.map(|_| key.clone())).collect();
@@ -157,14 +158,14 @@ async fn flush(store: &Database) -> Outcome {
 
 /// Makes the script of an EVAL available to EVALSHA.
 pub(super) async fn remember(database: &Database, source: &Bytes) -> Result<(), Error> {
-    let sha = name_of(source)?;
+    let sha = script_sha(source)?;
     if database.backend.scripts.cache().get(&sha).is_none() {
         add(database, &sha, source, Origin::Eval).await?;
     }
     Ok(())
 }
 
-fn name_of(source: &[u8]) -> Result<Bytes, Error> {
+fn script_sha(source: &[u8]) -> Result<Bytes, Error> {
     lua::check_size(source).map(|()| lua::sha1_hex(source).into())
 }
 
@@ -181,15 +182,15 @@ async fn add(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -
 async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -> Result<(), Error> {
     let is_exempt = origin == Origin::Load && is_unrestricted(database)?;
     let admit = |bytes| is_exempt || database.backend.scripts.admit(credential(database), origin, bytes);
-    if !admit(0) || database.may(Access::Write).is_err() {
+    if !admit(0) || database.authorise(Access::Write).is_err() {
         return Ok(());
     }
-    let (store, key) = (database.of_scripts(), key_of(slice::from_ref(sha))?);
+    let (store, key) = (database.script_store(), parse_key(slice::from_ref(sha))?);
     let mut is_stored = false;
     if let Ok(Some(entry)) = store.peek(&key).await {
         is_stored = entry.value.0 == *source;
         // If an operator created the bucket with siblings, every load would otherwise add one.
-        store.has_seen(&key, entry.context);
+        store.remember_context(&key, entry.context);
     }
     // Loading again renews the TTL for free. EVAL would shorten it.
     let writes = if is_stored { origin == Origin::Load } else { admit(source.len() + ENTRY_BYTES) };
@@ -197,15 +198,15 @@ async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin)
 }
 
 fn is_unrestricted(database: &Database) -> Result<bool, Error> {
-    Ok(database.caller.sees_all(&database.backend.declared()?.state))
+    Ok(database.caller.can_access_all(&database.backend.metadata()?.state))
 }
 
-pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
-    let (verb, rest) = words.split_first().ok_or_else(Error::syntax)?;
+pub(super) async fn script(database: &Database, args: &[Bytes]) -> Outcome {
+    let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
     database.backend.check_updates()?;
-    match (keyword(verb).as_str(), rest) {
+    match (keyword(subcommand).as_str(), rest) {
         ("LOAD", [source]) => {
-            let sha = name_of(source)?;
+            let sha = script_sha(source)?;
             timed(database, None, add(database, &sha, source, Origin::Load), |()| None).await?;
             Ok(Reply::Bulk(sha))
         }
@@ -220,20 +221,19 @@ pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
             Ok(Reply::Array(found))
         }
         ("FLUSH", _) => {
-            keyspace::check_flush(&[], rest).and(database.may(Access::Write))?;
+            keyspace::check_flush(&[], rest).and(database.authorise(Access::Write))?;
             if !is_unrestricted(database)? {
-                return Err(Error("NOPERM SCRIPT FLUSH requires a token for all buckets; no script was deleted [not-authorised]".to_owned()));
+                let message = "SCRIPT FLUSH requires a token for all buckets; no script was deleted";
+                return Err(Prefix::NoPerm.error(message).tagged(ErrorCode::NotAuthorised));
             }
-            let outcome = flush(&database.of_scripts()).await;
+            let outcome = flush(&database.script_store()).await;
             *database.backend.scripts.cache() = Cache::default();
             outcome
         }
-        ("KILL", []) => {
-            Err(Error("NOTBUSY scripts do not block the node, and stop at their limits".to_owned()))
-        }
-        (verb, _) => {
-            Err(Error::new(format_args!("unknown subcommand or wrong number of arguments for '{verb}'")))
-        }
+        ("KILL", []) => Err(Prefix::NotBusy.error("scripts do not block the node, and stop at their limits")),
+        (subcommand, _) => Err(Error::new(format_args!(
+            "unknown subcommand or wrong number of arguments for '{subcommand}'"
+        ))),
     }
 }
 
@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cache_is_bounded_and_keeps_what_is_in_use() {
+    fn cache_is_bounded_and_keeps_hot_entries() {
         let (mut cache, source) = (Cache::default(), vec![0; 64 << 10]);
         for number in 0..500 {
             cache.insert(&number.to_string().into(), &source);

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::codec::{Error, Outcome, Reply, keyword};
-use super::database::count_of;
+use super::database::database_count;
 use super::keyspace::matches;
 use super::table::Command;
 use crate::gateway::access::Access;
@@ -12,8 +12,8 @@ use crate::gateway::backend::{Backend, now_ms};
 /// The version reported to clients, which use it to choose their handshake.
 pub(super) const REDIS_VERSION: &str = "7.2.0";
 
-pub(super) fn ping(words: &[Bytes]) -> Outcome {
-    match words {
+pub(super) fn ping(args: &[Bytes]) -> Outcome {
+    match args {
         [] => Ok(Reply::Status("PONG")),
         [message] => Ok(Reply::Bulk(message.clone())),
         _ => Err(Error::arity("ping")),
@@ -30,14 +30,15 @@ pub(super) fn role() -> Reply {
     Reply::Array(vec![Reply::text("master"), Reply::Integer(0), Reply::Array(Vec::new())])
 }
 
-pub(super) fn config(backend: &Backend, words: &[Bytes]) -> Outcome {
-    let Some((_, patterns)) = words.split_first().filter(|(verb, _)| keyword(verb) == "GET") else {
+pub(super) fn config(backend: &Backend, args: &[Bytes]) -> Outcome {
+    let Some((_, patterns)) = args.split_first().filter(|(subcommand, _)| keyword(subcommand) == "GET")
+    else {
         return Err(Error::new("only CONFIG GET is supported; change settings in node.toml"));
     };
     let (config, clients) = (&backend.config, backend.clients());
     let (connections, slow_us) =
         (clients.connections_max().to_string(), clients.slow_log.threshold_us().to_string());
-    let (databases, timeout) = (count_of(config).to_string(), (config.idle_ms / 1000).to_string());
+    let (databases, timeout) = (database_count(config).to_string(), (config.idle_ms / 1000).to_string());
     let settings = [
         ("save", ""),
         ("appendonly", "yes"),
@@ -53,10 +54,10 @@ pub(super) fn config(backend: &Backend, words: &[Bytes]) -> Outcome {
     Ok(Reply::map(wanted.map(|(name, value)| (name, Reply::text(value)))))
 }
 
-pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
-    let verb = words.first().map_or_else(|| "INFO".to_owned(), |verb| keyword(verb));
+pub(super) fn command(all: &[Command], args: &[Bytes]) -> Outcome {
+    let subcommand = args.first().map_or_else(|| "INFO".to_owned(), |subcommand| keyword(subcommand));
     let named = |name: &Bytes| all.iter().find(|command| name.eq_ignore_ascii_case(command.name.as_bytes()));
-    match (verb.as_str(), words.get(1..).unwrap_or_default()) {
+    match (subcommand.as_str(), args.get(1..).unwrap_or_default()) {
         ("COUNT", []) => Ok(Reply::number(all.len())),
         ("LIST", []) => Ok(Reply::Array(all.iter().map(|command| Reply::text(command.name)).collect())),
         ("INFO", []) => Ok(Reply::Array(all.iter().map(describe).collect())),
@@ -66,7 +67,7 @@ pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
             Ok(Reply::Array(names.iter().map(|name| named(name).map_or(Reply::Null, describe)).collect()))
         }
         ("DOCS", _) => Ok(Reply::Map(Vec::new())),
-        _ => Err(Error::new(format_args!("unknown subcommand '{verb}'"))),
+        _ => Err(Error::new(format_args!("unknown subcommand '{subcommand}'"))),
     }
 }
 

@@ -10,8 +10,8 @@ use futures_util::FutureExt;
 use shared::error::Failure;
 
 use super::call::Parse;
-use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, key_of};
+use super::codec::{Error, OK, Outcome, Prefix, Reply, integer, keyword};
+use super::database::{Database, parse_key};
 use super::decoder::Request;
 use super::diagnostics::{client_info, client_list};
 use super::eval::Eval;
@@ -36,7 +36,7 @@ pub(super) struct Session {
     /// The rate limiter's decision for the open transaction, made at its first data command.
     pub(super) admission: Option<Result<(), Error>>,
     /// Set if the node could not confirm its metadata to check the current command's credentials.
-    doubt: Option<Failure>,
+    verify_error: Option<Failure>,
     /// Whether the connection's certificate, if any, was checked against current metadata.
     is_verified: bool,
     has_sent_command: bool,
@@ -60,7 +60,7 @@ impl Session {
             accepted: VecDeque::new(),
             transaction: None,
             admission: None,
-            doubt: None,
+            verify_error: None,
             is_verified: false,
             has_sent_command: false,
             opened: Instant::now(),
@@ -70,8 +70,8 @@ impl Session {
         }
     }
 
-    pub(super) fn is_known(&self) -> bool {
-        self.connected.is_known.load(Relaxed)
+    pub(super) fn is_authenticated(&self) -> bool {
+        self.connected.is_authenticated.load(Relaxed)
     }
 
     /// Whether closing the connection now would interrupt nothing. A client that has just connected is about to send.
@@ -86,12 +86,12 @@ impl Session {
         } else {
             arguments.last().filter(|_| name.eq_ignore_ascii_case(b"auth"))
         };
-        self.doubt = None;
+        self.verify_error = None;
         if let Some(secret) = secret {
-            self.doubt = self.connected.with_token(secret).verify(&self.database.backend).await.err();
+            self.verify_error = self.connected.with_token(secret).verify(&self.database.backend).await.err();
         } else if !self.is_verified {
-            self.doubt = self.connected.verify(&self.database.backend).await.err();
-            self.is_verified = self.doubt.is_none();
+            self.verify_error = self.connected.verify(&self.database.backend).await.err();
+            self.is_verified = self.verify_error.is_none();
         }
     }
 
@@ -102,7 +102,8 @@ impl Session {
         command: Result<&'static Command, Error>,
         arguments: Vec<Bytes>,
     ) -> Work {
-        let started = self.allows(name).and(command).and_then(|command| self.start(command, arguments));
+        let started =
+            self.check_allowed(name).and(command).and_then(|command| self.start(command, arguments));
         self.has_sent_command = true;
         started.unwrap_or_else(|error| Work::Done(Err(self.refuse(name, error))))
     }
@@ -121,9 +122,10 @@ impl Session {
         if let Some(transaction) = self.transaction.take_if(|_| command.name == "exec") {
             return transaction.execute(self).map(Work::Alone);
         }
-        let database = || self.database.may(command.access).map(|()| Arc::clone(&self.database));
-        let call =
-            |parse: Parse| Ok::<_, Error>(Work::Call(database()?, key_of(&arguments)?, parse(&arguments)?));
+        let database = || self.database.authorise(command.access).map(|()| Arc::clone(&self.database));
+        let call = |parse: Parse| {
+            Ok::<_, Error>(Work::Call(database()?, parse_key(&arguments)?, parse(&arguments)?))
+        };
         Ok(match command.run {
             Run::Session(run) => Work::Done(run(self, &arguments)),
             Run::Key(parse) => call(parse)?,
@@ -150,7 +152,7 @@ impl Session {
         error
     }
 
-    fn allows(&mut self, name: &[u8]) -> Result<(), Error> {
+    fn check_allowed(&mut self, name: &[u8]) -> Result<(), Error> {
         let is = |names: &[&str]| names.iter().any(|known| known.as_bytes().eq_ignore_ascii_case(name));
         // A web page can send a form to a loopback port, with commands for its body.
         if is(&["post", "host:"]) {
@@ -158,7 +160,7 @@ impl Session {
             return Err(Error::new("this port speaks the Redis protocol, not HTTP"));
         }
         if is(&["ping"]) {
-            return self.allows_ping();
+            return self.check_ping_allowed();
         }
         // A protocol error has no name.
         if is(&["", "auth", "hello", "quit", "reset"]) {
@@ -166,49 +168,49 @@ impl Session {
         }
         match self.admit() {
             // The refusal may end in mid-pipeline. The commands that follow would then run unqueued, or in another database.
-            Err(Error(why)) if is(&["multi", "discard", "select"]) && !why.starts_with("NOAUTH") => Ok(()),
+            Err(error) if is(&["multi", "discard", "select"]) && error.prefix != Prefix::NoAuth => Ok(()),
             result => result,
         }
     }
 
     /// A `PING` that opens a connection is a load balancer's probe. Later ones come from pools, which a draining node still serves.
-    fn allows_ping(&self) -> Result<(), Error> {
+    fn check_ping_allowed(&self) -> Result<(), Error> {
         let backend = &self.database.backend;
         let lifecycle = backend.lifecycle();
         if (!self.has_sent_command || !lifecycle.is_member())
             && let Some(why) = lifecycle.out_of_service()
         {
-            return Err(Error(format!("LOADING node not ready: {why}")));
+            return Err(Prefix::Loading.error(format_args!("node not ready: {why}")));
         }
         if backend.config.anonymous_ping && self.transaction.is_none() { Ok(()) } else { self.admit() }
     }
 
     fn admit(&self) -> Result<(), Error> {
-        self.judge(&self.database.caller, "NOAUTH Authentication required.")
+        self.authenticate(&self.database.caller, Prefix::NoAuth, "Authentication required.")
     }
 
     /// Returns `refusal` only for invalid credentials. A node that cannot check them returns a retryable
     /// error.
-    fn judge(&self, caller: &Caller, refusal: &str) -> Result<(), Error> {
-        self.doubt.clone().map_or_else(|| caller.admit(&self.database.backend), Err).map_err(|failure| {
-            match failure {
-                Failure::NotAuthorised { .. } => Error(refusal.to_owned()),
-                _ => Error(format!("TRYAGAIN {failure} [{}]", failure.code())),
-            }
-        })
+    fn authenticate(&self, caller: &Caller, prefix: Prefix, refusal: &str) -> Result<(), Error> {
+        self.verify_error.clone().map_or_else(|| caller.admit(&self.database.backend), Err).map_err(
+            |failure| match failure {
+                Failure::NotAuthorised { .. } => prefix.error(refusal),
+                _ => Prefix::TryAgain.error(&failure).tagged(failure.kind()),
+            },
+        )
     }
 
     /// The password is the token. The user name is ignored.
-    pub(super) fn auth(&mut self, words: &[Bytes]) -> Outcome {
-        let ([secret] | [_, secret]) = words else { return Err(Error::syntax()) };
+    pub(super) fn auth(&mut self, args: &[Bytes]) -> Outcome {
+        let ([secret] | [_, secret]) = args else { return Err(Error::syntax()) };
         let caller = self.connected.with_token(secret);
-        self.judge(&caller, "WRONGPASS the password is not a valid token")?;
+        self.authenticate(&caller, Prefix::WrongPass, "the password is not a valid token")?;
         Arc::make_mut(&mut self.database).caller = caller;
         Ok(OK)
     }
 
-    pub(super) fn hello(&mut self, words: &[Bytes]) -> Outcome {
-        let hello = Hello::parse(words)?;
+    pub(super) fn hello(&mut self, args: &[Bytes]) -> Outcome {
+        let hello = Hello::parse(args)?;
         hello.secret.map(|secret| self.auth(std::slice::from_ref(secret))).transpose()?;
         self.admit()?;
         hello.name.map(|name| self.rename(name)).transpose()?;
@@ -225,8 +227,8 @@ impl Session {
         ]))
     }
 
-    pub(super) fn select(&mut self, words: &[Bytes]) -> Outcome {
-        self.database = selected(&self.database, words)?;
+    pub(super) fn select(&mut self, args: &[Bytes]) -> Outcome {
+        self.database = selected(&self.database, args)?;
         Ok(OK)
     }
 
@@ -248,9 +250,9 @@ impl Session {
         OK
     }
 
-    pub(super) fn client(&mut self, words: &[Bytes]) -> Outcome {
-        let (verb, rest) = words.split_first().ok_or_else(Error::syntax)?;
-        match (keyword(verb).as_str(), rest) {
+    pub(super) fn client(&mut self, args: &[Bytes]) -> Outcome {
+        let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
+        match (keyword(subcommand).as_str(), rest) {
             ("SETNAME", [name]) => self.rename(name),
             ("GETNAME", []) => Ok(self.name.clone().map_or(Reply::Null, Reply::Bulk)),
             ("ID", []) => Ok(Reply::number(self.id)),
@@ -258,9 +260,9 @@ impl Session {
             ("LIST", filter) => client_list(&self.database, filter),
             // Accepted for the handshakes of libraries, and ignored.
             ("SETINFO", [_, _]) | ("NO-EVICT" | "NO-TOUCH", [_]) => Ok(OK),
-            (verb, _) => {
-                Err(Error::new(format_args!("unknown subcommand or wrong number of arguments for '{verb}'")))
-            }
+            (subcommand, _) => Err(Error::new(format_args!(
+                "unknown subcommand or wrong number of arguments for '{subcommand}'"
+            ))),
         }
     }
 
@@ -293,8 +295,8 @@ impl Session {
 }
 
 /// The database that the arguments of a `SELECT` name.
-pub(super) fn selected(current: &Database, words: &[Bytes]) -> Result<Arc<Database>, Error> {
-    let number = usize::try_from(integer(words.first().ok_or_else(Error::syntax)?)?).ok();
+pub(super) fn selected(current: &Database, args: &[Bytes]) -> Result<Arc<Database>, Error> {
+    let number = usize::try_from(integer(args.first().ok_or_else(Error::syntax)?)?).ok();
     number
         .and_then(|number| current.other(number))
         .map(Arc::new)
@@ -309,15 +311,15 @@ struct Hello<'a> {
 }
 
 impl<'a> Hello<'a> {
-    fn parse(words: &'a [Bytes]) -> Result<Self, Error> {
-        let is_resp3 = match words.first().map(AsRef::as_ref) {
+    fn parse(args: &'a [Bytes]) -> Result<Self, Error> {
+        let is_resp3 = match args.first().map(AsRef::as_ref) {
             None => None,
             Some(b"2") => Some(false),
             Some(b"3") => Some(true),
-            Some(_) => return Err(Error("NOPROTO unsupported protocol version".to_owned())),
+            Some(_) => return Err(Prefix::NoProto.error("unsupported protocol version")),
         };
         let mut hello = Self { is_resp3, secret: None, name: None };
-        let mut options = words.get(1..).unwrap_or_default();
+        let mut options = args.get(1..).unwrap_or_default();
         while let [option, rest @ ..] = options {
             match (keyword(option).as_str(), rest) {
                 ("AUTH", [_, secret, rest @ ..]) => (hello.secret, options) = (Some(secret), rest),

@@ -1,7 +1,6 @@
 //! The commands that read and write values.
 
 use std::collections::BTreeMap;
-use std::slice;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -12,15 +11,15 @@ use shared::error::Failure;
 use shared::key::Value;
 use shared::wire::update::{Operation, SetCondition};
 
-use super::AT_ONCE;
+use super::CONCURRENCY_MAX;
 use super::call::{Call, Format};
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, is_collection, key_of, value_of};
-use super::expiry::{Unit, life_of};
+use super::database::{Database, is_collection, parse_key, parse_keys};
+use super::expiry::{Unit, parse_expiry_option};
 use crate::gateway::backend::Found;
 
-pub(super) fn set(words: &[Bytes]) -> Result<Call, Error> {
-    let [_, value, options @ ..] = words else { return Err(Error::syntax()) };
+pub(super) fn set(args: &[Bytes]) -> Result<Call, Error> {
+    let [_, value, options @ ..] = args else { return Err(Error::syntax()) };
     let (mut expiry, mut condition, mut returns_old) =
         (Some(Expiry::BucketDefault), SetCondition::Always, false);
     let mut options = options.iter();
@@ -33,16 +32,16 @@ pub(super) fn set(words: &[Bytes]) -> Result<Call, Error> {
             ("IFEQ", SetCondition::Always) => condition = SetCondition::Equals(Value(argument()?.clone())),
             _ if expiry != Some(Expiry::BucketDefault) => return Err(Error::syntax()),
             ("KEEPTTL", _) => expiry = None,
-            _ => expiry = Some(life_of(option, argument()?, "set")?),
+            _ => expiry = Some(parse_expiry_option(option, argument()?, "set")?),
         }
     }
     let operation = Operation::Set { value: Value(value.clone()), expiry, condition, returns_old };
     Ok(Call { operation, format: Format::Status })
 }
 
-pub(super) fn set_expiring(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
-    let [_, time, value] = words else { return Err(Error::syntax()) };
-    let expiry = Some(unit.life(time, if unit == Unit::Seconds { "setex" } else { "psetex" })?);
+pub(super) fn set_expiring(args: &[Bytes], unit: Unit) -> Result<Call, Error> {
+    let [_, time, value] = args else { return Err(Error::syntax()) };
+    let expiry = Some(unit.parse_expiry(time, if unit == Unit::Seconds { "setex" } else { "psetex" })?);
     let operation = Operation::Set {
         value: Value(value.clone()),
         expiry,
@@ -53,36 +52,36 @@ pub(super) fn set_expiring(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
 }
 
 /// GETSET and SETNX.
-pub(super) fn set_with(words: &[Bytes], option: &'static str) -> Result<Call, Error> {
-    set(&[words, &[option.into()]].concat()).map(|call| call.operation.into())
+pub(super) fn set_with(args: &[Bytes], option: &'static str) -> Result<Call, Error> {
+    set(&[args, &[option.into()]].concat()).map(|call| call.operation.into())
 }
 
-pub(super) fn increment(words: &[Bytes], sign: i64) -> Result<Call, Error> {
-    let by = words.get(1).map_or(Ok(1), |word| integer(word))?.checked_mul(sign);
+pub(super) fn increment(args: &[Bytes], sign: i64) -> Result<Call, Error> {
+    let by = args.get(1).map_or(Ok(1), |arg| integer(arg))?.checked_mul(sign);
     Ok(Operation::Increment(by.ok_or_else(|| Error::new("decrement would overflow"))?).into())
 }
 
-pub(super) fn with_value(words: &[Bytes], operation: fn(Value) -> Operation) -> Result<Call, Error> {
-    let [_, value] = words else { return Err(Error::syntax()) };
+pub(super) fn with_value(args: &[Bytes], operation: fn(Value) -> Operation) -> Result<Call, Error> {
+    let [_, value] = args else { return Err(Error::syntax()) };
     Ok(operation(Value(value.clone())).into())
 }
 
-pub(super) fn set_range(words: &[Bytes]) -> Result<Call, Error> {
-    let [_, offset, value] = words else { return Err(Error::syntax()) };
+pub(super) fn set_range(args: &[Bytes]) -> Result<Call, Error> {
+    let [_, offset, value] = args else { return Err(Error::syntax()) };
     let offset = u64::try_from(integer(offset)?).map_err(|_| Error::new("offset is out of range"))?;
     Ok(Operation::SetRange(offset, Value(value.clone())).into())
 }
 
-pub(super) fn range(words: &[Bytes]) -> Result<Call, Error> {
-    let [_, first, last] = words else { return Err(Error::syntax()) };
+pub(super) fn range(args: &[Bytes]) -> Result<Call, Error> {
+    let [_, first, last] = args else { return Err(Error::syntax()) };
     Ok(Operation::GetRange(integer(first)?, integer(last)?).into())
 }
 
-pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
-    let keys = words.iter().map(|word| key_of(slice::from_ref(word))).collect::<Result<Vec<_>, _>>()?;
+pub(super) async fn get_many(database: &Database, args: &[Bytes]) -> Outcome {
+    let keys: Vec<_> = parse_keys(args)?;
     let (mut entries, held) = (Vec::new(), database.backend.memory.buffers.charge());
     let bytes = AtomicUsize::new(0);
-    for keys in keys.chunks(AT_ONCE) {
+    for keys in keys.chunks(CONCURRENCY_MAX) {
         let reads = keys.iter().map(|key| async {
             let entry = database.peek(key).await?;
             let (value, context) =
@@ -97,59 +96,61 @@ pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
     }
     // Record the contexts last: after an error, the client has seen none of the values.
     for (key, entry) in keys.iter().zip(&entries) {
-        entry.iter().for_each(|entry| database.has_seen(key, entry.context.clone()));
+        entry.iter().for_each(|entry| database.remember_context(key, entry.context.clone()));
     }
-    Ok(Reply::Array(entries.into_iter().map(value_of).collect()))
+    let values =
+        entries.into_iter().map(|entry| entry.map_or(Reply::Null, |entry| Reply::Bulk(entry.value.0)));
+    Ok(Reply::Array(values.collect()))
 }
 
-pub(super) async fn set_many(database: &Database, words: &[Bytes]) -> Outcome {
+pub(super) async fn set_many(database: &Database, args: &[Bytes]) -> Outcome {
     // Validate everything before writing anything. For a repeated key, the last value wins.
     let (max, mut pairs) = (database.bucket_to_write().await?.value_bytes_max, BTreeMap::new());
-    for pair @ [_, value] in words.as_chunks().0 {
+    for pair @ [_, value] in args.as_chunks().0 {
         if value.len() as u64 > max {
             return Err(Failure::ValueTooLong { bytes: value.len() as u64, max }.into());
         }
-        pairs.insert(key_of(pair)?, value.clone());
+        pairs.insert(parse_key(pair)?, value.clone());
     }
-    for pairs in Vec::from_iter(pairs).chunks(AT_ONCE) {
+    for pairs in Vec::from_iter(pairs).chunks(CONCURRENCY_MAX) {
         let writes = pairs.iter().map(|(key, value)| database.set(key, value.clone(), Expiry::BucketDefault));
-        if let Some(Error(why)) = join_all(writes).await.into_iter().find_map(Result::err) {
-            return Err(Error(format!("{why}; MSET is not atomic, so other keys may have been written")));
+        if let Some(error) = join_all(writes).await.into_iter().find_map(Result::err) {
+            return Err(error.with_note("MSET is not atomic, so other keys may have been written"));
         }
     }
     Ok(OK)
 }
 
 /// `DYNAMO.GET key`: the context, then every sibling; nil for a deletion.
-pub(super) async fn get_siblings(database: &Database, words: &[Bytes]) -> Outcome {
-    let key = key_of(words)?;
-    let Some(got) = database.look(&key).await? else { return Ok(Reply::Array(vec![Reply::text("")])) };
+pub(super) async fn get_siblings(database: &Database, args: &[Bytes]) -> Outcome {
+    let key = parse_key(args)?;
+    let Some(got) = database.fetch(&key).await? else { return Ok(Reply::Array(vec![Reply::text("")])) };
     if is_collection(&got) {
         return Err(Error::wrong_type());
     }
-    database.has_seen(&key, got.context.clone());
-    let is_there = !matches!(Found::of(&got), Found::Nothing);
+    database.remember_context(&key, got.context.clone());
+    let has_value = !matches!(Found::of(&got), Found::Nothing);
     let values = got
         .siblings
         .into_iter()
-        .filter(|_| is_there)
+        .filter(|_| has_value)
         .map(|sibling| sibling.value.map_or(Reply::Null, |value| Reply::Bulk(value.0)));
     Ok(Reply::Array([Reply::text(got.context.to_string())].into_iter().chain(values).collect()))
 }
 
 /// `DYNAMO.SET key context value [EX | PX | EXAT | PXAT time]`. An empty context replaces nothing.
-pub(super) fn parse_set_with_context(words: &[Bytes]) -> Result<Command, Error> {
-    let (context, value, life) = match words {
+pub(super) fn parse_set_with_context(args: &[Bytes]) -> Result<Command, Error> {
+    let (context, value, expiry) = match args {
         [_, context, value] => (context, value, Expiry::BucketDefault),
-        [_, context, value, unit, time] => (context, value, life_of(unit, time, "dynamo.set")?),
+        [_, context, value, unit, time] => (context, value, parse_expiry_option(unit, time, "dynamo.set")?),
         _ => return Err(Error::syntax()),
     };
     let context = (!context.is_empty()).then(|| String::from_utf8_lossy(context).parse()).transpose();
     let context =
         context.map_err(|_| Error::new("invalid context; use the first element of a DYNAMO.GET reply"))?;
-    Ok(Command::Set { value: Value(value.clone()), expiry: Some(life), context })
+    Ok(Command::Set { value: Value(value.clone()), expiry: Some(expiry), context })
 }
 
-pub(super) async fn set_with_context(database: &Database, words: &[Bytes]) -> Outcome {
-    database.apply(&key_of(words)?, parse_set_with_context(words)?, None, false).await.map(|()| OK)
+pub(super) async fn set_with_context(database: &Database, args: &[Bytes]) -> Outcome {
+    database.apply(&parse_key(args)?, parse_set_with_context(args)?, None, false).await.map(|()| OK)
 }

@@ -1,5 +1,6 @@
 //! The supported commands, and the reasons why others are unsupported.
 
+use std::slice;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,10 +12,10 @@ use shared::wire::update::Operation;
 use super::call::{Call, Combine, Format, Parse};
 use super::codec::{Error, Outcome, keyword};
 use super::collections::{self, Algebra, View, counted_keys, hashes, sets, with_names};
-use super::database::{Database, key_of};
+use super::database::{Database, parse_key};
 use super::expiry::{self, Unit};
 use super::session::Session;
-use super::{diagnostics, info, keyspace, scripts, server, strings, watch};
+use super::{check, diagnostics, eval, info, keyspace, scripts, server, strings, watch};
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;
 
@@ -28,9 +29,32 @@ pub(super) struct Command {
     pub(super) last_key: i8,
     pub(super) step: usize,
     pub(super) run: Run,
+    /// Validates the command when a transaction queues it, in addition to what `run` can parse.
+    pub(super) check: Check,
+    returns_value: fn(&[Bytes]) -> bool,
 }
 
+type Check = fn(&Database, &[Bytes]) -> Result<(), Error>;
+
 impl Command {
+    const fn new(name: &'static str, arity: isize, access: Access, keys: (i8, usize), run: Run) -> Self {
+        let (last_key, step) = keys;
+        Self { name, arity, access, last_key, step, run, check: |_, _| Ok(()), returns_value: |_| false }
+    }
+
+    /// Marks a reply that contains stored data, so that memory is reserved for it.
+    const fn returns_value(self) -> Self {
+        self.returns_value_if(|_| true)
+    }
+
+    const fn returns_value_if(self, returns_value: fn(&[Bytes]) -> bool) -> Self {
+        Self { returns_value, ..self }
+    }
+
+    const fn checked_by(self, check: Check) -> Self {
+        Self { check, ..self }
+    }
+
     pub(super) fn keys<'a>(&self, arguments: &'a [Bytes]) -> impl ExactSizeIterator<Item = &'a Bytes> {
         if self.counts_keys() {
             return counted_keys(arguments)
@@ -57,26 +81,18 @@ impl Command {
             }
             Run::Keys(_, parse, combine) => (arguments.chunks(self.step), parse, combine),
             _ => {
-                return Err(Error::new(format_args!(
-                    "{} is not supported in scripts",
-                    self.name.to_uppercase()
-                )));
+                let name = self.name.to_uppercase();
+                return Err(Error::unsupported(format_args!("{name} is not supported in scripts")));
             }
         };
-        let calls = chunks.map(|words| Ok((key_of(words)?, parse(words)?))).collect::<Result<_, Error>>()?;
+        let calls = chunks.map(|args| Ok((parse_key(args)?, parse(args)?))).collect::<Result<_, Error>>()?;
         Ok((calls, combine))
     }
 
     pub(super) fn claim(&self, arguments: &[Bytes]) -> Claim {
-        let returns_value = match self.name {
-            "set" => arguments.iter().skip(2).any(|option| option.eq_ignore_ascii_case(b"get")),
-            "get" | "getset" | "getdel" | "getex" | "getrange" | "substr" | "mget" | "dynamo.get"
-            | "smembers" | "spop" | "srandmember" | "sscan" | "sunion" | "sinter" | "sdiff" => true,
-            name => matches!(name, "hget" | "hmget" | "hgetall" | "hkeys" | "hvals" | "hrandfield" | "hscan"),
-        };
         let mut keys = self.keys(arguments);
         let key = keys.next().filter(|_| keys.len() == 0).cloned();
-        Claim { key, access: self.access, returns_value }
+        Claim { key, access: self.access, returns_value: (self.returns_value)(arguments) }
     }
 }
 
@@ -95,7 +111,7 @@ pub(super) enum Run {
 type Start = fn(Arc<Database>, Vec<Bytes>) -> BoxFuture<'static, Outcome>;
 
 const fn key(name: &'static str, arity: isize, access: Access, parse: Parse) -> Command {
-    Command { name, arity, access, last_key: 1, step: 1, run: Run::Key(parse) }
+    Command::new(name, arity, access, ONE_KEY, Run::Key(parse))
 }
 
 const fn split(mut command: Command, combine: Combine, parse: Parse) -> Command {
@@ -111,11 +127,11 @@ const fn of_sets(command: Command, algebra: Algebra) -> Command {
 
 /// The commands that a script calls are checked for write access.
 const fn script(name: &'static str) -> Command {
-    Command { name, arity: -3, access: Read, last_key: 0, step: 0, run: Run::Script }
+    Command::new(name, -3, Read, NO_KEY, Run::Script).checked_by(|_, args| eval::split(args).map(drop))
 }
 
 const fn session(name: &'static str, arity: isize, run: fn(&mut Session, &[Bytes]) -> Outcome) -> Command {
-    Command { name, arity, access: Read, last_key: 0, step: 0, run: Run::Session(run) }
+    Command::new(name, arity, Read, NO_KEY, Run::Session(run))
 }
 
 const NO_KEY: (i8, usize) = (0, 0);
@@ -124,90 +140,91 @@ const KEYS: (i8, usize) = (-1, 1);
 const PAIRS: (i8, usize) = (-1, 2);
 
 macro_rules! data {
-    ($name:literal, $arity:literal, $access:ident, $keys:ident, $run:path) => {
-        Command {
-            name: $name,
-            arity: $arity,
-            access: $access,
-            last_key: $keys.0,
-            step: $keys.1,
-            run: Run::Database(|database, words| async move { $run(&database, &words).await }.boxed()),
-        }
-    };
+    ($name:literal, $arity:literal, $access:ident, $keys:ident, $run:path) => {{
+        let start: Start = |database, args| async move { $run(&database, &args).await }.boxed();
+        Command::new($name, $arity, $access, $keys, Run::Database(start))
+    }};
 }
 
-/// A `data!` command with options or values also needs a line in `check`.
+/// A `data!` command with options or values needs `checked_by`.
 pub(super) static COMMANDS: &[Command] = &[
-    key("get", 2, Read, |_| Ok(Operation::Get.into())),
-    key("set", -3, Write, strings::set),
-    key("setex", 4, Write, |words| strings::set_expiring(words, Unit::Seconds)),
-    key("psetex", 4, Write, |words| strings::set_expiring(words, Unit::Milliseconds)),
-    key("getset", 3, Write, |words| strings::set_with(words, "GET")),
-    key("getdel", 2, Write, |_| Ok(Operation::TAKE.into())),
-    key("setnx", 3, Write, |words| strings::set_with(words, "NX")),
-    key("incr", 2, Write, |words| strings::increment(words, 1)),
-    key("incrby", 3, Write, |words| strings::increment(words, 1)),
-    key("decr", 2, Write, |words| strings::increment(words, -1)),
-    key("decrby", 3, Write, |words| strings::increment(words, -1)),
-    key("incrbyfloat", 3, Write, |words| strings::with_value(words, Operation::IncrementFloat)),
-    key("append", 3, Write, |words| strings::with_value(words, Operation::Append)),
+    key("get", 2, Read, |_| Ok(Operation::Get.into())).returns_value(),
+    key("set", -3, Write, strings::set)
+        .returns_value_if(|args| args.iter().skip(2).any(|option| option.eq_ignore_ascii_case(b"get"))),
+    key("setex", 4, Write, |args| strings::set_expiring(args, Unit::Seconds)),
+    key("psetex", 4, Write, |args| strings::set_expiring(args, Unit::Milliseconds)),
+    key("getset", 3, Write, |args| strings::set_with(args, "GET")).returns_value(),
+    key("getdel", 2, Write, |_| Ok(Operation::TAKE.into())).returns_value(),
+    key("setnx", 3, Write, |args| strings::set_with(args, "NX")),
+    key("incr", 2, Write, |args| strings::increment(args, 1)),
+    key("incrby", 3, Write, |args| strings::increment(args, 1)),
+    key("decr", 2, Write, |args| strings::increment(args, -1)),
+    key("decrby", 3, Write, |args| strings::increment(args, -1)),
+    key("incrbyfloat", 3, Write, |args| strings::with_value(args, Operation::IncrementFloat)),
+    key("append", 3, Write, |args| strings::with_value(args, Operation::Append)),
     key("setrange", 4, Write, strings::set_range),
-    key("getrange", 4, Read, strings::range),
-    key("substr", 4, Read, strings::range),
+    key("getrange", 4, Read, strings::range).returns_value(),
+    key("substr", 4, Read, strings::range).returns_value(),
     key("strlen", 2, Read, |_| Ok(Operation::Length.into())),
     split(data!("mget", -2, Read, KEYS, strings::get_many), Combine::Array, |_| {
         Ok(Call { operation: Operation::Get, format: Format::StringOrNil })
-    }),
+    })
+    .returns_value(),
     split(data!("mset", -3, Write, PAIRS, strings::set_many), Combine::Last, strings::set),
-    data!("dynamo.get", 2, Read, ONE_KEY, strings::get_siblings),
-    data!("dynamo.set", -4, Write, ONE_KEY, strings::set_with_context),
-    key("sadd", -3, Write, |words| Ok(with_names(words, Operation::AddMembers).into())),
-    key("srem", -3, Write, |words| Ok(with_names(words, Operation::RemoveMembers).into())),
-    key("spop", -2, Write, sets::pop),
-    key("smembers", 2, Read, |_| Ok(sets::members())),
-    key("sismember", 3, Read, |words| Ok(View::First.of(with_names(words, Operation::HasMembers)))),
-    key("smismember", -3, Read, |words| Ok(View::Array.of(with_names(words, Operation::HasMembers)))),
+    data!("dynamo.get", 2, Read, ONE_KEY, strings::get_siblings).returns_value(),
+    data!("dynamo.set", -4, Write, ONE_KEY, strings::set_with_context).checked_by(check::set_with_context),
+    key("sadd", -3, Write, |args| Ok(with_names(args, Operation::AddMembers).into())),
+    key("srem", -3, Write, |args| Ok(with_names(args, Operation::RemoveMembers).into())),
+    key("spop", -2, Write, sets::pop).returns_value(),
+    key("smembers", 2, Read, |_| Ok(sets::members())).returns_value(),
+    key("sismember", 3, Read, |args| Ok(View::First.of(with_names(args, Operation::HasMembers)))),
+    key("smismember", -3, Read, |args| Ok(View::Array.of(with_names(args, Operation::HasMembers)))),
     key("scard", 2, Read, |_| Ok(Operation::CountMembers.into())),
-    key("srandmember", -2, Read, sets::random),
-    key("sscan", -3, Read, |words| collections::scan(words, Operation::Members)),
-    of_sets(data!("sunion", -2, Read, KEYS, collections::union), Algebra::Union),
-    of_sets(data!("sinter", -2, Read, KEYS, collections::intersection), Algebra::Intersection),
-    of_sets(data!("sdiff", -2, Read, KEYS, collections::difference), Algebra::Difference),
+    key("srandmember", -2, Read, sets::random).returns_value(),
+    key("sscan", -3, Read, |args| collections::scan(args, Operation::Members)).returns_value(),
+    of_sets(data!("sunion", -2, Read, KEYS, collections::union), Algebra::Union).returns_value(),
+    of_sets(data!("sinter", -2, Read, KEYS, collections::intersection), Algebra::Intersection)
+        .returns_value(),
+    of_sets(data!("sdiff", -2, Read, KEYS, collections::difference), Algebra::Difference).returns_value(),
     of_sets(
         data!("sintercard", -3, Read, NO_KEY, collections::intersection_size),
         Algebra::IntersectionSize(usize::MAX),
     ),
-    key("hset", -4, Write, |words| Ok(hashes::set(words, "hset")?.into())),
-    key("hmset", -4, Write, |words| Ok(View::Ok.of(hashes::set(words, "hmset")?))),
-    key("hsetnx", 4, Write, |words| hashes::with_value(words, Operation::SetFieldIfAbsent)),
-    key("hdel", -3, Write, |words| Ok(with_names(words, Operation::RemoveFields).into())),
+    key("hset", -4, Write, |args| Ok(hashes::set(args, "hset")?.into())),
+    key("hmset", -4, Write, |args| Ok(View::Ok.of(hashes::set(args, "hmset")?))),
+    key("hsetnx", 4, Write, |args| hashes::with_value(args, Operation::SetFieldIfAbsent)),
+    key("hdel", -3, Write, |args| Ok(with_names(args, Operation::RemoveFields).into())),
     key("hincrby", 4, Write, hashes::increment),
-    key("hincrbyfloat", 4, Write, |words| hashes::with_value(words, Operation::IncrementFieldFloat)),
-    key("hget", 3, Read, |words| Ok(View::First.of(with_names(words, Operation::GetFields)))),
-    key("hmget", -3, Read, |words| Ok(View::Array.of(with_names(words, Operation::GetFields)))),
-    key("hexists", 3, Read, |words| Ok(View::Exists.of(with_names(words, Operation::GetFields)))),
-    key("hstrlen", 3, Read, |words| Ok(View::Length.of(with_names(words, Operation::GetFields)))),
-    key("hgetall", 2, Read, |_| Ok(View::Map.of(Operation::Fields))),
-    key("hkeys", 2, Read, |_| Ok(View::Array.of(Operation::Fields))),
-    key("hvals", 2, Read, |_| Ok(View::Values.of(Operation::Fields))),
+    key("hincrbyfloat", 4, Write, |args| hashes::with_value(args, Operation::IncrementFieldFloat)),
+    key("hget", 3, Read, |args| Ok(View::First.of(with_names(args, Operation::GetFields)))).returns_value(),
+    key("hmget", -3, Read, |args| Ok(View::Array.of(with_names(args, Operation::GetFields)))).returns_value(),
+    key("hexists", 3, Read, |args| Ok(View::Exists.of(with_names(args, Operation::GetFields)))),
+    key("hstrlen", 3, Read, |args| Ok(View::Length.of(with_names(args, Operation::GetFields)))),
+    key("hgetall", 2, Read, |_| Ok(View::Map.of(Operation::Fields))).returns_value(),
+    key("hkeys", 2, Read, |_| Ok(View::Array.of(Operation::Fields))).returns_value(),
+    key("hvals", 2, Read, |_| Ok(View::Values.of(Operation::Fields))).returns_value(),
     key("hlen", 2, Read, |_| Ok(Operation::CountFields.into())),
-    key("hrandfield", -2, Read, hashes::random),
-    key("hscan", -3, Read, |words| collections::scan(words, Operation::Fields)),
+    key("hrandfield", -2, Read, hashes::random).returns_value(),
+    key("hscan", -3, Read, |args| collections::scan(args, Operation::Fields)).returns_value(),
     split(data!("del", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
     split(data!("unlink", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
     split(data!("exists", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
     split(data!("touch", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
     key("type", 2, Read, |_| Ok(Call { operation: Operation::Type, format: Format::Type })),
-    data!("scan", -2, Read, NO_KEY, keyspace::scan),
-    data!("keys", 2, Read, NO_KEY, keyspace::keys),
+    data!("scan", -2, Read, NO_KEY, keyspace::scan)
+        .checked_by(|_, args| keyspace::parse_scan(args).map(drop)),
+    data!("keys", 2, Read, NO_KEY, keyspace::keys)
+        .checked_by(|_, args| args.iter().try_for_each(|arg| keyspace::pattern(arg).map(drop))),
     data!("dbsize", 1, Read, NO_KEY, keyspace::size),
-    data!("flushdb", -1, Write, NO_KEY, keyspace::flush),
-    data!("flushall", -1, Write, NO_KEY, keyspace::flush_all),
-    key("getex", -2, Write, expiry::get_expiring),
-    key("expire", -3, Write, |words| expiry::expire(words, Unit::Seconds)),
-    key("pexpire", -3, Write, |words| expiry::expire(words, Unit::Milliseconds)),
-    key("expireat", -3, Write, |words| expiry::expire(words, Unit::UnixSeconds)),
-    key("pexpireat", -3, Write, |words| expiry::expire(words, Unit::UnixMilliseconds)),
+    data!("flushdb", -1, Write, NO_KEY, keyspace::flush)
+        .checked_by(|database, args| keyspace::check_flush(slice::from_ref(database), args)),
+    data!("flushall", -1, Write, NO_KEY, keyspace::flush_all)
+        .checked_by(|database, args| keyspace::check_flush(&keyspace::all_databases(database), args)),
+    key("getex", -2, Write, expiry::get_expiring).returns_value(),
+    key("expire", -3, Write, |args| expiry::expire(args, Unit::Seconds)),
+    key("pexpire", -3, Write, |args| expiry::expire(args, Unit::Milliseconds)),
+    key("expireat", -3, Write, |args| expiry::expire(args, Unit::UnixSeconds)),
+    key("pexpireat", -3, Write, |args| expiry::expire(args, Unit::UnixMilliseconds)),
     key("persist", 2, Write, |_| Ok(expiry::PERSIST.into())),
     key("ttl", 2, Read, |_| Ok(expiry::ttl(Unit::Seconds))),
     key("pttl", 2, Read, |_| Ok(expiry::ttl(Unit::Milliseconds))),
@@ -223,21 +240,21 @@ pub(super) static COMMANDS: &[Command] = &[
     session("exec", 1, |_, _| Err(Error::new("EXEC without MULTI"))),
     session("discard", 1, |session, _| session.discard()),
     session("unwatch", 1, |session, _| Ok(session.unwatch())),
-    session("hello", -1, Session::hello),
-    session("auth", -2, Session::auth),
+    session("hello", -1, Session::hello).checked_by(check::changes_caller),
+    session("auth", -2, Session::auth).checked_by(check::changes_caller),
     session("select", 2, Session::select),
     session("client", -2, Session::client),
     session("reset", 1, |session, _| Ok(session.reset())),
     session("quit", -1, |session, _| Ok(session.quit())),
-    session("ping", -1, |_, words| server::ping(words)),
-    session("echo", 2, |_, words| server::ping(words)),
+    session("ping", -1, |_, args| server::ping(args)),
+    session("echo", 2, |_, args| server::ping(args)),
     session("time", 1, |_, _| Ok(server::time())),
-    session("info", -1, |session, words| Ok(info::info(&session.database, words))),
-    session("slowlog", -2, |session, words| diagnostics::slow_log(&session.database, words)),
+    session("info", -1, |session, args| Ok(info::info(&session.database, args))),
+    session("slowlog", -2, |session, args| diagnostics::slow_log(&session.database, args)),
     data!("memory", -2, Read, NO_KEY, diagnostics::memory),
     session("role", 1, |_, _| Ok(server::role())),
-    session("config", -2, |session, words| server::config(&session.database.backend, words)),
-    session("command", -1, |_, words| server::command(COMMANDS, words)),
+    session("config", -2, |session, args| server::config(&session.database.backend, args)),
+    session("command", -1, |_, args| server::command(COMMANDS, args)),
 ];
 
 /// Unsupported Redis commands, with the reason and an alternative.
@@ -283,8 +300,8 @@ pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Er
     else {
         let name = keyword(name);
         return Err(match REFUSED.iter().find(|(names, _)| names.split(' ').any(|known| known == name)) {
-            Some((_, why)) => Error::new(format_args!("{name} is not supported: {why}")),
-            None => Error::new(format_args!(
+            Some((_, why)) => Error::unsupported(format_args!("{name} is not supported: {why}")),
+            None => Error::unsupported(format_args!(
                 "unknown command '{name}'; COMMAND LIST shows the supported commands"
             )),
         });

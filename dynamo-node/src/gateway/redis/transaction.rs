@@ -9,8 +9,8 @@ use futures_util::future::{BoxFuture, ready};
 use tokio::time::Instant;
 
 use super::check::check;
-use super::codec::{BYTES_MAX, Error, Outcome, Reply};
-use super::database::{Database, key_of};
+use super::codec::{BYTES_MAX, Error, Outcome, Prefix, Reply};
+use super::database::{Database, parse_key};
 use super::exec::Plan;
 use super::session::{Session, selected};
 use super::table::{Command, Run};
@@ -80,7 +80,7 @@ impl Transaction {
             Run::Key(_) | Run::Keys(..) => command.keys(arguments).collect(),
         };
         for key in &keys {
-            let target = (self.database.number, key_of(slice::from_ref(key))?);
+            let target = (self.database.number, parse_key(slice::from_ref(key))?);
             if *self.target.get_or_insert_with(|| target.clone()) != target {
                 return Ok(false);
             }
@@ -133,27 +133,26 @@ impl Transaction {
 /// command, so no application expects the others to be applied without it.
 pub(super) fn abort_at_limit(outcomes: &mut [Outcome]) -> bool {
     let mut errors = outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
-    let Some(Error(limit)) = errors.find(|error| error.is_limit()) else { return false };
+    let Some(limit) = errors.find(|error| error.is_limit()) else { return false };
     if outcomes.len() > 1 {
-        let why = limit.trim_start_matches("ERR ");
-        let error = Error::new(format_args!(
-            "the transaction left this key unchanged, because one of its commands met a limit: {why}"
-        ));
+        let error =
+            limit.causing("the transaction left this key unchanged, because one of its commands met a limit");
         outcomes.fill(Err(error));
     }
     true
 }
 
 fn not_atomic() -> Error {
-    Error::new(
+    Error::unsupported(
         "a transaction on more than one key is not supported while gateway.multi_key_transactions is false; use one for each key",
     )
 }
 
 /// The reply to an `EXEC` that executes nothing.
 pub(super) fn discarded(reason: Option<&Error>) -> Error {
-    Error(match reason {
-        Some(Error(reason)) => format!("EXECABORT Transaction discarded because of: {reason}"),
-        None => "EXECABORT Transaction discarded because of previous errors.".to_owned(),
-    })
+    let message = match reason {
+        Some(reason) => format!("Transaction discarded because of: {reason}"),
+        None => "Transaction discarded because of previous errors.".to_owned(),
+    };
+    Error { prefix: Prefix::ExecAbort, code: reason.and_then(|reason| reason.code), message }
 }

@@ -6,7 +6,7 @@ use shared::wire::client::ClockEntry;
 use shared::wire::update::Version;
 
 use super::codec::{Error, OK, Outcome};
-use super::database::{Database, key_of};
+use super::database::{Database, parse_key};
 
 /// A database number and a key.
 pub(super) type Target = (usize, Key);
@@ -32,17 +32,17 @@ impl Watch {
     }
 }
 
-pub(super) async fn watch(database: &Database, words: &[Bytes]) -> Outcome {
-    start(database, words).await.inspect_err(|error| *database.watch() = Watch::Failed(error.clone()))
+pub(super) async fn watch(database: &Database, args: &[Bytes]) -> Outcome {
+    start(database, args).await.inspect_err(|error| *database.watch() = Watch::Failed(error.clone()))
 }
 
-async fn start(database: &Database, words: &[Bytes]) -> Outcome {
-    let key = key_of(words)?;
-    if words.iter().any(|word| word != key.as_bytes()) {
+async fn start(database: &Database, args: &[Bytes]) -> Outcome {
+    let key = parse_key(args)?;
+    if args.iter().any(|arg| arg != key.as_bytes()) {
         return Err(across_keys());
     }
     database.backend.check_updates()?;
-    let got = database.look(&key).await?;
+    let got = database.fetch(&key).await?;
     let version = got.as_ref().map_or_else(Version::absent, Version::of);
     let target = (database.number, key);
     match &mut *database.watch() {
@@ -63,11 +63,11 @@ pub(super) async fn is_written_since(
 ) -> Result<bool, Error> {
     let is_known =
         |new: &ClockEntry| clock.iter().any(|old| old.actor == new.actor && old.counter >= new.counter);
-    Ok(database.look(key).await?.is_some_and(|got| !got.clock.iter().all(is_known)))
+    Ok(database.fetch(key).await?.is_some_and(|got| !got.clock.iter().all(is_known)))
 }
 
 pub(super) fn across_keys() -> Error {
-    Error::new(
+    Error::unsupported(
         "WATCH across keys is not supported: a transaction is atomic on one key only; watch one key, and use no other between MULTI and EXEC",
     )
 }

@@ -53,7 +53,7 @@ impl Workers {
         credential: &Credential,
         work: impl FnOnce(&mut Worker) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let busy = |_| Error("TRYAGAIN too many scripts are running; nothing was written [busy]".to_owned());
+        let busy = |_| Error::busy("too many scripts are running; nothing was written");
         let mut worker = timeout(TIMEOUT, self.acquire(credential)).await.map_err(busy)?;
         spawn_blocking(move || work(&mut worker))
             .await
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backlog_neither_takes_every_worker_nor_goes_before_other_credentials() {
+    fn one_credential_cannot_starve_others() {
         let workers = Workers::new();
         let [first, second, third] = ["a", "b", "c"].map(|name| Credential::Token(name.parse().unwrap()));
         let mut running: Vec<_> = (0..9).filter_map(|_| workers.acquire(&first).now_or_never()).collect();

@@ -52,10 +52,10 @@ impl Maintenance {
             let _closing = Closing(state);
             let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
             let repair = named("store-repair").spawn_scoped(threads, || state.repair());
-            let scheduler = (0..COMPACTION_THREADS)
+            let compactors = (0..COMPACTION_THREADS)
                 .map(|_| named("store-compact").spawn_scoped(threads, || state.compact()));
 
-            if let Some(error) = scheduler.chain([repair]).find_map(Result::err) {
+            if let Some(error) = compactors.chain([repair]).find_map(Result::err) {
                 state.poison(format!("cannot start a store thread: {error}"));
             }
             self.watch(&mut Flusher::new(&state.engine, threads));
@@ -122,8 +122,8 @@ impl Maintenance {
     /// Picks a size between half the limit and the limit. Replicas receive the same writes, so with a fixed
     /// size they would all flush at once and no quorum could avoid the slow one.
     fn random_flush_size(&self) -> u64 {
-        let most = self.state.config.memtable_bytes;
-        most - getrandom::u64().unwrap_or(0) % (most / 2 + 1)
+        let max = self.state.config.memtable_bytes;
+        max - getrandom::u64().unwrap_or(0) % (max / 2 + 1)
     }
 
     /// Seals the memtables if they are full or an early flush is due. Returns `false` if that has to be

@@ -142,16 +142,15 @@ impl StoreState {
     /// Whether another flush may start. After a flush the engine's workers look for compactions, and should
     /// find none that is not already running here. When space is tight they must find none at all.
     pub(crate) fn may_seal(&self) -> bool {
-        let most = self.level0_tables_max();
+        let max = self.level0_tables_max();
         let needed_bytes = self.engine.disk_bytes().unwrap_or(u64::MAX).saturating_add(self.needed_bytes());
         let is_tight = free_bytes(&self.dir).unwrap_or_default() < needed_bytes;
         Space::ALL.into_iter().all(|space| {
             let is_compacting = self.scheduler.of(space).running.load(Relaxed) > 0;
-            let is_due = || self.engine.due(space, most).is_some();
+            let is_due = || self.engine.due(space, max).is_some();
             // The compactions due after a pending flush are not known yet.
             let is_flushed = self.engine.is_flushed(space);
-            let is_calm =
-                || self.engine.level0_tables(space) < usize::from(most) || (is_flushed && !is_due());
+            let is_calm = || self.engine.level0_tables(space) < usize::from(max) || (is_flushed && !is_due());
             if is_tight { !is_compacting && is_flushed && !is_due() } else { is_compacting || is_calm() }
         })
     }

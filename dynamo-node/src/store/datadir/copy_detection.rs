@@ -18,8 +18,8 @@ const CLOSED: &str = "closed\n";
 impl DataDir {
     /// Always `false` on file systems without creation times.
     pub(crate) fn is_copied_while_open(&self) -> Result<bool, OpenError> {
-        let (Some(said), Some(file)) = (self.read(FILE)?, self.metadata(FILE)?) else { return Ok(false) };
-        Ok(!said.ends_with(CLOSED) && created(&file).is_some_and(|created| said != created))
+        let (Some(text), Some(file)) = (self.read(FILE)?, self.metadata(FILE)?) else { return Ok(false) };
+        Ok(!text.ends_with(CLOSED) && created(&file).is_some_and(|created| text != created))
     }
 
     /// Records that the store is open.

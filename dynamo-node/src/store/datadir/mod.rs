@@ -14,18 +14,16 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
+use super::compat::{format_of, is_other_format};
 use super::engine::EngineError;
 use super::error::OpenError;
 use super::format::encoding;
 use salvage::Salvage;
 use watermark::{SyncWatermark, Watermark};
-
-/// The store format of protocol 1. Each later protocol adds one. `WITNESS` always names this format.
-const FIRST_FORMAT: u16 = 4;
 
 /// A directory with only these counts as empty. They remain after a crash during the first start, or are written
 /// by a node whose directory was emptied while it ran.
@@ -56,10 +54,14 @@ impl DataDir {
             directory.protocol.store(protocol.number(), Relaxed);
             return Ok(directory);
         }
-        if directory.seen()?.is_some() && !found.as_deref().is_some_and(is_other_format) {
+        if directory.last_watermark()?.is_some() && !found.as_deref().is_some_and(is_other_format) {
             tracing::warn!(found, "FORMAT is corrupt; restoring it from WITNESS");
         } else if let Some(text) = found {
-            directory.check(&text, cluster, node)?;
+            let format = text.lines().next().unwrap_or_default();
+            if !Protocol::all().any(|protocol| format == format_of(protocol)) {
+                return Err(other_format(path, format));
+            }
+            check_owner(path, &text, cluster, node)?;
             return Ok(directory);
         } else {
             directory.check_empty()?;
@@ -76,7 +78,7 @@ impl DataDir {
     /// Raises `FORMAT` to at least this protocol. Call it before writing a row that needs it, so that older
     /// releases refuse the directory without touching it.
     pub(crate) fn raise_format(&self, protocol: Protocol) -> io::Result<()> {
-        if protocol.number() <= self.protocol.load(Relaxed) {
+        if protocol <= self.protocol() {
             return Ok(());
         }
         self.write("FORMAT", |_| self.identity(protocol))?;
@@ -115,7 +117,7 @@ impl DataDir {
         if let Some(Err(text)) = &noted {
             tracing::warn!(found = text, "BOOT is corrupt; rewriting it");
         }
-        Ok(noted.and_then(Result::ok).max(self.seen()?.map(|seen| seen.start)))
+        Ok(noted.and_then(Result::ok).max(self.last_watermark()?.map(|watermark| watermark.start)))
     }
 
     /// Records this incarnation.
@@ -124,28 +126,28 @@ impl DataDir {
     }
 
     /// The watermark left by this node's last incarnation.
-    pub(crate) fn seen(&self) -> Result<Option<Watermark>, OpenError> {
+    pub(crate) fn last_watermark(&self) -> Result<Option<Watermark>, OpenError> {
         Ok(self
             .read("WITNESS")?
             .and_then(|text| Watermark::parse(text.strip_prefix(&self.identity(Protocol::FIRST))?)))
     }
 
     /// Starts the watermark of this incarnation.
-    pub(crate) fn write_watermark(&self, seen: Watermark) -> Result<(), OpenError> {
-        let text = format!("{}{seen}", self.identity(Protocol::FIRST));
+    pub(crate) fn write_watermark(&self, watermark: Watermark) -> Result<(), OpenError> {
+        let text = format!("{}{watermark}", self.identity(Protocol::FIRST));
         self.replace("WITNESS", &text)?;
         let path = self.path.join("WITNESS");
-        self.watermark.begin(&path, text.len(), seen).map_err(OpenError::at(&path))
+        self.watermark.begin(&path, text.len(), watermark).map_err(OpenError::at(&path))
     }
 
     /// The backup of the node state from the last start, if it is readable.
-    pub(crate) fn kept(&self) -> Option<Kept> {
-        encoding::decode_kept(&fs::read(self.path.join("KEPT")).ok()?)
+    pub(crate) fn persisted(&self) -> Option<PersistentState> {
+        encoding::decode_state(&fs::read(self.path.join("KEPT")).ok()?)
     }
 
     /// Saves a copy of the node state outside the database.
-    pub(crate) fn back_up_kept(&self, kept: &Kept) -> Result<(), OpenError> {
-        let (protocol, row) = encoding::encode_kept(kept);
+    pub(crate) fn back_up_state(&self, persisted: &PersistentState) -> Result<(), OpenError> {
+        let (protocol, row) = encoding::encode_state(persisted);
         self.raise_format(protocol).map_err(OpenError::at(&self.path.join("FORMAT")))?;
         self.replace("KEPT", row)
     }
@@ -192,14 +194,6 @@ impl DataDir {
             (true, EngineError::Io(source)) => OpenError::Io { path: self.database(), source },
             (_, error) => self.unreadable(error.to_string()),
         }
-    }
-
-    fn check(&self, text: &str, cluster: ClusterId, node: NodeId) -> Result<(), OpenError> {
-        let found = text.lines().next().unwrap_or_default();
-        if !Protocol::all().any(|protocol| found == format_of(protocol)) {
-            return Err(other_format(&self.path, found));
-        }
-        check_owner(&self.path, text, cluster, node)
     }
 
     fn check_empty(&self) -> Result<(), OpenError> {
@@ -316,18 +310,6 @@ fn check_owner(path: &Path, text: &str, cluster: ClusterId, node: NodeId) -> Res
     whose("node", node.to_string())
 }
 
-/// The first line of `FORMAT` for a protocol.
-fn format_of(protocol: Protocol) -> String {
-    format!("dynamo-store {}", FIRST_FORMAT + protocol.number() - Protocol::FIRST.number())
-}
-
-/// Whether `FORMAT` names a version that this release does not know.
-fn is_other_format(text: &str) -> bool {
-    let line = text.lines().next().unwrap_or_default();
-    let number = line.strip_prefix("dynamo-store ").and_then(|number| number.parse::<u32>().ok());
-    number.is_some() && !Protocol::all().any(|protocol| line == format_of(protocol))
-}
-
 #[derive(Debug)]
 struct Lock(File);
 
@@ -368,7 +350,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lock_is_released_though_a_forked_child_still_has_its_file() {
+    fn the_lock_is_released_despite_an_inherited_descriptor() {
         let dir = tempfile::tempdir().unwrap();
         let held = lock(dir.path()).unwrap();
         let _inherited = held.0.try_clone().unwrap();

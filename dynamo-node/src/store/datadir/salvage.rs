@@ -41,7 +41,7 @@ impl Salvage {
     }
 
     /// Removes the links whose originals still exist.
-    pub(crate) fn forget_those_in(&self, kept: &Path, folder: &Path) -> io::Result<()> {
+    pub(crate) fn unlink_surviving(&self, kept: &Path, folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(kept)? {
             let entry = entry?;
             if folder.join(entry.file_name()).try_exists()? {

@@ -53,10 +53,10 @@ impl Unrecovered {
 
     /// Forgets the loss, unless it grows meanwhile.
     pub(crate) fn acknowledge(&self, directory: &DataDir) -> Result<(), OpenError> {
-        let (mut saved, seen) = (lock(&self.saved), self.get());
+        let (mut saved, acknowledged) = (lock(&self.saved), self.get());
         directory.remove(FILE)?;
         *saved = None;
-        lock(&self.current).take_if(|loss| Some(&*loss) == seen.as_ref());
+        lock(&self.current).take_if(|loss| Some(&*loss) == acknowledged.as_ref());
         Ok(())
     }
 }

@@ -44,8 +44,8 @@ impl Watermark {
         let (journal, synced) = rest.split_once("\nsynced ")?;
         let (number, checksum) = synced.trim_end().split_once(' ')?;
         let synced = BatchId { number: number.parse().ok()?, checksum: checksum.parse().ok()? };
-        let seen = Self { start: Boot(start.parse().ok()?), journal: journal.parse().ok()?, synced };
-        (seen.to_string() == text).then_some(seen)
+        let watermark = Self { start: Boot(start.parse().ok()?), journal: journal.parse().ok()?, synced };
+        (watermark.to_string() == text).then_some(watermark)
     }
 }
 
@@ -66,10 +66,10 @@ pub(crate) struct SyncWatermark {
 
 impl SyncWatermark {
     /// Opens the file that was just written.
-    pub(crate) fn begin(&self, path: &Path, bytes: usize, seen: Watermark) -> io::Result<()> {
+    pub(crate) fn begin(&self, path: &Path, bytes: usize, watermark: Watermark) -> io::Result<()> {
         let file = File::options().write(true).open(path)?;
-        self.synced.store(seen.synced.number, Relaxed);
-        _ = self.file.set((file, bytes.saturating_sub(line(seen.synced).len() + 1) as u64));
+        self.synced.store(watermark.synced.number, Relaxed);
+        _ = self.file.set((file, bytes.saturating_sub(line(watermark.synced).len() + 1) as u64));
         Ok(())
     }
 

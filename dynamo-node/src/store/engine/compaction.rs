@@ -12,7 +12,7 @@ use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
 use lsm_tree::compaction::{Choice, CompactionStrategy, Leveled};
 use lsm_tree::{AbstractTree, AnyTree, SeqNo, Table, TableId};
-use shared::wire::look::CompactionStatus;
+use shared::wire::status::CompactionStatus;
 
 /// The engine's default table size.
 const TABLE_BYTES: u64 = 64 * 1024 * 1024;
@@ -151,7 +151,7 @@ impl Engine {
         }
         for (space, tables) in orphans.drain(..) {
             let keyspace = self.space(space);
-            let _nobody_writes = keyspace.tree.get_flush_lock();
+            let _flush_lock = keyspace.tree.get_flush_lock();
             let used: BTreeSet<TableId> =
                 keyspace.tree.current_version().iter_tables().map(Table::id).collect();
             for table in tables.filter(|table| !used.contains(table)) {

@@ -12,9 +12,6 @@ use lsm_tree::{AbstractTree, CompressionType, Config, SequenceNumberCounter};
 use super::database::Database;
 use crate::store::format::layout::Space;
 
-/// The first protocol whose store format allows compression.
-pub(super) const PROTOCOL: u16 = 3;
-
 /// The index holds mostly hashes, which do not compress.
 pub(super) const SPACES: [Space; 2] = [Space::Objects, Space::Hints];
 

@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use fjall::LsmError;
 
 use super::log_capture;
+use crate::store::files;
 
 pub(crate) type EngineResult<T> = Result<T, EngineError>;
 
@@ -42,6 +43,13 @@ impl From<LsmError> for EngineError {
 }
 
 impl EngineError {
+    pub(crate) fn is_out_of_files(&self) -> bool {
+        match self {
+            Self::Io(error) => files::are_exhausted(error),
+            Self::Corrupt(reason) | Self::Other(reason) => files::mentions_exhaustion(reason),
+        }
+    }
+
     /// Whether data on disk is corrupt or unreadable.
     pub(crate) fn is_corruption(&self) -> bool {
         match self {

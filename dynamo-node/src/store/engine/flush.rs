@@ -18,7 +18,7 @@ use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
 
 /// A flush pauses only while it is this many times ahead of new writes.
-const AHEAD_TIMES: u64 = 3;
+const LEAD_FACTOR: u64 = 3;
 
 /// Starts a thread for each flush.
 pub(crate) struct Flusher<'scope, 'env> {
@@ -101,7 +101,7 @@ impl Progress<'_> {
             self.flushed_bytes += (row_bytes + size_of::<InternalValue>()) as u64;
             work.add_row(row_bytes)?;
             work.pause_unless(|| {
-                tree.sealed_memtable_count() > 1 || engine.memtable_bytes() * AHEAD_TIMES > self.flushed_bytes
+                tree.sealed_memtable_count() > 1 || engine.memtable_bytes() * LEAD_FACTOR > self.flushed_bytes
             });
             Ok(row)
         });

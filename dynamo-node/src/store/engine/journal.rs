@@ -27,7 +27,7 @@ pub(crate) struct BatchId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Contents {
     /// The length of the valid prefix.
-    pub(crate) whole_bytes: usize,
+    pub(crate) valid_bytes: usize,
     /// The sequence number of the last valid batch.
     pub(crate) last: Option<u64>,
     /// Whether the journal spans the known batch without containing it, and so belongs to another store.
@@ -47,12 +47,12 @@ pub(crate) enum Tail {
 
 /// The result of parsing one batch.
 enum Found {
-    Whole {
+    Valid {
         end: usize,
         batch: BatchId,
     },
     /// A complete batch with a wrong checksum.
-    Wrong {
+    BadChecksum {
         end: usize,
     },
     /// Not a batch.
@@ -63,21 +63,23 @@ impl Contents {
     /// Parses a journal without its trailing zeros. `known` is a batch that this store wrote.
     pub(crate) fn of(bytes: &[u8], known: BatchId) -> Self {
         let (mut first, mut has_known) = (None, false);
-        let (whole_bytes, last) = whole(bytes, 0, |batch| {
+        let (valid_bytes, last) = whole(bytes, 0, |batch| {
             first = first.or(Some(batch.number));
             has_known |= batch.checksum == known.checksum;
         });
         let should_have = first <= Some(known.number) && Some(known.number) <= last;
         let is_foreign = first.is_some() && known.checksum != 0 && should_have && !has_known;
-        let rest = match batch_at(bytes, whole_bytes) {
-            _ if whole_bytes == bytes.len() => Tail::Nothing,
+        let rest = match batch_at(bytes, valid_bytes) {
+            _ if valid_bytes == bytes.len() => Tail::Nothing,
             // The batch is truncated.
             None => Tail::OneBatch,
-            Some(Found::Wrong { end } | Found::Whole { end, .. }) if end == bytes.len() => Tail::OneBatch,
-            Some(Found::Invalid) if !is_followed(bytes, whole_bytes, last) => Tail::OneBatch,
+            Some(Found::BadChecksum { end } | Found::Valid { end, .. }) if end == bytes.len() => {
+                Tail::OneBatch
+            }
+            Some(Found::Invalid) if !is_followed(bytes, valid_bytes, last) => Tail::OneBatch,
             Some(_) => Tail::MoreThanOne,
         };
-        Self { whole_bytes, last, is_foreign, rest }
+        Self { valid_bytes, last, is_foreign, rest }
     }
 }
 
@@ -85,7 +87,7 @@ impl Contents {
 fn whole(bytes: &[u8], mut at: usize, mut each: impl FnMut(BatchId)) -> (usize, Option<u64>) {
     let mut last = None;
     // No checksum covers the sequence number, so check that it ascends.
-    while let Some(Found::Whole { end, batch }) = batch_at(bytes, at)
+    while let Some(Found::Valid { end, batch }) = batch_at(bytes, at)
         && last.is_none_or(|last| last < batch.number)
     {
         each(batch);
@@ -103,7 +105,7 @@ fn is_followed(bytes: &[u8], from: usize, last: Option<u64>) -> bool {
     while at < bytes.len() {
         let skipped = (at - from) as u64 / BATCH_BYTES_MIN;
         let comes_next = |number: u64| {
-            last.is_none_or(|last| (1..=skipped + NUMBERS_SPENT_MAX).contains(&number.wrapping_sub(last)))
+            last.is_none_or(|last| (1..=skipped + SEQUENCE_GAP_MAX).contains(&number.wrapping_sub(last)))
         };
         let starts = bytes.get(at) == Some(&START) && number_at(bytes, at).is_some_and(comes_next);
         let (end, found) = if starts { whole(bytes, at, |_| {}) } else { (at, None) };
@@ -116,7 +118,7 @@ fn is_followed(bytes: &[u8], from: usize, last: Option<u64>) -> bool {
 }
 
 /// The largest plausible gap in sequence numbers. Flushes and compactions use some too.
-const NUMBERS_SPENT_MAX: u64 = 1_000;
+const SEQUENCE_GAP_MAX: u64 = 1_000;
 
 /// The sequence number of the batch at an offset.
 fn number_at(bytes: &[u8], at: usize) -> Option<u64> {
@@ -156,7 +158,7 @@ fn batch_at(bytes: &[u8], start: usize) -> Option<Found> {
     }
     let end = start + bytes.len() - rest.len();
     let batch = BatchId { number, checksum };
-    Some(if xxh3_64(items) == checksum { Found::Whole { end, batch } } else { Found::Wrong { end } })
+    Some(if xxh3_64(items) == checksum { Found::Valid { end, batch } } else { Found::BadChecksum { end } })
 }
 
 fn take<'bytes, const N: usize>(rest: &mut &'bytes [u8]) -> Option<&'bytes [u8; N]> {
@@ -205,18 +207,18 @@ mod tests {
     }
 
     #[test]
-    fn any_part_of_the_last_batch_may_be_missing_and_none_of_an_earlier_one() {
+    fn only_the_last_batch_may_be_torn() {
         let (first, last) = (batch(7, &[b"milk", b"eggs"]), batch(12, &[&[b'x'; 40], b"bread"]));
         let first = [batch(5, &[b"flour"]), first].concat();
         let journal = [&first[..], &last].concat();
         assert_eq!(
             Contents::of(&journal, UNKNOWN),
-            Contents { whole_bytes: journal.len(), last: Some(12), is_foreign: false, rest: Tail::Nothing }
+            Contents { valid_bytes: journal.len(), last: Some(12), is_foreign: false, rest: Tail::Nothing }
         );
         for cut in first.len() + 1..journal.len() {
             let found = Contents::of(&journal[..cut], UNKNOWN);
             let whole =
-                Contents { whole_bytes: first.len(), last: Some(7), is_foreign: false, rest: Tail::OneBatch };
+                Contents { valid_bytes: first.len(), last: Some(7), is_foreign: false, rest: Tail::OneBatch };
             assert_eq!(found, whole, "cut at {cut}");
         }
         // A wrong sequence number in the first batch cannot be detected.
@@ -233,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_value_holds_is_never_taken_for_a_batch() {
+    fn a_value_is_never_parsed_as_a_batch() {
         let first = batch(7, &[b"milk"]);
         // A copy of a journal, with numbers that could come next.
         let copied = [batch(8, &[b"a"]), batch(9, &[b"b"]), b"\x03checksumFJL\x03".to_vec()].concat();
@@ -248,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_without_a_batch_that_it_should_have_is_another_stores() {
+    fn a_journal_without_the_known_batch_is_foreign() {
         let journal = [batch(7, &[b"milk"]), batch(9, &[b"eggs"])].concat();
         let rows = [(1, b"key".as_slice(), Some(b"eggs".as_slice()))];
         let known = BatchId { number: 9, checksum: checksum(rows.into_iter()) };

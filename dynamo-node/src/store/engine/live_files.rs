@@ -2,7 +2,6 @@
 //!
 //! Writes and syncs of an unlinked file succeed, so only a lookup by path shows whether a restart would find them.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -14,6 +13,7 @@ use rustix::fs::{AtFlags, CWD, StatxFlags, makedev, statx};
 use rustix::io::Errno;
 
 use super::Engine;
+use super::manifest::numbered;
 use crate::store::format::layout::Space;
 
 /// A device and an inode.
@@ -30,7 +30,7 @@ pub(super) struct LiveFiles {
 
 impl LiveFiles {
     pub(super) fn of(database: &Path) -> io::Result<Self> {
-        let journal = numbers(database, ".jnl")?.pop_last().unwrap_or_default();
+        let journal = numbered(database, "", ".jnl")?.pop_last().unwrap_or_default();
         Ok(Self {
             _directory: File::open(database)?,
             directory_id: id_of(database)?,
@@ -67,7 +67,7 @@ impl Engine {
         }
         let lacks_journal = |_| {
             let expected = self.db().fjall.journal_count();
-            numbers(&self.path, ".jnl")
+            numbered(&self.path, "", ".jnl")
                 .is_ok_and(|found| found.len() < expected.min(self.db().fjall.journal_count()))
         };
         // One listing can race with a rotation.
@@ -81,7 +81,7 @@ impl Engine {
         let (tree, directory) = (self.tree(space), self.path(space).join("tables"));
         // The engine deletes no table of a version that is in use.
         let version = tree.current_version();
-        let found = match numbers(&directory, "") {
+        let found = match numbered(&directory, "", "") {
             Ok(found) => found,
             Err(error) => return is_gone(&error).then_some(directory),
         };
@@ -114,12 +114,6 @@ impl Engine {
 
 fn journal_path(database: &Path, number: u64) -> PathBuf {
     database.join(format!("{number}.jnl"))
-}
-
-/// The numbers of the files that are named `<number><suffix>`.
-fn numbers(directory: &Path, suffix: &str) -> io::Result<BTreeSet<u64>> {
-    let number = |entry: fs::DirEntry| entry.file_name().to_str()?.strip_suffix(suffix)?.parse::<u64>().ok();
-    fs::read_dir(directory)?.filter_map(|entry| entry.map(number).transpose()).collect()
 }
 
 /// Asks for no timestamps: reading them can make the kernel update the inode at the next write.

@@ -135,12 +135,6 @@ pub(crate) fn check(dir: &Path) -> EngineResult<()> {
     open(dir).map(drop)
 }
 
-/// The versions of the manifest. All but the newest are obsolete.
-pub(crate) fn versions(dir: &Path) -> io::Result<BTreeSet<u64>> {
-    let entries = fs::read_dir(dir)?.map(|entry| Ok(number(&entry?.path(), "v")));
-    Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().collect())
-}
-
 /// Reads the keyspace ids from the meta keyspace. Returns `None` unless all are readable.
 pub(crate) fn read_keyspace_ids(dir: &Path) -> Option<BTreeMap<&'static str, u64>> {
     let mut numbers = BTreeMap::new();
@@ -154,6 +148,14 @@ pub(crate) fn read_keyspace_ids(dir: &Path) -> Option<BTreeMap<&'static str, u64
         }
     }
     Some(numbers).filter(|numbers| numbers.len() == Space::ALL.len())
+}
+
+/// The numbers of a directory's entries that are named `prefix`, a number, `suffix`.
+pub(crate) fn numbered(dir: &Path, prefix: &str, suffix: &str) -> io::Result<BTreeSet<u64>> {
+    let number = |name: &str| name.strip_prefix(prefix)?.strip_suffix(suffix)?.parse::<u64>().ok();
+    fs::read_dir(dir)?
+        .filter_map(|entry| entry.map(|it| number(it.file_name().to_str()?)).transpose())
+        .collect()
 }
 
 /// The number in a file's name.

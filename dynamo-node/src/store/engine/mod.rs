@@ -52,7 +52,7 @@ use byteview::ByteView;
 use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode};
 use lsm_tree::AnyTree;
 use shared::level::Durability;
-use shared::wire::Protocol;
+use shared::wire::{Feature, Protocol};
 use smallvec::SmallVec;
 
 use super::config::StoreConfig;
@@ -124,7 +124,7 @@ impl Engine {
     /// does nothing while another thread uses the database, or while memtables hold more than
     /// `replay_bytes_max`.
     pub(crate) fn enable_compression(&self, format: Protocol, replay_bytes_max: u64) -> EngineResult<()> {
-        if format.number() < compression::PROTOCOL || self.compression_tried.load(Relaxed) {
+        if !format.supports(Feature::Compression) || self.compression_tried.load(Relaxed) {
             return Ok(());
         }
         let Ok(mut slot) = self.database.try_write() else { return Ok(()) };

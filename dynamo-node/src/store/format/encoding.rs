@@ -6,22 +6,23 @@
 use std::sync::Arc;
 
 use byteview::ByteView;
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
-use dynamo_core::store::{Damaged, HintBody, QuarantineEntry, ReapEpoch};
+use dynamo_core::store::{Corrupt, HintBody, PurgeEpoch, QuarantineEntry};
 use dynamo_core::version::Actor;
 use shared::wire::conflict::ConflictNote;
 use shared::wire::protocol::{decode_first, decode_from, decode_plain, encode_oldest, encode_plain};
 use shared::wire::{NotAMessage, Protocol};
 
 use super::sizes::{RANGES_PER_ROW, RangeSize};
+use crate::store::compat::state_format;
 
 const MARK_FORMAT: u8 = 2;
 const HASH_BYTES: usize = 16;
 
 /// The canonical size of the record in a row of this size.
 pub(crate) fn record_bytes(row_bytes: usize) -> u64 {
-    row_bytes.saturating_sub(Encoded::FRONT_BYTES) as u64
+    row_bytes.saturating_sub(Encoded::HEADER_BYTES) as u64
 }
 
 pub(crate) fn encode_hint(body: &HintBody) -> Vec<u8> {
@@ -37,56 +38,52 @@ pub(crate) fn encode_hashed(bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Verifies and decodes a record.
-pub(crate) fn decode_record(bytes: &[u8]) -> Result<Arc<Record>, Damaged> {
+pub(crate) fn decode_record(bytes: &[u8]) -> Result<Arc<Record>, Corrupt> {
     let canonical = decode_hashed(bytes)?;
-    let record = Record::from_canonical_bytes(canonical).map_err(|error| Damaged(error.to_string()))?;
+    let record = Record::from_canonical_bytes(canonical).map_err(|error| Corrupt(error.to_string()))?;
     match record.broken_invariant() {
         None => Ok(Arc::new(record)),
-        Some(broken) => Err(Damaged(broken.to_owned())),
+        Some(broken) => Err(Corrupt(broken.to_owned())),
     }
 }
 
-fn is_mark(bytes: &[u8]) -> bool {
-    bytes == [MARK_FORMAT]
-}
-
 /// Verifies and decodes a hint.
-pub(crate) fn decode_hint(bytes: &[u8]) -> Result<HintBody, Damaged> {
-    if is_mark(bytes) { Ok(HintBody::Mark) } else { decode_record(bytes).map(HintBody::Full) }
+pub(crate) fn decode_hint(bytes: &[u8]) -> Result<HintBody, Corrupt> {
+    if bytes == [MARK_FORMAT] { Ok(HintBody::Mark) } else { decode_record(bytes).map(HintBody::Full) }
 }
 
 /// Verifies the hash and returns the payload.
-pub(crate) fn decode_hashed(bytes: &[u8]) -> Result<&[u8], Damaged> {
+pub(crate) fn decode_hashed(bytes: &[u8]) -> Result<&[u8], Corrupt> {
     let (hash, canonical) = split_hash(bytes)?;
     if RecordHash::of_bytes(canonical) != hash {
-        return Err(Damaged("checksum mismatch".to_owned()));
+        return Err(Corrupt("checksum mismatch".to_owned()));
     }
     Ok(canonical)
 }
 
 /// Returns the stored hash without verifying it.
-pub(crate) fn decode_hash(bytes: &[u8]) -> Result<RecordHash, Damaged> {
+pub(crate) fn decode_hash(bytes: &[u8]) -> Result<RecordHash, Corrupt> {
     split_hash(bytes).map(|(hash, _)| hash)
 }
 
-fn split_hash(bytes: &[u8]) -> Result<(RecordHash, &[u8]), Damaged> {
-    let (format, rest) = bytes.split_first().ok_or_else(|| Damaged("empty row".to_owned()))?;
+fn split_hash(bytes: &[u8]) -> Result<(RecordHash, &[u8]), Corrupt> {
+    let (format, rest) = bytes.split_first().ok_or_else(|| Corrupt("empty row".to_owned()))?;
     if *format != Encoded::FORMAT {
-        return Err(Damaged(format!("unknown row format {format}")));
+        return Err(Corrupt(format!("unknown row format {format}")));
     }
     let split = rest.split_first_chunk::<HASH_BYTES>();
-    let (hash, canonical) = split.ok_or_else(|| Damaged("truncated row".to_owned()))?;
+    let (hash, canonical) = split.ok_or_else(|| Corrupt("truncated row".to_owned()))?;
     Ok((RecordHash(u128::from_be_bytes(*hash)), canonical))
 }
 
 /// Decodes an entry of the conflict index.
-pub(crate) fn decode_note(bytes: &[u8]) -> Result<ConflictNote, Damaged> {
-    decode_plain("conflict index entry", bytes).map_err(|error| Damaged(error.to_string()))
+pub(crate) fn decode_note(bytes: &[u8]) -> Result<ConflictNote, Corrupt> {
+    decode_plain("conflict index entry", bytes).map_err(|error| Corrupt(error.to_string()))
 }
 
 /// Decodes an entry of the garbage index.
-pub(crate) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Damaged> {
-    decode_plain("garbage index entry", bytes).map_err(|error| Damaged(error.to_string()))
+pub(crate) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Corrupt> {
+    decode_plain("garbage index entry", bytes).map_err(|error| Corrupt(error.to_string()))
 }
 
 /// The entry as the first release stores it, followed by the record's typed part if it has one.
@@ -100,8 +97,8 @@ pub(crate) fn encode_quarantined(entry: &QuarantineEntry) -> Vec<u8> {
 }
 
 /// Verifies and decodes a quarantined record.
-pub(crate) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Damaged> {
-    let damaged = |error: NotAMessage| Damaged(error.to_string());
+pub(crate) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Corrupt> {
+    let damaged = |error: NotAMessage| Corrupt(error.to_string());
     let (mut entry, rest): (QuarantineEntry, _) =
         decode_first(Protocol::FIRST, "quarantined record", decode_hashed(bytes)?).map_err(damaged)?;
     if !rest.is_empty() {
@@ -110,29 +107,21 @@ pub(crate) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Damage
     }
     match entry.record.as_ref().and_then(|record| record.broken_invariant()) {
         None => Ok(entry),
-        Some(broken) => Err(Damaged(broken.to_owned())),
+        Some(broken) => Err(Corrupt(broken.to_owned())),
     }
 }
 
-/// Encodes the node state in the oldest protocol that can express it. The format byte is that of a record for
-/// protocol 1, and the protocol plus one after that, since 2 denotes a mark.
-pub(crate) fn encode_kept(kept: &Kept) -> (Protocol, ByteView) {
-    let (protocol, bytes) = encode_oldest(kept);
-    let newer = u8::try_from(protocol.number() + 1).expect("few protocols");
-    let format = if protocol == Protocol::FIRST { Encoded::FORMAT } else { newer };
-    let front = [[format].as_slice(), &RecordHash::of_bytes(&bytes).0.to_be_bytes()].concat();
+/// Encodes the node state in the oldest protocol that can express it.
+pub(crate) fn encode_state(persisted: &PersistentState) -> (Protocol, ByteView) {
+    let (protocol, bytes) = encode_oldest(persisted);
+    let front = [[state_format(protocol)].as_slice(), &RecordHash::of_bytes(&bytes).0.to_be_bytes()].concat();
     (protocol, ByteView::fused(&front, &bytes))
 }
 
 /// Decodes the node state. Returns `None` if it is corrupt.
-pub(crate) fn decode_kept(row: &[u8]) -> Option<Kept> {
+pub(crate) fn decode_state(row: &[u8]) -> Option<PersistentState> {
     let (&format, rest) = row.split_first()?;
-    let protocol = match format {
-        Encoded::FORMAT => Protocol::FIRST,
-        newer => {
-            Protocol::known(u16::from(newer.checked_sub(1)?)).filter(|newer| *newer > Protocol::FIRST)?
-        }
-    };
+    let protocol = Protocol::all().find(|&protocol| state_format(protocol) == format)?;
     let (hash, bytes) = rest.split_first_chunk::<HASH_BYTES>()?;
     if RecordHash::of_bytes(bytes).0.to_be_bytes() != *hash {
         return None;
@@ -140,19 +129,19 @@ pub(crate) fn decode_kept(row: &[u8]) -> Option<Kept> {
     decode_from(protocol, "node state", bytes).ok()
 }
 
-pub(crate) fn encode_epoch(epoch: ReapEpoch) -> Vec<u8> {
-    let ReapEpoch { raised, had_leftovers } = epoch;
+pub(crate) fn encode_epoch(epoch: PurgeEpoch) -> Vec<u8> {
+    let PurgeEpoch { raised, had_leftovers } = epoch;
     [raised.to_be_bytes().as_slice(), &[had_leftovers.into()]].concat()
 }
 
-pub(crate) fn decode_epoch(bytes: &[u8]) -> Option<ReapEpoch> {
+pub(crate) fn decode_epoch(bytes: &[u8]) -> Option<PurgeEpoch> {
     let (raised, rest) = bytes.split_first_chunk()?;
     let had_leftovers = match rest {
         [0] => false,
         [1] => true,
         _ => return None,
     };
-    Some(ReapEpoch { raised: u64::from_be_bytes(*raised), had_leftovers })
+    Some(PurgeEpoch { raised: u64::from_be_bytes(*raised), had_leftovers })
 }
 
 pub(crate) fn decode_actor(bytes: &[u8]) -> Option<Actor> {
@@ -202,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_records_bytes_are_those_of_its_canonical_form() {
+    fn record_size_is_the_canonical_size() {
         let record = Record::default();
         let canonical = record.to_canonical_bytes();
         assert_eq!(record_bytes(encode_hashed(&record.to_canonical_bytes()).len()), canonical.len() as u64);
@@ -210,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sizes_of_ranges_are_read_back() {
+    fn range_sizes_round_trip() {
         let mut sizes = vec![RangeSize::default(); RANGES_PER_ROW];
         sizes[3] = RangeSize { records: 7, bytes: 1 << 40 };
         let row = encode_ranges(&sizes);
@@ -249,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn notes_and_epochs_are_read_back() {
+    fn conflict_entries_and_epochs_round_trip() {
         let note = ConflictNote {
             siblings: 3,
             tombstones: 1,
@@ -262,7 +251,7 @@ mod tests {
         assert!(decode_note(&[]).is_err() && decode_garbage(&[9]).is_err());
         assert_eq!(decode_garbage(&encode_plain(&Garbage::Clock)), Ok(Garbage::Clock));
         for had_leftovers in [false, true] {
-            let epoch = ReapEpoch { raised: 1 << 40, had_leftovers };
+            let epoch = PurgeEpoch { raised: 1 << 40, had_leftovers };
             assert_eq!(decode_epoch(&encode_epoch(epoch)), Some(epoch));
         }
         assert_eq!(

@@ -7,7 +7,7 @@
 //! | `index` | `c`, token 16, bucket 8, key | conflict summary |
 //! | `index` | `g`, token 16, bucket 8, key | what garbage collection can remove |
 //! | `index` | `s`, token 16, bucket 8, key | quarantined record |
-//! | `index` | `e`, partition 4 | reap epoch 8, leftovers flag 1 |
+//! | `index` | `e`, partition 4 | purge epoch 8, leftovers flag 1 |
 //! | `index` | `a`, sequence 4 | written by release 0.1 only: partition 4, actor 8, incarnation 8 |
 //! | `index` | `l`, leaf 4 | Merkle leaf 16 |
 //! | `index` | `r`, group 1 | for each of 32 ranges: records 8, bytes 8 |
@@ -20,7 +20,7 @@ use std::ops::Bound;
 
 use byteview::ByteView;
 use dynamo_core::row::Row;
-use dynamo_core::store::Damaged;
+use dynamo_core::store::Corrupt;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::token::PartitionId;
@@ -144,20 +144,20 @@ pub(crate) fn beyond(prefix: &[u8]) -> Bound<Vec<u8>> {
 }
 
 /// Parses an object key. Recomputing the token detects a corrupt key.
-pub(crate) fn parse_row_key(bytes: &[u8]) -> Result<Row, Damaged> {
+pub(crate) fn parse_row_key(bytes: &[u8]) -> Result<Row, Corrupt> {
     let parse = || {
         let (token, rest) = bytes.split_first_chunk()?;
         let (bucket, key) = rest.split_first_chunk()?;
         let row = Row::new(BucketId(u64::from_be_bytes(*bucket)), Key::copy_of(key).ok()?);
         (row.token().0 == u128::from_be_bytes(*token)).then_some(row)
     };
-    parse().ok_or_else(|| Damaged(format!("invalid key of {} bytes", bytes.len())))
+    parse().ok_or_else(|| Corrupt(format!("invalid key of {} bytes", bytes.len())))
 }
 
 /// Splits a hint key into its owner and the object key.
-pub(crate) fn split_owner(bytes: &[u8]) -> Result<(NodeId, &[u8]), Damaged> {
+pub(crate) fn split_owner(bytes: &[u8]) -> Result<(NodeId, &[u8]), Corrupt> {
     let split = bytes.split_first_chunk();
-    let (owner, row) = split.ok_or_else(|| Damaged("truncated hint key".to_owned()))?;
+    let (owner, row) = split.ok_or_else(|| Corrupt("truncated hint key".to_owned()))?;
     Ok((NodeId(u64::from_be_bytes(*owner)), row))
 }
 
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_read_back_and_lie_in_the_order_of_their_rows() {
+    fn keys_round_trip_and_sort_in_row_order() {
         let mut rows: Vec<Row> = (0..200).map(|n| row(n % 3, &format!("key{}", n / 3))).collect();
         rows.sort();
         let keys: Vec<Vec<u8>> = rows.iter().map(row_key).collect();
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_with_a_flipped_bit_or_cut_short_names_no_row() {
+    fn corrupt_and_truncated_keys_are_rejected() {
         let key = row_key(&row(1, "cart"));
         for bit in 0..key.len() * 8 {
             let mut flipped = key.clone();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_begins_with_a_prefix_ends_before_the_next() {
+    fn a_prefix_range_ends_before_the_next_prefix() {
         assert_eq!(beyond(b"c"), Bound::Excluded(b"d".to_vec()));
         assert_eq!(beyond(&[7, 0xff, 0xff]), Bound::Excluded(vec![8]));
         assert_eq!((beyond(&[0xff; 8]), beyond(&[])), (Bound::Unbounded, Bound::Unbounded));

@@ -104,7 +104,7 @@ mod tests {
     const END: Token = Token(u128::MAX);
 
     #[test]
-    fn what_comes_and_goes_adds_up_in_memory_and_in_a_batch() {
+    fn size_deltas_add_up_in_memory_and_in_a_batch() {
         let mut committed = [RangeSize::default(); RANGES];
         let sizes = Sizes::new(&committed);
         let deltas = [

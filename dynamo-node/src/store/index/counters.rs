@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::sync::{PoisonError, RwLock};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
 use shared::id::NodeId;
 
@@ -42,6 +42,10 @@ struct Hints {
 }
 
 impl Counters {
+    fn hints(&self) -> RwLockReadGuard<'_, BTreeMap<NodeId, Hints>> {
+        self.hints.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Accounts for a change in a hint's size. `None` means no hint.
     pub(crate) fn hint(&self, owner: NodeId, before: Option<u64>, after: Option<u64>) {
         let mut hints = self.hints.write().unwrap_or_else(PoisonError::into_inner);
@@ -64,27 +68,21 @@ impl Counters {
 
     /// The number of hints for each owner that has any.
     pub(crate) fn hinted_owners(&self) -> Vec<(NodeId, u64)> {
-        let hints = self.hints.read().unwrap_or_else(PoisonError::into_inner);
-        hints.iter().map(|(&owner, hints)| (owner, hints.rows)).collect()
+        self.hints().iter().map(|(&owner, hints)| (owner, hints.rows)).collect()
     }
 
     /// The size of the hints for each owner.
     pub(crate) fn hint_bytes_by_owner(&self) -> BTreeMap<NodeId, u64> {
-        let hints = self.hints.read().unwrap_or_else(PoisonError::into_inner);
-        hints.iter().map(|(&owner, hints)| (owner, hints.bytes)).collect()
+        self.hints().iter().map(|(&owner, hints)| (owner, hints.bytes)).collect()
     }
 
     pub(crate) fn hint_rows(&self) -> u64 {
-        self.hints.read().unwrap_or_else(PoisonError::into_inner).values().map(|hints| hints.rows).sum()
+        self.hints().values().map(|hints| hints.rows).sum()
     }
 
     /// Whether any hint holds a record. A mark takes one byte.
     pub(crate) fn has_full_hints(&self) -> bool {
-        self.hints
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .values()
-            .any(|hints| hints.bytes != hints.rows)
+        self.hints().values().any(|hints| hints.bytes != hints.rows)
     }
 
     pub(crate) fn hint_bytes(&self) -> u64 {

@@ -119,7 +119,7 @@ impl LeafLog {
     /// Switches to log entries if the store's format allows them. Returns the protocol needed to read the
     /// rows.
     pub(crate) fn follow(&mut self, of_store: Protocol) -> Protocol {
-        let of_entries = Protocol::numbered(2);
+        let of_entries = crate::store::compat::leaf_log_protocol();
         if of_store >= of_entries {
             self.next.get_or_insert(0);
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use byteview::ByteView;
-use dynamo_core::durable::Kept;
-use dynamo_core::store::ReapEpoch;
+use dynamo_core::durable::PersistentState;
+use dynamo_core::store::PurgeEpoch;
 use dynamo_core::version::Actor;
 use shared::id::Boot;
 use shared::token::PartitionId;
@@ -19,16 +19,16 @@ use crate::store::format::layout::{self, Space};
 /// The state loaded from the index.
 #[derive(Default)]
 pub(crate) struct Index {
-    pub(crate) kept: Option<Kept>,
+    pub(crate) persisted: Option<PersistentState>,
     pub(crate) leaf_log: LeafLog,
     pub(crate) conflicts: u64,
     pub(crate) quarantined: u64,
-    pub(crate) epochs: BTreeMap<PartitionId, ReapEpoch>,
+    pub(crate) epochs: BTreeMap<PartitionId, PurgeEpoch>,
     pub(crate) actors: Vec<Actor>,
 }
 
 /// The last incarnation recorded in the database.
-pub(crate) fn counted(engine: &Engine) -> Result<Option<Boot>, String> {
+pub(crate) fn stored_boot(engine: &Engine) -> Result<Option<Boot>, String> {
     let count = engine.get(Space::Index, layout::BOOT).map_err(|error| error.to_string())?;
     let decode =
         |count: ByteView| encoding::decode_u64(&count).map(Boot).ok_or("the incarnation number is corrupt");
@@ -39,12 +39,12 @@ pub(crate) fn counted(engine: &Engine) -> Result<Option<Boot>, String> {
 pub(crate) fn read_index(engine: &Engine) -> Result<Index, String> {
     let mut index = Index { leaf_log: LeafLog::read(engine)?, ..Index::default() };
     // Scan the gaps between the skipped prefixes.
-    let passed_over = [layout::GARBAGE, layout::LEAF, layout::RANGE, layout::LEAF_LOG];
-    let begins = passed_over.map(|kind| match layout::beyond(kind) {
+    let skipped = [layout::GARBAGE, layout::LEAF, layout::RANGE, layout::LEAF_LOG];
+    let begins = skipped.map(|kind| match layout::beyond(kind) {
         Bound::Excluded(end) => Bound::Included(end),
         other => other,
     });
-    let ends = passed_over.map(|kind| Bound::Excluded(kind.to_vec()));
+    let ends = skipped.map(|kind| Bound::Excluded(kind.to_vec()));
     for keys in [Bound::Unbounded].into_iter().chain(begins).zip(ends.into_iter().chain([Bound::Unbounded])) {
         for entry in engine.range(Space::Index, keys) {
             let (key, value) = entry.map_err(|error| error.to_string())?;
@@ -59,9 +59,9 @@ impl Index {
     /// Loads one row. Returns `None` if it is malformed.
     fn take(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
         if key == layout::BOOT {
-            // Read by `counted`.
+            // Read by `stored_boot`.
         } else if key == layout::KEPT {
-            self.kept = Some(encoding::decode_kept(value)?);
+            self.persisted = Some(encoding::decode_state(value)?);
         } else if key.starts_with(layout::ACTOR) {
             self.actors.push(encoding::decode_actor(value)?);
         } else if let Some(partition) = key.strip_prefix(layout::EPOCH) {

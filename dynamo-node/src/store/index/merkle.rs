@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sum_is_that_of_its_leaves_across_the_borders_of_runs() {
+    fn sums_span_lock_stripes() {
         let leaves = Leaves::new(&vec![0; LEAVES as usize]);
         let run = u32::try_from(STRIPE_LEAVES).unwrap();
         let last = LEAVES - 1;

@@ -130,7 +130,7 @@ pub(crate) fn leaves_in(block: &CorruptBlock) -> Option<RangeInclusive<u32>> {
 }
 
 /// The tokens of one of the 256 size ranges.
-pub(crate) fn arc_of_range(range: u8) -> TokenRange {
+pub(crate) fn tokens_of_range(range: u8) -> TokenRange {
     let first = u128::from(range) << (u128::BITS - u8::BITS);
     TokenRange { first: Token(first), last: Token(first | (u128::MAX >> u8::BITS)) }
 }

@@ -2,16 +2,16 @@
 //!
 //! They may miss queued writes. That is safe, because a write is acknowledged only after it is applied.
 
-use dynamo_core::store::{Found, Query};
+use dynamo_core::store::{Found, StoreQuery};
 
 use crate::store::StoreState;
 
 impl StoreState {
     /// Returns `None` if a shard has to answer.
-    pub(crate) fn glance(&self, query: &Query) -> Option<Found> {
+    pub(crate) fn query_cached(&self, query: &StoreQuery) -> Option<Found> {
         let (row, partition, known) = match query {
-            Query::Held { row, partition } => (row, *partition, None),
-            Query::HeldUnless { row, partition, known } => (row, *partition, Some(*known)),
+            StoreQuery::Held { row, partition } => (row, *partition, None),
+            StoreQuery::HeldUnless { row, partition, known } => (row, *partition, Some(*known)),
             _ => return None,
         };
         // A read includes hinted records, which may be on disk.
@@ -19,17 +19,17 @@ impl StoreState {
             return None;
         }
         // Read the epoch first: a record's epoch may be too old, but never too new. Writes update it last.
-        let stamped = self.epochs.get(partition).raised;
+        let purge_epoch = self.epochs.get(partition).raised;
         let object = match self.pending_object(row) {
             Some(last) => last,
             None => Some(self.row_cache(row).get(row).ok()?),
         };
         Some(match object {
-            Some(object) if known == Some(object.hash) => Found::Same { stamped },
+            Some(object) if known == Some(object.hash) => Found::Same { purge_epoch },
             object => Found::Held {
                 hash: object.as_ref().map(|object| object.hash),
                 record: object.map(|object| object.record),
-                stamped,
+                purge_epoch,
             },
         })
     }

@@ -8,7 +8,7 @@ use std::ops::Bound;
 
 use byteview::ByteView;
 use dynamo_core::row::Row;
-use dynamo_core::store::{Damaged, HintBody};
+use dynamo_core::store::{Corrupt, HintBody};
 use shared::id::NodeId;
 use shared::token::Token;
 
@@ -109,8 +109,8 @@ impl StoreState {
         range: &ScanRange<'_>,
         overlaid: Overlaid<B>,
         limit: usize,
-        decode: impl Fn(&Row, &ByteView) -> Result<B, Damaged>,
-    ) -> Result<Vec<(Row, B)>, Damaged> {
+        decode: impl Fn(&Row, &ByteView) -> Result<B, Corrupt>,
+    ) -> Result<Vec<(Row, B)>, Corrupt> {
         self.scan_page(range, overlaid, (limit, usize::MAX), |_| 0, decode)
     }
 
@@ -121,8 +121,8 @@ impl StoreState {
         overlaid: Overlaid<B>,
         (limit, bytes_max): (usize, usize),
         size: impl Fn(&B) -> usize,
-        decode: impl Fn(&Row, &ByteView) -> Result<B, Damaged>,
-    ) -> Result<Vec<(Row, B)>, Damaged> {
+        decode: impl Fn(&Row, &ByteView) -> Result<B, Corrupt>,
+    ) -> Result<Vec<(Row, B)>, Corrupt> {
         let Some(keys) = range.keys() else { return Ok(Vec::new()) };
         let suspect = keys.clone();
         let (mut found, mut bytes) = (Vec::new(), 0);
@@ -132,7 +132,7 @@ impl StoreState {
             }
             let (key, value) = entry.map_err(|error| {
                 self.suspect(range.space, || Suspect::between(suspect.clone()), &error);
-                Damaged(error.to_string())
+                Corrupt(error.to_string())
             })?;
             let row = layout::parse_row_key(key.get(range.prefix.len()..).unwrap_or_default());
             let read = match row {

@@ -10,7 +10,7 @@ use std::sync::{Arc, PoisonError, RwLockReadGuard};
 use byteview::ByteView;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
-use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
+use dynamo_core::store::{Corrupt, HintBody, Hinted, PurgeEpoch, QuarantineEntry, Span, StoreView, Stored};
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
@@ -51,10 +51,10 @@ impl StoreState {
         overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn committed(&self, space: Space, key: &[u8]) -> Result<Option<ByteView>, Damaged> {
+    fn committed(&self, space: Space, key: &[u8]) -> Result<Option<ByteView>, Corrupt> {
         self.engine.get(space, key).map_err(|error| {
             self.suspect(space, || Suspect::Keys(key.to_vec(), Some(key.to_vec())), &error);
-            Damaged(error.to_string())
+            Corrupt(error.to_string())
         })
     }
 
@@ -83,7 +83,7 @@ impl StoreState {
     }
 
     /// Reads an object. The caller counts corruption.
-    fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Damaged> {
+    fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Corrupt> {
         if let Some(last) = self.pending_object(row) {
             return Ok(last);
         }
@@ -149,13 +149,13 @@ impl StoreState {
     }
 
     /// Counts and logs a corrupt row, unless the whole store has failed.
-    pub(crate) fn count_corrupt(&self, what: &str, row: &dyn std::fmt::Debug, damaged: &Damaged) -> Damaged {
+    pub(crate) fn count_corrupt(&self, what: &str, row: &dyn std::fmt::Debug, damaged: &Corrupt) -> Corrupt {
         let text = format!("{what} {row:?}: {}", damaged.0);
         if !self.is_stopped() {
             self.counters.damaged.fetch_add(1, Relaxed);
             tracing::warn!(reason = %text, "corrupt record");
         }
-        Damaged(text)
+        Corrupt(text)
     }
 }
 
@@ -191,13 +191,13 @@ impl<'a> ShardView<'a> {
         self.read_set.into_inner()
     }
 
-    fn damaged(&self, row: &Row, damaged: &Damaged) -> Damaged {
+    fn damaged(&self, row: &Row, damaged: &Corrupt) -> Corrupt {
         self.state.evict_cached(row);
         self.read_set.borrow_mut().damaged.insert(row.clone());
         self.state.count_corrupt("objects", row, damaged)
     }
 
-    fn hints(&self, owner: NodeId, range: &ScanRange<'_>, limit: usize) -> Result<Hinted, Damaged> {
+    fn hints(&self, owner: NodeId, range: &ScanRange<'_>, limit: usize) -> Result<Hinted, Corrupt> {
         let overlaid = self.state.overlaid_hints(owner, range);
         let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).collect();
         // Corrupt hints are counted by point reads.
@@ -206,7 +206,7 @@ impl<'a> ShardView<'a> {
 }
 
 impl StoreView for ShardView<'_> {
-    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
+    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Corrupt> {
         let object = self.state.read_object(row).map_err(|damaged| self.damaged(row, &damaged))?;
         let record = object.as_ref().map(|object| Arc::clone(&object.record));
         self.read_set.borrow_mut().last = Some((row.clone(), object));
@@ -215,10 +215,10 @@ impl StoreView for ShardView<'_> {
 
     fn fingerprint(&self, row: &Row, object: &Record) -> (RecordHash, u64) {
         match &self.read_set.borrow().last {
-            Some((last, Some(read_set)))
-                if last == row && std::ptr::eq(Arc::as_ptr(&read_set.record), object) =>
+            Some((last, Some(cached)))
+                if last == row && std::ptr::eq(Arc::as_ptr(&cached.record), object) =>
             {
-                (read_set.hash, read_set.bytes)
+                (cached.hash, cached.bytes)
             }
             _ => {
                 let canonical = object.to_canonical_bytes();
@@ -227,7 +227,7 @@ impl StoreView for ShardView<'_> {
         }
     }
 
-    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged> {
+    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Corrupt> {
         if let Some(last) = self.state.pending_hint(owner, row) {
             return Ok(last.map(|hint| hint.body));
         }
@@ -246,7 +246,7 @@ impl StoreView for ShardView<'_> {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Arc<Record>)>, Damaged> {
+    ) -> Result<Vec<(Row, Arc<Record>)>, Corrupt> {
         let range = ScanRange::objects(first, last, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects);
         let records = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.record)));
@@ -259,7 +259,7 @@ impl StoreView for ShardView<'_> {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<Stored>, Damaged> {
+    ) -> Result<Vec<Stored>, Corrupt> {
         let range = ScanRange::objects(first, last, after);
         let mut overlaid: Overlaid<(u64, Option<Arc<Record>>)> = Overlaid::new();
         for (row, last) in self.state.overlaid(&range, |overlay| &overlay.objects) {
@@ -282,7 +282,7 @@ impl StoreView for ShardView<'_> {
         after: Option<&Row>,
         limit: usize,
         bytes_max: usize,
-    ) -> Result<Vec<(Row, Option<Encoded>)>, Damaged> {
+    ) -> Result<Vec<(Row, Option<Encoded>)>, Corrupt> {
         let range = ScanRange::objects(first, last, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects).into_iter();
         let overlaid =
@@ -294,11 +294,11 @@ impl StoreView for ShardView<'_> {
         })
     }
 
-    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged> {
+    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Corrupt> {
         self.hints(owner, &ScanRange::hints(owner, first, last, None), usize::MAX)
     }
 
-    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Damaged> {
+    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Corrupt> {
         self.hints(owner, &ScanRange::hints(owner, RING.0, RING.1, after), limit)
     }
 
@@ -308,14 +308,14 @@ impl StoreView for ShardView<'_> {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, RecordHash)>, Damaged> {
+    ) -> Result<Vec<(Row, RecordHash)>, Corrupt> {
         let range = ScanRange::objects(first, last, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects);
         let hashes = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.hash)));
         self.state.scan(&range, hashes.collect(), limit, |_, value| encoding::decode_hash(value))
     }
 
-    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Corrupt> {
         if let Some(last) = self.state.pending_object(row) {
             return Ok(last.map(|object| object.hash));
         }
@@ -334,7 +334,7 @@ impl StoreView for ShardView<'_> {
         self.state.leaves.sum(span.first, span.last())
     }
 
-    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Damaged> {
+    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Corrupt> {
         let range = ScanRange::index(layout::CONFLICT, RING.0, RING.1, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.conflicts);
         self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_note(value))
@@ -346,13 +346,13 @@ impl StoreView for ShardView<'_> {
         last: Token,
         after: Option<&Row>,
         limit: usize,
-    ) -> Result<Vec<(Row, Garbage)>, Damaged> {
+    ) -> Result<Vec<(Row, Garbage)>, Corrupt> {
         let range = ScanRange::index(layout::GARBAGE, first, last, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.garbage);
         self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_garbage(value))
     }
 
-    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged> {
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Corrupt> {
         if let Some(last) = self.state.overlay(row.token()).and_then(|overlay| overlay.garbage.get(row)) {
             return Ok(last);
         }
@@ -360,21 +360,21 @@ impl StoreView for ShardView<'_> {
         committed.map(|bytes| encoding::decode_garbage(&bytes)).transpose()
     }
 
-    fn epoch(&self, partition: PartitionId) -> ReapEpoch {
+    fn epoch(&self, partition: PartitionId) -> PurgeEpoch {
         self.state.epochs.get(partition)
     }
 
-    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged> {
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Corrupt> {
         if let Some(last) = self.state.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
             return Ok(last);
         }
         let committed = self.state.committed(Space::Index, &layout::quarantine_key(row));
-        let aside =
+        let quarantined =
             committed.and_then(|bytes| bytes.map(|bytes| encoding::decode_quarantined(&bytes)).transpose());
-        aside.map_err(|damaged| self.state.count_corrupt("quarantine", row, &damaged))
+        quarantined.map_err(|damaged| self.state.count_corrupt("quarantine", row, &damaged))
     }
 
-    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged> {
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Corrupt> {
         let range = ScanRange::index(layout::QUARANTINE, RING.0, RING.1, after);
         let overlaid = self.state.overlaid(&range, |overlay| &overlay.quarantined);
         self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_quarantined(value))

@@ -44,8 +44,8 @@ pub(crate) struct DataLoss<'a> {
 impl<'a> DataLoss<'a> {
     /// Resumes from an interrupted recovery, if there was one.
     pub(crate) fn begin(directory: &'a DataDir) -> Result<Self, OpenError> {
-        let extent = directory.recorded_loss()?.map_or(Extent::Nothing, |noted| {
-            let known = Extent::ALL.into_iter().find(|extent| extent.text() == noted.trim());
+        let extent = directory.recorded_loss()?.map_or(Extent::Nothing, |text| {
+            let known = Extent::ALL.into_iter().find(|extent| extent.text() == text.trim());
             known.unwrap_or(Extent::OldRows)
         });
         let corruptions = CorruptionLog::default();

@@ -51,9 +51,9 @@ pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<R
 fn count_range(engine: &Engine, range: u8, leaf_log: &mut LeafLog) -> EngineResult<()> {
     let readable = |arc| match recount::count(engine, arc) {
         Err(error) if error.is_corruption() => Ok(None),
-        counted => counted.map(Some),
+        result => result.map(Some),
     };
-    let arc = recount::arc_of_range(range);
+    let arc = recount::tokens_of_range(range);
     let mut recounts: Vec<Recount> = readable(arc)?.into_iter().collect();
     if recounts.is_empty() {
         for (first, last) in (leaf_of(arc.first)..=leaf_of(arc.last)).map(leaf_ends) {
@@ -75,7 +75,7 @@ fn have_part(blocks: &Affected, kind: &[u8]) -> bool {
 fn has_kept(engine: &Engine) -> EngineResult<bool> {
     match engine.get(Space::Index, layout::KEPT) {
         Err(error) if error.is_corruption() => Ok(false),
-        kept => Ok(kept?.is_some()),
+        persisted => Ok(persisted?.is_some()),
     }
 }
 
@@ -90,13 +90,13 @@ impl StoreState {
     }
 
     fn restore_block(&self, block: &CorruptBlock) -> EngineResult<()> {
-        let (kept, is_counted) = self.repair.kept();
+        let (persisted, is_boot_stored) = self.repair.persisted();
         let mut rows = self.leaf_log().plain_rows(leaves_in(block).into_iter().flatten(), 0..=u8::MAX);
-        rows.extend(kept.as_ref().map(kept_row));
+        rows.extend(persisted.as_ref().map(kept_row));
         let mut put = |key: Vec<u8>, value: &[u8]| {
             rows.insert((Space::Index, key.into()), Some(ByteView::from(value)));
         };
-        if is_counted {
+        if is_boot_stored {
             put(layout::BOOT.to_vec(), &self.boot.0.to_be_bytes());
         }
         for (partition, epoch) in self.epochs.all() {

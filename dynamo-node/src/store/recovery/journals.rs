@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use super::data_loss::{DataLoss, Extent};
 use crate::store::datadir::salvage::Salvage;
 use crate::store::engine::journal::{BatchId, Contents, Tail};
+use crate::store::engine::manifest::numbered;
 use crate::store::error::OpenError;
 
 const CHUNK_BYTES: usize = 1024 * 1024;
@@ -48,7 +49,7 @@ pub(crate) fn validate(
             salvage.take(&path).map_err(OpenError::at(&path))?;
             continue;
         }
-        let whole = bytes.get(..contents.whole_bytes).unwrap_or_default();
+        let whole = bytes.get(..contents.valid_bytes).unwrap_or_default();
         last = contents.last.or(last);
         // The engine syncs a journal before it begins the next: only the newest can have had a batch in
         // flight.
@@ -84,8 +85,7 @@ fn ensure_journal(database: &Path, salvage: &Salvage) -> io::Result<()> {
 
 /// The number of the newest journal.
 pub(crate) fn newest(database: &Path) -> io::Result<u64> {
-    let numbers = fs::read_dir(database)?.map(|entry| Ok(number(&entry?.path())));
-    Ok(numbers.collect::<io::Result<Vec<_>>>()?.into_iter().flatten().max().unwrap_or_default())
+    Ok(numbered(database, "", ".jnl")?.pop_last().unwrap_or_default())
 }
 
 /// Lists the journals by number. Moves stray `.jnl` files away, since the engine would fail on them.

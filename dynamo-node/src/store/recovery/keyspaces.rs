@@ -4,7 +4,7 @@
 //! repaired here is preserved, and replaced by an empty keyspace with the same id for the journals to replay
 //! into.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use crate::store::datadir::DataDir;
 use crate::store::datadir::salvage::Salvage;
 use crate::store::engine::Engine;
 use crate::store::engine::manifest::{
-    Pruned, check, current_pointer, number, prune, read_keyspace_ids, set_current, versions,
+    Pruned, check, current_pointer, number, numbered, prune, read_keyspace_ids, set_current,
 };
 use crate::store::error::OpenError;
 use crate::store::format::layout::Space;
@@ -86,7 +86,7 @@ impl<'a> Keyspaces<'a> {
 
     /// Removes the corrupt tables from a keyspace, or replaces it if that does not help.
     fn prune(&self, space: Space, dir: &Path, losses: &mut DataLoss<'_>) -> Result<(), OpenError> {
-        let versions = versions(dir).map_err(OpenError::at(dir))?;
+        let versions = numbered(dir, "v", "").map_err(OpenError::at(dir))?;
         let Some(&newest) = versions.last() else { return self.replace(space, dir, losses) };
         let tables = dir.join("tables");
         match prune(&dir.join(format!("v{newest}")), &tables) {
@@ -143,7 +143,7 @@ impl<'a> Keyspaces<'a> {
             return Ok(numbers);
         }
         // The ids are the same in every store, unless a keyspace was once recreated.
-        let found = self.folders().map_err(at())?.into_iter().filter(|number| *number != NAMES);
+        let found = numbered(&self.dir, "", "").map_err(at())?.into_iter().filter(|number| *number != NAMES);
         if !found.eq([1, 2, 3]) {
             let reason = "the keyspace metadata and some keyspaces are missing".to_owned();
             return Err(self.directory.unreadable(reason));
@@ -170,16 +170,10 @@ impl<'a> Keyspaces<'a> {
         fs::remove_dir_all(&scratch)
     }
 
-    /// The ids that have a directory.
-    fn folders(&self) -> io::Result<BTreeSet<u64>> {
-        let entries = fs::read_dir(&self.dir)?.map(|entry| Ok(number(&entry?.path(), "")));
-        Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().collect())
-    }
-
     /// Moves away files with non-numeric names, on which the engine would fail.
     fn take_strays(&self) -> io::Result<()> {
         let mut folders = vec![self.dir.clone()];
-        for number in self.folders()? {
+        for number in numbered(&self.dir, "", "")? {
             folders.push(self.dir.join(number.to_string()).join("tables"));
         }
         for dir in folders.into_iter().filter(|dir| dir.is_dir()) {
@@ -196,7 +190,7 @@ impl<'a> Keyspaces<'a> {
 
     /// Points `current` at the newest manifest that opens.
     fn inspect(&self, dir: &Path) -> io::Result<State> {
-        let versions = versions(dir)?;
+        let versions = numbered(dir, "v", "")?;
         let named = fs::read(dir.join("current")).ok();
         let names =
             |manifest: u64| Ok::<_, io::Error>(named.as_ref() == Some(&current_pointer(dir, manifest)?));
@@ -218,7 +212,7 @@ impl<'a> Keyspaces<'a> {
         for &manifest in versions.iter().rev() {
             set_current(dir, manifest)?;
             if check(dir).is_ok() {
-                kept.map_or(Ok(()), |kept| self.damaged.forget_those_in(&kept, &tables))?;
+                kept.map_or(Ok(()), |kept| self.damaged.unlink_surviving(&kept, &tables))?;
                 return Ok(state);
             }
         }

@@ -29,7 +29,7 @@ use super::engine::{Engine, EngineResult, catch_panic, manifest};
 use super::error::OpenError;
 use super::format::layout::{self, Space};
 use super::index::counters::Counters;
-use super::index::load::{Index, count_hints, counted, read_index};
+use super::index::load::{Index, count_hints, read_index, stored_boot};
 use super::index::rebuild::{counts_missing_rows, derive, readable};
 use corruption_log::CorruptionLog;
 use data_loss::{DataLoss, Extent};
@@ -59,37 +59,37 @@ impl Recovered {
                 "this store was copied while its node was running, and lacks later writes",
             )?;
         }
-        let noted = directory.boot()?;
+        let file_boot = directory.boot()?;
         directory.make_database()?;
-        let seen = directory.seen()?;
-        let known = noted.map(|_| seen.map(|seen| seen.synced).unwrap_or_default());
+        let watermark = directory.last_watermark()?;
+        let known = file_boot.map(|_| watermark.map(|watermark| watermark.synced).unwrap_or_default());
         let last = prepare(directory, known, &mut losses)?;
         let engine = open(directory, config, &mut losses)?;
         // Replayed tombstones need a flush before their space can be reclaimed.
         let has_replayed = engine.memtable_bytes() > 0;
         let journal =
             journals::newest(&directory.database()).map_err(OpenError::at(&directory.database()))?;
-        check_end(seen, journal, last, engine.last_in_tables(), &mut losses)?;
-        let (engine, counted) = with_index(directory, config, engine, &mut losses)?;
+        check_end(watermark, journal, last, engine.last_in_tables(), &mut losses)?;
+        let (engine, stored_boot) = with_index(directory, config, engine, &mut losses)?;
 
-        let mut recovery = recovery(noted, counted, losses.extent());
+        let mut recovery = recovery(file_boot, stored_boot, losses.extent());
         let counters = Counters::default();
         let mut index = read_index(&engine).map_err(|reason| directory.unreadable(reason))?;
         if recovery == Recovery::LostData {
             // Without cluster metadata the node could serve nothing, and no peer may be up to supply it.
-            index.kept = index.kept.or_else(|| directory.kept());
+            index.persisted = index.persisted.or_else(|| directory.persisted());
         }
-        if let Some(kept) = &index.kept {
-            directory.back_up_kept(kept)?;
+        if let Some(persisted) = &index.persisted {
+            directory.back_up_state(persisted)?;
         }
         if !count_hints(&engine, &counters) {
             losses.add(Extent::End, "some hints are unreadable")?;
             recovery = Recovery::LostData;
         }
-        let boot = next_boot(counted.max(noted).unwrap_or_default(), index.kept.as_ref());
+        let boot = next_boot(stored_boot.max(file_boot).unwrap_or_default(), index.persisted.as_ref());
         let mut synced = BatchId::default();
         if recovery != Recovery::LostData {
-            synced.checksum = count_start(&engine, boot).map_err(|error| directory.open_error(error))?;
+            synced.checksum = commit_boot(&engine, boot).map_err(|error| directory.open_error(error))?;
         }
         synced.number = engine.last_in_memtables().max(engine.last_in_tables()).unwrap_or_default();
         directory.write_boot(boot)?;
@@ -112,16 +112,16 @@ impl Recovered {
 /// Classifies the store. An incarnation is recorded in the database first and in `BOOT` second, so a database
 /// that is behind the file has lost data. After a loss only the file is updated, until the node saves state
 /// that reflects the loss. A crash before that reports the loss again.
-fn recovery(noted: Option<Boot>, counted: Option<Boot>, extent: Extent) -> Recovery {
-    match (noted, counted) {
-        _ if extent != Extent::Nothing || counted < noted => Recovery::LostData,
+fn recovery(file_boot: Option<Boot>, stored_boot: Option<Boot>, extent: Extent) -> Recovery {
+    match (file_boot, stored_boot) {
+        _ if extent != Extent::Nothing || stored_boot < file_boot => Recovery::LostData,
         (None, None) => Recovery::Fresh,
         _ => Recovery::Intact,
     }
 }
 
 /// Commits the incarnation, and returns the batch's checksum.
-fn count_start(engine: &Engine, boot: Boot) -> EngineResult<u64> {
+fn commit_boot(engine: &Engine, boot: Boot) -> EngineResult<u64> {
     let row = ((Space::Index, ByteView::from(layout::BOOT)), Some(ByteView::from(boot.0.to_be_bytes())));
     let rows = [row];
     let checksum = engine.batch_checksum(&rows);
@@ -189,13 +189,13 @@ fn open(directory: &DataDir, config: &StoreConfig, losses: &mut DataLoss<'_>) ->
 
 /// Checks that the last synced batch exists, and that the tables are not ahead of truncated journals.
 fn check_end(
-    seen: Option<Watermark>,
+    watermark: Option<Watermark>,
     newest: u64,
     in_journals: Option<u64>,
     in_tables: Option<u64>,
     losses: &mut DataLoss<'_>,
 ) -> Result<(), OpenError> {
-    if let Some(Watermark { journal, synced, .. }) = seen
+    if let Some(Watermark { journal, synced, .. }) = watermark
         && Some(synced.number) > in_journals
         // A journal is deleted only after it is flushed and a newer one exists.
         && (newest <= journal || Some(synced.number) > in_tables)
@@ -238,6 +238,6 @@ fn with_index(
     if losses.extent() >= Extent::Rows {
         derive(&engine, losses.extent() == Extent::OldRows).map_err(|error| unreadable(error.to_string()))?;
     }
-    let counted = counted(&engine).map_err(unreadable)?;
-    Ok((engine, counted))
+    let stored_boot = stored_boot(&engine).map_err(unreadable)?;
+    Ok((engine, stored_boot))
 }

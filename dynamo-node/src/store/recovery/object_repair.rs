@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use byteview::ByteView;
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_ends, leaf_of};
 use shared::wire::telemetry::range_of;
@@ -46,8 +46,8 @@ pub(crate) fn find(engine: &Engine, space: Space, suspect: &Suspect) -> EngineRe
 }
 
 /// The row that holds the node state.
-pub(crate) fn kept_row(kept: &Kept) -> RowWrite {
-    let (_, row) = encoding::encode_kept(kept);
+pub(crate) fn kept_row(persisted: &PersistentState) -> RowWrite {
+    let (_, row) = encoding::encode_state(persisted);
     ((Space::Index, ByteView::from(layout::KEPT)), Some(row))
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn drop_objects(
     engine: &Engine,
     leaf_log: &mut LeafLog,
     blocks: &Affected,
-    lacking: Option<&Kept>,
+    lacking: Option<&PersistentState>,
     commit: impl Fn(Rows) -> EngineResult<()>,
 ) -> EngineResult<BTreeMap<u32, u128>> {
     let zero: Vec<_> = touched(leaf_log, blocks).into_iter().map(|leaf| (leaf, 0)).collect();
@@ -129,7 +129,7 @@ impl StoreState {
             let size = sizes.get(usize::from(range)).copied().unwrap_or_default();
             let Some(left) = left_bytes.checked_sub(size.bytes) else { break };
             left_bytes = left;
-            let Recount { size: is, .. } = recount::count(&self.engine, recount::arc_of_range(range))?;
+            let Recount { size: is, .. } = recount::count(&self.engine, recount::tokens_of_range(range))?;
             self.sizes.grow(SizeDelta::between(range, size, is));
             let rows = self.leaf_log().change(&[], &[(range, is)]);
             self.commit_synced(rows)?;

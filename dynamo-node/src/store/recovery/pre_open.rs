@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::store::TokenRange;
 use shared::level::Durability;
 
@@ -24,7 +24,7 @@ pub(crate) struct PreOpenLoss {
     /// Where objects were lost.
     pub(crate) arcs: Vec<TokenRange>,
     /// The node state from before the repair. The copy on disk has `lacks_data` set.
-    pub(crate) kept: Option<Kept>,
+    pub(crate) persisted: Option<PersistentState>,
 }
 
 /// Runs the check. Other errors are left for the real open to report.
@@ -59,15 +59,15 @@ fn try_repair(
     if objects.is_empty() {
         return Ok(None);
     }
-    let kept = engine.get(Space::Index, layout::KEPT)?;
-    let kept = kept.and_then(|row| encoding::decode_kept(&row));
-    let lacking = kept.clone().map(|kept| Kept { lacks_data: true, ..kept });
+    let persisted = engine.get(Space::Index, layout::KEPT)?;
+    let persisted = persisted.and_then(|row| encoding::decode_state(&row));
+    let lacking = persisted.clone().map(|persisted| PersistentState { lacks_data: true, ..persisted });
     // An unreadable index is rebuilt later.
     let mut leaf_log = LeafLog::read(&engine).unwrap_or_default();
     object_repair::drop_objects(&engine, &mut leaf_log, &objects, lacking.as_ref(), commit)?;
     Ok(Some(PreOpenLoss {
         arcs: objects.iter().map(|(block, _)| object_repair::arc_of(block)).collect(),
-        kept,
+        persisted,
     }))
 }
 

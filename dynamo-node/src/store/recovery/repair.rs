@@ -9,15 +9,15 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use shared::level::Durability;
 
 use super::object_repair;
+use crate::store::StoreState;
 use crate::store::engine::blocks::{self, Affected, Suspect};
 use crate::store::engine::{EngineError, EngineResult, Rows};
 use crate::store::format::layout::{self, Space};
 use crate::store::index::recount;
-use crate::store::{StoreState, files};
 
 /// The polling interval while the writer drains. Repairs are too rare to justify a signal per batch.
 const WRITER_WAIT: Duration = Duration::from_millis(1);
@@ -49,16 +49,16 @@ struct Checks {
 
 /// A copy of the persisted node state.
 struct NodeState {
-    kept: Option<Kept>,
+    persisted: Option<PersistentState>,
     /// Whether the database records this incarnation.
-    is_counted: bool,
+    is_boot_stored: bool,
     /// Whether there is a loss that the core has not yet acknowledged.
     has_lost: bool,
 }
 
 impl Repair {
     /// Starts from the recovered node state.
-    pub(crate) fn new(kept: Option<Kept>, is_counted: bool, has_lost: bool) -> Self {
+    pub(crate) fn new(persisted: Option<PersistentState>, is_boot_stored: bool, has_lost: bool) -> Self {
         Self {
             checks: Mutex::default(),
             changed: Condvar::new(),
@@ -66,7 +66,7 @@ impl Repair {
             awaits_writer: AtomicBool::new(false),
             losses: AtomicU64::new(0),
             repairs: AtomicU64::new(0),
-            node: Mutex::new(NodeState { kept, is_counted, has_lost }),
+            node: Mutex::new(NodeState { persisted, is_boot_stored, has_lost }),
         }
     }
 
@@ -143,26 +143,26 @@ impl Repair {
     }
 
     /// Tracks new node state, and forces `lacks_data` on until the core has acknowledged a loss.
-    pub(crate) fn keep(&self, kept: &mut Kept) {
+    pub(crate) fn keep(&self, persisted: &mut PersistentState) {
         let mut node = self.node();
-        node.has_lost &= !kept.lacks_data;
-        kept.lacks_data |= node.has_lost;
-        (node.kept, node.is_counted) = (Some(kept.clone()), true);
+        node.has_lost &= !persisted.lacks_data;
+        persisted.lacks_data |= node.has_lost;
+        (node.persisted, node.is_boot_stored) = (Some(persisted.clone()), true);
     }
 
     /// Records an imminent loss, and returns the node state to persist for it.
-    pub(crate) fn begin_loss(&self) -> Option<Kept> {
+    pub(crate) fn begin_loss(&self) -> Option<PersistentState> {
         self.losses.fetch_add(1, Relaxed);
         let mut node = self.node();
         node.has_lost = true;
-        node.kept.iter_mut().for_each(|kept| kept.lacks_data = true);
-        node.kept.clone()
+        node.persisted.iter_mut().for_each(|persisted| persisted.lacks_data = true);
+        node.persisted.clone()
     }
 
     /// The persisted node state, and whether the database records this incarnation.
-    pub(crate) fn kept(&self) -> (Option<Kept>, bool) {
+    pub(crate) fn persisted(&self) -> (Option<PersistentState>, bool) {
         let node = self.node();
-        (node.kept.clone(), node.is_counted)
+        (node.persisted.clone(), node.is_boot_stored)
     }
 }
 
@@ -174,7 +174,7 @@ impl StoreState {
         }
         if error.is_corruption() {
             self.repair.suspect(space, suspect());
-        } else if files::are_used_up(&error.to_string()) {
+        } else if error.is_out_of_files() {
             // Treating this as corruption would discard intact data.
             self.engine_failed("cannot open a table", error);
         }

@@ -3,7 +3,7 @@
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::RecordHash;
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::{MemoryStore, Outcome, Query, Span, StoreFailure, answer};
+use dynamo_core::store::{MemoryStore, Outcome, Span, StoreFailure, StoreQuery, answer};
 use dynamo_core::time::Timestamp;
 use shared::id::Boot;
 use shared::token::{PartitionId, Token};
@@ -22,7 +22,7 @@ fn spans(arc: TokenRange) -> Vec<Span> {
 }
 
 /// A random query.
-fn query(script: &mut Script) -> Query {
+fn query(script: &mut Script) -> StoreQuery {
     let arc = any_arc(script);
     let row = script.row();
     let (partition, own) = arc_of(&row);
@@ -32,28 +32,28 @@ fn query(script: &mut Script) -> Query {
     match script.draw() % 19 {
         0 if script.one_in(2) => {
             let known = script.model.store.objects.get(&row).map_or(RecordHash(0), |record| record.hash());
-            Query::HeldUnless { row, partition, known }
+            StoreQuery::HeldUnless { row, partition, known }
         }
-        0 => Query::Held { row, partition },
-        1 => Query::HeldMany {
+        0 => StoreQuery::Held { row, partition },
+        1 => StoreQuery::HeldMany {
             rows: (0..limit).map(|_| script.row()).collect(),
             partition,
             limit: limit / 2 + 1,
         },
-        2 if after.is_some() => Query::Scan { ranges: vec![arc], limit },
-        2 => Query::ScanHints { range: arc, partitions: partitions(), limit },
-        3 => Query::Hints { owner: script.owner(), after, limit, partitions: partitions() },
-        4 => Query::HintedOwners,
-        5 => Query::Roots { partitions: vec![(partition, narrow)] },
-        6 => Query::Sums { spans: spans(own) },
-        7 => Query::Listed { spans: spans(own).into_iter().step_by(2).collect(), after, limit },
-        8..10 => Query::Hashes { arc, after, limit },
-        10 => Query::Verify { arc, after, limit },
-        11..13 => Query::Conflicts { after, limit, wall: WALL },
-        13..15 => Query::Garbage { arc, after, limit, wall: WALL },
-        15 => Query::Epochs { partitions: (0..8).map(PartitionId).collect() },
-        16 => Query::Quarantined { after, limit },
-        17 => Query::KnownQuarantined { arc, after, limit },
+        2 if after.is_some() => StoreQuery::Scan { ranges: vec![arc], limit },
+        2 => StoreQuery::ScanHints { range: arc, partitions: partitions(), limit },
+        3 => StoreQuery::Hints { owner: script.owner(), after, limit, partitions: partitions() },
+        4 => StoreQuery::HintedOwners,
+        5 => StoreQuery::Roots { partitions: vec![(partition, narrow)] },
+        6 => StoreQuery::Sums { spans: spans(own) },
+        7 => StoreQuery::Listed { spans: spans(own).into_iter().step_by(2).collect(), after, limit },
+        8..10 => StoreQuery::Hashes { arc, after, limit },
+        10 => StoreQuery::Verify { arc, after, limit },
+        11..13 => StoreQuery::Conflicts { after, limit, wall: WALL },
+        13..15 => StoreQuery::Garbage { arc, after, limit, wall: WALL },
+        15 => StoreQuery::Epochs { partitions: (0..8).map(PartitionId).collect() },
+        16 => StoreQuery::Quarantined { after, limit },
+        17 => StoreQuery::KnownQuarantined { arc, after, limit },
         choice => {
             // Every other hash is another row's.
             let objects = &script.model.store.objects;
@@ -61,17 +61,17 @@ fn query(script: &mut Script) -> Query {
             let rows = objects.keys().zip(others).take(limit);
             let rows = rows.map(|(row, (_, record))| (row.clone(), record.hash())).collect();
             match choice {
-                _ if script.one_in(2) => Query::Lacking { rows },
-                _ => Query::Agreed { partition, rows, wall: WALL },
+                _ if script.one_in(2) => StoreQuery::Lacking { rows },
+                _ => StoreQuery::Agreed { partition, rows, wall: WALL },
             }
         }
     }
 }
 
 /// Clears the message of a corruption error, which differs between the store and the model.
-fn plainly<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
+fn without_message<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
     result.map_err(|failure| match failure {
-        StoreFailure::Damaged(_) => StoreFailure::Damaged(String::new()),
+        StoreFailure::Corrupt(_) => StoreFailure::Corrupt(String::new()),
         other => other,
     })
 }
@@ -80,12 +80,12 @@ fn step(fixture: &mut Fixture, script: &mut Script) {
     if script.one_in(3) {
         let query = query(script);
         let expected = answer(&query, &script.model.store).map_err(StoreFailure::from);
-        assert_eq!(plainly(fixture.ask(query.clone())), plainly(expected), "{query:?}");
+        assert_eq!(without_message(fixture.ask(query.clone())), without_message(expected), "{query:?}");
         return;
     }
     let op = script.any_op();
     let expected = script.model.run(op.clone());
-    assert_eq!(plainly(fixture.run_any(op.clone())), plainly(expected), "{op:?}");
+    assert_eq!(without_message(fixture.run_any(op.clone())), without_message(expected), "{op:?}");
 }
 
 /// Whether the store has conflicts, garbage, hints, quarantined records and epochs.
@@ -98,7 +98,7 @@ fn kinds(store: &MemoryStore) -> [bool; 5] {
 
 fn run_seed(seed: u64, lanes: usize) {
     let mut script = Script::new(seed);
-    let mut sometimes = [false; 5];
+    let mut covered = [false; 5];
     let dir = fresh_dir();
     for start in 1..=3 {
         let config = StoreConfig { lanes, sync_interval_ms: 5, ..unlimited() };
@@ -113,13 +113,13 @@ fn run_seed(seed: u64, lanes: usize) {
         for _ in 0..400 {
             step(&mut fixture, &mut script);
             let kinds = kinds(&script.model.store);
-            sometimes.iter_mut().zip(kinds).for_each(|(sometimes, now)| *sometimes |= now);
+            covered.iter_mut().zip(kinds).for_each(|(covered, now)| *covered |= now);
         }
         fixture.store.close();
         // Minters live in memory only.
         script.model.minters.clear();
     }
-    assert_eq!(sometimes, [true; 5], "seed {seed} left something out");
+    assert_eq!(covered, [true; 5], "seed {seed} left something out");
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn a_refused_operation_fails_at_once_and_changes_nothing() {
     let dir = fresh_dir();
     let mut script = Script::new(9);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let (mut outdated, mut behind, mut overgrown) = (0, 0, 0);
+    let (mut outdated, mut behind, mut too_large) = (0, 0, 0);
     for _ in 0..1_500 {
         let op = script.any_op();
         let before = script.model.rows();
@@ -185,11 +185,11 @@ fn a_refused_operation_fails_at_once_and_changes_nothing() {
         match expected {
             Err(StoreFailure::Outdated { .. }) => outdated += 1,
             Err(StoreFailure::Behind { .. }) => behind += 1,
-            Err(StoreFailure::Overgrown { .. }) => overgrown += 1,
+            Err(StoreFailure::RecordTooLarge { .. }) => too_large += 1,
             Err(other) => panic!("{other}"),
             Ok(_) => continue,
         }
         assert_eq!(fixture.rows(), before);
     }
-    assert!(outdated > 0 && behind > 0 && overgrown > 0, "{outdated} {behind} {overgrown}");
+    assert!(outdated > 0 && behind > 0 && too_large > 0, "{outdated} {behind} {too_large}");
 }

@@ -8,7 +8,7 @@ use byteview::ByteView;
 use dynamo_core::durable::Recovery;
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::{Found, Query, StoreFailure, StoreOp};
+use dynamo_core::store::{Found, StoreFailure, StoreOp, StoreQuery};
 use shared::level::Durability;
 use shared::token::Token;
 use shared::wire::Protocol;
@@ -17,7 +17,7 @@ use super::corrupt_levels::patch_corrupt_blocks;
 use super::leaf_log::entries;
 use super::model::Rows;
 use super::sweeping::fill;
-use super::writing::kept;
+use super::writing::persisted;
 use super::{Fixture, arc_of, await_condition, fresh_dir, open, open_in, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::engine::blocks::{Suspect, find_corrupt};
@@ -60,7 +60,7 @@ fn filled(dir: &Path) -> Rows {
 
 fn filled_in(protocol: Protocol, dir: &Path) -> Rows {
     let mut fixture = open_in(protocol, dir, config()).unwrap();
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fill(&mut fixture, &keys(0, 200));
     let state = &fixture.store.state;
@@ -76,11 +76,12 @@ fn filled_in(protocol: Protocol, dir: &Path) -> Rows {
 
 /// Writes rows once their blocks are repaired, then waits for due compactions, so that the engine's own
 /// workers find none.
-fn fill_calmly(fixture: &mut Fixture, rows: &[Row]) {
+fn fill_and_compact(fixture: &mut Fixture, rows: &[Row]) {
     for row in rows {
-        let held =
-            |fixture: &mut Fixture| fixture.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
-        while matches!(held(fixture), Err(StoreFailure::Damaged(_))) {
+        let held = |fixture: &mut Fixture| {
+            fixture.ask(StoreQuery::Held { row: row.clone(), partition: arc_of(row).0 })
+        };
+        while matches!(held(fixture), Err(StoreFailure::Corrupt(_))) {
             fixture.store.state.repair.await_checks();
         }
     }
@@ -109,7 +110,7 @@ fn assert_lost_little(fixture: &Fixture, before: &Rows) {
 }
 
 fn list(fixture: &mut Fixture, arc: TokenRange) -> Result<Found, StoreFailure> {
-    fixture.ask(Query::Hashes { arc, after: None, limit: usize::MAX })
+    fixture.ask(StoreQuery::Hashes { arc, after: None, limit: usize::MAX })
 }
 
 const RING: TokenRange = TokenRange { first: Token(0), last: Token(u128::MAX) };
@@ -197,7 +198,10 @@ fn a_scan_continues_past_a_corrupt_block() {
     fixture.store.close();
 
     let fixture = open(dir.path(), config()).unwrap();
-    assert_eq!((fixture.durable.recovery, fixture.durable.kept.clone()), (Recovery::Intact, Some(kept(1))));
+    assert_eq!(
+        (fixture.durable.recovery, fixture.durable.persisted.clone()),
+        (Recovery::Intact, Some(persisted(1)))
+    );
     assert_eq!(fixture.rows().objects.len(), rows.len(), "nothing older has come back");
     fixture.check_derived();
 }
@@ -210,10 +214,10 @@ fn reads_of_a_lost_row_fail_until_the_loss_is_reported() {
     let mut fixture = open(dir.path(), config()).unwrap();
     let mut lost = None;
     for row in before.objects.keys() {
-        let held = fixture.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
+        let held = fixture.ask(StoreQuery::Held { row: row.clone(), partition: arc_of(row).0 });
         match held {
             Ok(Found::Held { record, .. }) if record.is_some() => {}
-            Err(StoreFailure::Damaged(_)) => lost = lost.or(Some(row.clone())),
+            Err(StoreFailure::Corrupt(_)) => lost = lost.or(Some(row.clone())),
             // Reading a neighbouring row has already triggered the repair.
             Ok(_) => assert!(fixture.lost.iter().any(|arc| arc.contains(row.token())), "it is no absence"),
             Err(failure) => panic!("{failure}"),
@@ -222,8 +226,8 @@ fn reads_of_a_lost_row_fail_until_the_loss_is_reported() {
     let lost = lost.expect("a row that cannot be read");
     let state = &fixture.store.state;
     await_condition("it is looked into", || state.repair.losses() > 0);
-    let held = fixture.ask(Query::Held { row: lost.clone(), partition: arc_of(&lost).0 });
-    assert_eq!(held, Ok(Found::Held { record: None, hash: None, stamped: 0 }));
+    let held = fixture.ask(StoreQuery::Held { row: lost.clone(), partition: arc_of(&lost).0 });
+    assert_eq!(held, Ok(Found::Held { record: None, hash: None, purge_epoch: 0 }));
     assert_lost_little(&fixture, &before);
 }
 
@@ -235,7 +239,7 @@ fn compaction_survives_a_corrupt_block() {
     let mut fixture = open(dir.path(), config()).unwrap();
     // Enough for every table to be compacted.
     let more = keys(1_000, 400);
-    more.chunks(20).for_each(|rows| fill_calmly(&mut fixture, rows));
+    more.chunks(20).for_each(|rows| fill_and_compact(&mut fixture, rows));
     let state = &fixture.store.state;
     let is_met = || state.repair.losses() > 0 || !fixture.lost.is_empty();
     await_condition("it was met", is_met);
@@ -252,10 +256,10 @@ fn compaction_survives_a_corrupt_block() {
 
 #[test]
 fn a_corrupt_index_is_rebuilt_online_and_at_startup() {
-    Protocol::all().for_each(damage_the_index);
+    Protocol::all().for_each(corrupt_index);
 }
 
-fn damage_the_index(protocol: Protocol) {
+fn corrupt_index(protocol: Protocol) {
     let open = |dir, config| open_in(protocol, dir, config);
     let dir = fresh_dir();
     let before = filled_in(protocol, dir.path());
@@ -270,16 +274,16 @@ fn damage_the_index(protocol: Protocol) {
 
     let mut fixture = open(dir.path(), config()).unwrap();
     // Save the node state again, since a corrupt block may have lost it while the store was closed.
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 40));
-    keys(1_000, 400).chunks(20).for_each(|rows| fill_calmly(&mut fixture, rows));
+    keys(1_000, 400).chunks(20).for_each(|rows| fill_and_compact(&mut fixture, rows));
     await_condition("it is repaired", || is_intact(&fixture));
     fixture.check_derived();
     fixture.store.close();
     let fixture = open(dir.path(), config()).unwrap();
     fixture.check_derived();
-    assert_eq!(fixture.durable.kept, Some(kept(1)));
+    assert_eq!(fixture.durable.persisted, Some(persisted(1)));
     assert_eq!(fixture.store.state.directory.protocol(), protocol, "repair leaves the format as it is");
     assert_eq!(entries(&fixture) > 0, protocol > Protocol::FIRST);
 }

@@ -11,11 +11,13 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Outcome, Query, StoreFailure, StoreOp, StoreView};
+use dynamo_core::store::{
+    Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView,
+};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use dynamo_core::version::context::Past;
+use dynamo_core::version::context::CausalContext;
 use shared::id::{Boot, RequestId};
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
@@ -23,7 +25,7 @@ use shared::wire::conflict::Circumstances;
 use tempfile::TempDir;
 
 use super::script::Script;
-use super::writing::kept;
+use super::writing::persisted;
 use super::{
     CLUSTER, Fixture, NODE, arc_of, await_condition, copy_dir, corrupt_object, corrupt_object_in, ends,
     fresh_dir, journal, open, row, unlimited,
@@ -45,7 +47,7 @@ fn write_batches(dir: &Path, seed: u64, batches: usize) -> Script {
         let mut op = script.op();
         op.durability = Durability::Synced;
         if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
-            fixture.run_through(op);
+            fixture.run_durably(op);
         }
     }
     fixture.store.close();
@@ -67,7 +69,7 @@ fn write_in_tables(dir: &Path, seed: u64) -> Script {
 
 /// Makes `dead` the directory of a node that crashed while writing this value. Returns the batch's position
 /// in the journal.
-fn die_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
+fn crash_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
     let mut fixture = open(dir, unlimited()).unwrap();
     copy_dir(dir, dead);
     // This simulates a crashed store, so it must not be detected as a copy.
@@ -75,8 +77,8 @@ fn die_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
     // A reopened journal has no preallocated tail.
     let length = || usize::try_from(fs::metadata(journal(dir)).unwrap().len()).unwrap();
     let begin = length();
-    let merge = OpKind::Merge { record: holding(value), stamped: 0 };
-    fixture.run_through(op(&row("in flight"), merge));
+    let merge = OpKind::Merge { record: holding(value), purge_epoch: 0 };
+    fixture.run_durably(op(&row("in flight"), merge));
     let end = length();
     fixture.store.close();
     fs::copy(journal(dir), journal(dead)).unwrap();
@@ -88,8 +90,8 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
     let mut record = Record::default();
     let write = Write {
         request: RequestId(1),
-        past: Past::default(),
-        twinless: Vec::new(),
+        past: CausalContext::default(),
+        never_retried: Vec::new(),
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
@@ -119,7 +121,7 @@ fn open_changed(dir: &Path, change: impl FnOnce(&Path)) -> (TempDir, Fixture) {
 fn a_torn_last_batch_loses_no_earlier_one() {
     let (dir, dead) = (fresh_dir(), fresh_dir());
     let script = write_batches(dir.path(), 31, 40);
-    let batch = die_while_writing(dir.path(), dead.path(), vec![b'x'; 40_000]);
+    let batch = crash_while_writing(dir.path(), dead.path(), vec![b'x'; 40_000]);
     let page = 4096;
     let pages = (batch.start / page..=batch.end / page).map(|number| number * page);
     let of_batch = pages.map(|from| from.max(batch.start)..batch.end.min(from + page));
@@ -139,7 +141,7 @@ fn crash_recovery_ignores_values_that_look_like_batches() {
     let script = write_batches(dir.path(), 31, 40);
     let copied = fs::read(journal(dir.path())).unwrap();
     let value = [&copied[..*ends(&copied).last().unwrap()], b"\x03checksumFJL\x03"].concat();
-    let batch = die_while_writing(dir.path(), dead.path(), value);
+    let batch = crash_while_writing(dir.path(), dead.path(), value);
     for length in [batch.end - 5, batch.end - 200, batch.start + batch.len() / 2] {
         let (_copy, fixture) = open_changed(dead.path(), |copy| {
             fs::File::options().write(true).open(journal(copy)).unwrap().set_len(length as u64).unwrap();
@@ -193,11 +195,14 @@ fn data_loss_is_reported_until_node_state_is_saved() {
     }
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::LostData);
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fixture.store.close();
     let durable = open(dir.path(), unlimited()).unwrap().durable;
-    assert_eq!((durable.boot, durable.recovery, durable.kept), (Boot(5), Recovery::Intact, Some(kept(1))));
+    assert_eq!(
+        (durable.boot, durable.recovery, durable.persisted),
+        (Boot(5), Recovery::Intact, Some(persisted(1)))
+    );
 }
 
 #[test]
@@ -257,7 +262,7 @@ fn a_rolled_back_database_is_detected() {
 
 /// The engine would delete a keyspace without `current`, or all keyspaces if it is the meta keyspace.
 #[test]
-fn a_keyspace_without_its_smallest_file_keeps_all_its_rows() {
+fn a_keyspace_without_its_current_file_keeps_its_rows() {
     let dir = fresh_dir();
     let script = write_in_tables(dir.path(), 39);
     for keyspace in 0..=3 {
@@ -273,18 +278,18 @@ fn a_keyspace_without_its_smallest_file_keeps_all_its_rows() {
 }
 
 #[test]
-fn what_is_written_without_the_old_journal_is_not_hidden_by_tables() {
+fn writes_after_a_lost_journal_are_not_shadowed_by_tables() {
     let dir = fresh_dir();
     write_in_tables(dir.path(), 39);
     fs::remove_file(journal(dir.path())).unwrap();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::LostData);
     fixture.check_derived();
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fixture.store.close();
     let durable = open(dir.path(), unlimited()).unwrap().durable;
-    assert_eq!((durable.recovery, durable.kept), (Recovery::Intact, Some(kept(1))));
+    assert_eq!((durable.recovery, durable.persisted), (Recovery::Intact, Some(persisted(1))));
 }
 
 /// An earlier release may have run on such a store and reported it as intact.
@@ -308,23 +313,23 @@ fn a_corrupt_record_is_evicted_from_the_row_cache() {
     let script = write_batches(dir.path(), 41, 60);
     let (row, record) = script.model.store.objects.iter().next().unwrap();
     let (partition, arc) = arc_of(row);
-    let stamped = script.model.store.epoch(partition).raised;
+    let purge_epoch = script.model.store.epoch(partition).raised;
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let held = Query::Held { row: row.clone(), partition };
+    let held = StoreQuery::Held { row: row.clone(), partition };
     assert!(fixture.ask(held.clone()).is_ok());
     corrupt_object_in(&fixture.store.state.engine, row);
     assert!(fixture.ask(held.clone()).is_ok(), "it is in memory, as it was written");
-    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    let verified = fixture.ask(StoreQuery::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged == [row.clone()]));
-    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Damaged(_))));
-    fixture.run_through(op(row, OpKind::Refill { record: Arc::clone(record), stamped }));
+    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Corrupt(_))));
+    fixture.run_durably(op(row, OpKind::Repair { record: Arc::clone(record), purge_epoch }));
     assert!(fixture.ask(held).is_ok());
-    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    let verified = fixture.ask(StoreQuery::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged.is_empty()));
 }
 
 /// Creates a store in which one record with siblings is corrupt, and returns its row.
-fn damaged_conflict(dir: &Path, seed: u64) -> (Script, Row) {
+fn corrupt_conflict(dir: &Path, seed: u64) -> (Script, Row) {
     let mut script = write_batches(dir, seed, 60);
     script.model.minters.clear();
     let row = script.model.store.conflicts.keys().next().unwrap().clone();
@@ -341,35 +346,35 @@ fn op(row: &Row, kind: OpKind) -> LaneOp {
 #[test]
 fn a_corrupt_record_fails_only_its_own_reads() {
     let dir = fresh_dir();
-    let (mut script, row) = damaged_conflict(dir.path(), 35);
+    let (mut script, row) = corrupt_conflict(dir.path(), 35);
     let (partition, arc) = arc_of(&row);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let held = fixture.ask(Query::Held { row: row.clone(), partition });
-    assert!(matches!(held, Err(StoreFailure::Damaged(_))), "{held:?}");
+    let held = fixture.ask(StoreQuery::Held { row: row.clone(), partition });
+    assert!(matches!(held, Err(StoreFailure::Corrupt(_))), "{held:?}");
     assert_eq!(fixture.store.damaged_records(), 1);
-    let (record, stamped) = (script.foreign(&row), script.model.store.epoch(partition).raised);
-    let (_, merged) = fixture.run(op(&row, OpKind::Merge { record: Arc::clone(&record), stamped }));
-    assert!(matches!(merged, Err(StoreFailure::Damaged(_))), "{merged:?}");
+    let (record, purge_epoch) = (script.foreign(&row), script.model.store.epoch(partition).raised);
+    let (_, merged) = fixture.run(op(&row, OpKind::Merge { record: Arc::clone(&record), purge_epoch }));
+    assert!(matches!(merged, Err(StoreFailure::Corrupt(_))), "{merged:?}");
     assert_eq!(fixture.store.damaged_records(), 2);
 
     let others = script.model.rows();
     assert_eq!(fixture.rows(), others, "the others are listed");
     let other = others.objects.keys().next().unwrap().clone();
     let partition = arc_of(&other).0;
-    let held = fixture.ask(Query::Held { row: other, partition });
+    let held = fixture.ask(StoreQuery::Held { row: other, partition });
     assert!(matches!(held, Ok(Found::Held { record: Some(_), .. })));
-    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    let verified = fixture.ask(StoreQuery::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged == [row.clone()]));
-    let hashes = fixture.ask(Query::Hashes { arc, after: None, limit: usize::MAX });
+    let hashes = fixture.ask(StoreQuery::Hashes { arc, after: None, limit: usize::MAX });
     let hash = script.model.store.objects[&row].hash();
     let Ok(Found::Hashes { rows, .. }) = hashes else { panic!("{hashes:?}") };
     assert!(rows.contains(&(row.clone(), hash)), "under the hash that it should have");
 
     // Repair replaces the record, and corrects all data derived from it.
-    let refill = op(&row, OpKind::Refill { record: Arc::clone(&record), stamped });
+    let refill = op(&row, OpKind::Repair { record: Arc::clone(&record), purge_epoch });
     script.model.run(StoreOp::Lane(refill.clone())).unwrap();
-    let refilled = fixture.run_through(refill);
+    let refilled = fixture.run_durably(refill);
     assert_eq!(refilled.record.as_ref(), Some(&record));
     assert_eq!(fixture.rows(), script.model.rows());
     fixture.check_derived();
@@ -378,15 +383,15 @@ fn a_corrupt_record_fails_only_its_own_reads() {
 #[test]
 fn a_corrupt_record_is_dropped_with_its_index_entries() {
     let dir = fresh_dir();
-    let (mut script, row) = damaged_conflict(dir.path(), 36);
+    let (mut script, row) = corrupt_conflict(dir.path(), 36);
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let conflicts = fixture.store.status().conflicts;
     script.model.run(StoreOp::Lane(op(&row, OpKind::Drop))).unwrap();
-    assert!(fixture.run_through(op(&row, OpKind::Drop)).removed);
+    assert!(fixture.run_durably(op(&row, OpKind::Drop)).removed);
     assert_eq!(fixture.rows(), script.model.rows());
     assert_eq!(fixture.store.status().conflicts, conflicts - 1);
     fixture.check_derived();
-    assert!(!fixture.run_through(op(&row, OpKind::Drop)).removed, "it is gone");
+    assert!(!fixture.run_durably(op(&row, OpKind::Drop)).removed, "it is gone");
 }
 
 #[test]
@@ -401,10 +406,10 @@ fn a_wrong_merkle_leaf_is_repaired() {
     drop(engine);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let repair = StoreOp::MendLeaf { partition, leaf };
-    assert_eq!(fixture.run_through_any(repair.clone()), Some(Outcome::Mended(true)));
+    let repair = StoreOp::RepairLeaf { partition, leaf };
+    assert_eq!(fixture.run_any_durably(repair.clone()), Some(Outcome::LeafRepaired(true)));
     fixture.check_derived();
-    assert_eq!(fixture.run_through_any(repair), Some(Outcome::Mended(false)));
+    assert_eq!(fixture.run_any_durably(repair), Some(Outcome::LeafRepaired(false)));
     fixture.store.close();
     open(dir.path(), unlimited()).unwrap().check_derived();
 }
@@ -418,7 +423,7 @@ fn a_corrupt_hint_hides_no_other_and_is_dropped_only_on_request() {
     let mut hints = script.model.store.hints.iter();
     let whole = |(row, body): (&Row, &HintBody)| matches!(body, HintBody::Full(_)).then(|| row.clone());
     let (owner, row) = hints.find_map(|(&owner, rows)| Some((owner, rows.iter().find_map(whole)?))).unwrap();
-    let kept = script.model.store.hints[&owner].len();
+    let persisted = script.model.store.hints[&owner].len();
     let engine = Engine::open(&dir.path().join("db"), &StoreConfig::default()).unwrap();
     let key = ByteView::from(layout::hint_key(owner, &row));
     let mut bytes = engine.get(Space::Hints, &key).unwrap().unwrap().to_vec();
@@ -428,22 +433,22 @@ fn a_corrupt_hint_hides_no_other_and_is_dropped_only_on_request() {
     drop(engine);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let all = Query::Hints { owner, after: None, limit: usize::MAX, partitions: super::partitions() };
+    let all = StoreQuery::Hints { owner, after: None, limit: usize::MAX, partitions: super::partitions() };
     let Ok(Found::Hints(hints)) = fixture.ask(all) else { panic!("they are listed") };
     let unreadable: Vec<&Row> =
         hints.iter().filter(|(_, record, _)| record.is_none()).map(|(row, ..)| row).collect();
-    assert_eq!((hints.len(), unreadable), (kept, vec![&row]));
-    let held = Query::Held { row: row.clone(), partition: arc_of(&row).0 };
-    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Damaged(_))), "it is no absence");
+    assert_eq!((hints.len(), unreadable), (persisted, vec![&row]));
+    let held = StoreQuery::Held { row: row.clone(), partition: arc_of(&row).0 };
+    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Corrupt(_))), "it is no absence");
 
-    let forget = |accepts_loss| op(&row, OpKind::ForgetUnreadable { owner, accepts_loss });
-    assert!(!fixture.run_through(forget(false)).forgot);
-    assert!(fixture.run_through(forget(true)).forgot);
-    assert!(!fixture.run_through(forget(true)).forgot, "it is gone");
+    let forget = |accepts_loss| op(&row, OpKind::DeleteCorruptHint { owner, accepts_loss });
+    assert!(!fixture.run_durably(forget(false)).forgot);
+    assert!(fixture.run_durably(forget(true)).forgot);
+    assert!(!fixture.run_durably(forget(true)).forgot, "it is gone");
     assert!(fixture.ask(held).is_ok());
-    let Ok(Found::HintedOwners(owners)) = fixture.ask(Query::HintedOwners) else {
+    let Ok(Found::HintedOwners(owners)) = fixture.ask(StoreQuery::HintedOwners) else {
         panic!("they are counted")
     };
     let left = owners.iter().find(|(of, _)| *of == owner).map_or(0, |&(_, count)| count);
-    assert_eq!(left, kept as u64 - 1);
+    assert_eq!(left, persisted as u64 - 1);
 }

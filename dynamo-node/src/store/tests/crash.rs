@@ -44,7 +44,7 @@ fn child() {
         }
         Completion::Failed(
             _,
-            StoreFailure::Outdated { .. } | StoreFailure::Behind { .. } | StoreFailure::Overgrown { .. },
+            StoreFailure::Outdated { .. } | StoreFailure::Behind { .. } | StoreFailure::RecordTooLarge { .. },
         ) => free.send(()).unwrap(),
         failed => panic!("{failed:?}"),
     });
@@ -53,7 +53,7 @@ fn child() {
     if seed.is_multiple_of(2) {
         store.state.directory.raise_format(Protocol::NEWEST).unwrap();
     }
-    store.pace_merges(50);
+    store.throttle_compaction(50);
     for ticket in 0..OPS {
         if ticket >= WINDOW as u64 {
             wait.recv().unwrap();
@@ -93,7 +93,7 @@ fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
 }
 
 #[test]
-fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
+fn kill_9_leaves_a_prefix_with_all_acknowledged_writes() {
     for (seed, until) in [(11, 40), (13, 700), (12, 2_500)] {
         let dir = fresh_dir();
         let acknowledged = run_child(dir.path(), seed, until);

@@ -17,7 +17,7 @@ fn decode_everything(bytes: &[u8]) {
     _ = encoding::decode_note(bytes);
     _ = encoding::decode_garbage(bytes);
     _ = encoding::decode_quarantined(bytes);
-    _ = encoding::decode_kept(bytes);
+    _ = encoding::decode_state(bytes);
     _ = encoding::decode_epoch(bytes);
     _ = encoding::decode_actor(bytes);
     _ = encoding::decode_u64(bytes);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_core::record::Garbage;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::LEAVES;
-use dynamo_core::store::{MemoryStore, ReapEpoch};
+use dynamo_core::store::{MemoryStore, PurgeEpoch};
 use shared::token::PartitionId;
 use shared::wire::conflict::ConflictNote;
 
@@ -91,6 +91,6 @@ struct IndexRows {
     conflicts: BTreeMap<Row, ConflictNote>,
     garbage: BTreeMap<Row, Garbage>,
     leaves: BTreeMap<u32, u128>,
-    epochs: BTreeMap<PartitionId, ReapEpoch>,
+    epochs: BTreeMap<PartitionId, PurgeEpoch>,
     sizes: Vec<RangeSize>,
 }

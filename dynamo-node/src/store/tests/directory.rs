@@ -4,13 +4,13 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
-use dynamo_core::durable::{Kept, Recovery};
-use dynamo_core::state::{ClusterState, Declared};
+use dynamo_core::durable::{PersistentState, Recovery};
+use dynamo_core::state::{ClusterMetadata, ClusterState};
 use dynamo_core::store::StoreOp;
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
-use super::writing::kept;
+use super::writing::persisted;
 use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, unlimited};
 use crate::store::{OpenError, Store, StoreConfig};
 
@@ -77,20 +77,20 @@ fn the_first_incompatible_row_raises_the_format() {
     let dir = fresh_dir();
     let format = || fs::read_to_string(dir.path().join("FORMAT")).unwrap();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let mut kept = Kept { lacks_data: false, ..kept(3) };
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
+    let mut persisted = PersistentState { lacks_data: false, ..persisted(3) };
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
     assert!(format().starts_with("dynamo-store 4\n"), "{}", format());
     drop(fixture);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    assert_eq!(fixture.durable.kept.as_ref(), Some(&kept));
-    let declared = Declared {
-        state: ClusterState { protocol: Protocol::NEWEST, ..kept.declared.state.clone() },
-        ..Declared::clone(&kept.declared)
+    assert_eq!(fixture.durable.persisted.as_ref(), Some(&persisted));
+    let metadata = ClusterMetadata {
+        state: ClusterState { protocol: Protocol::NEWEST, ..persisted.metadata.state.clone() },
+        ..ClusterMetadata::clone(&persisted.metadata)
     };
-    kept.declared = Arc::new(declared);
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
+    persisted.metadata = Arc::new(metadata);
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
     assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
     drop(fixture);
@@ -101,8 +101,8 @@ fn the_first_incompatible_row_raises_the_format() {
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
         let fixture = open(dir.path(), unlimited()).unwrap();
         assert_eq!(
-            (fixture.durable.recovery, fixture.durable.kept.as_ref()),
-            (Recovery::Intact, Some(&kept)),
+            (fixture.durable.recovery, fixture.durable.persisted.as_ref()),
+            (Recovery::Intact, Some(&persisted)),
             "{line}"
         );
         assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
@@ -110,7 +110,7 @@ fn the_first_incompatible_row_raises_the_format() {
 }
 
 #[test]
-fn somebody_elses_files_are_not_taken_for_a_store() {
+fn a_directory_with_unrelated_files_is_refused() {
     let dir = fresh_dir();
     fs::write(dir.path().join("thesis.tex"), "precious").unwrap();
     let refused = refusal(dir.path(), CLUSTER, NODE);
@@ -166,7 +166,7 @@ fn a_corrupt_format_file_is_restored_or_explained() {
 }
 
 #[test]
-fn a_copy_of_a_running_store_lacks_data_and_one_of_a_stopped_store_does_not() {
+fn only_a_copy_of_a_running_store_reports_data_loss() {
     let (dir, other) = (fresh_dir(), fresh_dir());
     let [live, dead, moved] = ["live", "dead", "moved"].map(|name| other.path().join(name));
     let running = open(dir.path(), unlimited()).unwrap();

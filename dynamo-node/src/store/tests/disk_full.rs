@@ -42,13 +42,13 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     let (_, module) = module_path!().split_once("::").unwrap();
     let script = format!("{mount} && exec \"$0\" --exact {module}::{test}");
     let ended = within(&script).arg(std::env::current_exe().unwrap()).output().unwrap();
-    let said = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
-    assert!(ended.status.success() && said.contains(" 1 passed"), "{said}");
+    let output = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
+    assert!(ended.status.success() && output.contains(" 1 passed"), "{output}");
 }
 
 /// Fills the disk except for `left_bytes`, once no flush or compaction is running or due. One that had
 /// already claimed its space would hit the full disk and poison the engine.
-fn take_all_but(disk: &Path, left_bytes: u64, fixture: &Fixture) {
+fn fill_disk(disk: &Path, left_bytes: u64, fixture: &Fixture) {
     let state = &fixture.store.state;
     let engine = &state.engine;
     state.wants_seal.store(true, Relaxed);
@@ -97,7 +97,7 @@ fn reclaiming_space_never_fills_the_disk() {
         let rows: Vec<_> = (0..6_000).map(|key| row(&format!("key {key}"))).collect();
         fill(&mut fixture, &rows);
         await_condition("the tables are written", || table_bytes(&dir.join("db")) > 45 * MIB);
-        take_all_but(disk, 30 * MIB, &fixture);
+        fill_disk(disk, 30 * MIB, &fixture);
         drop_all(&mut fixture, 0..3_000);
         let state = &fixture.store.state;
         // The released reserve may be just enough for the compaction.
@@ -125,16 +125,16 @@ fn the_output_of_a_failed_compaction_is_deleted() {
         let bytes = || engine.table_bytes(Space::Objects);
         await_condition("the tables are written", || bytes() > 30 * MIB);
         let left_bytes = bytes() / 2;
-        take_all_but(disk, left_bytes, &fixture);
+        fill_disk(disk, left_bytes, &fixture);
         // Simulate another process filling the disk after the space check. It also takes all that could be
         // freed: obsolete tables, and the reserve, which is not recreated on a disk this full.
-        await_condition("no other tables are left", || holds_nothing_else(engine));
+        await_condition("no other tables are left", || has_only_live_tables(engine));
         fs::remove_file(dir.join("RESERVE")).unwrap();
         take(disk, "more", left_bytes);
         await_condition("there is room for a half of it", || engine.compact_all(Space::Objects).is_err());
         await_condition("what it had written is gone", || {
             assert_eq!(fixture.store.state.poison.get(), None);
-            holds_nothing_else(engine)
+            has_only_live_tables(engine)
         });
         assert_eq!(fixture.rows().objects.len(), 5_000);
         assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
@@ -149,7 +149,7 @@ fn obsolete_tables_are_deleted_on_an_idle_store() {
     fill(&mut fixture, &rows);
     let engine = &fixture.store.state.engine;
     await_condition("the tables are written", || in_use_bytes(engine) > 4 * MIB);
-    await_condition("no other tables are left", || holds_nothing_else(engine));
+    await_condition("no other tables are left", || has_only_live_tables(engine));
 }
 
 fn in_use_bytes(engine: &Engine) -> u64 {
@@ -157,7 +157,7 @@ fn in_use_bytes(engine: &Engine) -> u64 {
 }
 
 /// Whether all table files are in use.
-fn holds_nothing_else(engine: &Engine) -> bool {
+fn has_only_live_tables(engine: &Engine) -> bool {
     Space::ALL.iter().all(|&space| {
         fs::read_dir(engine.path(space).join("tables")).unwrap().count() == engine.tables(space).len()
     })

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Bounds, Encoded, Record, RecordHash, Write};
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::{Found, OpKind, Outcome, Query, StoreFailure, StoreOp, Ticket};
+use dynamo_core::store::{Found, OpKind, Outcome, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use shared::map::ConflictPolicy;
@@ -21,7 +21,7 @@ fn after(mut record: Record, request: u8, write: impl Fn(u128) -> Write) -> Reco
 }
 
 fn submit(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
-    fixture.submit(StoreOp::Lane(op(OpKind::MergeEncoded { encoded, stamped: 0 })))
+    fixture.submit(StoreOp::Lane(op(OpKind::MergeEncoded { encoded, purge_epoch: 0 })))
 }
 
 fn merge(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
@@ -31,14 +31,14 @@ fn merge(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
 }
 
 fn held(fixture: &mut Fixture) -> Result<Option<Arc<Record>>, StoreFailure> {
-    match fixture.ask(Query::Held { row: row("cart"), partition: arc_of(&row("cart")).0 })? {
+    match fixture.ask(StoreQuery::Held { row: row("cart"), partition: arc_of(&row("cart")).0 })? {
         Found::Held { record, .. } => Ok(record),
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn a_new_a_newer_an_older_and_a_concurrent_record_are_merged_and_kept() {
+fn encoded_records_are_merged_and_persisted() {
     let first = after(Record::default(), 1, write);
     let newer = after(first.clone(), 2, |request| Write { past: first.past(), ..write(request) });
     let concurrent = after(Record::default(), 3, write);
@@ -65,7 +65,9 @@ fn a_value_dropped_by_last_writer_wins_is_reported() {
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     merge(&mut fixture, Encoded::of(&after(Record::default(), 1, lww)));
     let ticket = merge(&mut fixture, Encoded::of(&after(Record::default(), 2, lww)));
-    assert!(matches!(fixture.outcome(ticket), Ok(Outcome::Lane(effected)) if effected.losses.lww == 1));
+    assert!(
+        matches!(fixture.outcome(ticket), Ok(Outcome::Lane(write_result)) if write_result.losses.lww == 1)
+    );
     fixture.store.close();
 }
 
@@ -84,6 +86,6 @@ fn malformed_records_are_refused_and_wrong_hashes_detected() {
     merge(&mut fixture, Encoded::new(RecordHash(7), encoded.bytes()));
     fixture.store.close();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    assert!(matches!(held(&mut fixture), Err(StoreFailure::Damaged(_))));
+    assert!(matches!(held(&mut fixture), Err(StoreFailure::Corrupt(_))));
     fixture.store.close();
 }

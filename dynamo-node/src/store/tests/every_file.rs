@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{Change, StoreOp, StoreView};
-use dynamo_testkit::damage::{Damage, files};
+use dynamo_testkit::corruption::{Corruption, files};
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::wire::Protocol;
 use tempfile::TempDir;
 
 use super::script::Script;
-use super::writing::kept;
+use super::writing::persisted;
 use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, unlimited};
 use crate::store::read::view::ShardView;
 use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
@@ -29,7 +29,7 @@ pub(super) fn long_run_seeds() -> Range<u64> {
 }
 
 /// A closed store, an older copy of it, and another node's store.
-struct Story {
+struct Scenario {
     script: Script,
     others_script: Script,
     now: TempDir,
@@ -42,9 +42,9 @@ fn config() -> StoreConfig {
     StoreConfig { memtable_bytes: 32 * 1024, ..unlimited() }
 }
 
-impl Story {
+impl Scenario {
     /// Even seeds write format 4.
-    fn tell(seed: u64) -> Self {
+    fn generate(seed: u64) -> Self {
         let protocol = if seed.is_multiple_of(2) { Protocol::FIRST } else { Protocol::NEWEST };
         let open = |dir, config| open_in(protocol, dir, config);
         let (mut script, now, before, others) = (Script::new(seed), fresh_dir(), fresh_dir(), fresh_dir());
@@ -67,17 +67,17 @@ impl Story {
     }
 
     /// Corrupts one file, opens the store, and checks the result against the acknowledged writes.
-    fn check(&mut self, file: &Path, damage: Damage) {
+    fn check(&mut self, file: &Path, damage: Corruption) {
         let dir = fresh_dir();
         copy_dir(self.now.path(), dir.path());
         // A table from another store is detected only when it is read.
-        let is_other = matches!(damage, Damage::Older | Damage::Anothers);
+        let is_other = matches!(damage, Corruption::Older | Corruption::Foreign);
         if is_other && is_table(file) {
             return;
         }
         let at = self.script.draw();
-        let instead = if damage == Damage::Older { &self.before } else { &self.others };
-        if !damage.befall(&dir.path().join(file), at, &instead.path().join(file)) {
+        let instead = if damage == Corruption::Older { &self.before } else { &self.others };
+        if !damage.inject(&dir.path().join(file), at, &instead.path().join(file)) {
             return;
         }
         let what = format!("{damage:?} at {at}: {}", file.display());
@@ -89,35 +89,35 @@ impl Story {
         }
     }
 
-    fn hold(&self, mut fixture: Fixture, file: &Path, damage: Damage, what: &str) {
+    fn hold(&self, mut fixture: Fixture, file: &Path, damage: Corruption, what: &str) {
         let recovery = fixture.durable.recovery;
         assert_ne!(recovery, Recovery::Fresh, "{what}");
         // Blocks are verified only on read, and a compaction that hits a corrupt one poisons the store.
-        let has_rotted = is_table(file) && damage == Damage::FlippedBit;
+        let has_bit_flip = is_table(file) && damage == Corruption::FlippedBit;
         let view = ShardView::new(&fixture.store.state);
         let mut lost = Vec::new();
         for (row, record) in &self.script.model.store.objects {
             let found = view.object(row);
             // If a compaction was due, the corrupt block is patched immediately. The loss is reported before
             // any read misses its rows.
-            lost.extend(fixture.completions.try_iter().filter_map(|told| match told {
-                Completion::Lost(arc) if has_rotted => Some(arc.first..=arc.last),
+            lost.extend(fixture.completions.try_iter().filter_map(|with_outcome| match with_outcome {
+                Completion::Lost(arc) if has_bit_flip => Some(arc.first..=arc.last),
                 _ => None,
             }));
-            let is_told_lost = lost.iter().any(|arc| arc.contains(&row.token()));
+            let is_reported_lost = lost.iter().any(|arc| arc.contains(&row.token()));
             match found {
-                Ok(found) if recovery == Recovery::Intact && !is_told_lost => {
+                Ok(found) if recovery == Recovery::Intact && !is_reported_lost => {
                     assert_eq!(found.as_ref(), Some(record), "{what}: {row:?}");
                 }
                 Ok(found) => {
                     let is_known = found.as_ref().is_none_or(|found| self.had(found));
                     assert!(is_known, "{what}: {row:?} never was {found:?}");
                 }
-                Err(_) if has_rotted => {}
+                Err(_) if has_bit_flip => {}
                 Err(damaged) => panic!("{what}: {row:?} is {damaged:?}"),
             }
         }
-        if has_rotted {
+        if has_bit_flip {
             return;
         }
         fixture.check_derived();
@@ -126,7 +126,7 @@ impl Story {
             return;
         }
         // Saving the node state acknowledges the loss, so the next start is normal.
-        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
         assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
 
@@ -155,29 +155,29 @@ fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
         let mut op = script.op();
         op.durability = Durability::Synced;
         if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
-            fixture.run_through(op);
+            fixture.run_durably(op);
         }
     }
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(2))));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(2))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fixture.store.close();
 }
 
 #[test]
 fn no_corrupt_file_causes_silent_data_loss() {
-    damage_each_file(Story::tell(1));
+    corrupt_each_file(Scenario::generate(1));
 }
 
 #[test]
 fn no_corrupt_file_causes_silent_data_loss_in_format_4() {
-    damage_each_file(Story::tell(2));
+    corrupt_each_file(Scenario::generate(2));
 }
 
-fn damage_each_file(mut story: Story) {
+fn corrupt_each_file(mut story: Scenario) {
     for (number, file) in story.files().iter().enumerate() {
         // Corrupt each file in two ways, rotating through the kinds.
         for damage in [number * 2, number * 2 + 1] {
-            story.check(file, Damage::ALL[damage % Damage::ALL.len()]);
+            story.check(file, Corruption::ALL[damage % Corruption::ALL.len()]);
         }
     }
 }
@@ -186,9 +186,9 @@ fn damage_each_file(mut story: Story) {
 #[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
 fn corrupt_files_for_many_seeds() {
     for seed in long_run_seeds() {
-        let mut story = Story::tell(seed);
+        let mut story = Scenario::generate(seed);
         for file in story.files() {
-            Damage::ALL.iter().for_each(|damage| story.check(&file, *damage));
+            Corruption::ALL.iter().for_each(|damage| story.check(&file, *damage));
         }
     }
 }

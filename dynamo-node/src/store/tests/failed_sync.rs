@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use dynamo_core::durable::Recovery;
-use dynamo_core::store::{Found, Query, StoreOp};
+use dynamo_core::store::{Found, StoreOp, StoreQuery};
 use shared::level::Durability;
 
 use super::script::Script;
@@ -26,7 +26,7 @@ fn child() {
         let row = row(&format!("{seed} {number}"));
         let record = script.foreign(&row);
         let (partition, arc) = arc_of(&row);
-        let kind = dynamo_core::store::OpKind::Merge { record, stamped: 0 };
+        let kind = dynamo_core::store::OpKind::Merge { record, purge_epoch: 0 };
         let op = dynamo_core::store::LaneOp { row, partition, arc, durability: Durability::Synced, kind };
         let ticket = fixture.submit(StoreOp::Lane(op));
         while !fixture.synced.contains_key(&ticket) {
@@ -59,13 +59,13 @@ fn disk_library(folder: &Path) -> PathBuf {
 
 /// Runs an ignored test in a child process with that library. `files` maps its environment variables to file
 /// names in `lab`.
-pub(super) fn pass_on_own_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
+pub(super) fn run_on_simulated_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--ignored", "--exact", test.strip_prefix("dynamo_node::").unwrap_or(test)]);
     child.env("LD_PRELOAD", disk_library(lab));
     let ended = child.envs(files.iter().map(|(variable, file)| (variable, lab.join(file)))).output().unwrap();
-    let said = String::from_utf8_lossy(&ended.stdout);
-    assert!(ended.status.success() && said.contains("1 passed"), "{said}");
+    let output = String::from_utf8_lossy(&ended.stdout);
+    assert!(ended.status.success() && output.contains("1 passed"), "{output}");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
     assert_eq!(fixture.durable.recovery, Recovery::Intact);
     for number in 0..20 {
         let row = row(&format!("2 {number}"));
-        let held = fixture.ask(Query::Held { partition: arc_of(&row).0, row });
+        let held = fixture.ask(StoreQuery::Held { partition: arc_of(&row).0, row });
         assert!(matches!(held, Ok(Found::Held { record: Some(_), .. })), "{number}: {held:?}");
     }
 }

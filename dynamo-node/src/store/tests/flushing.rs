@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use byteview::ByteView;
 use shared::level::Durability;
 
-use super::failed_sync::pass_on_own_disk;
+use super::failed_sync::run_on_simulated_disk;
 use super::sweeping::fill;
 use super::{Fixture, await_condition, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;
@@ -22,7 +22,7 @@ const MIB: u64 = 1024 * 1024;
 /// This many rows of 4 KiB fill a memtable.
 const ROWS: u16 = 1_024;
 
-fn open_beside_requests(dir: &Path) -> Fixture {
+fn open_throttled(dir: &Path) -> Fixture {
     // Uncompressed, so that tables are as large as their rows.
     let fixture = super::open_in(
         shared::wire::Protocol::numbered(2),
@@ -30,7 +30,7 @@ fn open_beside_requests(dir: &Path) -> Fixture {
         StoreConfig { memtable_bytes: 4 * MIB, ..unlimited() },
     )
     .unwrap();
-    fixture.store.pace_merges(90);
+    fixture.store.throttle_compaction(90);
     fixture
 }
 
@@ -56,7 +56,7 @@ fn deleted_but_open(dir: &Path) -> usize {
 #[ignore = "the child process of a test"]
 fn child() {
     let dir = fresh_dir();
-    let fixture = open_beside_requests(dir.path());
+    let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     engine.compact_all(Space::Objects).unwrap();
@@ -65,7 +65,7 @@ fn child() {
 #[test]
 fn tables_are_synced_incrementally() {
     let lab = fresh_dir();
-    pass_on_own_disk(concat!(module_path!(), "::child"), lab.path(), &[("TABLE_SYNCS", "syncs")]);
+    run_on_simulated_disk(concat!(module_path!(), "::child"), lab.path(), &[("TABLE_SYNCS", "syncs")]);
     let syncs = fs::read_to_string(lab.path().join("syncs")).unwrap();
     let mut synced_bytes = BTreeMap::new();
     for (bytes, table) in syncs.lines().map(|line| line.split_once(' ').unwrap()) {
@@ -78,7 +78,7 @@ fn tables_are_synced_incrementally() {
 #[test]
 fn a_flush_keeps_newest_versions_and_tombstones() {
     let dir = fresh_dir();
-    let fixture = open_beside_requests(dir.path());
+    let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     commit(engine, 0..3, Some(b"second"));
@@ -93,7 +93,7 @@ fn a_flush_keeps_newest_versions_and_tombstones() {
 #[test]
 fn compacted_tables_are_deleted_and_hard_links_stay_intact() {
     let (dir, elsewhere) = (fresh_dir(), fresh_dir());
-    let fixture = open_beside_requests(dir.path());
+    let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     fill_and_await_flush(engine, 0, 2);
@@ -110,9 +110,9 @@ fn compacted_tables_are_deleted_and_hard_links_stay_intact() {
 }
 
 #[test]
-fn a_deleted_table_stays_whole_for_a_program_that_has_it_open() {
+fn a_deleted_table_stays_readable_through_an_open_descriptor() {
     let dir = fresh_dir();
-    let fixture = open_beside_requests(dir.path());
+    let fixture = open_throttled(dir.path());
     let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     let mut tables = fs::read_dir(engine.path(Space::Objects).join("tables")).unwrap();
@@ -127,7 +127,7 @@ fn a_deleted_table_stays_whole_for_a_program_that_has_it_open() {
 }
 
 #[test]
-fn a_journal_is_deleted_though_a_compaction_has_dropped_the_rows_that_it_waits_for() {
+fn a_journal_is_deleted_after_compaction_drops_its_last_rows() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 256 * MIB, ..unlimited() }).unwrap();
     let state = Arc::clone(&fixture.store.state);

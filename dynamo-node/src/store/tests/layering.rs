@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use dynamo_testkit::damage::files;
+use dynamo_testkit::corruption::files;
 
 /// Fails if code in a file whose path below `src` matches `applies` contains one of `words`.
 fn forbid(applies: impl Fn(&Path) -> bool, words: &[String]) {

@@ -22,7 +22,7 @@ fn write(fixture: &mut Fixture, numbers: std::ops::Range<u32>) {
 }
 
 #[test]
-fn the_released_format_has_a_row_for_each_leaf_and_the_next_writes_none() {
+fn only_format_4_writes_a_row_per_leaf() {
     let dir = fresh_dir();
     let leaf_rows =
         |fixture: &Fixture| recount::count_kind(&fixture.store.state.engine, layout::LEAF).unwrap();

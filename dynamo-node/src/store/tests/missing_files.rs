@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::store::{Query, StoreFailure, StoreOp};
-use dynamo_testkit::damage::files;
+use dynamo_core::store::{StoreFailure, StoreOp, StoreQuery};
+use dynamo_testkit::corruption::files;
 use shared::token::PartitionId;
 
 use super::corrupt_blocks::{keys, tables};
 use super::sweeping::fill;
-use super::writing::kept;
+use super::writing::persisted;
 use super::{
     Completion, Fixture, arc_of, await_condition, copy_dir, fresh_dir, journal, open, row, unlimited,
 };
@@ -64,17 +64,17 @@ fn nothing_is_acknowledged_after_the_files_are_gone() {
         // Rows end up in tables that no read has opened.
         flush(&fixture);
         fixture.store.state.engine.compact_all(super::Space::Objects).unwrap();
-        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
         fixture.synced(ticket);
         fault(&dir, &fixture);
         let contents = || (dir.exists().then(|| files(&dir)), fs::read(dir.join("PLACE")).ok());
 
-        fixture.submit(StoreOp::Keep(Box::new(kept(2))));
+        fixture.submit(StoreOp::Keep(Box::new(persisted(2))));
         await_read_only(&fixture);
         let left = contents();
-        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(3))));
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(3))));
         assert!(matches!(fixture.outcome(ticket), Err(StoreFailure::Full(_))), "fault {number}");
-        fixture.ask(Query::Held { row: row("key 0"), partition: arc_of(&row("key 0")).0 }).unwrap();
+        fixture.ask(StoreQuery::Held { row: row("key 0"), partition: arc_of(&row("key 0")).0 }).unwrap();
         assert_eq!(fixture.rows().objects, rows.objects, "fault {number}");
 
         fixture.store.close();

@@ -38,7 +38,7 @@ use dynamo_core::durable::Durable;
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
-    Effected, Found, LaneOp, Outcome, Query, StoreFailure, StoreOp, StoreView, Sweep, Swept, Ticket,
+    Found, LaneOp, Outcome, StoreFailure, StoreOp, StoreQuery, StoreView, Sweep, Swept, Ticket, WriteResult,
 };
 use shared::id::{BucketId, ClusterId, NodeId};
 use shared::key::Key;
@@ -225,28 +225,28 @@ impl Fixture {
     }
 
     /// Runs an operation and waits until it is applied.
-    fn run(&mut self, op: LaneOp) -> (Ticket, Result<Effected, StoreFailure>) {
+    fn run(&mut self, op: LaneOp) -> (Ticket, Result<WriteResult, StoreFailure>) {
         let ticket = self.submit(StoreOp::Lane(op));
-        let effected = self.outcome(ticket).map(|outcome| match outcome {
-            Outcome::Lane(effected) => effected,
+        let write_result = self.outcome(ticket).map(|outcome| match outcome {
+            Outcome::Lane(write_result) => write_result,
             other => panic!("{other:?} is no effect"),
         });
-        (ticket, effected)
+        (ticket, write_result)
     }
 
     /// Runs an operation and waits for its requested durability.
-    fn run_through(&mut self, op: LaneOp) -> Effected {
+    fn run_durably(&mut self, op: LaneOp) -> WriteResult {
         let wanted = op.durability;
-        let (ticket, effected) = self.run(op);
+        let (ticket, write_result) = self.run(op);
         assert!(self.synced(ticket) >= wanted);
-        effected.unwrap()
+        write_result.unwrap()
     }
 
     /// Runs any mutation and waits until it is applied, or synced if it has no outcome.
     fn run_any(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
-        let brings_nothing = matches!(op, StoreOp::ForgetQuarantined { .. });
+        let has_no_outcome = matches!(op, StoreOp::DeleteQuarantined { .. });
         let ticket = self.submit(op);
-        if brings_nothing {
+        if has_no_outcome {
             assert_eq!(self.synced(ticket), Durability::Synced);
             return Ok(None);
         }
@@ -254,7 +254,7 @@ impl Fixture {
     }
 
     /// Runs a mutation that is always synced, and waits for the sync.
-    fn run_through_any(&mut self, op: StoreOp) -> Option<Outcome> {
+    fn run_any_durably(&mut self, op: StoreOp) -> Option<Outcome> {
         let outcome = self.run_any(op).unwrap();
         if outcome.is_some() {
             let ticket = Ticket(self.tickets);
@@ -274,7 +274,7 @@ impl Fixture {
         Ok(swept)
     }
 
-    fn ask(&mut self, query: Query) -> Result<Found, StoreFailure> {
+    fn ask(&mut self, query: StoreQuery) -> Result<Found, StoreFailure> {
         let ticket = self.submit(StoreOp::Query(query));
         self.outcome(ticket).map(|outcome| match outcome {
             Outcome::Query(found) => found,

@@ -8,9 +8,9 @@ use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::removal::mend_leaf;
+use dynamo_core::store::removal::repair_leaf;
 use dynamo_core::store::{
-    Change, HintBody, MemoryStore, Outcome, QuarantineEntry, ReapEpoch, StoreFailure, StoreOp, quarantine,
+    Change, HintBody, MemoryStore, Outcome, PurgeEpoch, QuarantineEntry, StoreFailure, StoreOp, quarantine,
     raise, run, sweep,
 };
 use shared::id::NodeId;
@@ -29,7 +29,7 @@ pub(super) fn partitions() -> Partitions {
 pub(super) struct Rows {
     pub(super) objects: BTreeMap<Row, Arc<Record>>,
     pub(super) hints: BTreeMap<(NodeId, Row), HintBody>,
-    pub(super) epochs: BTreeMap<PartitionId, ReapEpoch>,
+    pub(super) epochs: BTreeMap<PartitionId, PurgeEpoch>,
     pub(super) quarantined: BTreeMap<Row, QuarantineEntry>,
 }
 
@@ -47,17 +47,20 @@ impl Model {
     pub(super) fn run(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
         let Self { store, minters, .. } = self;
         let (token, done) = match op {
-            StoreOp::Lane(op) => (op.row.token(), run(op, store, minters).map(told(Outcome::Lane))),
-            StoreOp::Sweep(step) => (step.arc.first, sweep(&step, store, minters).map(told(Outcome::Swept))),
-            StoreOp::Raise(step) => (step.arc.first, raise(&step, store).map(told(Outcome::Raised))),
-            StoreOp::Quarantine(step) => {
-                (step.arc.first, quarantine(&step, store, minters).map(told(Outcome::QuarantineProgress)))
+            StoreOp::Lane(op) => (op.row.token(), run(op, store, minters).map(with_outcome(Outcome::Lane))),
+            StoreOp::Sweep(step) => {
+                (step.arc.first, sweep(&step, store, minters).map(with_outcome(Outcome::Swept)))
             }
-            StoreOp::ForgetQuarantined { row } => {
+            StoreOp::Raise(step) => (step.arc.first, raise(&step, store).map(with_outcome(Outcome::Raised))),
+            StoreOp::Quarantine(step) => (
+                step.arc.first,
+                quarantine(&step, store, minters).map(with_outcome(Outcome::QuarantineProgress)),
+            ),
+            StoreOp::DeleteQuarantined { row } => {
                 (row.token(), Ok((None, vec![Change::QuarantineEntry { row, entry: None }])))
             }
-            StoreOp::MendLeaf { leaf, .. } => {
-                (leaf_ends(leaf).0, mend_leaf(leaf, store).map(told(Outcome::Mended)))
+            StoreOp::RepairLeaf { leaf, .. } => {
+                (leaf_ends(leaf).0, repair_leaf(leaf, store).map(with_outcome(Outcome::LeafRepaired)))
             }
             other => panic!("{other:?} changes no row"),
         };
@@ -87,7 +90,9 @@ impl Model {
     }
 }
 
-fn told<T>(outcome: impl Fn(T) -> Outcome) -> impl Fn((T, Vec<Change>)) -> (Option<Outcome>, Vec<Change>) {
+fn with_outcome<T>(
+    outcome: impl Fn(T) -> Outcome,
+) -> impl Fn((T, Vec<Change>)) -> (Option<Outcome>, Vec<Change>) {
     move |(brought, changes)| (Some(outcome(brought)), changes)
 }
 

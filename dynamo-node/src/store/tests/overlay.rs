@@ -3,7 +3,7 @@
 use dynamo_core::row::Row;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Query, StoreOp, StoreView, quarantine, raise, run, sweep,
+    Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 use shared::token::Token;
@@ -47,7 +47,7 @@ fn scans_include_uncommitted_writes() {
         let mut minters = Minters::new();
         for generation in 1..=120 {
             let op = script.any_op();
-            if matches!(op, StoreOp::ForgetQuarantined { .. } | StoreOp::MendLeaf { .. }) {
+            if matches!(op, StoreOp::DeleteQuarantined { .. } | StoreOp::RepairLeaf { .. }) {
                 continue;
             }
             apply_only(&fixture, op.clone(), &mut minters, generation);
@@ -98,24 +98,24 @@ fn cache_lookups_agree_with_shard_reads() {
     let row = script.row();
     let (partition, arc) = arc_of(&row);
     let mut glance_after = |kind| {
-        fixture.run_through(LaneOp {
+        fixture.run_durably(LaneOp {
             row: row.clone(),
             partition,
             arc,
             durability: Durability::Synced,
             kind,
         });
-        let query = Query::Held { row: row.clone(), partition };
+        let query = StoreQuery::Held { row: row.clone(), partition };
         let record = |found| match found {
             Found::Held { record, .. } => record,
             other => panic!("{other:?}"),
         };
         let found = record(fixture.ask(query.clone()).unwrap());
-        fixture.store.glance(&query).map(|glanced| record(glanced) == found)
+        fixture.store.query_cached(&query).map(|cached| record(cached) == found)
     };
-    glance_after(OpKind::Merge { record: script.foreign(&row), stamped: 0 });
+    glance_after(OpKind::Merge { record: script.foreign(&row), purge_epoch: 0 });
     let owner = script.owner();
-    assert_eq!(glance_after(OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }), Some(true));
+    assert_eq!(glance_after(OpKind::StoreHint { owner, body: HintBody::Mark, purge_epoch: 0 }), Some(true));
     let body = HintBody::Full(script.foreign(&row));
-    assert_eq!(glance_after(OpKind::Keep { owner, body, stamped: 0 }), None);
+    assert_eq!(glance_after(OpKind::StoreHint { owner, body, purge_epoch: 0 }), None);
 }

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use dynamo_core::flaws::Flaws;
 use dynamo_core::record::{Bounds, Content, Garbage, Record, UpdateBatch, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::{HintBody, LaneOp, OpKind, Quarantine, Raise, Reaped, StoreOp, StoreView, Sweep};
+use dynamo_core::store::{HintBody, LaneOp, OpKind, Purged, Quarantine, Raise, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::update::Environment;
 use dynamo_core::version::Actor;
@@ -67,11 +66,11 @@ impl Script {
             0..3 => StoreOp::Sweep(self.sweep()),
             3..6 => StoreOp::Raise(self.raise()),
             6..9 => StoreOp::Quarantine(self.quarantine()),
-            9..11 => StoreOp::ForgetQuarantined { row: self.quarantine_entry() },
+            9..11 => StoreOp::DeleteQuarantined { row: self.quarantine_entry() },
             11..13 => {
                 let row = self.row();
                 let leaf = leaf_of(row.token());
-                StoreOp::MendLeaf { partition: partitions().of(row.token()), leaf }
+                StoreOp::RepairLeaf { partition: partitions().of(row.token()), leaf }
             }
             13..25 => StoreOp::Lane(self.update()),
             _ => StoreOp::Lane(self.op()),
@@ -102,24 +101,24 @@ impl Script {
     /// A row that was quarantined, if there is any.
     fn quarantine_entry(&mut self) -> Row {
         let nth = usize::try_from(self.draw() % 8).unwrap();
-        let aside = self.model.store.quarantined.keys().nth(nth).cloned();
-        aside.unwrap_or_else(|| self.row())
+        let quarantined = self.model.store.quarantined.keys().nth(nth).cloned();
+        quarantined.unwrap_or_else(|| self.row())
     }
 
     pub(super) fn op(&mut self) -> LaneOp {
         let row = self.row();
         let (partition, arc) = arc_of(&row);
-        let stamped = self.stamp(partition);
+        let purge_epoch = self.stamp(partition);
         let kind = match self.draw() % 14 {
             0..5 => self.coordinate(&row),
-            5..7 => OpKind::Merge { record: self.foreign(&row), stamped },
-            7 => OpKind::Refill { record: self.foreign(&row), stamped },
+            5..7 => OpKind::Merge { record: self.foreign(&row), purge_epoch },
+            7 => OpKind::Repair { record: self.foreign(&row), purge_epoch },
             8..10 => {
                 let body = if self.one_in(3) { HintBody::Mark } else { HintBody::Full(self.foreign(&row)) };
-                OpKind::Keep { owner: self.owner(), body, stamped }
+                OpKind::StoreHint { owner: self.owner(), body, purge_epoch }
             }
-            10..13 => match self.reap(&row) {
-                Some(reap) => reap,
+            10..13 => match self.purge(&row) {
+                Some(purge) => purge,
                 None => self.forget(&row),
             },
             _ if self.one_in(4) => OpKind::Drop,
@@ -168,19 +167,11 @@ impl Script {
         operations
             .extend(self.one_in(4).then_some(Operation::Expire(Expiry::After(200), TtlCondition::Always)));
         let now_ms = self.draw() % 1_000;
-        let batch = Box::new(UpdateBatch {
-            updates: vec![Update::new(row.bucket(), row.key().clone(), operations)],
-            read: self.one_in(4).then(|| (self.foreign(&row), self.stamp(partition))),
-            read_failure: None,
-            request: RequestId(self.draw().into()),
-            environment: Environment {
-                now_ms,
-                default_ttl_ms: None,
-                value_bytes_max: 1_000,
-                allows_collections: true,
-            },
-            flaws: Flaws::default(),
-        });
+        let read = self.one_in(4).then(|| (self.foreign(&row), self.stamp(partition)));
+        let environment =
+            Environment { now_ms, default_ttl_ms: None, value_bytes_max: 1_000, allows_collections: true };
+        let mut batch = Box::new(UpdateBatch::new(RequestId(self.draw().into()), environment));
+        (batch.updates, batch.read) = (vec![Update::new(row.bucket(), row.key().clone(), operations)], read);
         let (as_owner, absent) = (!self.one_in(4), vec![self.owner()]);
         let kind = OpKind::Update { batch, fresh: Actor(self.draw()), as_owner, absent };
         LaneOp { row, partition, arc, durability: Durability::Buffered, kind }
@@ -195,7 +186,7 @@ impl Script {
         Write {
             request: RequestId(self.draw().into()),
             past: seen.map(|record| record.past()).unwrap_or_default(),
-            twinless: Vec::new(),
+            never_retried: Vec::new(),
             stamp: None,
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },
             policy: if self.one_in(4) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
@@ -216,19 +207,19 @@ impl Script {
     }
 
     /// A purge of a row's garbage, which may be stale.
-    fn reap(&mut self, row: &Row) -> Option<OpKind> {
+    fn purge(&mut self, row: &Row) -> Option<OpKind> {
         let object = self.model.store.object(row).ok().flatten()?;
         let what = match object.garbage() {
-            Some(Garbage::Dead { .. }) => Reaped::Record,
-            Some(Garbage::Clock) => Reaped::Entries(object.spare_entries().collect()),
-            Some(Garbage::Expired { .. }) if object.active_typed().is_some() => Reaped::Expiry(()),
-            Some(Garbage::Expired { from }) => Reaped::Siblings(object.expired(from)),
-            None => Reaped::Entries(object.spare_entries().take(1).collect()),
+            Some(Garbage::Dead { .. }) => Purged::Record,
+            Some(Garbage::Clock) => Purged::Entries(object.spare_entries().collect()),
+            Some(Garbage::Expired { .. }) if object.active_typed().is_some() => Purged::Expiry(()),
+            Some(Garbage::Expired { from }) => Purged::Siblings(object.expired(from)),
+            None => Purged::Entries(object.spare_entries().take(1).collect()),
         };
         let hash = if self.one_in(8) { self.foreign(row).hash() } else { object.hash() };
         let raised = self.model.store.epoch(partitions().of(row.token())).raised;
         let epoch = if self.one_in(8) { raised + 1 } else { raised };
-        Some(OpKind::Reap { hash, what, epoch })
+        Some(OpKind::Purge { hash, what, epoch })
     }
 
     fn forget(&mut self, row: &Row) -> OpKind {
@@ -239,7 +230,7 @@ impl Script {
             None => None,
         };
         let kept = kept.unwrap_or_else(|| self.foreign(row));
-        OpKind::ForgetIf { owner, hash: kept.hash() }
+        OpKind::DeleteHint { owner, hash: kept.hash() }
     }
 }
 

@@ -9,13 +9,13 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, QuarantineProgress, Query, Raise, Raised,
-    ReapEpoch, StoreFailure, StoreOp,
+    Found, HintBody, LaneOp, OpKind, Outcome, PurgeEpoch, Quarantine, QuarantineProgress, Raise, Raised,
+    StoreFailure, StoreOp, StoreQuery,
 };
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use dynamo_core::version::context::Past;
+use dynamo_core::version::context::CausalContext;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
@@ -24,14 +24,14 @@ use shared::wire::conflict::Circumstances;
 
 use super::{Fixture, arc_of, copy_dir, corrupt_object, ends, fresh_dir, journal, open, row, unlimited};
 
-const RETURNED: PartitionId = PartitionId(3);
+const RESTORED: PartitionId = PartitionId(3);
 const ABSENT: NodeId = NodeId(7);
 const AT: Timestamp = Timestamp(1_000);
 
 /// Rows inside or outside the partition, in ring order.
 fn rows(count: usize, returned: bool) -> Vec<Row> {
     let rows = (0..).map(|n: u32| row(&format!("key {n}")));
-    let mut rows: Vec<Row> = rows.filter(|row| (arc_of(row).0 == RETURNED) == returned).take(count).collect();
+    let mut rows: Vec<Row> = rows.filter(|row| (arc_of(row).0 == RESTORED) == returned).take(count).collect();
     rows.sort();
     rows
 }
@@ -40,8 +40,8 @@ fn record(request: u128) -> Arc<Record> {
     let mut record = Record::default();
     let write = Write {
         request: RequestId(request),
-        past: Past::default(),
-        twinless: Vec::new(),
+        past: CausalContext::default(),
+        never_retried: Vec::new(),
         stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
@@ -59,21 +59,21 @@ fn op(row: &Row, kind: OpKind) -> LaneOp {
     LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
 
-fn merge(row: &Row, request: u128, stamped: u64) -> LaneOp {
-    op(row, OpKind::Merge { record: record(request), stamped })
+fn merge(row: &Row, request: u128, purge_epoch: u64) -> LaneOp {
+    op(row, OpKind::Merge { record: record(request), purge_epoch })
 }
 
 fn raise(fixture: &mut Fixture, to: u64) -> Raised {
     let (partition, arc) = arc_of(&rows(1, true)[0]);
     let step = Raise { partition, arc, to, is_owner: true };
-    match fixture.run_through_any(StoreOp::Raise(step)) {
+    match fixture.run_any_durably(StoreOp::Raise(step)) {
         Some(Outcome::Raised(raised)) => raised,
         other => panic!("{other:?}"),
     }
 }
 
 fn epoch(fixture: &mut Fixture) -> u64 {
-    match fixture.ask(Query::Epochs { partitions: vec![RETURNED] }).unwrap() {
+    match fixture.ask(StoreQuery::Epochs { partitions: vec![RESTORED] }).unwrap() {
         Found::Epochs(epochs) => epochs[0].raised,
         other => panic!("{other:?}"),
     }
@@ -85,7 +85,7 @@ fn quarantine(rows_max: usize) -> StoreOp {
 }
 
 fn quarantine_step(fixture: &mut Fixture, rows_max: usize) -> QuarantineProgress {
-    match fixture.run_through_any(quarantine(rows_max)) {
+    match fixture.run_any_durably(quarantine(rows_max)) {
         Some(Outcome::QuarantineProgress(put)) => put,
         other => panic!("{other:?}"),
     }
@@ -97,14 +97,14 @@ fn copied(dir: &Path, copy: &Path) {
     let mut fixture = open(dir, unlimited()).unwrap();
     let (mine, others) = (rows(21, true), rows(9, false));
     for row in mine.iter().take(20).chain(&others) {
-        fixture.run_through(merge(row, 1, 0));
+        fixture.run_durably(merge(row, 1, 0));
     }
-    let keep = |body| OpKind::Keep { owner: ABSENT, body, stamped: 0 };
-    fixture.run_through(op(&mine[20], keep(HintBody::Full(record(2)))));
-    fixture.run_through(op(&mine[0], keep(HintBody::Full(record(2)))));
-    fixture.run_through(op(&mine[1], keep(HintBody::Mark)));
+    let keep = |body| OpKind::StoreHint { owner: ABSENT, body, purge_epoch: 0 };
+    fixture.run_durably(op(&mine[20], keep(HintBody::Full(record(2)))));
+    fixture.run_durably(op(&mine[0], keep(HintBody::Full(record(2)))));
+    fixture.run_durably(op(&mine[1], keep(HintBody::Mark)));
     let raised = raise(&mut fixture, 1);
-    assert_eq!(raised, Raised { epoch: ReapEpoch { raised: 1, had_leftovers: true }, is_behind: false });
+    assert_eq!(raised, Raised { epoch: PurgeEpoch { raised: 1, had_leftovers: true }, is_behind: false });
     fixture.store.close();
     copy_dir(dir, copy);
 
@@ -114,7 +114,7 @@ fn copied(dir: &Path, copy: &Path) {
     fixture.store.close();
     let mut fixture = open(dir, unlimited()).unwrap();
     assert_eq!(epoch(&mut fixture), 3, "it outlives the store");
-    assert_eq!(raise(&mut fixture, 2), Raised { epoch: fixture.rows().epochs[&RETURNED], is_behind: false });
+    assert_eq!(raise(&mut fixture, 2), Raised { epoch: fixture.rows().epochs[&RESTORED], is_behind: false });
     assert_eq!(epoch(&mut fixture), 3, "and never goes back");
 }
 
@@ -127,17 +127,17 @@ fn a_stale_store_refuses_writes_and_is_quarantined_in_steps() {
     assert_eq!(epoch(&mut fixture), 1);
     let before = fixture.rows();
     let mine = rows(21, true);
-    let behind = StoreFailure::Behind { partition: RETURNED, raised: 1, heard: 3 };
+    let behind = StoreFailure::Behind { partition: RESTORED, raised: 1, heard: 3 };
     let full = HintBody::Full(record(3));
     for kind in [
-        OpKind::Merge { record: record(3), stamped: 3 },
-        OpKind::Refill { record: record(3), stamped: 3 },
-        OpKind::Keep { owner: ABSENT, body: full, stamped: 3 },
+        OpKind::Merge { record: record(3), purge_epoch: 3 },
+        OpKind::Repair { record: record(3), purge_epoch: 3 },
+        OpKind::StoreHint { owner: ABSENT, body: full, purge_epoch: 3 },
     ] {
         assert_eq!(fixture.run(op(&mine[0], kind)).1, Err(behind.clone()));
     }
     assert!(raise(&mut fixture, 3).is_behind);
-    let outdated = StoreFailure::Outdated { stamped: 0, raised: 1 };
+    let outdated = StoreFailure::Outdated { purge_epoch: 0, raised: 1 };
     assert_eq!(fixture.run(merge(&mine[0], 3, 0)).1, Err(outdated));
     assert_eq!(fixture.rows(), before, "nothing of it was taken in");
 
@@ -147,28 +147,28 @@ fn a_stale_store_refuses_writes_and_is_quarantined_in_steps() {
     fixture.check_derived();
     // The remaining objects and both full hints, one of which is for an already quarantined row.
     assert_eq!(quarantine_step(&mut fixture, 12), QuarantineProgress { records: 10, more: false });
-    check_set_aside(&mut fixture, &before.objects.into_keys().collect::<Vec<_>>());
+    check_quarantined(&mut fixture, &before.objects.into_keys().collect::<Vec<_>>());
 }
 
 /// Checks that exactly the partition's rows are quarantined, and that it is at epoch 3.
-fn check_set_aside(fixture: &mut Fixture, held: &[Row]) {
+fn check_quarantined(fixture: &mut Fixture, held: &[Row]) {
     fixture.check_derived();
     let mine = rows(21, true);
     let found = fixture.rows();
-    let left: Vec<&Row> = held.iter().filter(|row| arc_of(row).0 != RETURNED).collect();
+    let left: Vec<&Row> = held.iter().filter(|row| arc_of(row).0 != RESTORED).collect();
     assert_eq!(found.objects.keys().collect::<Vec<_>>(), left);
     assert!(found.hints.is_empty());
     assert_eq!(found.quarantined.keys().collect::<Vec<_>>(), mine.iter().collect::<Vec<_>>());
     let siblings = |row: &Row| found.quarantined[row].record.as_ref().map(|record| record.siblings.len());
     assert_eq!(siblings(&mine[0]), Some(2), "the object's and the hint's");
     assert_eq!(siblings(&mine[20]), Some(1));
-    assert!(found.quarantined.values().all(|aside| aside.at == AT));
+    assert!(found.quarantined.values().all(|quarantined| quarantined.at == AT));
     assert_eq!(fixture.store.status().quarantined, 21);
-    assert_eq!(found.epochs[&RETURNED], ReapEpoch { raised: 3, had_leftovers: false });
-    fixture.run_through(merge(&mine[0], 3, 3));
+    assert_eq!(found.epochs[&RESTORED], PurgeEpoch { raised: 3, had_leftovers: false });
+    fixture.run_durably(merge(&mine[0], 3, 3));
 
     for row in mine.iter().take(2).chain(&mine[..1]) {
-        assert_eq!(fixture.run_through_any(StoreOp::ForgetQuarantined { row: row.clone() }), None);
+        assert_eq!(fixture.run_any_durably(StoreOp::DeleteQuarantined { row: row.clone() }), None);
     }
     assert_eq!(fixture.store.status().quarantined, 19, "forgetting twice is once");
     fixture.check_derived();
@@ -202,7 +202,7 @@ fn quarantine_resumes_after_a_crash() {
     let mut fixture = open(copy.path(), unlimited()).unwrap();
     assert_eq!((epoch(&mut fixture), fixture.store.status().quarantined), (1, 14));
     assert!(!quarantine_step(&mut fixture, 7).more);
-    check_set_aside(&mut fixture, &held);
+    check_quarantined(&mut fixture, &held);
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn a_corrupt_record_is_quarantined_as_unreadable() {
     corrupt_object(copy.path(), &mine[5]);
     let mut fixture = open(copy.path(), unlimited()).unwrap();
     assert_eq!(quarantine_step(&mut fixture, 100), QuarantineProgress { records: 21, more: false });
-    let aside = fixture.rows().quarantined[&mine[5]].clone();
-    assert_eq!((aside.record, aside.bytes), (None, record(1).to_canonical_bytes().len() as u64));
+    let quarantined = fixture.rows().quarantined[&mine[5]].clone();
+    assert_eq!((quarantined.record, quarantined.bytes), (None, record(1).to_canonical_bytes().len() as u64));
     fixture.check_derived();
 }

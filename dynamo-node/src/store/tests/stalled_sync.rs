@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_core::store::{LaneOp, OpKind, StoreOp, Ticket};
 use shared::level::Durability;
 
-use super::failed_sync::pass_on_own_disk;
+use super::failed_sync::run_on_simulated_disk;
 use super::script::Script;
 use super::{Fixture, await_condition, fresh_dir, open, unlimited};
 
@@ -50,5 +50,5 @@ fn child() {
 fn client_writes_are_applied_during_a_stalled_sync() {
     let lab = fresh_dir();
     let files = [("DISK", "disk"), ("STALL", "stall")];
-    pass_on_own_disk(concat!(module_path!(), "::child"), lab.path(), &files);
+    run_on_simulated_disk(concat!(module_path!(), "::child"), lab.path(), &files);
 }

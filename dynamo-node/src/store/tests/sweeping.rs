@@ -11,11 +11,11 @@ use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Query, StoreOp, StoreView, Sweep};
+use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, StoreOp, StoreQuery, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
-use dynamo_core::version::context::Past;
+use dynamo_core::version::context::CausalContext;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
@@ -27,7 +27,7 @@ use super::{Fixture, arc_of, await_condition, corrupt_object, fresh_dir, open, r
 use crate::store::StoreConfig;
 use crate::store::read::view::ShardView;
 
-const GIVEN_UP: PartitionId = PartitionId(3);
+const SWEPT: PartitionId = PartitionId(3);
 const ABSENT: [NodeId; 2] = [NodeId(7), NodeId(9)];
 
 fn partition_of(row: &Row) -> PartitionId {
@@ -37,15 +37,14 @@ fn partition_of(row: &Row) -> PartitionId {
 /// A sweep step for the partition.
 fn step(after: Option<Row>, rows_max: usize) -> Sweep {
     let partitions = Partitions::new(8).unwrap();
-    let arc = TokenRange { first: partitions.first_token(GIVEN_UP), last: partitions.last_token(GIVEN_UP) };
-    Sweep { partition: GIVEN_UP, arc, after, rows_max }
+    let arc = TokenRange { first: partitions.first_token(SWEPT), last: partitions.last_token(SWEPT) };
+    Sweep { partition: SWEPT, arc, after, rows_max }
 }
 
 /// Rows inside or outside the partition, in ring order.
-fn rows(count: usize, given_up: bool) -> Vec<Row> {
+fn rows(count: usize, inside: bool) -> Vec<Row> {
     let rows = (0..).map(|n: u32| row(&format!("key {n}")));
-    let mut rows: Vec<Row> =
-        rows.filter(|row| (partition_of(row) == GIVEN_UP) == given_up).take(count).collect();
+    let mut rows: Vec<Row> = rows.filter(|row| (partition_of(row) == SWEPT) == inside).take(count).collect();
     rows.sort();
     rows
 }
@@ -53,7 +52,7 @@ fn rows(count: usize, given_up: bool) -> Vec<Row> {
 /// Rows of the partition that share one Merkle leaf, in order.
 fn rows_of_a_leaf(count: usize) -> Vec<Row> {
     let mut by_leaf: BTreeMap<u32, Vec<Row>> = BTreeMap::new();
-    for row in (0..).map(|n: u32| row(&format!("key {n}"))).filter(|row| partition_of(row) == GIVEN_UP) {
+    for row in (0..).map(|n: u32| row(&format!("key {n}"))).filter(|row| partition_of(row) == SWEPT) {
         let rows = by_leaf.entry(leaf_of(row.token())).or_default();
         rows.push(row);
         if rows.len() == count {
@@ -67,8 +66,8 @@ fn rows_of_a_leaf(count: usize) -> Vec<Row> {
 pub(super) fn write(request: u128, value: Vec<u8>) -> Write {
     Write {
         request: RequestId(request),
-        past: Past::default(),
-        twinless: Vec::new(),
+        past: CausalContext::default(),
+        never_retried: Vec::new(),
         stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
@@ -94,7 +93,7 @@ pub(super) fn op(row: &Row, kind: OpKind) -> LaneOp {
 }
 
 fn merge(fixture: &mut Fixture, row: &Row, requests: u128) {
-    fixture.run_through(op(row, OpKind::Merge { record: record(requests), stamped: 0 }));
+    fixture.run_durably(op(row, OpKind::Merge { record: record(requests), purge_epoch: 0 }));
 }
 
 /// Sweeps the whole partition, and returns the number of rows deleted in each step.
@@ -111,7 +110,7 @@ fn sweep_all(fixture: &mut Fixture, rows_max: usize) -> Vec<u64> {
 }
 
 fn root(fixture: &mut Fixture) -> u128 {
-    match fixture.ask(Query::Roots { partitions: vec![(GIVEN_UP, step(None, 1).arc)] }).unwrap() {
+    match fixture.ask(StoreQuery::Roots { partitions: vec![(SWEPT, step(None, 1).arc)] }).unwrap() {
         Found::Roots(roots) => roots[0].0,
         other => panic!("{other:?} are no roots"),
     }
@@ -121,24 +120,28 @@ fn root(fixture: &mut Fixture) -> u128 {
 fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let (given_up, kept) = (rows(20, true), rows(30, false));
-    for (number, row) in given_up.iter().chain(&kept).enumerate() {
+    let (inside, kept) = (rows(20, true), rows(30, false));
+    for (number, row) in inside.iter().chain(&kept).enumerate() {
         merge(&mut fixture, row, 1 + u128::from(number % 3 == 0));
         for owner in ABSENT.into_iter().take(number % 3) {
-            fixture.run_through(op(row, OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }));
+            fixture.run_durably(op(row, OpKind::StoreHint { owner, body: HintBody::Mark, purge_epoch: 0 }));
         }
     }
     // Add a full hint in the partition, and a mark without an object.
-    let (whole, nothing) = (&given_up[4], &rows(21, true)[20]);
+    let (whole, nothing) = (&inside[4], &rows(21, true)[20]);
     let full = HintBody::Full(record(3));
-    fixture.run_through(op(whole, OpKind::Keep { owner: ABSENT[0], body: full.clone(), stamped: 0 }));
-    fixture.run_through(op(nothing, OpKind::Keep { owner: ABSENT[1], body: HintBody::Mark, stamped: 0 }));
+    fixture
+        .run_durably(op(whole, OpKind::StoreHint { owner: ABSENT[0], body: full.clone(), purge_epoch: 0 }));
+    fixture.run_durably(op(
+        nothing,
+        OpKind::StoreHint { owner: ABSENT[1], body: HintBody::Mark, purge_epoch: 0 },
+    ));
 
     let mut expected = fixture.rows();
     assert_ne!(root(&mut fixture), 0);
     assert_eq!(sweep_all(&mut fixture, 7), [7, 7, 6]);
-    expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
-    expected.hints.retain(|(_, row), body| partition_of(row) != GIVEN_UP || *body == full);
+    expected.objects.retain(|row, _| partition_of(row) != SWEPT);
+    expected.hints.retain(|(_, row), body| partition_of(row) != SWEPT || *body == full);
     assert_eq!(expected.objects.len(), kept.len());
     assert!(expected.hints.contains_key(&(ABSENT[0], whole.clone())));
     assert_eq!(fixture.rows(), expected);
@@ -153,17 +156,17 @@ fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
 }
 
 #[test]
-fn each_step_says_what_it_removed() {
+fn each_step_reports_its_deletions() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let given_up = rows(5, true);
-    given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
+    let inside = rows(5, true);
+    inside.iter().for_each(|row| merge(&mut fixture, row, 2));
     let held = fixture.store.status();
     let bytes = record(2).to_canonical_bytes().len() as u64;
     assert_eq!((held.records, held.stored_bytes), (5, 5 * bytes));
     let swept = fixture.sweep(step(None, 3)).unwrap();
     assert_eq!((swept.rows, swept.bytes, swept.more), (3, 3 * bytes, true));
-    assert_eq!(swept.next.as_ref(), Some(&given_up[2]));
+    assert_eq!(swept.next.as_ref(), Some(&inside[2]));
     let swept = fixture.sweep(step(swept.next, 3)).unwrap();
     assert_eq!((swept.rows, swept.bytes, swept.more, swept.next), (2, 2 * bytes, false, None));
     let held = fixture.store.status();
@@ -188,20 +191,20 @@ fn an_interrupted_sweep_restarts() {
 }
 
 #[test]
-fn what_is_written_behind_a_sweep_is_not_left_behind() {
+fn rows_written_behind_the_cursor_are_swept_too() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     // All rows are in one leaf, which must not be zeroed when the sweep reaches its end.
-    let given_up = rows_of_a_leaf(3);
-    given_up.iter().for_each(|row| merge(&mut fixture, row, 1));
+    let inside = rows_of_a_leaf(3);
+    inside.iter().for_each(|row| merge(&mut fixture, row, 1));
     let swept = fixture.sweep(step(None, 2)).unwrap();
-    assert_eq!((swept.rows, swept.next.as_ref()), (2, Some(&given_up[1])));
-    merge(&mut fixture, &given_up[0], 2);
+    assert_eq!((swept.rows, swept.next.as_ref()), (2, Some(&inside[1])));
+    merge(&mut fixture, &inside[0], 2);
     fixture.check_derived();
 
     let swept = fixture.sweep(step(swept.next, 2)).unwrap();
     assert_eq!((swept.rows, swept.more, swept.next), (1, true, None), "from the front again");
-    assert_eq!(fixture.rows().objects.into_keys().collect::<Vec<_>>(), given_up[..1]);
+    assert_eq!(fixture.rows().objects.into_keys().collect::<Vec<_>>(), inside[..1]);
     fixture.check_derived();
     assert_eq!(sweep_all(&mut fixture, 2), [1]);
     assert_eq!(root(&mut fixture), 0);
@@ -212,16 +215,16 @@ fn what_is_written_behind_a_sweep_is_not_left_behind() {
 fn a_sweep_removes_corrupt_objects_from_their_leaves() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    let given_up = rows_of_a_leaf(3);
-    given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
+    let inside = rows_of_a_leaf(3);
+    inside.iter().for_each(|row| merge(&mut fixture, row, 2));
     fixture.store.close();
-    corrupt_object(dir.path(), &given_up[1]);
+    corrupt_object(dir.path(), &inside[1]);
 
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let bytes = record(2).to_canonical_bytes().len() as u64;
     let swept = fixture.sweep(step(None, 2)).unwrap();
     assert_eq!((swept.rows, swept.bytes), (2, 2 * bytes));
-    let last = &given_up[2];
+    let last = &inside[2];
     let leaf = ShardView::new(&fixture.store.state).leaf(leaf_of(last.token()));
     assert_eq!(leaf, leaf_share(last, record(2).hash()), "what is left in the leaf, exactly");
     fixture.check_derived();
@@ -231,7 +234,7 @@ fn a_sweep_removes_corrupt_objects_from_their_leaves() {
 }
 
 #[test]
-fn a_write_after_a_sweep_is_minted_by_another_actor() {
+fn a_write_after_a_sweep_uses_a_new_actor() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     let row = &rows(1, true)[0];
@@ -240,7 +243,7 @@ fn a_write_after_a_sweep_is_minted_by_another_actor() {
         let fresh = Actor(100 + u64::try_from(request).unwrap());
         let kind =
             OpKind::Coordinate { write, fresh, as_owner: true, absent: Vec::new(), bounds: Bounds::NONE };
-        fixture.run_through(op(row, kind)).minted.unwrap().actor
+        fixture.run_durably(op(row, kind)).minted.unwrap().actor
     };
     assert_eq!(actor_of_write(&mut fixture, 1), Actor(101));
     assert_eq!(actor_of_write(&mut fixture, 2), Actor(101));
@@ -253,7 +256,7 @@ fn a_write_after_a_sweep_is_minted_by_another_actor() {
 }
 
 #[test]
-fn below_the_low_water_mark_a_sweep_goes_on() {
+fn a_full_disk_allows_sweeps() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     merge(&mut fixture, &rows(1, true)[0], 1);
@@ -288,7 +291,7 @@ pub(super) fn fill(fixture: &mut Fixture, rows: &[Row]) {
         let mut record = Record::default();
         let mut minter = Minter::new(Actor(number as u64));
         record.mint(write(number as u128, value), &mut minter, Actor(0), &Bounds::NONE).unwrap();
-        let merge = OpKind::Merge { record: Arc::new(record), stamped: 0 };
+        let merge = OpKind::Merge { record: Arc::new(record), purge_epoch: 0 };
         tickets.push(fixture.submit(StoreOp::Lane(op(row, merge))));
     }
     for ticket in tickets {
@@ -304,12 +307,12 @@ fn swept_space_is_reclaimed_on_an_idle_store() {
     let dir = fresh_dir();
     let config = StoreConfig { memtable_bytes: MIB, ..unlimited() };
     let mut fixture = open(dir.path(), config.clone()).unwrap();
-    let (given_up, kept) = (rows(1_200, true), rows(100, false));
-    fill(&mut fixture, &given_up);
+    let (inside, kept) = (rows(1_200, true), rows(100, false));
+    fill(&mut fixture, &inside);
     fill(&mut fixture, &kept);
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
     let mut expected = fixture.rows();
-    expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
+    expected.objects.retain(|row, _| partition_of(row) != SWEPT);
     sweep_all(&mut fixture, 500);
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < 2 * MIB);
     assert_eq!(fixture.rows(), expected);
@@ -324,7 +327,7 @@ fn space_is_reclaimed_under_maximum_throttling() {
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();
     fill(&mut fixture, &rows(1_200, true));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
-    fixture.store.pace_merges(1);
+    fixture.store.throttle_compaction(1);
     sweep_all(&mut fixture, 500);
     // The requests' own writes bring the tombstones into a table.
     fill(&mut fixture, &rows(150, false));
@@ -338,7 +341,7 @@ fn space_is_reclaimed_under_maximum_throttling() {
 fn throttling_defers_the_flush_after_a_sweep() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    fixture.store.pace_merges(90);
+    fixture.store.throttle_compaction(90);
     fill(&mut fixture, &rows(200, true));
     sweep_all(&mut fixture, 500);
     let state = &fixture.store.state;
@@ -348,7 +351,7 @@ fn throttling_defers_the_flush_after_a_sweep() {
         await_condition("a look at the disk", || state.counters.disk_free_bytes.load(Relaxed) < u64::MAX);
     }
     assert!(state.engine.memtable_bytes() > MIB);
-    fixture.store.pace_merges(100);
+    fixture.store.throttle_compaction(100);
     await_condition("a flush", || state.engine.memtable_bytes() < MIB);
 }
 
@@ -376,7 +379,7 @@ fn space_of_dropped_rows_is_reclaimed_on_an_idle_store() {
     fill(&mut fixture, &rows(50, false));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 4 * MIB);
     let mut expected = fixture.rows();
-    expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
+    expected.objects.retain(|row, _| partition_of(row) != SWEPT);
     let tickets: Vec<_> =
         dropped.iter().map(|row| fixture.submit(StoreOp::Lane(op(row, OpKind::Drop)))).collect();
     for ticket in tickets {
@@ -392,7 +395,7 @@ fn space_of_dropped_rows_is_reclaimed_on_an_idle_store() {
 fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();
-    fixture.store.pace_merges(1);
+    fixture.store.throttle_compaction(1);
     let (rows, mut expired) = (rows(6_000, true), [].as_slice());
     for live in rows.chunks(100) {
         fill(&mut fixture, live);
@@ -405,7 +408,7 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
 }
 
 #[test]
-fn the_space_of_delivered_hints_comes_back() {
+fn space_of_delivered_hints_is_reclaimed() {
     let dir = fresh_dir();
     let fixture = super::open_in(shared::wire::Protocol::FIRST, dir.path(), unlimited()).unwrap();
     let engine = &fixture.store.state.engine;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::durable::Recovery;
 use dynamo_core::ring::Ring;
-use dynamo_core::state::{ClusterState, Declared, First};
-use dynamo_core::store::{LaneOp, OpKind, Query, StoreFailure, StoreOp, Ticket};
+use dynamo_core::state::{ClusterMetadata, ClusterState, InitialState};
+use dynamo_core::store::{LaneOp, OpKind, StoreFailure, StoreOp, StoreQuery, Ticket};
 use dynamo_core::version::context::Secret;
 use shared::id::Boot;
 use shared::level::Durability;
@@ -75,7 +75,7 @@ fn an_operation_that_changes_nothing_is_synced_too() {
         }
     };
     op.durability = Durability::Buffered;
-    fixture.run_through(op.clone());
+    fixture.run_durably(op.clone());
     assert!(fixture.store.state.engine.check().is_ok());
     // Merging the same record changes nothing, but the stored copy is only buffered so far.
     op.durability = Durability::Synced;
@@ -88,15 +88,15 @@ fn an_operation_that_changes_nothing_is_synced_too() {
 }
 
 #[test]
-fn what_is_committed_leaves_the_overlay_and_is_read_all_the_same() {
+fn committed_rows_leave_the_overlay_and_stay_readable() {
     let dir = fresh_dir();
     // So small that memtables are sealed and flushed all the time.
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 32 * 1024, ..unlimited() }).unwrap();
     let mut script = Script::new(23);
     for _ in 0..1_000 {
         let op = accepted(&mut script);
-        let (ticket, effected) = fixture.run(op);
-        effected.unwrap();
+        let (ticket, write_result) = fixture.run(op);
+        write_result.unwrap();
         fixture.synced(ticket);
     }
     let is_settled = |fixture: &Fixture| {
@@ -113,41 +113,41 @@ fn what_is_committed_leaves_the_overlay_and_is_read_all_the_same() {
 fn cluster_metadata_is_persisted() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    assert_eq!((fixture.durable.recovery, &fixture.durable.kept), (Recovery::Fresh, &None));
+    assert_eq!((fixture.durable.recovery, &fixture.durable.persisted), (Recovery::Fresh, &None));
     for version in 1..=2 {
-        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(version))));
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(version))));
         assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
     fixture.store.close();
     let fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.boot, Boot(2));
-    assert_eq!(fixture.durable.kept, Some(kept(2)));
+    assert_eq!(fixture.durable.persisted, Some(persisted(2)));
 }
 
 #[test]
-fn a_poisoned_store_says_so_once_and_fails_everything() {
+fn a_poisoned_store_reports_once_and_fails_every_operation() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.store.state.poison("the disk is on fire".to_owned());
     fixture.store.state.poison("and so is the house".to_owned());
     let broken = StoreFailure::Broken("the disk is on fire".to_owned());
     let partition = PartitionId(0);
-    let kind = OpKind::Merge { record: Arc::default(), stamped: 0 };
+    let kind = OpKind::Merge { record: Arc::default(), purge_epoch: 0 };
     let arc = arc_of(&row("cart")).1;
     let op = LaneOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind };
     assert_eq!(fixture.run(op).1, Err(broken.clone()));
-    assert_eq!(fixture.ask(Query::Held { row: row("cart"), partition }), Err(broken.clone()));
-    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.ask(StoreQuery::Held { row: row("cart"), partition }), Err(broken.clone()));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted(1))));
     assert_eq!(fixture.outcome(ticket), Err(broken));
     assert_eq!(fixture.poisoned, ["the disk is on fire"]);
     assert_eq!(fixture.store.status().refuses_writes.as_deref(), Some("the disk is on fire"));
     fixture.store.close();
 }
 
-pub(super) fn kept(version: u64) -> Kept {
+pub(super) fn persisted(version: u64) -> PersistentState {
     let name = "test".parse().unwrap();
     let partitions = Partitions::new(8).unwrap();
-    let first = First {
+    let first = InitialState {
         cluster: CLUSTER,
         name,
         lineage: 1,
@@ -161,6 +161,6 @@ pub(super) fn kept(version: u64) -> Kept {
         buckets: BTreeMap::new(),
     };
     let state = ClusterState { version, ..first.into() };
-    let declared = Arc::new(Declared { state, secret: Secret([9; 32]) });
-    Kept { lacks_data: true, ..Kept::of(declared) }
+    let metadata = Arc::new(ClusterMetadata { state, secret: Secret([9; 32]) });
+    PersistentState { lacks_data: true, ..PersistentState::of(metadata) }
 }

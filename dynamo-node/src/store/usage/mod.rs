@@ -6,7 +6,7 @@ mod snapshot;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
-use dynamo_core::store::Damaged;
+use dynamo_core::store::Corrupt;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 use tokio::sync::oneshot;
@@ -48,7 +48,7 @@ impl UsageReader {
         &self,
         partitions: Partitions,
         query: LargestKeysQuery,
-    ) -> Option<(Result<LargestKeysPage, Damaged>, Duration)> {
+    ) -> Option<(Result<LargestKeysPage, Corrupt>, Duration)> {
         self.run(move |state| {
             let began = Instant::now();
             (state.largest_keys(partitions, query), scan_pause(began.elapsed()))

@@ -2,7 +2,7 @@
 
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::store::Damaged;
+use dynamo_core::store::Corrupt;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};
 
@@ -50,7 +50,7 @@ impl StoreState {
         &self,
         partitions: Partitions,
         query: LargestKeysQuery,
-    ) -> Result<LargestKeysPage, Damaged> {
+    ) -> Result<LargestKeysPage, Corrupt> {
         let _running = self.repair.running();
         let after = query.after.map(|(bucket, key)| Row::new(bucket, key));
         let page = self.size_page(partitions, query.partition, after.as_ref(), LARGEST_PAGE)?;
@@ -73,7 +73,7 @@ impl StoreState {
         partition: PartitionId,
         after: Option<&Row>,
         limits: (usize, usize),
-    ) -> Result<Page, Damaged> {
+    ) -> Result<Page, Corrupt> {
         let measure = |row: &Row, record: &Record| (usage_of(row, record), record.siblings.len() as u64);
         let bytes = |(usage, _): &(Usage, u64)| usize::try_from(usage.bytes).unwrap_or(limits.1);
         let range =

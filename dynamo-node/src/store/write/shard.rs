@@ -7,14 +7,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, RwLockReadGuard};
 
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::record::Losses;
 use dynamo_core::row::Row;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::removal::mend_leaf;
+use dynamo_core::store::removal::repair_leaf;
 use dynamo_core::store::{
-    Change, Damaged, Effected, Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, Query, Raise,
-    StoreFailure, StoreView, Sweep, Ticket, answer, quarantine, raise, run, sweep, takes_room,
+    Change, Corrupt, Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreQuery,
+    StoreView, Sweep, Ticket, WriteResult, answer, needs_free_space, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 
@@ -28,13 +28,13 @@ pub(crate) enum Task {
     Sweep(Ticket, Sweep),
     Raise(Ticket, Raise),
     Quarantine(Ticket, Quarantine),
-    ForgetQuarantined(Ticket, Row),
-    MendLeaf(Ticket, u32),
+    DeleteQuarantined(Ticket, Row),
+    RepairLeaf(Ticket, u32),
     /// Completes when all earlier tasks are synced.
     Barrier(Ticket),
-    Answer(Ticket, Query),
+    Answer(Ticket, StoreQuery),
     /// Persists the node state.
-    Keep(Ticket, Box<Kept>),
+    Keep(Ticket, Box<PersistentState>),
 }
 
 pub(crate) struct StoreShard {
@@ -94,23 +94,24 @@ impl StoreShard {
         let synced = Durability::Synced;
         match task {
             Task::Run(ticket, op) => {
-                let (durability, partition, makes_room) = (op.durability, op.partition, op.kind.makes_room());
+                let (durability, partition, frees_space) =
+                    (op.durability, op.partition, op.kind.frees_space());
                 let reports_losses_only = matches!(op.kind, OpKind::MergeEncoded { .. });
                 self.change(ticket, durability, |view, minters| {
-                    let (effected, changes) = match admit(op, view)? {
+                    let (write_result, changes) = match admit(op, view)? {
                         Admitted::Op(op) => run(op, view, minters)?,
-                        Admitted::Skipped(effected) => (effected, Vec::new()),
+                        Admitted::Skipped(write_result) => (write_result, Vec::new()),
                     };
                     if let Some(reason) =
-                        state.disk_refusal().filter(|_| !makes_room && takes_room(&changes, view))
+                        state.disk_refusal().filter(|_| !frees_space && needs_free_space(&changes, view))
                     {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
                     }
                     let is_reported = !reports_losses_only
-                        || effected.losses != Losses::default()
-                        || effected.outranked_by.is_some();
-                    Ok((is_reported.then_some(Outcome::Lane(effected)), changes))
+                        || write_result.losses != Losses::default()
+                        || write_result.outranked_by.is_some();
+                    Ok((is_reported.then_some(Outcome::Lane(write_result)), changes))
                 });
             }
             Task::Sweep(ticket, step) => self.change(ticket, synced, |view, minters| {
@@ -123,12 +124,13 @@ impl StoreShard {
                 quarantine(&step, view, minters)
                     .map(|(put, changes)| (Some(Outcome::QuarantineProgress(put)), changes))
             }),
-            Task::ForgetQuarantined(ticket, row) => {
+            Task::DeleteQuarantined(ticket, row) => {
                 let forget = Change::QuarantineEntry { row, entry: None };
                 self.change(ticket, synced, |_, _| Ok((None, vec![forget])));
             }
-            Task::MendLeaf(ticket, leaf) => self.change(ticket, synced, |view, _| {
-                mend_leaf(leaf, view).map(|(was_wrong, changes)| (Some(Outcome::Mended(was_wrong)), changes))
+            Task::RepairLeaf(ticket, leaf) => self.change(ticket, synced, |view, _| {
+                repair_leaf(leaf, view)
+                    .map(|(was_wrong, changes)| (Some(Outcome::LeafRepaired(was_wrong)), changes))
             }),
             Task::Barrier(ticket) => self.change(ticket, synced, |_, _| Ok((None, Vec::new()))),
             Task::Answer(ticket, query) => {
@@ -146,12 +148,12 @@ impl StoreShard {
                 }
                 self.answer(ticket, found);
             }
-            Task::Keep(ticket, mut kept) => {
+            Task::Keep(ticket, mut persisted) => {
                 // The new state may no longer show the loss.
                 state.save_unrecovered();
-                state.repair.keep(&mut kept);
+                state.repair.keep(&mut persisted);
                 self.close_staged();
-                self.jobs.push(Job::Keep(ticket, kept));
+                self.jobs.push(Job::Keep(ticket, persisted));
             }
         }
         running
@@ -179,7 +181,7 @@ impl StoreShard {
         }
     }
 
-    fn answer(&mut self, ticket: Ticket, found: Result<Found, Damaged>) {
+    fn answer(&mut self, ticket: Ticket, found: Result<Found, Corrupt>) {
         match found {
             Ok(found) => self.completions.push(Completion::Applied(ticket, Outcome::Query(found))),
             Err(damaged) => self.fail(ticket, damaged.into()),
@@ -232,8 +234,8 @@ fn refusal(state: &StoreState, task: &Task) -> Option<StoreFailure> {
         (None, _) => {
             let reason = state.missing_refusal()?;
             if let Task::Keep(_, new) = task {
-                let stored = state.repair.kept().0.map(|kept| kept.declared.state.version);
-                state.is_outdated.fetch_or(Some(new.declared.state.version) > stored, Relaxed);
+                let stored = state.repair.persisted().0.map(|persisted| persisted.metadata.state.version);
+                state.is_outdated.fetch_or(Some(new.metadata.state.version) > stored, Relaxed);
             }
             Some(StoreFailure::Full(reason))
         }
@@ -241,8 +243,8 @@ fn refusal(state: &StoreState, task: &Task) -> Option<StoreFailure> {
 }
 
 /// Whether a query reads more than one row.
-fn is_scan(query: &Query) -> bool {
-    !matches!(query, Query::Held { .. } | Query::HeldUnless { .. })
+fn is_scan(query: &StoreQuery) -> bool {
+    !matches!(query, StoreQuery::Held { .. } | StoreQuery::HeldUnless { .. })
 }
 
 /// Whether it was the last step of removing a partition.
@@ -257,7 +259,7 @@ fn ends_sweep(outcome: &Outcome) -> bool {
 /// The operation to run, or the result of skipping it.
 enum Admitted {
     Op(LaneOp),
-    Skipped(Effected),
+    Skipped(WriteResult),
 }
 
 /// Enforces the disk and hint limits. At the hint limit marks are dropped, since anti-entropy covers for
@@ -269,19 +271,19 @@ fn admit(mut op: LaneOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure>
     if let Some(reason) = state.disk_refusal().filter(|_| !state.has_space()) {
         return Err(StoreFailure::Full(reason));
     }
-    if op.kind.makes_room() {
+    if op.kind.frees_space() {
         return Ok(Admitted::Op(op));
     }
     let Some(reason) = state.hint_refusal() else { return Ok(Admitted::Op(op)) };
     match &mut op.kind {
-        OpKind::Keep { body: HintBody::Full(_), .. }
+        OpKind::StoreHint { body: HintBody::Full(_), .. }
         | OpKind::Coordinate { as_owner: false, .. }
         | OpKind::Update { as_owner: false, .. } => Err(StoreFailure::Full(reason)),
-        OpKind::Keep { body: HintBody::Mark, .. } => {
+        OpKind::StoreHint { body: HintBody::Mark, .. } => {
             state.counters.marks_skipped.fetch_add(1, Relaxed);
-            let stamped = view.epoch(op.partition).raised;
+            let purge_epoch = view.epoch(op.partition).raised;
             let record = view.object(&op.row)?;
-            Ok(Admitted::Skipped(Effected { stamped, ..Effected::holding(record) }))
+            Ok(Admitted::Skipped(WriteResult { purge_epoch, ..WriteResult::holding(record) }))
         }
         OpKind::Coordinate { absent, .. } | OpKind::Update { absent, .. } => {
             state.counters.marks_skipped.fetch_add(absent.len() as u64, Relaxed);
@@ -297,7 +299,7 @@ impl Task {
     fn may_take_long(&self) -> bool {
         match self {
             Self::Answer(_, query) => is_scan(query),
-            Self::Sweep(..) | Self::Quarantine(..) | Self::MendLeaf(..) => true,
+            Self::Sweep(..) | Self::Quarantine(..) | Self::RepairLeaf(..) => true,
             _ => false,
         }
     }
@@ -308,8 +310,8 @@ impl Task {
             | Self::Sweep(ticket, _)
             | Self::Raise(ticket, _)
             | Self::Quarantine(ticket, _)
-            | Self::ForgetQuarantined(ticket, _)
-            | Self::MendLeaf(ticket, _)
+            | Self::DeleteQuarantined(ticket, _)
+            | Self::RepairLeaf(ticket, _)
             | Self::Barrier(ticket)
             | Self::Answer(ticket, _)
             | Self::Keep(ticket, _) => *ticket,

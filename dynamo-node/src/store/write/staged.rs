@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{PoisonError, RwLock};
 
 use byteview::ByteView;
-use dynamo_core::durable::Kept;
+use dynamo_core::durable::PersistentState;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Change, Ticket};
@@ -173,7 +173,7 @@ impl Staged {
 /// A unit of work for the writer.
 pub(crate) enum Job {
     Write(Staged),
-    Keep(Ticket, Box<Kept>),
+    Keep(Ticket, Box<PersistentState>),
 }
 
 impl Job {

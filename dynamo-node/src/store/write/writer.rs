@@ -218,7 +218,7 @@ impl Writer {
     /// disk. It is skipped when flushes cannot make progress.
     fn wait_for_flush(&self) {
         let state = &self.state;
-        let most = state.memtables_bytes_max();
+        let max = state.memtables_bytes_max();
         let can_progress = || {
             let (scheduler, repair) = (&state.scheduler, &state.repair);
             state.has_space()
@@ -227,7 +227,7 @@ impl Writer {
                 && !repair.awaits_writer()
                 && !state.is_stopped()
         };
-        while state.engine.memtable_bytes() > most && can_progress() {
+        while state.engine.memtable_bytes() > max && can_progress() {
             _ = self.maintenance.try_send(());
             std::thread::sleep(FLUSH_WAIT);
         }
@@ -291,7 +291,7 @@ impl Batch {
                 self.ends_sweep |= ends_sweep;
             }
             Job::Keep(ticket, kept) => {
-                let (protocol, row) = encoding::encode_kept(&kept);
+                let (protocol, row) = encoding::encode_state(&kept);
                 self.protocol = self.protocol.max(protocol);
                 self.put(layout::KEPT, row);
                 // After data loss, this is what first records the incarnation. See `recovery::recovery`.
@@ -333,7 +333,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_the_rows_of_one_key_the_last_is_written() {
+    fn the_last_write_to_a_key_wins_in_a_batch() {
         let row = |key: &str, value: Option<&str>| ((Space::Objects, key.into()), value.map(ByteView::from));
         let [b1, a1, b2, a2, b3] =
             [("b", Some("1")), ("a", Some("1")), ("b", None), ("a", None), ("b", Some("3"))]

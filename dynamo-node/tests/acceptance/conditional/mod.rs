@@ -14,9 +14,9 @@ pub(crate) const LINEARIZABLE: &str = "linearizable";
 #[test]
 fn histories_are_linearizable_under_kills_a_pause_and_a_join() {
     let mut fixture = Fixture::of(&["--partitions", "16"]);
-    fixture.do_with_ctl(&["bucket", "set", LINEARIZABLE, "--linearizable"]);
+    fixture.ctl_ok(&["bucket", "set", LINEARIZABLE, "--linearizable"]);
     fixture.write_long("ballast", 200);
-    fixture.await_calm();
+    fixture.await_healthy();
     let recording = Recording::start(&fixture);
     recording.phase("no fault", || {});
 
@@ -36,12 +36,12 @@ fn histories_are_linearizable_under_kills_a_pause_and_a_join() {
     recording.phase("all killed and restarted", || {
         NODES.into_iter().for_each(|n| fixture.cluster.kill9(n));
         NODES.into_iter().for_each(|n| fixture.cluster.restart(n));
-        fixture.await_calm();
+        fixture.await_healthy();
     });
 
     let join = recording.phase("node-4 joining", || {
         let joiner = Fixture::name(fixture.add(None));
-        fixture.do_with_ctl(&["transfer", "limit", "--partitions", "16", "--bytes-per-second", "1KiB"]);
+        fixture.ctl_ok(&["transfer", "limit", "--partitions", "16", "--bytes-per-second", "1KiB"]);
         let join = fixture.commit(&["join", &joiner]);
         await_moving_partitions(&fixture);
         join

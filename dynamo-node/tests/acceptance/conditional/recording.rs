@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 use tokio::task::JoinHandle;
 
 use super::LINEARIZABLE;
@@ -41,7 +41,7 @@ impl Recording {
         let keys = targets.map(|target| (target, Arc::default())).collect();
         let start = Instant::now();
         let mut recording = Self { start, keys, is_over: Arc::default(), sessions: Vec::new() };
-        for client in fixture.newcomers(clients) {
+        for client in fixture.new_clients(clients) {
             for (n, (target, history)) in (0..).zip(&recording.keys) {
                 let mut session = Session::new(client.clone(), target.clone(), recording.sessions.len());
                 let (history, is_over) = (Arc::clone(history), Arc::clone(&recording.is_over));
@@ -71,7 +71,7 @@ impl Recording {
             let writes = || history.lock().unwrap().iter().copied().filter(is_write).collect::<Vec<_>>();
             let count = || writes().iter().filter(|write| write.began > after).count();
             assert!(
-                await_until(PATIENCE, || count() >= WRITES_MIN),
+                await_until(TIMEOUT, || count() >= WRITES_MIN),
                 "{name}: {} writes to {target:?}",
                 count()
             );

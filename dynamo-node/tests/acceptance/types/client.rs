@@ -28,7 +28,7 @@ async fn contents(client: &Client, bucket: &Name, name: &str) -> Contents {
 fn a_plain_read_of_a_collection_is_an_explicit_error() {
     let fixture = shop("3");
     let (client, bucket, options) = (&fixture.client, &fixture.bucket, GetOptions::default());
-    let (cart, door) = (key("cart"), fixture.door(2));
+    let (cart, node_client) = (key("cart"), fixture.node_client(2));
     let names_the_set = |failure: Option<&Failure>| {
         assert!(
             matches!(failure, Some(Failure::Refused { reason }) if reason.contains("set")),
@@ -38,10 +38,10 @@ fn a_plain_read_of_a_collection_is_an_explicit_error() {
     fixture.runtime.block_on(async {
         client.set_at(bucket, &cart).add(["milk"]).await.unwrap();
         client.counter_at(bucket, &key("visits")).increment(-7).await.unwrap();
-        assert_eq!(door.get("visits", 2, false).await.unwrap(), ["-7"]);
+        assert_eq!(node_client.get("visits", 2, false).await.unwrap(), ["-7"]);
 
         let keys = [(bucket.clone(), cart.clone())];
-        names_the_set(door.get("cart", 2, false).await.err().as_ref());
+        names_the_set(node_client.get("cart", 2, false).await.err().as_ref());
         names_the_set(client.get(bucket, &cart, &options).await.unwrap_err().failure());
         names_the_set(client.get_batch(&keys, &options).await.remove(0).unwrap_err().failure());
         names_the_set(client.trace_get(bucket, &cart, &options).await.unwrap().result.err().as_ref());
@@ -62,7 +62,7 @@ fn a_plain_read_of_a_collection_is_an_explicit_error() {
 
         // A client that knows no types can still replace and delete them.
         client.put(bucket, &cart, "text".into(), &PutOptions::default()).await.unwrap();
-        assert_eq!(door.get("cart", 2, false).await.unwrap(), ["text"]);
+        assert_eq!(node_client.get("cart", 2, false).await.unwrap(), ["text"]);
         client.delete(bucket, &key("visits"), &DeleteOptions::default()).await.unwrap();
         assert_eq!(contents(client, bucket, "visits").await, Contents::Absent);
     });
@@ -71,7 +71,7 @@ fn a_plain_read_of_a_collection_is_an_explicit_error() {
 #[test]
 fn a_rejected_update_says_why_and_changes_nothing() {
     let fixture = shop("3");
-    fixture.do_with_ctl(&["bucket", "set", "exact", "--linearizable"]);
+    fixture.ctl_ok(&["bucket", "set", "exact", "--linearizable"]);
     let client = &fixture.client;
     fixture.runtime.block_on(async {
         for bucket in ["shop", "exact"] {

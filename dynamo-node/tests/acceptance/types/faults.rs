@@ -8,7 +8,7 @@ use std::time::Duration;
 use dynamo_client::types::{Contents, Counter};
 use dynamo_client::{ConvergentOptions, Key, Outcome};
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 
 use super::{await_converged, key, shop};
 use crate::fixture::{Fixture, NODES};
@@ -32,7 +32,7 @@ fn increments_count_once_while_nodes_are_killed_and_paused() {
     let tallies: Vec<_> = (0..COUNTERS).map(tally).map(Arc::new).collect();
     let (is_over, mut workers) = (Arc::new(AtomicBool::new(false)), Vec::new());
     let options = ConvergentOptions::default().with_timeout(Duration::from_secs(3));
-    for client in fixture.newcomers(CLIENTS) {
+    for client in fixture.new_clients(CLIENTS) {
         for tally in &tallies {
             let counter = client.counter_at(&fixture.bucket, &tally.key).with_options(options.clone());
             workers.push(fixture.runtime.spawn(count(counter, Arc::clone(tally), Arc::clone(&is_over))));
@@ -61,7 +61,7 @@ fn increments_count_once_while_nodes_are_killed_and_paused() {
     is_over.store(true, Relaxed);
     workers.into_iter().for_each(|worker| fixture.runtime.block_on(worker).unwrap());
 
-    fixture.await_calm();
+    fixture.await_healthy();
     await_converged(&fixture, tallies.iter().map(|tally| &tally.key));
     for Tally { key, acknowledged, unknown } in tallies.iter().map(Arc::as_ref) {
         let (acknowledged, unknown) = (acknowledged.load(Relaxed), unknown.load(Relaxed));
@@ -90,14 +90,14 @@ fn await_progress(tallies: &[Arc<Tally>], phase: &str) {
     let before: Vec<_> = tallies.iter().map(|tally| tally.acknowledged.load(Relaxed)).collect();
     for (tally, before) in tallies.iter().zip(before) {
         let has_grown = || tally.acknowledged.load(Relaxed) >= before + INCREMENTS_MIN;
-        assert!(await_until(PATIENCE, has_grown), "{phase}: {} takes no increments", tally.key);
+        assert!(await_until(TIMEOUT, has_grown), "{phase}: {} takes no increments", tally.key);
     }
 }
 
 fn total(fixture: &Fixture, n: usize, key: &Key) -> i64 {
-    let door = fixture.door(n);
-    match fixture.runtime.block_on(door.contents(key)).unwrap() {
-        Contents::Value(sum, None) => crate::door::text(&sum).parse().unwrap(),
+    let node_client = fixture.node_client(n);
+    match fixture.runtime.block_on(node_client.contents(key)).unwrap() {
+        Contents::Value(sum, None) => crate::node_client::text(&sum).parse().unwrap(),
         other => panic!("{key} holds {other:?}"),
     }
 }

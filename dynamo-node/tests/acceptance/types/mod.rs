@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 
 use dynamo_client::{Key, Value};
 use dynamo_testkit::await_until;
-use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::wait::TIMEOUT;
 
 use crate::fixture::Fixture;
 
 /// A cluster whose bucket is last-writer-wins.
 fn shop(nodes: &str) -> Fixture {
     let mut fixture = Fixture::of(&["--nodes", nodes, "--partitions", "16"]);
-    fixture.do_with_ctl(&["bucket", "set", "shop", "--conflicts", "lww"]);
-    fixture.await_calm();
+    fixture.ctl_ok(&["bucket", "set", "shop", "--conflicts", "lww"]);
+    fixture.await_healthy();
     fixture.runtime.block_on(fixture.client.refresh()).unwrap();
     fixture.bucket = "shop".parse().unwrap();
     fixture
@@ -35,10 +35,10 @@ fn await_converged<'a>(fixture: &Fixture, keys: impl IntoIterator<Item = &'a Key
     for n in 1..=fixture.cluster.addresses().len() {
         fixture.await_status(n, "its hints are delivered", |status| status.store.hints == 0);
     }
-    let client = fixture.newcomer();
+    let client = fixture.new_client();
     for key in keys {
         let mut last = None;
-        let has_converged = await_until(PATIENCE, || {
+        let has_converged = await_until(TIMEOUT, || {
             let inspection =
                 last.insert(fixture.runtime.block_on(client.inspect(&fixture.bucket, key, None)));
             inspection.as_ref().is_ok_and(|inspection| {

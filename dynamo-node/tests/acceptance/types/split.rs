@@ -5,7 +5,7 @@ use dynamo_client::{Client, ConvergentOptions, Key, Name, Outcome};
 use dynamo_testkit::relay::Relay;
 use shared::id::NodeId;
 use shared::token::Token;
-use shared::wire::look::Liveness;
+use shared::wire::status::Liveness;
 
 use super::{await_converged, items, key, shop};
 use crate::fixture::Fixture;
@@ -23,7 +23,7 @@ struct Side {
 }
 
 #[test]
-fn eggs_removed_on_one_side_and_bread_added_on_the_other_leave_milk_and_bread() {
+fn concurrent_add_and_remove_merge_after_a_partition() {
     let mut fixture = shop("5");
     let ids = NODES.map(|n| fixture.id_of(n));
     let (map, bucket) = (fixture.client.map(), fixture.bucket.clone());
@@ -59,8 +59,8 @@ fn eggs_removed_on_one_side_and_bread_added_on_the_other_leave_milk_and_bread() 
 
     let relay = Relay::insert(&mut fixture.cluster);
     NODES.into_iter().for_each(|n| await_peers(&fixture, n, &ids, &NODES));
-    NODES.into_iter().for_each(|n| fixture.await_compared(n));
-    let client = fixture.newcomer();
+    NODES.into_iter().for_each(|n| fixture.await_caught_up(n));
+    let client = fixture.new_client();
     fixture.runtime.block_on(async {
         for cart in &carts {
             assert_eq!(client.set_at(&bucket, cart).add(["milk", "eggs"]).await.unwrap(), 2);
@@ -75,7 +75,7 @@ fn eggs_removed_on_one_side_and_bread_added_on_the_other_leave_milk_and_bread() 
     for side in &sides {
         side.nodes.iter().for_each(|&n| await_peers(&fixture, n, &ids, &side.nodes));
         relay.confine_tools(&side.nodes);
-        let client = fixture.newcomer();
+        let client = fixture.new_client();
         fixture.runtime.block_on(side.write(&client, &bucket, &counters));
     }
     relay.heal();
@@ -84,8 +84,8 @@ fn eggs_removed_on_one_side_and_bread_added_on_the_other_leave_milk_and_bread() 
     let expected = Contents::Collection(Collection::Set(items(&["milk", "bread"])), None);
     for n in NODES {
         await_peers(&fixture, n, &ids, &NODES);
-        let door = fixture.door(n);
-        let read = |key| fixture.runtime.block_on(door.contents(key)).unwrap();
+        let node_client = fixture.node_client(n);
+        let read = |key| fixture.runtime.block_on(node_client.contents(key)).unwrap();
         for cart in &carts {
             assert_eq!(read(cart), expected, "{cart} through node-{n}");
         }

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use tokio::time::Instant;
 
 /// A larger difference from the system clock is a jump rather than jitter.
-const LEAP_MS: u64 = 2_000;
+const JUMP_MIN_MS: u64 = 2_000;
 
 #[derive(Debug)]
 pub struct WallClock {
@@ -15,9 +15,9 @@ pub struct WallClock {
 
 impl WallClock {
     /// The system clock's Unix time.
-    pub fn machine_ms() -> u64 {
-        let since_1970 = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX)
+    pub fn system_ms() -> u64 {
+        let since_epoch = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
     }
 
     /// Starts the clock at the given Unix time.
@@ -33,9 +33,9 @@ impl WallClock {
 
     /// Catches up if the system clock has jumped ahead, since `Instant` stops during suspend. Never goes
     /// back, so that responses stay in order.
-    pub fn follow(&mut self, machine_ms: u64) {
-        if machine_ms > self.now_ms().saturating_add(LEAP_MS) {
-            *self = Self::new(machine_ms);
+    pub fn catch_up(&mut self, system_ms: u64) {
+        if system_ms > self.now_ms().saturating_add(JUMP_MIN_MS) {
+            *self = Self::new(system_ms);
         }
     }
 }
@@ -45,13 +45,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_wakes_with_the_machine_and_never_goes_back() {
+    fn catches_up_after_suspend_and_is_monotonic() {
         let mut wall = WallClock::new(100_000);
-        wall.follow(101_000);
+        wall.catch_up(101_000);
         assert!(wall.now_ms() < 3_700_000);
-        wall.follow(3_700_000);
+        wall.catch_up(3_700_000);
         assert!(wall.now_ms() >= 3_700_000, "the machine slept for an hour");
-        wall.follow(50_000);
+        wall.catch_up(50_000);
         assert!(wall.now_ms() >= 3_700_000);
     }
 }

@@ -59,11 +59,11 @@ impl Series {
     /// The non-empty slots in a time range.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
         let (from, end) = (from_ms / self.step_ms, to_ms.div_ceil(self.step_ms));
-        let place = |number: u64| {
+        let position = |number: u64| {
             usize::try_from(number.saturating_sub(self.first))
-                .map_or(self.slots.len(), |place| place.min(self.slots.len()))
+                .map_or(self.slots.len(), |position| position.min(self.slots.len()))
         };
-        let (from, end) = (place(from), place(end));
+        let (from, end) = (position(from), position(end));
         self.slots.range(from.min(end)..end).filter(|slot| !slot.nodes.is_empty())
     }
 
@@ -71,10 +71,10 @@ impl Series {
     pub fn last_with(&self, node: u16, at_ms: u64) -> Option<u64> {
         let last = (at_ms / self.step_ms).checked_sub(self.first)?;
         let held = usize::try_from(last).unwrap_or(usize::MAX).saturating_add(1).min(self.slots.len());
-        let place = (0..held)
+        let position = (0..held)
             .rev()
-            .find(|place| self.slots.get(*place).is_some_and(|slot| slot.cell_of(node).is_some()))?;
-        Some((self.first + place as u64 + 1) * self.step_ms)
+            .find(|position| self.slots.get(*position).is_some_and(|slot| slot.cell_of(node).is_some()))?;
+        Some((self.first + position as u64 + 1) * self.step_ms)
     }
 
     /// Heap memory use.
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_go_and_what_is_older_still_does_not_come_back() {
+    fn evicts_old_slots_and_rejects_older_samples() {
         let mut series = Series::new(1_000, 10);
         let response = (&Sample::default(), &ReplicaStats::default());
         for number in [50, 45, 59] {

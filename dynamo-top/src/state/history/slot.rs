@@ -112,14 +112,14 @@ impl Slot {
     pub fn insert(
         &mut self,
         node: u16,
-        (sample, answers): (&Sample, &ReplicaStats),
+        (sample, replica_stats): (&Sample, &ReplicaStats),
         index_of: impl Fn(NodeId) -> Option<u16>,
     ) -> bool {
         if self.cell_of(node).is_some() {
             return false;
         }
         let mut tallies: Vec<(u16, [Tally; 2])> =
-            answers.tallies().filter_map(|(node, tallies)| Some((index_of(node)?, tallies))).collect();
+            replica_stats.tallies().filter_map(|(node, tallies)| Some((index_of(node)?, tallies))).collect();
         tallies.sort_by_key(|(index, _)| *index);
         let [gets, puts] = &mut self.acks;
         gets.insert(&sample.gets, tallies.iter().map(|(index, [tally, _])| (*index, tally.decided)));

@@ -15,7 +15,7 @@ use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
 const DENSE_S: u64 = 1_024;
 
 /// The floor when halving [`DENSE_S`], so that the latest seconds are kept even over budget.
-const DENSE_LEAST_S: u64 = 4;
+const DENSE_MIN_S: u64 = 4;
 
 /// At this spacing between snapshots, 10 s samples replace 1 s samples.
 const TENS_FROM_S: u64 = 16;
@@ -28,7 +28,7 @@ type Key = (Resolution, u64);
 struct StoredSample {
     /// Excludes replica responses.
     sample: Packed,
-    answers: Arc<ReplicaStats>,
+    replica_stats: Arc<ReplicaStats>,
 }
 
 /// Each node's samples, summed over a window.
@@ -58,15 +58,15 @@ impl Snapshots {
         resolution: Resolution,
         number: u64,
         sample: &mut Sample,
-        answers: &Arc<ReplicaStats>,
+        replica_stats: &Arc<ReplicaStats>,
     ) -> bool {
         let end_s = (number + 1) * resolution.seconds();
         self.newest_s = self.newest_s.max(end_s);
-        if !self.is_kept((resolution, number)) {
+        if !self.is_retained((resolution, number)) {
             return false;
         }
         coarsen(sample);
-        let kept = StoredSample { sample: Packed::new(sample), answers: answers.clone() };
+        let kept = StoredSample { sample: Packed::new(sample), replica_stats: replica_stats.clone() };
         self.bytes += kept.bytes();
         self.moments.entry((resolution, number)).or_default().push((node, kept));
         self.inserted += 1;
@@ -82,14 +82,14 @@ impl Snapshots {
         let last_s = at_ms / 1_000;
         let seconds = (Resolution::Second, last_s.saturating_sub(span_s))..(Resolution::Second, last_s);
         let (mut end_s, mut samples) = (0, Vec::new());
-        for ((_, number), of_all) in self.moments.range(seconds) {
+        for ((_, number), node_samples) in self.moments.range(seconds) {
             end_s = number + 1;
-            samples.extend(of_all);
+            samples.extend(node_samples);
         }
         let ten = self.moments.range((Resolution::Ten, 0)..(Resolution::Ten, last_s / 10)).next_back();
-        if let (true, Some(((_, number), of_all))) = (samples.is_empty(), ten) {
+        if let (true, Some(((_, number), node_samples))) = (samples.is_empty(), ten) {
             end_s = (number + 1) * 10;
-            samples.extend(of_all);
+            samples.extend(node_samples);
         }
         (end_s * 1_000, sums(samples))
     }
@@ -100,13 +100,13 @@ impl Snapshots {
     }
 
     /// Whether a slot of this age is retained.
-    fn is_kept(&self, (resolution, number): Key) -> bool {
+    fn is_retained(&self, (resolution, number): Key) -> bool {
         let step_s = resolution.seconds();
         let age_s = self.newest_s.saturating_sub((number + 1) * step_s);
-        let apart_s = (age_s / self.dense_s).next_power_of_two();
+        let spacing_s = (age_s / self.dense_s).next_power_of_two();
         match resolution {
-            Resolution::Second => apart_s < TENS_FROM_S && number.is_multiple_of(apart_s),
-            Resolution::Ten => number.is_multiple_of((apart_s / TENS_FROM_S).max(1)),
+            Resolution::Second => spacing_s < TENS_FROM_S && number.is_multiple_of(spacing_s),
+            Resolution::Ten => number.is_multiple_of((spacing_s / TENS_FROM_S).max(1)),
         }
     }
 
@@ -114,10 +114,10 @@ impl Snapshots {
     fn thin(&mut self) {
         loop {
             let mut moments = std::mem::take(&mut self.moments);
-            moments.retain(|key, _| self.is_kept(*key));
+            moments.retain(|key, _| self.is_retained(*key));
             self.bytes = moments.values().flatten().map(|(_, kept)| kept.bytes()).sum();
             self.moments = moments;
-            if self.bytes <= self.bytes_max || self.dense_s <= DENSE_LEAST_S {
+            if self.bytes <= self.bytes_max || self.dense_s <= DENSE_MIN_S {
                 return;
             }
             self.dense_s /= 2;
@@ -141,21 +141,23 @@ fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, StoredSample)>) -> Su
         // Cannot fail, because `insert` packed it.
         let Ok(sample) = kept.sample.unpack() else { continue };
         match sums.get_mut(node) {
-            Some((sum, answers)) => {
+            Some((sum, replica_stats)) => {
                 sum.absorb(&sample);
-                answers.push(kept.answers.clone());
+                replica_stats.push(kept.replica_stats.clone());
             }
-            None => _ = sums.insert(*node, (sample, vec![kept.answers.clone()])),
+            None => _ = sums.insert(*node, (sample, vec![kept.replica_stats.clone()])),
         }
     }
-    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, ReplicaWindow::of(answers)))).collect()
+    sums.into_iter()
+        .map(|(node, (sum, replica_stats))| (node, (sum, ReplicaWindow::of(replica_stats))))
+        .collect()
 }
 
 impl StoredSample {
     /// Memory use.
     fn bytes(&self) -> usize {
         // The constant estimates the buffer's header and the map entry.
-        self.sample.body.len() + 96 + self.answers.bytes()
+        self.sample.body.len() + 96 + self.replica_stats.bytes()
     }
 }
 
@@ -170,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_the_sum_of_its_last_seconds() {
+    fn sums_samples_in_the_window() {
         let mut snapshots = Snapshots::new(1 << 20);
         for number in 100..110 {
             snapshots.insert(NodeId(1), Resolution::Second, number, &mut sample(number), &Arc::default());
@@ -183,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn the_younger_the_denser_and_all_nodes_alike() {
+    fn thins_by_age_equally_for_all_nodes() {
         let mut snapshots = Snapshots::new(64 * 1024);
         for number in 0..4_000 {
             for node in [1, 2] {

@@ -85,7 +85,7 @@ impl Chord {
 
     /// Normalizes Shift: a character's case already encodes it, and some terminals send Shift-Tab as a
     /// separate key.
-    fn normal(self) -> Self {
+    fn normalized(self) -> Self {
         let known = KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SHIFT;
         let modifiers = self.modifiers & known;
         match self.code {
@@ -102,7 +102,7 @@ impl Chord {
 
 impl From<KeyEvent> for Chord {
     fn from(key: KeyEvent) -> Self {
-        Self { code: key.code, modifiers: key.modifiers }.normal()
+        Self { code: key.code, modifiers: key.modifiers }.normalized()
     }
 }
 
@@ -116,8 +116,8 @@ impl FromStr for Chord {
             modifiers |= modifier;
             rest = stripped;
         }
-        let mut letters = rest.chars();
-        let code = match (letters.next(), letters.next()) {
+        let mut chars = rest.chars();
+        let code = match (chars.next(), chars.next()) {
             (Some(letter), None) if !letter.is_control() => KeyCode::Char(letter),
             _ => named(rest).ok_or_else(|| InvalidKey(text.to_owned()))?,
         };
@@ -128,7 +128,7 @@ impl FromStr for Chord {
             }
             code => code,
         };
-        Ok(Self { code, modifiers }.normal())
+        Ok(Self { code, modifiers }.normalized())
     }
 }
 
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_what_is_pressed() {
+    fn parsed_chords_match_key_events() {
         let pressed = |code, modifiers| Chord::from(KeyEvent::new(code, modifiers));
         let read = |text: &str| text.parse::<Chord>().unwrap();
         assert_eq!(read("ctrl-c"), pressed(KeyCode::Char('c'), KeyModifiers::CONTROL));
@@ -188,14 +188,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_refused() {
-        for wrong in ["", "f13", "ctrl-", "hyper-x", "escape!", "ab", "\n"] {
-            assert!(wrong.parse::<Chord>().is_err(), "{wrong:?}");
+    fn rejects_invalid_keys() {
+        for invalid in ["", "f13", "ctrl-", "hyper-x", "escape!", "ab", "\n"] {
+            assert!(invalid.parse::<Chord>().is_err(), "{invalid:?}");
         }
     }
 
     #[test]
-    fn a_key_that_is_shown_can_be_written() {
+    fn display_round_trips() {
         for text in ["q", "ctrl-c", "shift-tab", "space", "pageup", "alt-x", "f5", "?", "-"] {
             let chord: Chord = text.parse().unwrap();
             assert_eq!(chord.to_string().parse::<Chord>().unwrap(), chord);

@@ -7,12 +7,12 @@ use crate::tui::pane::Pane;
 
 /// The left and right arrows always move in time, so horizontal cursors use `h` and `l`.
 pub(super) fn bindings() -> Vec<Binding> {
-    let everywhere = everywhere().into_iter().map(|(chord, action)| (Context::Everywhere, chord, action));
+    let global = global().into_iter().map(|(chord, action)| (Context::Global, chord, action));
     let keys = "123456789CBL".chars().zip(Pane::TABS).chain([('Z', Pane::Zones)]);
     let open = [Pane::Overview, Pane::Nodes, Pane::Latency, Pane::Buckets]
         .map(|pane| (Context::Pane(pane), Chord::key(KeyCode::Enter), Action::Open));
-    let panes = keys.map(|(key, pane)| (Context::Everywhere, Chord::letter(key), Action::Show(pane)));
-    let sideways = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
+    let panes = keys.map(|(key, pane)| (Context::Global, Chord::letter(key), Action::Show(pane)));
+    let horizontal = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
         [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
             .map(|(chord, action)| (Context::Pane(pane), chord, action))
     });
@@ -22,7 +22,7 @@ pub(super) fn bindings() -> Vec<Binding> {
         (Chord::key(KeyCode::Enter), Action::Back),
     ]
     .map(|(chord, action)| (Context::Help, chord, action));
-    let all = everywhere.chain(panes).chain(open).chain(sideways).chain(help);
+    let all = global.chain(panes).chain(open).chain(horizontal).chain(help);
     all.map(|(context, chord, action)| Binding { context, chord, action }).collect()
 }
 
@@ -33,10 +33,10 @@ pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
         default.action,
         Action::Open | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::Zones)
     ) && default.chord == wanted.chord
-        && [default.context, Context::Everywhere].contains(&wanted.context)
+        && [default.context, Context::Global].contains(&wanted.context)
 }
 
-fn everywhere() -> Vec<(Chord, Action)> {
+fn global() -> Vec<(Chord, Action)> {
     let (key, letter, shift) = (Chord::key, Chord::letter, Chord::shift);
     vec![
         (letter('q'), Action::Quit),
@@ -59,8 +59,8 @@ fn everywhere() -> Vec<(Chord, Action)> {
         (letter('g'), Action::First),
         (letter('G'), Action::Last),
         (letter('s'), Action::Sort),
-        (letter('S'), Action::SortTurn),
-        (letter('o'), Action::Other),
+        (letter('S'), Action::ReverseSort),
+        (letter('o'), Action::SwitchMetric),
         (letter(' '), Action::Freeze),
         (key(KeyCode::Left), Action::StepBack),
         (letter(','), Action::StepBack),
@@ -72,14 +72,14 @@ fn everywhere() -> Vec<(Chord, Action)> {
         (letter('>'), Action::JumpForward),
         (letter('['), Action::PreviousMark),
         (letter(']'), Action::NextMark),
-        (letter('@'), Action::At),
+        (letter('@'), Action::GoToTime),
         (key(KeyCode::Home), Action::Oldest),
         (key(KeyCode::End), Action::Live),
-        (letter('+'), Action::TimeIn),
-        (letter('-'), Action::TimeOut),
+        (letter('+'), Action::TimeZoomIn),
+        (letter('-'), Action::TimeZoomOut),
         (letter('b'), Action::Baseline),
         (letter('t'), Action::Theme),
-        (letter('i'), Action::Cost),
+        (letter('i'), Action::ResourceUsage),
         (Chord::ctrl('l'), Action::Redraw),
         (Chord::ctrl('z'), Action::Suspend),
     ]

@@ -12,7 +12,6 @@
 //! An entry replaces the action's default keys in that context. Pane bindings override global ones, and
 //! Ctrl-C always quits. An invalid file is rejected as a whole, with the line number of every error.
 
-use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -23,10 +22,11 @@ use shared::id::Name;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Action, Binding, Chord, Context, END, Keymap};
+use super::{Action, Binding, Chord, Context, Keymap, QUIT_KEY};
 
 /// One error in a key-map file.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {reason}")]
 pub struct KeymapError {
     /// One-based.
     pub line: usize,
@@ -37,10 +37,7 @@ pub struct KeymapError {
 #[derive(Debug, thiserror::Error)]
 pub enum KeymapLoadError {
     #[error("cannot read {}: {source}", .path.display())]
-    Unreadable {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Unreadable { path: PathBuf, source: io::Error },
     #[error("invalid key bindings in {}", .path.display())]
     Invalid {
         path: PathBuf,
@@ -62,14 +59,8 @@ impl KeymapLoadError {
     }
 }
 
-impl fmt::Display for KeymapError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: {}", self.line, self.reason)
-    }
-}
-
 /// A binding from the file, with its line number.
-struct Rebound {
+struct UserBinding {
     binding: Binding,
     line: usize,
 }
@@ -113,7 +104,7 @@ impl Keymap {
 
 struct Reader<'a> {
     text: &'a str,
-    rebound: Vec<Rebound>,
+    rebound: Vec<UserBinding>,
     /// The actions whose default keys the file replaces.
     replaced: Vec<(Context, Action)>,
     errors: Vec<KeymapError>,
@@ -156,13 +147,13 @@ impl Reader<'_> {
             return self.report(key, "a key must be a string".to_owned());
         };
         match text.parse::<Chord>() {
-            Ok(END) if action == Action::Quit => {}
-            Ok(END) => {
-                self.report(key, format!("`{END}` always quits and cannot be rebound"));
+            Ok(QUIT_KEY) if action == Action::Quit => {}
+            Ok(QUIT_KEY) => {
+                self.report(key, format!("`{QUIT_KEY}` always quits and cannot be rebound"));
             }
             Ok(chord) => {
                 let line = line(self.text, key.span().start);
-                self.rebound.push(Rebound { binding: Binding { context, chord, action }, line });
+                self.rebound.push(UserBinding { binding: Binding { context, chord, action }, line });
             }
             Err(error) => self.report(key, error.to_string()),
         }
@@ -179,8 +170,9 @@ impl Reader<'_> {
         bindings
             .retain(|default| !ours.iter().any(|ours| super::defaults::yields_to(default, &ours.binding)));
         ours.sort_by_key(|rebound| rebound.line);
-        for Rebound { binding, line } in ours {
-            let taken: Vec<&Binding> = bindings.iter().filter(|other| self.takes(other, &binding)).collect();
+        for UserBinding { binding, line } in ours {
+            let taken: Vec<&Binding> =
+                bindings.iter().filter(|other| self.conflicts(other, &binding)).collect();
             if let Some(first) = taken.first() {
                 let same = taken.iter().filter(|other| other.action == first.action);
                 let places: Vec<&str> = same.map(|other| other.context.name()).collect();
@@ -205,11 +197,11 @@ impl Reader<'_> {
 
     /// Whether `other` conflicts with a user binding: it uses the key in the same context, or is a pane
     /// default that would shadow a global binding. Shadowing by the user's own pane bindings is intentional.
-    fn takes(&self, other: &Binding, wanted: &Binding) -> bool {
+    fn conflicts(&self, other: &Binding, wanted: &Binding) -> bool {
         let is_default = !self.replaced.contains(&(other.context, other.action));
-        let is_nearer = wanted.context == Context::Everywhere && matches!(other.context, Context::Pane(_));
-        let is_in_the_way = other.context == wanted.context || is_nearer && is_default;
-        other.chord == wanted.chord && other.action != wanted.action && is_in_the_way
+        let is_more_specific = wanted.context == Context::Global && matches!(other.context, Context::Pane(_));
+        let shadows = other.context == wanted.context || is_more_specific && is_default;
+        other.chord == wanted.chord && other.action != wanted.action && shadows
     }
 }
 

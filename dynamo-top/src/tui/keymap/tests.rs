@@ -18,7 +18,7 @@ fn errors(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn by_default_no_key_means_two_things_in_one_place() {
+fn default_bindings_do_not_conflict() {
     let keymap = Keymap::default();
     let mut seen = BTreeSet::new();
     for binding in keymap.bindings() {
@@ -27,21 +27,25 @@ fn by_default_no_key_means_two_things_in_one_place() {
 }
 
 #[test]
-fn every_action_has_a_name_of_its_own_and_a_key() {
+fn every_action_has_a_unique_name_and_a_key() {
     let keymap = Keymap::default();
     let names: BTreeSet<&str> = Action::all().map(Action::name).collect();
     assert_eq!(names.len(), Action::all().count());
     for action in Action::all() {
         assert_eq!(Action::named(action.name()), Some(action));
         assert!(keymap.bindings().iter().any(|binding| binding.action == action), "{action:?}");
-        assert!(action.pair().is_none_or(|pair| pair.pair() == Some(action) && pair.word() == action.word()));
+        assert!(
+            action.opposite().is_none_or(
+                |opposite| opposite.opposite() == Some(action) && opposite.label() == action.label()
+            )
+        );
     }
 }
 
 #[test]
-fn the_nearer_binding_wins() {
+fn context_bindings_override_global_ones() {
     let keymap = Keymap::default();
-    assert_eq!(keymap.action(Context::Everywhere, press("q")), Some(Action::Quit));
+    assert_eq!(keymap.action(Context::Global, press("q")), Some(Action::Quit));
     assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("q")), Some(Action::Quit));
     assert_eq!(keymap.action(Context::Help, press("q")), Some(Action::Back));
     assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("h")), Some(Action::Left));
@@ -49,10 +53,10 @@ fn the_nearer_binding_wins() {
 }
 
 #[test]
-fn a_file_takes_the_place_of_default_keys() {
+fn file_replaces_default_keys() {
     let keymap = Keymap::parse("[everywhere]\nquit = ['x', 'ctrl-q']\n\n[ring]\nleft = 'a'\n").unwrap();
-    assert_eq!(keymap.action(Context::Everywhere, press("q")), None);
-    assert_eq!(keymap.action(Context::Everywhere, press("x")), Some(Action::Quit));
+    assert_eq!(keymap.action(Context::Global, press("q")), None);
+    assert_eq!(keymap.action(Context::Global, press("x")), Some(Action::Quit));
     assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("a")), Some(Action::Left));
     assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("h")), None);
     assert_eq!(keymap.action(Context::Pane(Pane::Matrix), press("h")), Some(Action::Left));
@@ -63,7 +67,7 @@ fn a_file_takes_the_place_of_default_keys() {
 fn the_maintenance_pane_keeps_its_released_name() {
     let text = "[everywhere]\nupkeep = 'u'\n[upkeep]\nsort = 'x'\n";
     let keymap = Keymap::parse(text).unwrap();
-    assert_eq!(keymap.action(Context::Everywhere, press("u")), Some(Action::Show(Pane::Maintenance)));
+    assert_eq!(keymap.action(Context::Global, press("u")), Some(Action::Show(Pane::Maintenance)));
     assert_eq!(keymap.action(Context::Pane(Pane::Maintenance), press("x")), Some(Action::Sort));
     assert_eq!(Keymap::parse(&text.replace("upkeep", "maintenance")).unwrap(), keymap);
 }
@@ -80,27 +84,27 @@ fn a_file_from_an_older_release_keeps_keys_that_now_have_a_default() {
 #[test]
 fn two_keys_can_be_swapped() {
     let keymap = Keymap::parse("[everywhere]\nsort = 'b'\nbaseline = 's'\n").unwrap();
-    assert_eq!(keymap.action(Context::Everywhere, press("s")), Some(Action::Baseline));
-    assert_eq!(keymap.action(Context::Everywhere, press("b")), Some(Action::Sort));
+    assert_eq!(keymap.action(Context::Global, press("s")), Some(Action::Baseline));
+    assert_eq!(keymap.action(Context::Global, press("b")), Some(Action::Sort));
 }
 
 #[test]
-fn everything_that_is_wrong_is_said_with_its_line() {
+fn reports_every_error_with_its_line() {
     let text = "[everywhere]\nqit = 'x'\nsort = 'q'\nzoom = ['escc']\nfilter = 7\n\n[rng]\nleft = 'a'\n";
-    let said = errors(text);
-    assert_eq!(said[0], "line 2: unknown action `qit`; did you mean `quit`?");
+    let message = errors(text);
+    assert_eq!(message[0], "line 2: unknown action `qit`; did you mean `quit`?");
     assert_eq!(
-        said[1],
+        message[1],
         "line 3: cannot bind `q` to `sort`: already bound to `quit` (everywhere); rebind that action too"
     );
-    assert!(said[2].starts_with("line 4: invalid key `escc`"), "{said:?}");
-    assert_eq!(said[3], "line 5: `filter` must be a key or a list of keys");
-    assert_eq!(said[4], "line 7: unknown section `rng`; did you mean `ring`?");
-    assert_eq!(said.len(), 5);
+    assert!(message[2].starts_with("line 4: invalid key `escc`"), "{message:?}");
+    assert_eq!(message[3], "line 5: `filter` must be a key or a list of keys");
+    assert_eq!(message[4], "line 7: unknown section `rng`; did you mean `ring`?");
+    assert_eq!(message.len(), 5);
 }
 
 #[test]
-fn ctrl_c_ends_the_program_whatever_is_bound() {
+fn ctrl_c_always_quits() {
     let ctrl_c = KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL);
     for text in ["", "[everywhere]\nquit = 'x'\n[nodes]\nsort = 'x'\n", "[everywhere]\nquit = []\n"] {
         let keymap = Keymap::parse(text).unwrap();
@@ -113,7 +117,7 @@ fn ctrl_c_ends_the_program_whatever_is_bound() {
 }
 
 #[test]
-fn what_is_no_toml_and_what_means_two_things_is_refused() {
+fn rejects_invalid_toml_and_duplicate_keys() {
     assert!(errors("[everywhere\n")[0].starts_with("line 1: "));
     let twice = errors("[ring]\nleft = 'x'\nright = 'x'\n");
     assert_eq!(
@@ -123,7 +127,7 @@ fn what_is_no_toml_and_what_means_two_things_is_refused() {
 }
 
 #[test]
-fn a_key_that_panes_bind_already_does_not_work_everywhere() {
+fn rejects_global_key_shadowed_by_pane_default() {
     let taken = errors("[everywhere]\nlive = 'l'\n");
     assert_eq!(
         taken,
@@ -140,34 +144,34 @@ fn a_key_that_panes_bind_already_does_not_work_everywhere() {
 }
 
 #[test]
-fn a_file_that_is_not_there_is_none_unless_it_was_named() {
+fn missing_file_is_an_error_only_if_required() {
     let nowhere = std::path::Path::new("/nonexistent/top.toml");
     assert_eq!(Keymap::load(Some(nowhere)).unwrap(), Keymap::default());
     assert!(matches!(Keymap::read(nowhere, false), Err(KeymapLoadError::Unreadable { .. })));
 }
 
 #[test]
-fn the_footer_says_what_is_bound() {
+fn footer_shows_current_bindings() {
     let keymap = Keymap::parse("[everywhere]\nfreeze = 'p'\n").unwrap();
     let hints = keymap.hints(Context::Pane(Pane::Ring), Glyphs::Blocks);
-    let shown: Vec<(&str, &str)> = hints.iter().map(|(hint, _)| (&*hint.key, &*hint.does)).collect();
+    let shown: Vec<(&str, &str)> = hints.iter().map(|(hint, _)| (&*hint.key, &*hint.label)).collect();
     assert_eq!(shown[..4], [(":", "cmd"), ("/", "filter"), ("s", "sort"), ("⏎", "zoom")]);
     assert!(shown.contains(&("p", "freeze")) && shown.contains(&("h/l", "cursor")));
     assert!(shown.contains(&("←→", "rewind")));
     assert_eq!(shown.last(), Some(&("?", "help")));
     assert!(keymap.hints(Context::Help, Glyphs::Ascii).iter().all(|(hint, _)| hint.key.is_ascii()));
-    let words: BTreeSet<&str> = shown.iter().map(|(_, does)| *does).collect();
+    let words: BTreeSet<&str> = shown.iter().map(|(_, label)| *label).collect();
     assert_eq!(words.len(), shown.len());
 }
 
 #[test]
-fn the_help_names_every_key_that_works() {
+fn help_lists_every_binding() {
     let keymap = Keymap::default();
     let help = keymap.help(Context::Pane(Pane::Ring));
     assert_eq!(help.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ring", "everywhere"]);
     let lines = |at: usize| help[at].1.iter().map(|(keys, _)| keys.as_str()).collect::<Vec<_>>();
     assert_eq!(lines(0), ["h", "l"]);
     assert!(lines(1).contains(&"q ctrl-c"));
-    let bound = keymap.bindings().iter().filter(|binding| binding.context == Context::Everywhere).count();
+    let bound = keymap.bindings().iter().filter(|binding| binding.context == Context::Global).count();
     assert_eq!(lines(1).iter().map(|keys| keys.split(' ').count()).sum::<usize>(), bound);
 }

@@ -13,9 +13,9 @@ const STOP_AND_CONTINUE: (i32, i32) = (18, 19);
 
 /// The action that a signal requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Interruption {
+pub enum SignalEvent {
     /// SIGTERM, SIGINT, SIGHUP, SIGQUIT: restore the terminal and exit.
-    End,
+    Terminate,
     /// SIGTSTP: restore the terminal and suspend.
     Suspend,
     /// SIGCONT: set the terminal up again.
@@ -28,32 +28,32 @@ pub struct Signals {
     hangup: Signal,
     quit: Signal,
     stop: Signal,
-    proceed: Signal,
+    resume: Signal,
 }
 
 impl Signals {
     /// Installs handlers, replacing the signals' default actions.
     pub fn listen() -> io::Result<Self> {
-        let (stop, proceed) = STOP_AND_CONTINUE;
+        let (stop, resume) = STOP_AND_CONTINUE;
         Ok(Self {
             terminate: signal(SignalKind::terminate())?,
             interrupt: signal(SignalKind::interrupt())?,
             hangup: signal(SignalKind::hangup())?,
             quit: signal(SignalKind::quit())?,
             stop: signal(SignalKind::from_raw(stop))?,
-            proceed: signal(SignalKind::from_raw(proceed))?,
+            resume: signal(SignalKind::from_raw(resume))?,
         })
     }
 
     /// Waits for the next signal. Cancel safe.
-    pub async fn next(&mut self) -> Interruption {
+    pub async fn next(&mut self) -> SignalEvent {
         tokio::select! {
-            _ = self.terminate.recv() => Interruption::End,
-            _ = self.interrupt.recv() => Interruption::End,
-            _ = self.hangup.recv() => Interruption::End,
-            _ = self.quit.recv() => Interruption::End,
-            _ = self.stop.recv() => Interruption::Suspend,
-            _ = self.proceed.recv() => Interruption::Continue,
+            _ = self.terminate.recv() => SignalEvent::Terminate,
+            _ = self.interrupt.recv() => SignalEvent::Terminate,
+            _ = self.hangup.recv() => SignalEvent::Terminate,
+            _ = self.quit.recv() => SignalEvent::Terminate,
+            _ = self.stop.recv() => SignalEvent::Suspend,
+            _ = self.resume.recv() => SignalEvent::Continue,
         }
     }
 }
@@ -67,10 +67,10 @@ mod tests {
         let mut signals = Signals::listen().unwrap();
         let this = rustix::process::getpid();
         rustix::process::kill_process(this, rustix::process::Signal::TSTP).unwrap();
-        assert_eq!(signals.next().await, Interruption::Suspend);
+        assert_eq!(signals.next().await, SignalEvent::Suspend);
         rustix::process::kill_process(this, rustix::process::Signal::CONT).unwrap();
-        assert_eq!(signals.next().await, Interruption::Continue);
+        assert_eq!(signals.next().await, SignalEvent::Continue);
         rustix::process::kill_process(this, rustix::process::Signal::QUIT).unwrap();
-        assert_eq!(signals.next().await, Interruption::End);
+        assert_eq!(signals.next().await, SignalEvent::Terminate);
     }
 }

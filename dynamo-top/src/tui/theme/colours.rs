@@ -58,7 +58,7 @@ pub(super) fn sixteen(scheme: Scheme, role: Role) -> Option<Color> {
 
 /// Gradient stops from coldest to hottest. Brightness is monotonic, so the order is readable without colour
 /// vision.
-fn anchors(scheme: Scheme) -> [Rgb; 6] {
+fn gradient_stops(scheme: Scheme) -> [Rgb; 6] {
     match scheme {
         Scheme::Dark => [
             Rgb(70, 78, 140),
@@ -89,25 +89,25 @@ fn anchors(scheme: Scheme) -> [Rgb; 6] {
 
 /// Interpolates the gradient at `level`, from 0 to 1.
 pub(super) fn heat(scheme: Scheme, level: f64) -> Rgb {
-    let anchors = anchors(scheme);
+    let stops = gradient_stops(scheme);
     let steps = 5.0;
-    let place = level * steps;
+    let position = level * steps;
     let upper =
-        anchors.iter().enumerate().skip(1).find(|(at, _)| place <= whole(*at)).map_or(5, |(at, _)| at);
+        stops.iter().enumerate().skip(1).find(|(at, _)| position <= to_f64(*at)).map_or(5, |(at, _)| at);
     let lower = upper.saturating_sub(1);
-    let between = place - whole(lower);
-    match (anchors.get(lower), anchors.get(upper)) {
-        (Some(cold), Some(hot)) => mixed(*cold, *hot, between),
+    let between = position - to_f64(lower);
+    match (stops.get(lower), stops.get(upper)) {
+        (Some(cold), Some(hot)) => interpolate(*cold, *hot, between),
         // Unreachable: `upper` is in `1..=5` and there are six stops.
         _ => Rgb(255, 255, 255),
     }
 }
 
-fn whole(at: usize) -> f64 {
+fn to_f64(at: usize) -> f64 {
     u32::try_from(at).map_or(f64::MAX, f64::from)
 }
 
-fn mixed(Rgb(r0, g0, b0): Rgb, Rgb(r1, g1, b1): Rgb, share: f64) -> Rgb {
+fn interpolate(Rgb(r0, g0, b0): Rgb, Rgb(r1, g1, b1): Rgb, share: f64) -> Rgb {
     let mix = |from: u8, to: u8| {
         let value = f64::from(from) + (f64::from(to) - f64::from(from)) * share.clamp(0.0, 1.0);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between two bytes")]
@@ -125,7 +125,7 @@ pub(super) fn heat_sixteen(scheme: Scheme, level: f64) -> Color {
             [Color::Blue, Color::LightBlue, Color::Gray, Color::Yellow, Color::LightYellow]
         }
     };
-    let at = steps.iter().enumerate().find(|(at, _)| level * 5.0 <= whole(at + 1)).map_or(4, |(at, _)| at);
+    let at = steps.iter().enumerate().find(|(at, _)| level * 5.0 <= to_f64(at + 1)).map_or(4, |(at, _)| at);
     steps.get(at).copied().unwrap_or(Color::White)
 }
 
@@ -137,15 +137,15 @@ pub(super) fn nearest_indexed(Rgb(red, green, blue): Rgb) -> Color {
         by_distance.map_or((0, 0), |(at, level)| (u8::try_from(at).unwrap_or(0), *level))
     };
     let [(r, r_level), (g, g_level), (b, b_level)] = [red, green, blue].map(nearest);
-    let away = |(r, g, b): (u8, u8, u8)| {
+    let distance = |(r, g, b): (u8, u8, u8)| {
         [(red, r), (green, g), (blue, b)].iter().map(|(x, y)| u32::from(x.abs_diff(*y)).pow(2)).sum::<u32>()
     };
-    let cube = (away((r_level, g_level, b_level)), 16 + 36 * r + 6 * g + b);
+    let cube = (distance((r_level, g_level, b_level)), 16 + 36 * r + 6 * g + b);
     // The nearest grey is one of the two steps around the mean of the channels.
     let average = (u16::from(red) + u16::from(green) + u16::from(blue)) / 3;
     let below = u8::try_from(average.saturating_sub(8) / 10).unwrap_or(u8::MAX).min(22);
     let greys =
-        [below, below + 1].map(|step| (away((8 + 10 * step, 8 + 10 * step, 8 + 10 * step)), 232 + step));
+        [below, below + 1].map(|step| (distance((8 + 10 * step, 8 + 10 * step, 8 + 10 * step)), 232 + step));
     let (_, index) = greys.into_iter().fold(cube, |best, grey| if grey.0 < best.0 { grey } else { best });
     Color::Indexed(index)
 }
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_palette_of_256_comes_near() {
+    fn finds_nearest_indexed_colour() {
         assert_eq!(nearest_indexed(Rgb(255, 0, 0)), Color::Indexed(196));
         assert_eq!(nearest_indexed(Rgb(128, 128, 128)), Color::Indexed(244));
         assert_eq!(nearest_indexed(Rgb(0, 0, 0)), Color::Indexed(16));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn heat_goes_one_way_in_brightness() {
+    fn heat_brightness_is_monotonic() {
         let brightness = |Rgb(r, g, b): Rgb| 2 * u32::from(r) + 5 * u32::from(g) + u32::from(b);
         for scheme in [Scheme::Dark, Scheme::Light, Scheme::ColourBlind] {
             let levels: Vec<u32> =

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::Skin;
-use super::paint::{cells, dot};
+use super::paint::{cells, set_cell};
 use crate::tui::theme::Role;
 
 /// The values of a bullet chart, in the unit of `full`. `None` is unknown.
@@ -46,7 +46,7 @@ impl Widget for &Bullet {
         let (glyphs, width) = (self.skin.glyphs, area.width);
         let Some(load) = self.amounts.load else {
             for x in 0..width {
-                dot(buf, area, (x, 0), glyphs.under(), self.skin.style(Role::Gap));
+                set_cell(buf, area, (x, 0), glyphs.under(), self.skin.style(Role::Gap));
             }
             return;
         };
@@ -63,11 +63,11 @@ impl Widget for &Bullet {
                 x if x >= load_end && x < owned_end => (glyphs.under(), Role::Dim),
                 _ => (' ', Role::Text),
             };
-            dot(buf, area, (x, 0), glyph, self.skin.style(role));
+            set_cell(buf, area, (x, 0), glyph, self.skin.style(role));
         }
         if self.amounts.target.is_some() && width > 0 {
             let x = cells(self.share(self.amounts.target), width).min(width - 1);
-            dot(buf, area, (x, 0), glyphs.target(), self.skin.style(Role::Objective));
+            set_cell(buf, area, (x, 0), glyphs.target(), self.skin.style(Role::Objective));
         }
     }
 }

@@ -12,20 +12,20 @@ use crate::tui::theme::Role;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hint {
     pub key: String,
-    pub does: String,
+    pub label: String,
 }
 
 impl Hint {
     fn width(&self) -> u16 {
-        width(&self.key).saturating_add(width(&self.does)).saturating_add(self.gap())
+        width(&self.key).saturating_add(width(&self.label)).saturating_add(self.gap())
     }
 
     /// A single symbol needs no space before its label.
     fn gap(&self) -> u16 {
-        let mut letters = self.key.chars();
-        let is_sign =
-            letters.next().is_some_and(|letter| !letter.is_alphanumeric()) && letters.next().is_none();
-        u16::from(!is_sign)
+        let mut chars = self.key.chars();
+        let is_symbol =
+            chars.next().is_some_and(|letter| !letter.is_alphanumeric()) && chars.next().is_none();
+        u16::from(!is_symbol)
     }
 }
 
@@ -39,31 +39,32 @@ pub struct Footer<'a> {
 
 impl Footer<'_> {
     /// The index and area of each visible hint, for hit testing.
-    pub fn places(&self, area: Rect) -> Vec<(usize, Rect)> {
+    pub fn positions(&self, area: Rect) -> Vec<(usize, Rect)> {
         let Some((last, others)) = self.hints.split_last() else { return Vec::new() };
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         let mut x = 0u16;
         for (index, hint) in others.iter().enumerate() {
             // Reserve two spaces and room for the last hint.
             if x.saturating_add(hint.width()).saturating_add(2).saturating_add(last.width()) > area.width {
                 break;
             }
-            places.push((index, x, hint.width()));
+            positions.push((index, x, hint.width()));
             x += hint.width() + 2;
         }
-        places.push((others.len(), x.min(area.width.saturating_sub(last.width())), last.width()));
-        let place = |x: u16, wide: u16| Rect::new(area.x + x, area.y, wide, 1).intersection(area);
-        places.into_iter().map(|(index, x, wide)| (index, place(x, wide))).collect()
+        positions.push((others.len(), x.min(area.width.saturating_sub(last.width())), last.width()));
+        let place =
+            |x: u16, columns_wide: u16| Rect::new(area.x + x, area.y, columns_wide, 1).intersection(area);
+        positions.into_iter().map(|(index, x, columns_wide)| (index, place(x, columns_wide))).collect()
     }
 }
 
 impl Widget for &Footer<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         Clear.render(area.intersection(buf.area), buf);
-        for (index, place) in self.places(area) {
+        for (index, place) in self.positions(area) {
             let Some(hint) = self.hints.get(index) else { continue };
             let x = put(buf, place, (0, 0), &hint.key, self.skin.style(Role::Accent));
-            put(buf, place, (x + hint.gap(), 0), &hint.does, self.skin.style(Role::Dim));
+            put(buf, place, (x + hint.gap(), 0), &hint.label, self.skin.style(Role::Dim));
         }
     }
 }

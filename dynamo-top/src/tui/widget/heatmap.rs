@@ -10,7 +10,7 @@ use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
 use super::Skin;
-use super::paint::{dot, fit, put, tint};
+use super::paint::{fit, put, set_cell, set_style};
 use crate::text::short_millis;
 use crate::tui::theme::Role;
 
@@ -27,7 +27,7 @@ const WIDTH_WITH_GUTTER: u16 = 18;
 const HEIGHT_WITH_AXIS: u16 = 4;
 
 /// Smaller counts are drawn only if they are the largest in their column.
-const COUNT_LEAST: f64 = 0.1;
+const COUNT_MIN: f64 = 0.1;
 
 /// The position of a cell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -142,10 +142,10 @@ impl Heatmap<'_> {
                 let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
                 put(buf, area, (0, y), &label, self.skin.style(role));
                 if is_objective {
-                    dot(buf, area, (0, y), self.skin.glyphs.objective(), self.skin.style(role));
+                    set_cell(buf, area, (0, y), self.skin.glyphs.objective(), self.skin.style(role));
                 }
             }
-            dot(buf, area, (6, y), self.skin.glyphs.upright(), self.skin.style(Role::Dim));
+            set_cell(buf, area, (6, y), self.skin.glyphs.vertical_line(), self.skin.style(Role::Dim));
         }
     }
 
@@ -167,9 +167,9 @@ impl Heatmap<'_> {
         let most = counts.iter().copied().fold(0.0, f64::max);
         for (row, count) in (0..plan.cells.height).zip(counts) {
             // Ignore the tiny share of a bucket that barely overlaps a row.
-            if *count > 0.0 && (*count >= COUNT_LEAST || *count >= most) {
+            if *count > 0.0 && (*count >= COUNT_MIN || *count >= most) {
                 let level = heat(*count, hottest);
-                dot(
+                set_cell(
                     buf,
                     plan.cells,
                     (x, bottom - row),
@@ -182,7 +182,7 @@ impl Heatmap<'_> {
 
     fn draw_gap(&self, buf: &mut Buffer, plan: &Layout, x: u16) {
         for y in 0..plan.cells.height {
-            dot(buf, plan.cells, (x, y), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
+            set_cell(buf, plan.cells, (x, y), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
         }
     }
 
@@ -191,7 +191,7 @@ impl Heatmap<'_> {
         let Some(row) = self.objective_us.and_then(|us| plan.rows.row_of(us)) else { return };
         let Some(y) = plan.cells.height.checked_sub(1 + row) else { return };
         for x in 0..plan.cells.width {
-            dot(buf, plan.cells, (x, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
+            set_cell(buf, plan.cells, (x, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
         }
     }
 
@@ -201,11 +201,11 @@ impl Heatmap<'_> {
         match cursor.row {
             Some(row) => {
                 let bottom = plan.cells.height.saturating_sub(1);
-                tint(buf, plan.cells, (x, bottom.saturating_sub(row)), selected);
+                set_style(buf, plan.cells, (x, bottom.saturating_sub(row)), selected);
             }
-            None => (0..plan.cells.height).for_each(|y| tint(buf, plan.cells, (x, y), selected)),
+            None => (0..plan.cells.height).for_each(|y| set_style(buf, plan.cells, (x, y), selected)),
         }
-        tint(buf, plan.axis, (x, 0), Style::new().patch(selected));
+        set_style(buf, plan.axis, (x, 0), Style::new().patch(selected));
     }
 }
 

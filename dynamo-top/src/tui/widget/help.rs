@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 
 use super::Skin;
-use super::paint::{dot, fit, put, shortened, width};
+use super::paint::{fit, put, set_cell, truncate_to, width};
 use crate::tui::theme::Role;
 
 /// A heading and its `(keys, description)` lines.
@@ -77,19 +77,25 @@ impl Help<'_> {
     }
 
     fn draw_line(&self, buf: &mut Buffer, place: Rect, line: &HelpLine<'_>) {
-        let cut = self.skin.glyphs.cut();
+        let ellipsis = self.skin.glyphs.ellipsis();
         match line {
             HelpLine::Heading(name) => {
                 put(buf, place, (0, 0), name, self.skin.style(Role::Title));
             }
             HelpLine::Key(key, description) => {
                 let keys = self.key_width().min(place.width / 2);
-                put(buf, place, (0, 0), &shortened(key, keys, cut), self.skin.style(Role::Accent));
-                let description = shortened(description, place.width.saturating_sub(keys + 2), cut);
+                put(buf, place, (0, 0), &truncate_to(key, keys, ellipsis), self.skin.style(Role::Accent));
+                let description = truncate_to(description, place.width.saturating_sub(keys + 2), ellipsis);
                 put(buf, place, (keys + 2, 0), &description, self.skin.style(Role::Text));
             }
             HelpLine::Note(note) => {
-                put(buf, place, (0, 0), &shortened(note, place.width, cut), self.skin.style(Role::Dim));
+                put(
+                    buf,
+                    place,
+                    (0, 0),
+                    &truncate_to(note, place.width, ellipsis),
+                    self.skin.style(Role::Dim),
+                );
             }
             HelpLine::Blank => {}
         }
@@ -101,21 +107,21 @@ impl Widget for &Help<'_> {
         let area = area.intersection(buf.area);
         Clear.render(area, buf);
         for x in 0..area.width {
-            dot(buf, area, (x, 0), self.skin.glyphs.level(), self.skin.style(Role::Dim));
+            set_cell(buf, area, (x, 0), self.skin.glyphs.level(), self.skin.style(Role::Dim));
         }
         put(buf, area, (2, 0), &format!(" {} ", self.title), self.skin.style(Role::Focus));
         let inner = inner(area);
         if inner.is_empty() {
             return;
         }
-        let (count, wide) = self.columns(inner);
+        let (count, columns_wide) = self.columns(inner);
         let lines = self.lines();
         let per_column = lines.len().div_ceil(usize::from(count)).max(1);
         let scroll = self.scroll.min(self.scroll_max(area));
         for (column, lines) in (0..count).zip(lines.chunks(per_column)) {
-            let x = inner.x + column * (wide + SPACE);
+            let x = inner.x + column * (columns_wide + SPACE);
             for (y, line) in (0..inner.height).zip(lines.iter().skip(scroll)) {
-                let place = Rect::new(x, inner.y + y, wide, 1).intersection(inner);
+                let place = Rect::new(x, inner.y + y, columns_wide, 1).intersection(inner);
                 self.draw_line(buf, place, line);
             }
         }

@@ -6,7 +6,7 @@ use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
 use super::Skin;
-use super::paint::{fit, put, shortened, width};
+use super::paint::{fit, put, truncate_to, width};
 use crate::tui::theme::Role;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -66,12 +66,12 @@ impl Matrix<'_> {
         let names = names.min(NAME_MAX).min(area.width / 2);
         let content = self.cells.iter().flatten().map(|cell| width(&cell.text)).max().unwrap_or(1);
         let heading = self.columns.iter().map(|name| width(name)).max().unwrap_or(1).min(NAME_MAX);
-        let room = area.width.saturating_sub(names);
+        let available = area.width.saturating_sub(names);
         let columns = fit(self.columns.len().max(1));
         // Truncate headings if necessary, but never values.
-        let column =
-            (room / columns).clamp(content, heading.max(content) + 1) + u16::from(room / columns <= content);
-        let fitting = usize::from(room / column.max(1)).min(self.columns.len());
+        let column = (available / columns).clamp(content, heading.max(content) + 1)
+            + u16::from(available / columns <= content);
+        let fitting = usize::from(available / column.max(1)).min(self.columns.len());
         let rows = usize::from(area.height.saturating_sub(1)).min(self.rows.len());
         let (cursor_row, cursor_column) = self.cursor.unwrap_or((0, 0));
         Layout {
@@ -98,49 +98,49 @@ impl Widget for &Matrix<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         let plan = self.plan(area);
         let (glyphs, dim) = (self.skin.glyphs, self.skin.style(Role::Dim));
-        put(buf, area, (0, 0), &shortened(self.corner, plan.names, glyphs.cut()), dim);
+        put(buf, area, (0, 0), &truncate_to(self.corner, plan.names, glyphs.ellipsis()), dim);
         let shown = self.columns.iter().enumerate().skip(plan.first_column).take(plan.columns);
-        for (place, (_, name)) in shown.clone().enumerate() {
-            let name = tail(name, plan.column.saturating_sub(1), glyphs.cut());
-            put(buf, area, (right(&plan, place, &name), 0), &name, dim);
+        for (position, (_, name)) in shown.clone().enumerate() {
+            let name = tail(name, plan.column.saturating_sub(1), glyphs.ellipsis());
+            put(buf, area, (right(&plan, position, &name), 0), &name, dim);
         }
         if plan.first_column + plan.columns < self.columns.len() {
-            put(buf, area, (area.width.saturating_sub(1), 0), &glyphs.cut().to_string(), dim);
+            put(buf, area, (area.width.saturating_sub(1), 0), &glyphs.ellipsis().to_string(), dim);
         }
         for (y, row) in (plan.first_row..plan.first_row + plan.rows).enumerate() {
             let y = fit(y + 1);
-            let name = self.rows.get(row).map(|name| shortened(name, plan.names, glyphs.cut()));
+            let name = self.rows.get(row).map(|name| truncate_to(name, plan.names, glyphs.ellipsis()));
             put(buf, area, (0, y), &name.unwrap_or_default(), self.skin.style(Role::Text));
-            for (place, (column, _)) in shown.clone().enumerate() {
+            for (position, (column, _)) in shown.clone().enumerate() {
                 let Some(cell) = self.cells.get(row).and_then(|cells| cells.get(column)) else { continue };
                 let style = if self.cursor == Some((row, column)) {
                     cell.shade.style(self.skin).patch(self.skin.style(Role::Selected))
                 } else {
                     cell.shade.style(self.skin)
                 };
-                put(buf, area, (right(&plan, place, &cell.text), y), &cell.text, style);
+                put(buf, area, (right(&plan, position, &cell.text), y), &cell.text, style);
             }
         }
     }
 }
 
 /// The x offset that right-aligns `text` in a column.
-fn right(plan: &Layout, place: usize, text: &str) -> u16 {
-    let end = plan.names.saturating_add(fit(place + 1).saturating_mul(plan.column));
+fn right(plan: &Layout, position: usize, text: &str) -> u16 {
+    let end = plan.names.saturating_add(fit(position + 1).saturating_mul(plan.column));
     end.saturating_sub(width(text))
 }
 
 /// Truncates from the left, because names such as `node-1` and `node-2` differ at the end.
 fn tail(name: &str, columns: u16, mark: char) -> String {
     if width(name) <= columns || columns == 0 {
-        return shortened(name, columns, mark);
+        return truncate_to(name, columns, mark);
     }
     let skipped = name.chars().count().saturating_sub(usize::from(columns).saturating_sub(1).max(1));
     let end: String = name.chars().skip(skipped).collect();
     if columns > 2 {
-        shortened(&format!("{mark}{end}"), columns, mark)
+        truncate_to(&format!("{mark}{end}"), columns, mark)
     } else {
-        shortened(&end, columns, mark)
+        truncate_to(&end, columns, mark)
     }
 }
 
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_keep_what_tells_them_apart() {
+    fn truncation_keeps_the_suffix() {
         assert_eq!(tail("node-12", 7, '…'), "node-12");
         assert_eq!(tail("node-12", 4, '…'), "…-12");
         assert_eq!(tail("node-12", 2, '…'), "2");
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cursor_stays_in_sight() {
+    fn scrolls_to_the_cursor() {
         assert_eq!(
             [first(0, 3, 9), first(2, 3, 9), first(3, 3, 9), first(8, 3, 9), first(8, 20, 9)],
             [0, 0, 1, 6, 0]

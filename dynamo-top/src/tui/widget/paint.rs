@@ -38,13 +38,13 @@ pub fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: 
     if x >= area.width || y >= area.height {
         return x;
     }
-    let room = usize::from(area.width - x);
-    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, room, style);
+    let available = usize::from(area.width - x);
+    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, available, style);
     end.saturating_sub(area.x)
 }
 
 /// Sets one cell.
-pub fn dot(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), glyph: char, style: Style) {
+pub fn set_cell(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), glyph: char, style: Style) {
     let area = area.intersection(buf.area);
     if x >= area.width || y >= area.height {
         return;
@@ -55,7 +55,7 @@ pub fn dot(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), glyph: char, style:
 }
 
 /// Changes a cell's style but not its content.
-pub fn tint(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
+pub fn set_style(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
     let area = area.intersection(buf.area);
     if x >= area.width || y >= area.height {
         return;
@@ -66,7 +66,7 @@ pub fn tint(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
 }
 
 /// Truncates `text` to `columns`, ending with `mark` if anything was removed.
-pub fn shortened(text: &str, columns: u16, mark: char) -> String {
+pub fn truncate_to(text: &str, columns: u16, mark: char) -> String {
     if width(text) <= columns {
         return text.to_owned();
     }
@@ -92,14 +92,14 @@ mod tests {
     use crate::text::short_millis;
 
     #[test]
-    fn nothing_is_set_outside() {
+    fn clips_to_the_area() {
         let mut buf = Buffer::empty(Rect::new(0, 0, 4, 2));
         let before = buf.clone();
         let outside = Rect::new(2, 1, 10, 10);
         put(&mut buf, outside, (5, 0), "x", Style::new());
         put(&mut buf, outside, (0, 3), "x", Style::new());
-        dot(&mut buf, outside, (2, 0), 'x', Style::new());
-        tint(&mut buf, outside, (0, 1), Style::new().bold());
+        set_cell(&mut buf, outside, (2, 0), 'x', Style::new());
+        set_style(&mut buf, outside, (0, 1), Style::new().bold());
         assert_eq!(buf, before);
         assert_eq!(put(&mut buf, outside, (0, 0), "wide", Style::new()), 2);
         assert_eq!(buf, Buffer::with_lines(["    ", "  wi"]));
@@ -114,11 +114,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_says_so() {
-        assert_eq!(shortened("node-1", 6, '~'), "node-1");
-        assert_eq!(shortened("node-10", 6, '~'), "node-~");
-        assert_eq!(shortened("node-10", 1, '~'), "~");
-        assert_eq!(shortened("node-10", 0, '~'), "");
+    fn marks_truncated_text() {
+        assert_eq!(truncate_to("node-1", 6, '~'), "node-1");
+        assert_eq!(truncate_to("node-10", 6, '~'), "node-~");
+        assert_eq!(truncate_to("node-10", 1, '~'), "~");
+        assert_eq!(truncate_to("node-10", 0, '~'), "");
     }
 
     #[test]

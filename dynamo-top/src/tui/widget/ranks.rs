@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::Skin;
-use super::paint::{cells, dot, fit, put, shortened, width};
+use super::paint::{cells, fit, put, set_cell, truncate_to, width};
 use crate::text::short_millis;
 use crate::tui::theme::Role;
 
@@ -19,7 +19,7 @@ pub struct Rank<'a> {
     pub p50_us: Option<f64>,
     pub p99_us: Option<f64>,
     /// Whether this acknowledgement completes the quorum.
-    pub makes_quorum: bool,
+    pub completes_quorum: bool,
 }
 
 /// How often a replica completed the quorum.
@@ -62,9 +62,9 @@ impl Ranks<'_> {
     fn draw_rank(&self, buf: &mut Buffer, area: Rect, y: u16, rank: &Rank<'_>, scale: Scale) {
         let (text, dim) = (self.skin.style(Role::Text), self.skin.style(Role::Dim));
         let shown = |us: Option<f64>| us.map_or_else(|| "...".to_owned(), short_millis);
-        let sign = if rank.makes_quorum { self.skin.glyphs.chosen() } else { ' ' };
-        dot(buf, area, (0, y), sign, self.skin.style(Role::Accent));
-        put(buf, area, (1, y), &shortened(rank.label, 4, self.skin.glyphs.cut()), text);
+        let sign = if rank.completes_quorum { self.skin.glyphs.selected() } else { ' ' };
+        set_cell(buf, area, (0, y), sign, self.skin.style(Role::Accent));
+        put(buf, area, (1, y), &truncate_to(rank.label, 4, self.skin.glyphs.ellipsis()), text);
         put(buf, area, (5, y), &format!("{:>6}", shown(rank.p50_us)), text);
         put(buf, area, (11, y), &format!("{:>6}", shown(rank.p99_us)), text);
         let bar = area.width.saturating_sub(RANK_TEXT);
@@ -76,16 +76,16 @@ impl Ranks<'_> {
         let (from, to) = (place(p50), place(p99.max(p50)));
         let [left, right, between] = self.skin.glyphs.interval();
         for x in RANK_TEXT..from {
-            dot(buf, area, (x, y), self.skin.glyphs.under(), dim);
+            set_cell(buf, area, (x, y), self.skin.glyphs.under(), dim);
         }
-        let style = self.skin.style(if rank.makes_quorum { Role::Accent } else { Role::Text });
+        let style = self.skin.style(if rank.completes_quorum { Role::Accent } else { Role::Text });
         for x in from..=to {
             let glyph = match x {
                 x if x == from => left,
                 x if x == to => right,
                 _ => between,
             };
-            dot(buf, area, (x, y), glyph, style);
+            set_cell(buf, area, (x, y), glyph, style);
         }
     }
 
@@ -95,7 +95,7 @@ impl Ranks<'_> {
             buf,
             area,
             (1, y),
-            &shortened(decider.name, names, self.skin.glyphs.cut()),
+            &truncate_to(decider.name, names, self.skin.glyphs.ellipsis()),
             self.skin.style(Role::Text),
         );
         let percent = format!("{:>4.0}%", decider.share.clamp(0.0, 1.0) * 100.0);
@@ -105,7 +105,7 @@ impl Ranks<'_> {
         let filled = decider.share.clamp(0.0, 1.0) * f64::from(bar);
         for x in 0..bar {
             let glyph = self.skin.glyphs.filling((filled - f64::from(x)).clamp(0.0, 1.0));
-            dot(buf, area, (start + x, y), glyph, style);
+            set_cell(buf, area, (start + x, y), glyph, style);
         }
     }
 }

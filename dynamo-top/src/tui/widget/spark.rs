@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::Skin;
-use super::paint::{dot, fit, number};
+use super::paint::{fit, number, set_cell};
 use crate::tui::glyphs::Glyphs;
 use crate::tui::theme::Role;
 
@@ -41,7 +41,7 @@ impl Spark<'_> {
     fn draw_column(&self, buf: &mut Buffer, area: Rect, x: u16, values: &[Option<f64>], top: f64) {
         if values.iter().all(Option::is_none) {
             let bottom = area.height.saturating_sub(1);
-            return dot(buf, area, (x, bottom), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
+            return set_cell(buf, area, (x, bottom), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
         }
         let heights: Vec<f64> =
             values.iter().map(|value| share(*value, top) * f64::from(area.height)).collect();
@@ -55,7 +55,7 @@ impl Spark<'_> {
                 (_, []) => ' ',
             };
             if glyph != ' ' {
-                dot(buf, area, (x, y), glyph, self.skin.style(self.role));
+                set_cell(buf, area, (x, y), glyph, self.skin.style(self.role));
             }
         }
     }

@@ -101,7 +101,7 @@ impl StripLayout {
         let mut merged = 1;
         loop {
             let cells = ranges.div_ceil(merged);
-            let per_row = cells.min(power_below(usable));
+            let per_row = cells.min(prev_power_of_two(usable));
             let rows = cells.div_ceil(per_row);
             if rows <= usize::from(height) {
                 let plain = Self { merged, per_row, rows, cell_width: 1, gutter, lines: 1 };
@@ -175,12 +175,12 @@ impl Strip<'_> {
             Some(load) => (self.skin.glyphs.shade(load), self.skin.theme.heat(load)),
         };
         for column in x..x.saturating_add(layout.cell_width) {
-            paint::dot(buf, area, (column, y), glyph, style);
+            paint::set_cell(buf, area, (column, y), glyph, style);
         }
         let below = y + layout.lines - 1;
         if let Some((glyph, role)) = sign {
             // Without a marker line, the marker replaces the cell's glyph.
-            paint::dot(buf, area, (x, below), glyph, self.skin.style(role));
+            paint::set_cell(buf, area, (x, below), glyph, self.skin.style(role));
         }
         if has_cursor {
             self.draw_cursor(buf, area, layout, (x, y), sign.is_some());
@@ -196,12 +196,12 @@ impl Strip<'_> {
         is_marked: bool,
     ) {
         for column in x..x.saturating_add(layout.cell_width) {
-            paint::tint(buf, area, (column, y), self.skin.style(Role::Selected));
+            paint::set_style(buf, area, (column, y), self.skin.style(Role::Selected));
         }
         if layout.lines > 1 && !is_marked {
-            paint::dot(buf, area, (x, y + 1), self.skin.glyphs.cursor(), self.skin.style(Role::Accent));
+            paint::set_cell(buf, area, (x, y + 1), self.skin.glyphs.cursor(), self.skin.style(Role::Accent));
         } else if layout.lines > 1 {
-            paint::tint(buf, area, (x, y + 1), self.skin.style(Role::Selected));
+            paint::set_style(buf, area, (x, y + 1), self.skin.style(Role::Selected));
         }
     }
 }
@@ -220,17 +220,17 @@ impl Widget for &Strip<'_> {
         }
         let beside = layout.width() + 2;
         if area.width >= beside + NOTE_WIDTH_MIN {
-            let (room, cut) = (area.width - beside, self.skin.glyphs.cut());
-            let wrapped: Vec<String> = self.notes.iter().flat_map(|note| wrapped(note, room)).collect();
+            let (available, ellipsis) = (area.width - beside, self.skin.glyphs.ellipsis());
+            let wrapped: Vec<String> = self.notes.iter().flat_map(|note| wrapped(note, available)).collect();
             let has_room = wrapped.len() <= usize::from(layout.height());
             let lines = if has_room { &wrapped } else { self.notes };
             for (y, line) in (0..layout.height()).zip(lines) {
-                let line = paint::shortened(line, room, cut);
+                let line = paint::truncate_to(line, available, ellipsis);
                 put(buf, area, (beside, y), &line, self.skin.style(Role::Text));
             }
         }
         if let Some(readout) = self.readout.filter(|_| area.height > 2) {
-            let text = paint::shortened(readout, area.width, self.skin.glyphs.cut());
+            let text = paint::truncate_to(readout, area.width, self.skin.glyphs.ellipsis());
             put(
                 buf,
                 area,
@@ -260,7 +260,7 @@ fn wrapped(note: &str, columns: u16) -> Vec<String> {
 }
 
 /// The greatest power of two that is at most `number`; 1 for 0.
-fn power_below(number: usize) -> usize {
+fn prev_power_of_two(number: usize) -> usize {
     number.checked_ilog2().map_or(1, |power| 1 << power)
 }
 
@@ -269,7 +269,7 @@ fn fraction(row: usize, rows: usize, glyphs: Glyphs) -> String {
     if row == 0 {
         return "0".to_owned();
     }
-    let common = divisor(row, rows);
+    let common = gcd(row, rows);
     let (above, below) = (row / common, rows / common);
     let vulgar = match (above, below) {
         (1, 4) => "¼",
@@ -286,8 +286,8 @@ fn fraction(row: usize, rows: usize, glyphs: Glyphs) -> String {
     if vulgar.is_empty() || glyphs == Glyphs::Ascii { format!("{above}/{below}") } else { vulgar.to_owned() }
 }
 
-fn divisor(a: usize, b: usize) -> usize {
-    if b == 0 { a.max(1) } else { divisor(b, a % b) }
+fn gcd(a: usize, b: usize) -> usize {
+    if b == 0 { a.max(1) } else { gcd(b, a % b) }
 }
 
 #[cfg(test)]
@@ -295,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cell_a_range_where_there_is_room() {
+    fn uses_one_cell_per_range_if_it_fits() {
         let layout = StripLayout::of(256, 80, 8).unwrap();
         assert_eq!((layout.merged, layout.per_row, layout.rows, layout.lines), (1, 64, 4, 2));
         assert_eq!(layout.at(5, 0), Some(0..1));
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_share_a_cell_where_there_is_not() {
+    fn merges_ranges_in_small_areas() {
         let layout = StripLayout::of(256, 80, 2).unwrap();
         assert_eq!((layout.merged, layout.rows, layout.lines), (2, 2, 1));
         assert_eq!(layout.at(6, 1), Some(130..132));
@@ -314,14 +314,14 @@ mod tests {
     }
 
     #[test]
-    fn much_room_makes_wide_cells() {
+    fn widens_cells_in_large_areas() {
         let layout = StripLayout::of(256, 200, 40).unwrap();
         assert_eq!((layout.merged, layout.per_row * layout.rows, layout.lines), (1, 256, 2));
         assert_eq!(layout.cell_width, CELL_WIDTH_MAX);
     }
 
     #[test]
-    fn a_long_note_takes_several_lines() {
+    fn wraps_long_notes() {
         assert_eq!(wrapped("64 partitions moving", 20), ["64 partitions moving"]);
         let note = "64 partitions with no owner to spare";
         assert_eq!(wrapped(note, 20), ["64 partitions with", "  no owner to spare"]);
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_say_where_they_begin() {
+    fn labels_rows_with_fractions() {
         let label = |row, rows| fraction(row, rows, Glyphs::Blocks);
         assert_eq!(
             [label(0, 4), label(1, 4), label(2, 4), label(3, 16), label(1, 3)],

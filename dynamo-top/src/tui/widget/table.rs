@@ -13,7 +13,7 @@ pub use order::{Sort, natural, order};
 
 use super::Skin;
 use super::bullet::{Amounts, Bullet};
-use super::paint::{put, shortened, width};
+use super::paint::{put, truncate_to, width};
 use super::spark::Spark;
 use crate::tui::theme::Role;
 
@@ -86,12 +86,12 @@ impl Table<'_> {
     }
 
     fn headings(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> + use<> {
-        let laid = columns::lay(self.columns, area.width.saturating_sub(MARGIN));
-        laid.into_iter().map(move |laid| {
+        let placement = columns::lay_out(self.columns, area.width.saturating_sub(MARGIN));
+        placement.into_iter().map(move |placement| {
             // The first heading includes the margin.
-            let from = if laid.x == 0 { 0 } else { MARGIN + laid.x };
-            let width = MARGIN + laid.x + laid.width - from;
-            (Rect::new(area.x + from, area.y, width, 1).intersection(area), Hit::Heading(laid.column))
+            let from = if placement.x == 0 { 0 } else { MARGIN + placement.x };
+            let width = MARGIN + placement.x + placement.width - from;
+            (Rect::new(area.x + from, area.y, width, 1).intersection(area), Hit::Heading(placement.column))
         })
     }
 
@@ -102,26 +102,33 @@ impl Table<'_> {
         (selected + 1).saturating_sub(shown).min(self.rows.len().saturating_sub(shown))
     }
 
-    fn draw_heading(&self, buf: &mut Buffer, area: Rect, laid: &columns::ColumnLayout, column: &Column) {
+    fn draw_heading(&self, buf: &mut Buffer, area: Rect, placement: &columns::ColumnLayout, column: &Column) {
         let glyphs = self.skin.glyphs;
-        let title = shortened(column.title, laid.width, glyphs.cut());
-        let shift = if column.is_right { laid.width.saturating_sub(width(&title)) } else { 0 };
-        let x = MARGIN + laid.x + shift;
-        let sort = self.sort.filter(|sort| sort.column == laid.column);
+        let title = truncate_to(column.title, placement.width, glyphs.ellipsis());
+        let shift = if column.is_right_aligned { placement.width.saturating_sub(width(&title)) } else { 0 };
+        let x = MARGIN + placement.x + shift;
+        let sort = self.sort.filter(|sort| sort.column == placement.column);
         let style = self.skin.style(if sort.is_some() { Role::Accent } else { Role::Dim });
         if let Some(sort) = sort {
             // Use the gap before the title, so that the indicator is never truncated.
-            let sign = if sort.descends { glyphs.descending() } else { glyphs.ascending() };
+            let sign = if sort.descending { glyphs.descending() } else { glyphs.ascending() };
             put(buf, area, (x - 1, 0), &sign.to_string(), style);
         }
         put(buf, area, (x, 0), &title, style);
     }
 
-    fn draw_cell(&self, buf: &mut Buffer, area: Rect, cell: &Cell, is_right: bool, is_selected: bool) {
+    fn draw_cell(
+        &self,
+        buf: &mut Buffer,
+        area: Rect,
+        cell: &Cell,
+        is_right_aligned: bool,
+        is_selected: bool,
+    ) {
         match &cell.content {
             Content::Text(text) => {
-                let text = shortened(text, area.width, self.skin.glyphs.cut());
-                let shift = if is_right { area.width.saturating_sub(width(&text)) } else { 0 };
+                let text = truncate_to(text, area.width, self.skin.glyphs.ellipsis());
+                let shift = if is_right_aligned { area.width.saturating_sub(width(&text)) } else { 0 };
                 let style = self.skin.style(cell.role);
                 put(buf, area, (shift, 0), &text, style.patch(self.selected_style(is_selected)));
             }
@@ -139,10 +146,10 @@ impl Table<'_> {
 
 impl Widget for &Table<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
-        let laid = columns::lay(self.columns, area.width.saturating_sub(MARGIN));
-        for laid in &laid {
-            if let Some(column) = self.columns.get(laid.column) {
-                self.draw_heading(buf, area, laid, column);
+        let placement = columns::lay_out(self.columns, area.width.saturating_sub(MARGIN));
+        for placement in &placement {
+            if let Some(column) = self.columns.get(placement.column) {
+                self.draw_heading(buf, area, placement, column);
             }
         }
         let first = self.first(area);
@@ -155,21 +162,22 @@ impl Widget for &Table<'_> {
                     buf,
                     area,
                     (0, y),
-                    &self.skin.glyphs.chosen().to_string(),
+                    &self.skin.glyphs.selected().to_string(),
                     self.skin.style(Role::Selected),
                 );
             }
-            for laid in &laid {
-                let is_right = self.columns.get(laid.column).is_some_and(|column| column.is_right);
-                if let Some(cell) = row.get(laid.column) {
-                    let x = area.x.saturating_add(MARGIN + laid.x);
-                    let place = Rect::new(x, area.y + y, laid.width, 1).intersection(area);
-                    self.draw_cell(buf, place, cell, is_right, is_selected);
+            for placement in &placement {
+                let is_right_aligned =
+                    self.columns.get(placement.column).is_some_and(|column| column.is_right_aligned);
+                if let Some(cell) = row.get(placement.column) {
+                    let x = area.x.saturating_add(MARGIN + placement.x);
+                    let place = Rect::new(x, area.y + y, placement.width, 1).intersection(area);
+                    self.draw_cell(buf, place, cell, is_right_aligned, is_selected);
                 }
             }
         }
         if first + usize::from(area.height.saturating_sub(1)) < self.rows.len() && area.height > 1 {
-            let more = self.skin.glyphs.cut().to_string();
+            let more = self.skin.glyphs.ellipsis().to_string();
             // Draw at x = 1, because the last visible row may have the selection marker.
             put(buf, area, (1, area.height - 1), &more, self.skin.style(Role::Dim));
         }

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 
 use super::{Check, Diagnosis, Severity};
 
-/// Whether the text of `finding` names the node that `other` is about.
+/// Whether `finding` lists the node that `other` is about.
 fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
-    let lines = finding.evidence.iter().chain([&finding.what]);
-    lines.flat_map(|line| line.split([' ', ',', ';', ':'])).any(|word| other.node.as_deref() == Some(word))
+    other.node.as_ref().is_some_and(|node| finding.relations.nodes.contains(node))
 }
 
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
@@ -61,7 +60,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
 
 /// Places each cause before its symptoms. Groups are sorted by their most severe finding, with resolved ones
 /// last.
-pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
+pub(crate) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
     findings.sort_by_key(|finding| finding.severity);
     let causes: Vec<Option<usize>> =
         findings.iter().map(|symptom| findings.iter().position(|cause| explains(cause, symptom))).collect();
@@ -86,11 +85,12 @@ pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
 mod tests {
     use shared::wire::operation::Operation;
 
-    use super::super::sample::{NOON_MS, facts, kill_node, name, operation, report_mut};
-    use super::super::{CertificateFacts, Facts, findings};
+    use super::super::sample::{NOON_MS, healthy, kill_node, name, operation, report_mut};
+    use super::super::{CertificateFacts, ClusterSnapshot};
 
-    fn outline(facts: &Facts) -> Vec<String> {
-        findings(facts)
+    fn outline(snapshot: &ClusterSnapshot) -> Vec<String> {
+        snapshot
+            .diagnose()
             .iter()
             .map(|finding| format!("{}{}", if finding.is_symptom { "  " } else { "" }, finding.code))
             .collect()
@@ -98,20 +98,21 @@ mod tests {
 
     #[test]
     fn a_dead_node_during_a_join_is_one_cause() {
-        let mut facts = facts();
-        facts.operation = Some(Operation { stalled: Some("node-3 is down; start it".into()), ..operation() });
-        kill_node(&mut facts, 3);
-        assert_eq!(outline(&facts), ["down", "  short-quorum", "  stalled"]);
+        let mut snapshot = healthy();
+        snapshot.operation =
+            Some(Operation { stalled: Some("node-3 is down; start it".into()), ..operation() });
+        kill_node(&mut snapshot, 3);
+        assert_eq!(outline(&snapshot), ["down", "  short-quorum", "  stalled"]);
     }
 
     #[test]
     fn a_full_disk_and_an_expired_certificate_are_two_causes() {
-        let mut facts = facts();
-        report_mut(&mut facts, 2).store.refuses_writes = Some("the disk is full".into());
-        report_mut(&mut facts, 2).store.disk_free_bytes = 1;
-        kill_node(&mut facts, 4);
+        let mut snapshot = healthy();
+        report_mut(&mut snapshot, 2).store.refuses_writes = Some("the disk is full".into());
+        report_mut(&mut snapshot, 2).store.disk_free_bytes = 1;
+        kill_node(&mut snapshot, 4);
         let (node, file, until_ms) = (Some(name(4)), "".into(), Some(NOON_MS - 1));
-        facts.certificates.push(CertificateFacts {
+        snapshot.certificates.push(CertificateFacts {
             whose: "node-4".into(),
             node,
             file,
@@ -119,16 +120,16 @@ mod tests {
             authority: None,
             revoked: None,
         });
-        assert_eq!(outline(&facts), ["refuses", "  disk", "certificate-ends", "  down", "  short-quorum"]);
-        assert!(findings(&facts)[2].command.contains("--node-id 0000000000000004"), "no file is invented");
+        assert_eq!(outline(&snapshot), ["refuses", "  disk", "certificate-ends", "  down", "  short-quorum"]);
+        assert!(snapshot.diagnose()[2].command.contains("--node-id 0000000000000004"), "no file is invented");
     }
 
     #[test]
     fn dead_node_that_restores_most_quorums_comes_first() {
-        let mut facts = facts();
-        facts.ring.truncate(3);
-        [1, 3, 4].into_iter().for_each(|number| kill_node(&mut facts, number));
-        assert_eq!(outline(&facts), ["down", "  no-quorum", "down", "down"]);
-        assert_eq!(findings(&facts)[0].node.as_deref(), Some("node-3"));
+        let mut snapshot = healthy();
+        snapshot.ring.truncate(3);
+        [1, 3, 4].into_iter().for_each(|number| kill_node(&mut snapshot, number));
+        assert_eq!(outline(&snapshot), ["down", "  no-quorum", "down", "down"]);
+        assert_eq!(snapshot.diagnose()[0].node.as_deref(), Some("node-3"));
     }
 }

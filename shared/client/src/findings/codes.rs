@@ -3,19 +3,19 @@
 use std::fmt;
 use std::str::FromStr;
 
+pub use crate::compat::findings::Code;
 use crate::near::near_text;
 
-macro_rules! code_enum {
-    ($(#[$attribute:meta])* $type:ident {
-        $($variant:ident $name:literal: $meaning:literal, $look:literal, $fix:literal;)+
-    }) => {
-        $(#[$attribute])*
+macro_rules! checks {
+    ($($variant:ident $name:literal: $meaning:literal, $look:literal, $fix:literal;)+) => {
+        /// The kind of a [`Diagnosis`](super::Diagnosis).
+        #[non_exhaustive]
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $type {
+        pub enum Check {
             $(#[doc = $meaning] $variant,)+
         }
 
-        impl $type {
+        impl Check {
             /// All codes.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
@@ -39,41 +39,10 @@ macro_rules! code_enum {
                 match self { $(Self::$variant => $fix,)+ }
             }
         }
-
-        impl fmt::Display for $type {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(self.as_str())
-            }
-        }
-
-        impl FromStr for $type {
-            type Err = NotACode;
-
-            fn from_str(name: &str) -> Result<Self, NotACode> {
-                Self::ALL.iter().copied().find(|code| code.as_str() == name).ok_or_else(|| {
-                    let near = near_text(name, Self::ALL.iter().map(ToString::to_string));
-                    NotACode { name: name.to_owned(), near: near.into_iter().next() }
-                })
-            }
-        }
     };
 }
 
-macro_rules! codes {
-    (frozen { $($frozen:tt)+ } extensible { $($added:tt)+ }) => {
-        code_enum! {
-            /// The subset of [`Check`] that release 0.2 had.
-            Code { $($frozen)+ }
-        }
-        code_enum! {
-            /// The kind of a [`Diagnosis`](super::Diagnosis).
-            #[non_exhaustive]
-            Check { $($frozen)+ $($added)+ }
-        }
-    };
-}
-
-codes! { frozen {
+checks! {
     NoQuorum "no-quorum":
         "Some partitions have fewer live replicas than the R or W of the cluster or a bucket, so requests for their keys fail.",
         "`dynamo-ctl health` lists the partitions and missing replicas; `health --bucket` uses a bucket's own R and W.",
@@ -258,7 +227,6 @@ codes! { frozen {
         "Nodes run different releases, or an upgrade has not been finished.",
         "`dynamo-ctl upgrade show` lists each node's release.",
         "Install the newest release on every node, then run `dynamo-ctl upgrade finish`: see `dynamo-upgrade`(7).";
-} extensible {
     Flapping "flapping":
         "A node or a link keeps going down and coming back, without a restart.",
         "`dynamo-ctl node show NODE` shows its links. Check its network interface, and its host for pauses.",
@@ -323,7 +291,28 @@ codes! { frozen {
         "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated.",
         "The finding gives the time and the partitions. The node's log names the corrupt files.",
         "Restore an earlier backup with `dynamo-ctl restore --deleted`. The finding stays until `dynamo-ctl repair verify --acknowledge-loss`.";
-} }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for Check {
+    type Err = NotACode;
+
+    fn from_str(name: &str) -> Result<Self, NotACode> {
+        find_code(Self::ALL, name)
+    }
+}
+
+pub(crate) fn find_code<T: Copy + ToString>(all: &[T], name: &str) -> Result<T, NotACode> {
+    all.iter().copied().find(|code| code.to_string() == name).ok_or_else(|| {
+        let near = near_text(name, all.iter().map(ToString::to_string));
+        NotACode { name: name.to_owned(), near: near.into_iter().next() }
+    })
+}
 
 /// An unknown finding code.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -5,65 +5,60 @@ use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::wire::Protocol;
 use shared::wire::cluster::{PartitionView, Phase, Program, Status};
-use shared::wire::look::{Liveness, PeerStatus, StoreStatus};
+use shared::wire::node::PeerLink;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Author;
+use shared::wire::status::{Liveness, StoreStatus};
 
-use super::facts::{Background, Facts, NodeFacts, SelfReport};
-use super::{Criteria, Details, Diagnosis, Severity, Thresholds, Viewpoint};
+use super::facts::Background;
+use super::{ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity, Viewpoint};
 
 /// 2026-11-22T12:00:00Z.
-pub(super) const NOON_MS: u64 = 1_795_348_800_000;
+pub(crate) const NOON_MS: u64 = 1_795_348_800_000;
 
-pub(super) fn name(number: u64) -> Name {
+pub(crate) fn name(number: u64) -> Name {
     format!("node-{number}").parse().unwrap()
 }
 
-fn peer(number: u64) -> PeerStatus {
-    PeerStatus {
-        node: NodeId(number),
-        liveness: Liveness::Up,
-        since_ms: 60_000,
-        hints: 0,
-        state_version: Some(7),
-        machines: None,
-    }
+fn peer(number: u64) -> PeerLink {
+    let mut link = PeerLink::new(NodeId(number), name(number).to_string());
+    (link.since_ms, link.state_version) = (60_000, Some(7));
+    link
 }
 
-fn node(number: u64) -> NodeFacts {
-    let report = SelfReport {
-        program: Some(Program::this()),
-        state_version: Some(7),
-        uptime_ms: 3_600_000,
-        peers: (1..=4).filter(|other| *other != number).map(peer).collect(),
-        partitions_owned: 6,
-        partitions_compared: 6,
-        store: StoreStatus {
-            records: 1000,
-            stored_bytes: 100 << 20,
-            disk_used_bytes: 1 << 30,
-            disk_free_bytes: 9 << 30,
-            ..StoreStatus::default()
-        },
-        ..SelfReport::default()
+fn node(number: u64) -> Member {
+    let mut report =
+        Observed { program: Some(Program::this()), state_version: Some(7), ..Observed::default() };
+    (report.uptime_ms, report.partitions_owned, report.partitions_compared) = (3_600_000, 6, 6);
+    report.peers = (1..=4).filter(|other| *other != number).map(peer).collect();
+    report.store = StoreStatus {
+        records: 1000,
+        stored_bytes: 100 << 20,
+        disk_used_bytes: 1 << 30,
+        disk_free_bytes: 9 << 30,
+        ..StoreStatus::default()
     };
-    NodeFacts {
+    Member {
         node: NodeId(number),
         name: name(number),
         status: Status::Active,
         replicas: 6,
         ideal_millireplicas: 6000,
-        told: Ok(Box::new(report)),
+        zone: None,
+        observed: Ok(Box::new(report)),
         background: Background::default(),
     }
 }
 
-/// The facts of a healthy cluster.
-pub(super) fn facts() -> Facts {
+/// A healthy cluster.
+pub(crate) fn healthy() -> ClusterSnapshot {
     let owners = |first: u64| (0..3).map(|step| NodeId((first + step) % 4 + 1)).collect();
-    Facts {
+    ClusterSnapshot {
         now_ms: NOON_MS,
-        thresholds: Thresholds::default(),
+        usage: Vec::new(),
+        cluster_objective_ms: None,
+        replication: None,
+        criteria: Criteria::default(),
         siblings_max: 64,
         quorum: Quorum::DEFAULT,
         strict: false,
@@ -88,7 +83,7 @@ pub(super) fn facts() -> Facts {
 }
 
 /// A running ring change.
-pub(super) fn operation() -> Operation {
+pub(crate) fn operation() -> Operation {
     Operation {
         id: OperationId(1),
         plan: PlanId(2),
@@ -108,37 +103,33 @@ pub(super) fn operation() -> Operation {
 }
 
 /// The report of a node. Numbers start at 1.
-pub(super) fn report_mut(facts: &mut Facts, number: usize) -> &mut SelfReport {
-    facts.nodes[number - 1].told.as_mut().unwrap()
+pub(crate) fn report_mut(snapshot: &mut ClusterSnapshot, number: usize) -> &mut Observed {
+    snapshot.nodes[number - 1].observed.as_mut().unwrap()
 }
 
 /// Makes a node unreachable for the observer and all its peers.
-pub(super) fn kill_node(facts: &mut Facts, number: usize) {
-    facts.nodes[number - 1].told = Err("no answer".into());
-    let peers = facts.nodes.iter_mut().flat_map(|node| &mut node.told).flat_map(|report| &mut report.peers);
+pub(crate) fn kill_node(snapshot: &mut ClusterSnapshot, number: usize) {
+    snapshot.nodes[number - 1].observed = Err("no answer".into());
+    let peers =
+        snapshot.nodes.iter_mut().flat_map(|node| &mut node.observed).flat_map(|report| &mut report.peers);
     peers.filter(|peer| peer.node.0 == number as u64).for_each(|peer| peer.liveness = Liveness::Down);
 }
 
-/// The findings without any reports.
-pub(super) fn findings(facts: &Facts) -> Vec<Diagnosis> {
-    super::causes::ordered(super::unordered(facts, &Details::new(&Criteria::from(&facts.thresholds))))
-}
-
 /// Returns the finding with this code, asserting that there is exactly one.
-pub(super) fn only(facts: &Facts, code: &str) -> Diagnosis {
+pub(crate) fn only(snapshot: &ClusterSnapshot, code: &str) -> Diagnosis {
     let mut found: Vec<Diagnosis> =
-        findings(facts).into_iter().filter(|finding| finding.code.as_str() == code).collect();
-    assert_eq!(found.len(), 1, "{code}: {found:?} of {:?}", findings(facts));
+        snapshot.diagnose().into_iter().filter(|finding| finding.code.as_str() == code).collect();
+    assert_eq!(found.len(), 1, "{code}: {found:?} of {:?}", snapshot.diagnose());
     found.remove(0)
 }
 
 /// Whether no finding has this code.
-pub(super) fn none(facts: &Facts, code: &str) -> bool {
-    findings(facts).iter().all(|finding| finding.code.as_str() != code)
+pub(crate) fn none(snapshot: &ClusterSnapshot, code: &str) -> bool {
+    snapshot.diagnose().iter().all(|finding| finding.code.as_str() != code)
 }
 
 /// Severity, node and command of the only finding of that code.
-pub(super) fn summary_of(facts: &Facts, code: &str) -> (Severity, Option<String>, String) {
-    let Diagnosis { severity, node, command, .. } = only(facts, code);
+pub(crate) fn summary_of(snapshot: &ClusterSnapshot, code: &str) -> (Severity, Option<String>, String) {
+    let Diagnosis { severity, node, command, .. } = only(snapshot, code);
     (severity, node, command)
 }

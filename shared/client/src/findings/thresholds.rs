@@ -8,6 +8,7 @@ use serde::de::{DeserializeSeed, Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::units::Unit;
+pub use crate::compat::findings::{KNOBS, Thresholds};
 use crate::near::near_text;
 
 /// The definition of one threshold.
@@ -23,23 +24,22 @@ pub struct Knob {
     pub about: &'static str,
 }
 
-macro_rules! threshold_struct {
-    ($(#[$attribute:meta])* $type:ident {
-        $($field:ident $name:literal $unit:ident $default:expr, $about:literal;)+
-    }) => {
-        $(#[$attribute])*
+macro_rules! criteria {
+    ($($field:ident $name:literal $unit:ident $default:expr, $about:literal;)+) => {
+        /// The thresholds at which findings are reported.
+        #[non_exhaustive]
         #[derive(Debug, Clone, PartialEq, Eq)]
-        pub struct $type {
+        pub struct Criteria {
             $(#[doc = $about] pub $field: u64,)+
         }
 
-        impl Default for $type {
+        impl Default for Criteria {
             fn default() -> Self {
                 Self { $($field: $default,)+ }
             }
         }
 
-        impl $type {
+        impl Criteria {
             /// A description of each field.
             pub const KNOBS: &'static [Knob] =
                 &[$(Knob { name: $name, unit: Unit::$unit, default: $default, about: $about },)+];
@@ -52,39 +52,19 @@ macro_rules! threshold_struct {
             /// Applies the overrides.
             #[must_use]
             pub fn with(self, adjustments: &Adjustments) -> Self {
-                self.overridden(|name| adjustments.0.get(name).copied())
-            }
-
-            fn overridden(self, value: impl Fn(&str) -> Option<u64>) -> Self {
-                Self { $($field: value($name).unwrap_or(self.$field),)+ }
+                Self { $($field: adjustments.0.get($name).copied().unwrap_or(self.$field),)+ }
             }
         }
     };
 }
-
-macro_rules! thresholds {
-    (frozen { $($frozen:tt)+ } extensible { $($added:tt)+ }) => {
-        threshold_struct! {
-            /// The subset of [`Criteria`] that release 0.2 had.
-            Thresholds { $($frozen)+ }
-        }
-        threshold_struct! {
-            /// The thresholds at which findings are reported.
-            #[non_exhaustive]
-            Criteria { $($frozen)+ $($added)+ }
-        }
-    };
-}
-
-/// The thresholds of release 0.2. [`Criteria::KNOBS`] has all.
-pub const KNOBS: &[Knob] = Thresholds::KNOBS;
 
 const SECOND_MS: u64 = 1_000;
 const MINUTE_MS: u64 = 60 * SECOND_MS;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-thresholds! { frozen {
+// New rows go last: the released `KNOBS` is a prefix of this table.
+criteria! {
     recent_ms "recent" Time 5 * MINUTE_MS,
         "How long resolved findings stay visible. Nodes keep them for an hour.";
     compared_within_ms "compared-within" Time 5 * MINUTE_MS,
@@ -135,7 +115,6 @@ thresholds! { frozen {
         "certificate-ends: time before expiry that triggers a warning.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,
         "certificate-ends: time before expiry that is critical. The default covers a weekend.";
-} extensible {
     outages_least "outages-least" Count 3,
         "flapping, restarts: minimum number of outages or crashes. Planned restarts do not count.";
     outages_within_ms "outages-within" Time HOUR_MS,
@@ -158,18 +137,6 @@ thresholds! { frozen {
         "stale-backup: maximum age of the last backup. 0 infers it from earlier backups, and accepts a cluster without any.";
     replicas_least "replicas-least" Count 2,
         "replication-factor: the lowest acceptable N.";
-} }
-
-impl From<&Thresholds> for Criteria {
-    fn from(thresholds: &Thresholds) -> Self {
-        Self::default().overridden(|name| thresholds.get(name))
-    }
-}
-
-impl From<&Criteria> for Thresholds {
-    fn from(criteria: &Criteria) -> Self {
-        Self::default().overridden(|name| criteria.get(name))
-    }
 }
 
 impl Knob {
@@ -249,10 +216,7 @@ impl Adjustments {
 
     /// The overrides, in name order.
     pub fn iter(&self) -> impl Iterator<Item = Adjustment> + '_ {
-        let known = |(name, value): (&&'static str, &u64)| {
-            Some(Adjustment { knob: Knob::named(name).ok()?, value: *value })
-        };
-        self.0.iter().filter_map(known)
+        self.0.iter().filter_map(|(name, &value)| Some(Adjustment { knob: Knob::named(name).ok()?, value }))
     }
 
     /// Adds or replaces an override.
@@ -263,9 +227,7 @@ impl Adjustments {
 
 impl FromIterator<Adjustment> for Adjustments {
     fn from_iter<I: IntoIterator<Item = Adjustment>>(all: I) -> Self {
-        let mut adjustments = Self::default();
-        all.into_iter().for_each(|adjustment| adjustments.insert(adjustment));
-        adjustments
+        Self(all.into_iter().map(|one| (one.knob.name, one.value)).collect())
     }
 }
 
@@ -325,7 +287,8 @@ impl Visitor<'_> for ValueSeed {
     type Value = Adjustment;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} for {}", self.0.unit.wanted(), self.0.name)
+        // Serde writes "expected" itself.
+        write!(f, "{} for {}", self.0.unit.wanted().trim_start_matches("expected "), self.0.name)
     }
 
     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Adjustment, E> {
@@ -385,7 +348,7 @@ mod tests {
         );
         let wanted: Adjustments =
             ["hints-age=1s", "hot-rate=5/s"].map(|text| text.parse().unwrap()).into_iter().collect();
-        let with = Thresholds::default().with(&wanted);
+        let with = Criteria::default().with(&wanted);
         assert_eq!((with.hints_age_ms, with.hot_rate, with.late_ms), (1_000, 5, 500));
     }
 
@@ -405,7 +368,7 @@ mod tests {
         let (span, invalid) = read("late = true\n").unwrap_err();
         assert_eq!(span.unwrap().start, 7);
         assert!(
-            invalid.contains("expected a duration such as") && invalid.ends_with("for late"),
+            invalid.contains("`true`, expected a duration such as") && invalid.ends_with("for late"),
             "{invalid}"
         );
     }

@@ -1,6 +1,5 @@
 //! Fetches one page of a scan, with retries.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use shared::error::Failure;
@@ -14,44 +13,8 @@ use crate::error::{ClientError, Trouble};
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 
-/// How long the entries of a [`ScanCache`] stay valid.
-const CACHE_TTL: Duration = Duration::from_secs(10);
-
 /// The longest pause between two attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-
-/// Cluster conditions that a scan has detected, cached so that it need not rediscover them for every
-/// partition.
-#[derive(Debug, Default)]
-pub(crate) struct ScanCache {
-    /// A page failed despite retries. Later pages then get one attempt, and skip the nodes that timed out.
-    outage: Recent,
-    /// Only nodes before protocol 3 could list.
-    legacy: Recent,
-}
-
-impl ScanCache {
-    pub(super) fn has_only_old_nodes(&self) -> bool {
-        self.legacy.holds()
-    }
-}
-
-#[derive(Debug, Default)]
-struct Recent(Mutex<Option<Instant>>);
-
-impl Recent {
-    fn note(&self) {
-        *self.lock() = Some(Instant::now());
-    }
-
-    fn holds(&self) -> bool {
-        self.lock().is_some_and(|at| at.elapsed() < CACHE_TTL)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 impl Client {
     pub(super) async fn scan_page(
@@ -129,7 +92,7 @@ impl Client {
     }
 
     /// During an outage, removes the nodes on which a scan has just timed out.
-    pub(super) fn skip_timed_out(
+    pub(crate) fn skip_timed_out(
         &self,
         mut nodes: Vec<Candidate>,
         partition: PartitionId,
@@ -147,7 +110,7 @@ impl Client {
 }
 
 /// Whether a later retry may succeed.
-pub(super) fn is_transient(error: &ClientError) -> bool {
+pub(crate) fn is_transient(error: &ClientError) -> bool {
     match error {
         ClientError::Failed { failure, .. } => {
             failure.is_worth_retrying() || matches!(failure, Failure::DeadlinePassed { .. })

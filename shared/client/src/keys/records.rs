@@ -103,7 +103,7 @@ impl RecordCursor {
     /// `None`: a node is too old.
     async fn try_fetch(&self, deadline: Instant) -> Result<Option<RecordPage>, ClientError> {
         let Self { client, scan, .. } = self;
-        if client.dispatcher().scans.has_only_old_nodes() {
+        if client.dispatcher().scans.legacy.holds() {
             return Ok(None);
         }
         let call = Call { options: any_type(), ..call(Verb::Records(scan.clone()))? };
@@ -169,7 +169,7 @@ impl Client {
         timeout: Option<Duration>,
     ) -> Result<Vec<Digest>, ClientError> {
         let (mut digests, deadline) = (Vec::new(), self.deadline(timeout));
-        while !self.dispatcher().scans.has_only_old_nodes() {
+        while !self.dispatcher().scans.legacy.holds() {
             let page = match self
                 .ask_any(self.coordinators(scan.first)?, Verb::Digests(scan.clone()), deadline)
                 .await

@@ -25,12 +25,12 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::keys::ScanCache;
 use crate::request::attempt::{AttemptResult, InFlight, dial_and_attempt, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
 use crate::request::route::Candidate;
+use crate::request::scan_cache::ScanCache;
 use crate::request::throttle::Throttle;
 use crate::settings::{AttemptTimeouts, Settings};
 

@@ -42,15 +42,10 @@ impl FailureDetector {
         let mut nodes = self.lock();
         let failing = nodes.entry(address).or_insert(FailureState::until(now));
         let pause = settings.avoid_min.saturating_mul(1 << failing.failures.min(16)).min(settings.avoid_max);
-        let until = now + pause;
-        let suspicion =
-            Suspicion { since: failing.suspicion.map_or(now, |suspicion| suspicion.since), probe_at: until };
-        *failing = FailureState {
-            failures: failing.failures.saturating_add(1),
-            until,
-            suspicion: Some(suspicion),
-            ..*failing
-        };
+        let since = failing.suspicion.map_or(now, |suspicion| suspicion.since);
+        failing.failures = failing.failures.saturating_add(1);
+        failing.until = now + pause;
+        failing.suspicion = Some(Suspicion { since, probe_at: failing.until });
     }
 
     /// Records that a scan ended without a response from an already failing node.

@@ -6,4 +6,5 @@ pub(crate) mod distance;
 mod failure_detector;
 mod latency;
 pub(crate) mod route;
-mod throttle;
+mod scan_cache;
+pub(crate) mod throttle;

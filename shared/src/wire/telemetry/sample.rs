@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::Histogram;
 use crate::id::{BucketId, NodeId};
 use crate::token::Token;
-use crate::wire::look::{Counters, Liveness, StoreStatus};
 use crate::wire::operation::Transfer;
 use crate::wire::repair::Comparison;
+use crate::wire::status::{Counters, Liveness, StoreStatus};
 
 /// The number of equal token ranges for load statistics.
 pub const RANGES: usize = 256;

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::error::ErrorCode;
 use crate::key::Value;
 use crate::wire::types::DataType;
 
@@ -106,6 +107,7 @@ pub enum OperationError {
 
 impl OperationError {
     /// Whether the operation is valid, but its result is more than the bucket can hold.
+    #[doc(hidden)]
     pub fn is_limit(self) -> bool {
         matches!(
             self,
@@ -118,17 +120,22 @@ impl OperationError {
 
     /// A stable name for scripts and for `explain`.
     pub fn code(self) -> &'static str {
+        self.kind().as_str()
+    }
+
+    /// The cause.
+    pub fn kind(self) -> ErrorCode {
         match self {
-            Self::Siblings(_) => "siblings",
+            Self::Siblings(_) => ErrorCode::Siblings,
             Self::NotAnInteger | Self::NotAFloat | Self::FieldNotAnInteger | Self::FieldNotAFloat => {
-                "not-an-integer"
+                ErrorCode::NotAnInteger
             }
-            Self::Overflow | Self::NotFinite => "overflow",
-            Self::TooLong { .. } => "value-too-long",
-            Self::Unsupported => "refused",
-            Self::WrongType(_) => "wrong-type",
-            Self::TooManyEntries { .. } | Self::CollectionTooLarge { .. } => "collection-too-large",
-            Self::BucketKeepsSiblings => "bucket-keeps-siblings",
+            Self::Overflow | Self::NotFinite => ErrorCode::Overflow,
+            Self::TooLong { .. } => ErrorCode::ValueTooLong,
+            Self::Unsupported => ErrorCode::Refused,
+            Self::WrongType(_) => ErrorCode::WrongType,
+            Self::TooManyEntries { .. } | Self::CollectionTooLarge { .. } => ErrorCode::CollectionTooLarge,
+            Self::BucketKeepsSiblings => ErrorCode::BucketKeepsSiblings,
         }
     }
 }

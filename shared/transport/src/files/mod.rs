@@ -1,6 +1,7 @@
 //! Size-limited reads of configuration, certificate and key files, and atomic writes and permission checks
 //! for private files.
 
+pub(crate) mod pem;
 mod text_reader;
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
@@ -11,7 +12,6 @@ use std::path::Path;
 use shared::text;
 
 pub use self::text_reader::TextReader;
-use crate::pki::pem;
 
 /// The size limit for configuration, certificate and key files, far above their normal size.
 pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -47,14 +47,14 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 /// contents.
 pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(parent_dir(path))?;
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(".new");
-    let beside = Path::new(&beside);
-    match fs::remove_file(beside) {
+    let mut temp_path = path.as_os_str().to_owned();
+    temp_path.push(".new");
+    let temp_path = Path::new(&temp_path);
+    match fs::remove_file(temp_path) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(beside)?;
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(temp_path)?;
     if let Ok(old) = fs::symlink_metadata(path) {
         // Preserve ownership, so that a key renewed by root stays readable by the node. For other users this
         // may fail, and they keep the file.
@@ -64,12 +64,12 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     }
     file.write_all(contents.as_bytes())?;
     file.sync_all()?;
-    take_place(beside, path)
+    take_place(temp_path, path)
 }
 
 /// Durably renames an already synced file over `path`. A crash leaves either the old or the new file.
-pub fn take_place(beside: &Path, path: &Path) -> io::Result<()> {
-    fs::rename(beside, path)?;
+pub fn take_place(temp_path: &Path, path: &Path) -> io::Result<()> {
+    fs::rename(temp_path, path)?;
     sync_directory(parent_dir(path))
 }
 
@@ -86,7 +86,7 @@ fn parent_dir(path: &Path) -> &Path {
 }
 
 /// Returns a file's mode if group or others have any access to it.
-pub(crate) fn exposed(path: &Path) -> io::Result<Option<u32>> {
+pub(crate) fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
     let mode = fs::metadata(path)?.mode() & 0o7777;
     Ok((mode & GROUP_AND_OTHERS != 0).then_some(mode))
 }
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_too_long_or_has_no_end_is_refused_in_words() {
+    fn rejects_oversized_and_endless_files() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("file");
         fs::write(&path, "x".repeat(TEXT_BYTES_MAX)).unwrap();

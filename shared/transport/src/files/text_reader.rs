@@ -17,7 +17,7 @@ pub struct TextReader<R> {
     ready: Vec<u8>,
     taken: usize,
     /// UTF-16 input that is not decoded yet, such as an incomplete character.
-    half: Vec<u8>,
+    undecoded: Vec<u8>,
     /// The current line number, for errors.
     line: usize,
 }
@@ -27,42 +27,44 @@ impl<R: Read> TextReader<R> {
     pub fn new(mut source: R) -> io::Result<Self> {
         let mut start = Vec::with_capacity(4);
         source.by_ref().take(4).read_to_end(&mut start)?;
-        let (encoding, mark) = text::marked(&start).map_err(wrong)?;
+        let (encoding, mark) = text::marked(&start).map_err(invalid)?;
         start.drain(..mark);
-        let (ready, half) =
+        let (ready, undecoded) =
             if encoding == Encoding::Utf8 { (start, Vec::new()) } else { (Vec::new(), start) };
-        Ok(Self { source, encoding, ready, taken: 0, half, line: 1 })
+        Ok(Self { source, encoding, ready, taken: 0, undecoded, line: 1 })
     }
 
     /// Transcodes the next chunk. Leaves `ready` empty only at the end of the input.
-    fn turn(&mut self) -> io::Result<()> {
+    fn transcode(&mut self) -> io::Result<()> {
         self.ready.clear();
         self.taken = 0;
         while self.ready.is_empty() {
-            let before = self.half.len();
-            self.source.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut self.half)?;
-            let is_over = self.half.len() == before;
-            if is_over && self.half.is_empty() {
+            let before = self.undecoded.len();
+            self.source.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut self.undecoded)?;
+            let is_eof = self.undecoded.len() == before;
+            if is_eof && self.undecoded.is_empty() {
                 return Ok(());
             }
-            let units = self.half.chunks_exact(2).map(|pair| text::unit(pair, self.encoding));
+            let units = self.undecoded.chunks_exact(2).map(|pair| text::unit(pair, self.encoding));
             let mut text = String::new();
-            let mut rejection = 0;
+            let mut consumed = 0;
             for character in char::decode_utf16(units) {
                 match character {
                     Ok(character) => {
                         self.line += usize::from(character == '\n');
                         text.push(character);
-                        rejection += 2 * character.len_utf16();
+                        consumed += 2 * character.len_utf16();
                     }
                     // The rest of a surrogate pair may be in the next chunk.
-                    Err(_) if !is_over && rejection + 2 >= self.half.len() - self.half.len() % 2 => break,
-                    Err(_) => return Err(wrong(NotText::Damaged { line: self.line })),
+                    Err(_) if !is_eof && consumed + 2 >= self.undecoded.len() - self.undecoded.len() % 2 => {
+                        break;
+                    }
+                    Err(_) => return Err(invalid(NotText::Damaged { line: self.line })),
                 }
             }
-            self.half.drain(..rejection);
-            if is_over && !self.half.is_empty() {
-                return Err(wrong(NotText::Damaged { line: self.line }));
+            self.undecoded.drain(..consumed);
+            if is_eof && !self.undecoded.is_empty() {
+                return Err(invalid(NotText::Damaged { line: self.line }));
             }
             self.ready = text.into_bytes();
         }
@@ -76,18 +78,15 @@ impl<R: Read> Read for TextReader<R> {
             if self.encoding == Encoding::Utf8 {
                 return self.source.read(into);
             }
-            self.turn()?;
+            self.transcode()?;
         }
-        let waiting = self.ready.get(self.taken..).unwrap_or_default();
-        let length = waiting.len().min(into.len());
-        let (Some(from), Some(to)) = (waiting.get(..length), into.get_mut(..length)) else { return Ok(0) };
-        to.copy_from_slice(from);
+        let length = self.ready.get(self.taken..).unwrap_or_default().read(into)?;
         self.taken += length;
         Ok(length)
     }
 }
 
-fn wrong(error: NotText) -> io::Error {
+fn invalid(error: NotText) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, error)
 }
 
@@ -115,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_is_said_with_its_line() {
+    fn truncated_utf16_reports_its_line() {
         let saved: Vec<u8> = "\u{feff}a\n😀".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for cut in 1..4 {
             let error = read(&saved[..saved.len() - cut]).unwrap_err();

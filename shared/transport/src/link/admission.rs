@@ -11,7 +11,7 @@ use shared::wire::{Plane, Protocol};
 use tokio::sync::mpsc;
 
 use crate::link::closing::{self, Close};
-use crate::link::counters::{AtomicCounters, Refusal};
+use crate::link::counters::{Refusal, SharedCounters};
 use crate::link::state::{EndpointContext, Link, Peer};
 use crate::link::stream::{StreamSetupError, Streams};
 use crate::link::turned_away::TurnedAway;
@@ -24,7 +24,7 @@ use crate::settings::Settings;
 pub(crate) struct Admission {
     pub(crate) own: Arc<Identity>,
     pub(crate) settings: Arc<Settings>,
-    pub(crate) tallies: Arc<AtomicCounters>,
+    pub(crate) counters: Arc<SharedCounters>,
     pub(crate) limiter: Arc<ConnectionLimiter>,
     pub(crate) revoked: RevocationList,
     pub(crate) turned_away: mpsc::Sender<TurnedAway>,
@@ -34,34 +34,34 @@ pub(crate) struct Admission {
 struct Rejection {
     /// `None` if the peer disconnected rather than being rejected.
     refusal: Option<Refusal>,
-    words: String,
+    message: String,
     plane: Option<Plane>,
     identity: Option<Box<Identity>>,
 }
 
 impl Rejection {
-    fn new(refusal: Refusal, words: impl Into<String>) -> Self {
-        Self { refusal: Some(refusal), words: words.into(), plane: None, identity: None }
+    fn new(refusal: Refusal, message: impl Into<String>) -> Self {
+        Self { refusal: Some(refusal), message: message.into(), plane: None, identity: None }
     }
 }
 
 impl Admission {
     /// Performs the handshake, authorisation and stream setup. Counts and reports a rejection.
     pub(crate) async fn admit(&self, incoming: quinn::Incoming) -> Option<Arc<Link>> {
-        let remote_addr = plain_addr(incoming.remote_address());
+        let remote_addr = canonical_addr(incoming.remote_address());
         let limit = self.settings.handshake_timeout;
         let rejection = match tokio::time::timeout(limit, self.admit_unbounded(incoming)).await {
             Ok(Ok(link)) => return Some(link),
             Ok(Err(rejection)) => rejection,
             Err(_) => Rejection::new(Refusal::Other, TurnedAway::TIMEOUT),
         };
-        let Rejection { refusal, words: reason, plane, identity } = rejection;
+        let Rejection { refusal, message: reason, plane, identity } = rejection;
         let identity = identity.map(|identity| *identity);
         let Some(refusal) = refusal else {
             tracing::debug!(%remote_addr, reason, "client disconnected");
             return None;
         };
-        self.tallies.refused(refusal);
+        self.counters.refused(refusal);
         tracing::debug!(%remote_addr, reason, "connection rejected");
         // If the report is dropped because the channel is full or closed, the counters still record it.
         let _ = self.turned_away.try_send(TurnedAway { remote_addr, identity, plane, reason });
@@ -77,29 +77,29 @@ impl Admission {
         let (peer, permit) = self.authorise(&connection).inspect_err(|rejection| {
             let close =
                 if rejection.refusal == Some(Refusal::TooMany) { Close::Busy } else { Close::Refused };
-            closing::close(&connection, close, &rejection.words);
+            closing::close(&connection, close, &rejection.message);
         })?;
         let mut streams = Streams::accept(&connection).await.map_err(|error| lost(&connection, error))?;
         streams.welcome().await.map_err(|error| lost(&connection, error))?;
-        let (settings, tallies, revoked) = (&self.settings, &self.tallies, &self.revoked);
-        Ok(Link::start(connection, peer, streams, EndpointContext { settings, tallies, revoked }, permit))
+        let (settings, counters, revoked) = (&self.settings, &self.counters, &self.revoked);
+        Ok(Link::start(connection, peer, streams, EndpointContext { settings, counters, revoked }, permit))
     }
 
     fn authorise(&self, connection: &quinn::Connection) -> Result<(Peer, Permit), Rejection> {
         let (plane, protocol) = negotiated_protocol(connection)
             .ok_or_else(|| Rejection::new(Refusal::Other, "no ALPN protocol was negotiated"))?;
         let identity = identity_of(connection).map_err(|error| {
-            let rejection = Rejection::new(Refusal::Nobody, error.to_string());
+            let rejection = Rejection::new(Refusal::NoIdentity, error.to_string());
             Rejection { plane: Some(plane), ..rejection }
         })?;
         match self.permit(&identity, plane) {
             Ok(permit) => {
-                let addr = plain_addr(connection.remote_address());
+                let addr = canonical_addr(connection.remote_address());
                 Ok((Peer { identity, plane, protocol, addr, accepted: true }, permit))
             }
-            Err((refusal, words)) => {
+            Err((refusal, message)) => {
                 let refusal = Some(refusal);
-                Err(Rejection { refusal, words, plane: Some(plane), identity: Some(Box::new(identity)) })
+                Err(Rejection { refusal, message, plane: Some(plane), identity: Some(Box::new(identity)) })
             }
         }
     }
@@ -107,11 +107,11 @@ impl Admission {
     fn permit(&self, identity: &Identity, plane: Plane) -> Result<Permit, (Refusal, String)> {
         if identity.cluster != self.own.cluster {
             let (theirs, ours) = (identity.cluster, self.own.cluster);
-            let words = format!("the certificate is for cluster {theirs}, but this is cluster {ours}");
-            return Err((Refusal::OtherCluster, words));
+            let message = format!("the certificate is for cluster {theirs}, but this is cluster {ours}");
+            return Err((Refusal::OtherCluster, message));
         }
-        if let Some(words) = self.revoked.against(identity) {
-            return Err((Refusal::Revoked, words));
+        if let Some(message) = self.revoked.check(identity) {
+            return Err((Refusal::Revoked, message));
         }
         if !identity.role.may_use(plane) {
             return Err((Refusal::Role, role_error(identity.role, plane)));
@@ -136,20 +136,20 @@ pub(crate) fn verify_node(
     if identity.role != Role::Node {
         return Err(format!("its certificate has the role {}, not node", identity.role));
     }
-    if let Some(words) = revoked.against(&identity) {
-        return Err(words);
+    if let Some(message) = revoked.check(&identity) {
+        return Err(message);
     }
     Ok(identity)
 }
 
 fn role_error(role: Role, plane: Plane) -> String {
-    let conversation = match plane {
+    let restriction = match plane {
         Plane::Peer => "only nodes may replicate",
         Plane::Client => "only admin and client certificates may read or write data",
         Plane::Look => "it may not read cluster status",
         Plane::Admin => "only admin certificates may change the cluster",
     };
-    format!("the certificate's role is {role}: {conversation}")
+    format!("the certificate's role is {role}: {restriction}")
 }
 
 /// The plane and protocol version selected by ALPN.
@@ -165,23 +165,23 @@ fn identity_of(connection: &quinn::Connection) -> Result<Identity, NotAnIdentity
 }
 
 /// Converts an IPv4-mapped address from a dual-stack socket back to IPv4.
-fn plain_addr(addr: SocketAddr) -> SocketAddr {
+fn canonical_addr(addr: SocketAddr) -> SocketAddr {
     SocketAddr::new(addr.ip().to_canonical(), addr.port())
 }
 
 fn failed(error: &quinn::ConnectionError) -> Rejection {
     let refusal = closing::distrust(error).map_or(Refusal::Other, Refusal::Distrust);
-    let refusal = Some(refusal).filter(|_| !closing::is_hang_up(error));
-    let words = closing::plain(error.to_string().as_bytes());
-    Rejection { refusal, words, plane: None, identity: None }
+    let refusal = Some(refusal).filter(|_| !closing::is_peer_disconnect(error));
+    let message = closing::sanitize(error.to_string().as_bytes());
+    Rejection { refusal, message, plane: None, identity: None }
 }
 
 fn lost(connection: &quinn::Connection, error: StreamSetupError) -> Rejection {
     match error {
         StreamSetupError::Lost(error) => failed(&error),
-        StreamSetupError::Protocol(words) => {
-            closing::close(connection, Close::Refused, words);
-            Rejection::new(Refusal::Other, words)
+        StreamSetupError::Protocol(message) => {
+            closing::close(connection, Close::Refused, message);
+            Rejection::new(Refusal::Other, message)
         }
     }
 }
@@ -212,12 +212,14 @@ pub(crate) struct Handshake(Arc<ConnectionLimiter>);
 impl ConnectionLimiter {
     fn permit(self: &Arc<Self>, serial: &str, settings: &Settings) -> Option<Permit> {
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
-        let with_it = counts.by_certificate.get(serial).copied().unwrap_or(0);
-        if counts.total >= settings.connections_max || with_it >= settings.connections_per_certificate_max {
+        let per_certificate = counts.by_certificate.get(serial).copied().unwrap_or(0);
+        if counts.total >= settings.connections_max
+            || per_certificate >= settings.connections_per_certificate_max
+        {
             return None;
         }
         counts.total += 1;
-        counts.by_certificate.insert(serial.to_owned(), with_it + 1);
+        counts.by_certificate.insert(serial.to_owned(), per_certificate + 1);
         Some(Permit { limiter: Arc::clone(self), serial: serial.to_owned() })
     }
 
@@ -241,9 +243,9 @@ impl Drop for Permit {
     fn drop(&mut self) {
         let mut counts = self.limiter.counts.lock().unwrap_or_else(PoisonError::into_inner);
         counts.total -= 1;
-        if let Some(with_it) = counts.by_certificate.get_mut(&self.serial) {
-            *with_it -= 1;
-            if *with_it == 0 {
+        if let Some(per_certificate) = counts.by_certificate.get_mut(&self.serial) {
+            *per_certificate -= 1;
+            if *per_certificate == 0 {
                 counts.by_certificate.remove(&self.serial);
             }
         }

@@ -8,14 +8,14 @@ use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
 /// A batch of one-way messages for [`Connection::try_tell_all`](crate::Connection::try_tell_all).
 #[derive(Debug, Default)]
-pub struct Tells {
+pub struct MessageBatch {
     frames: Vec<u8>,
     count: u64,
     /// The offset of the last frame.
     last: usize,
 }
 
-impl Tells {
+impl MessageBatch {
     /// Adds the message that `encode` appends. A message too long for the quick stream is returned instead,
     /// and must be sent separately.
     pub fn add<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<Option<Bytes>, E> {
@@ -32,7 +32,7 @@ impl Tells {
             return Ok(Some(whole.slice(start + HEADER_BYTES..)));
         }
         self.last = start;
-        self.close_last();
+        self.finish_last_frame();
         Ok(None)
     }
 
@@ -42,16 +42,17 @@ impl Tells {
         let (end, end_max) = (self.frames.len(), self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX);
         let fits = self.count > 0 && encode(&mut self.frames).is_ok() && self.frames.len() <= end_max;
         if fits {
-            self.close_last();
+            self.finish_last_frame();
         } else {
             self.frames.truncate(end);
         }
         fits
     }
 
-    fn close_last(&mut self) {
+    fn finish_last_frame(&mut self) {
         let payload_bytes = self.frames.len() - self.last - HEADER_BYTES;
-        let header = self.frames.get_mut(self.last..self.last + HEADER_BYTES).expect("it was put there");
+        let header =
+            self.frames.get_mut(self.last..self.last + HEADER_BYTES).expect("`add` reserved the header");
         header.copy_from_slice(&frame::header(Kind::Tell, 0, payload_bytes));
         self.count += 1;
     }
@@ -85,10 +86,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_long_or_fails_leaves_the_others_whole() {
-        let mut tells = Tells::default();
+    fn oversized_or_failed_message_leaves_batch_intact() {
+        let mut batch = MessageBatch::default();
         let mut add = |payload: &[u8], ends: Result<(), ()>| {
-            tells.add(|frames| {
+            batch.add(|frames| {
                 frames.extend_from_slice(payload);
                 ends
             })
@@ -99,10 +100,10 @@ mod tests {
         assert_eq!(add(b"half", Err(())), Err(()));
         assert_eq!(add(&long[1..], Ok(())), Ok(None));
         let mut decoder = FrameDecoder::new(QUICK_PAYLOAD_BYTES_MAX);
-        decoder.push(tells.frames());
+        decoder.push(batch.frames());
         let read: Vec<Bytes> =
             std::iter::from_fn(|| decoder.next_frame().unwrap()).map(|frame| frame.payload).collect();
-        assert_eq!((read, tells.count()), (vec![Bytes::from("one"), Bytes::from(long).slice(1..)], 2));
+        assert_eq!((read, batch.count()), (vec![Bytes::from("one"), Bytes::from(long).slice(1..)], 2));
         assert!(!decoder.is_inside_a_frame());
     }
 }

@@ -22,29 +22,22 @@ const CONNECTION_REFUSED: u64 = 2;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Close {
     /// A normal close.
-    Done,
+    Done = 0,
     /// The certificate is valid but not authorised.
-    Refused,
+    Refused = 1,
     /// An invalid frame was received.
-    Malformed,
+    Malformed = 2,
     /// The peer's certificate expired while connected.
-    Expired,
+    Expired = 3,
     /// The connection reached its maximum age.
-    Aged,
+    MaxAge = 4,
     /// A connection limit was reached.
-    Busy,
+    Busy = 5,
 }
 
 impl Close {
     pub(crate) fn code(self) -> VarInt {
-        VarInt::from_u32(match self {
-            Self::Done => 0,
-            Self::Refused => 1,
-            Self::Malformed => 2,
-            Self::Expired => 3,
-            Self::Aged => 4,
-            Self::Busy => 5,
-        })
+        VarInt::from_u32(self as u32)
     }
 
     fn is(self, code: VarInt) -> bool {
@@ -54,52 +47,50 @@ impl Close {
 
 /// Closes with a reason that fits into a packet.
 pub(crate) fn close(connection: &quinn::Connection, close: Close, reason: &str) {
-    connection.close(close.code(), clipped(reason).as_bytes());
+    connection.close(close.code(), truncated(reason).as_bytes());
 }
 
 /// Converts an error that the dialling side gets before admission.
-pub(crate) fn while_dialling(addr: SocketAddr, error: ConnectionError) -> LinkError {
-    match error {
+pub(crate) fn dial_error(addr: SocketAddr, error: ConnectionError) -> LinkError {
+    let rejected = |by, alert, detail: &[u8]| LinkError::NotAuthorised {
+        addr,
+        by,
+        cause: Distrust::from_alert(alert),
+        detail: sanitize(detail),
+    };
+    let reason = match error {
         ConnectionError::TransportError(error) => match alert(error.code.into()) {
-            Some(alert) => {
-                let (cause, detail) = (Distrust::from_alert(alert), plain(error.reason.as_bytes()));
-                LinkError::NotAuthorised { addr, by: By::Us, cause, detail }
-            }
-            None => LinkError::Unreachable { addr, reason: error.to_string() },
+            Some(alert) => return rejected(By::Us, alert, error.reason.as_bytes()),
+            None => error.to_string(),
         },
-        ConnectionError::ConnectionClosed(close) => {
-            let code = close.error_code.into();
-            match alert(code) {
-                Some(alert) => {
-                    let (cause, detail) = (Distrust::from_alert(alert), plain(&close.reason));
-                    LinkError::NotAuthorised { addr, by: By::Them, cause, detail }
-                }
-                // Not an authorisation failure: the peer is shutting down or overloaded.
-                None if code == CONNECTION_REFUSED => {
-                    LinkError::Unreachable { addr, reason: "it is not accepting connections".into() }
-                }
-                None => LinkError::Unreachable { addr, reason: close.to_string() },
+        ConnectionError::ConnectionClosed(close) => match alert(close.error_code.into()) {
+            Some(alert) => return rejected(By::Them, alert, &close.reason),
+            // Not an authorisation failure: the peer is shutting down or overloaded.
+            None if u64::from(close.error_code) == CONNECTION_REFUSED => {
+                "it is not accepting connections".into()
             }
-        }
+            None => close.to_string(),
+        },
         ConnectionError::ApplicationClosed(close) if Close::Refused.is(close.error_code) => {
-            LinkError::Refused { addr, reason: plain(&close.reason) }
+            return LinkError::Refused { addr, reason: sanitize(&close.reason) };
         }
         ConnectionError::ApplicationClosed(close) if Close::Busy.is(close.error_code) => {
-            LinkError::Unreachable { addr, reason: plain(&close.reason) }
+            sanitize(&close.reason)
         }
-        ConnectionError::TimedOut => LinkError::Unreachable { addr, reason: "connection timed out".into() },
-        other => LinkError::Unreachable { addr, reason: describe(other) },
-    }
+        ConnectionError::TimedOut => "connection timed out".into(),
+        other => describe(other),
+    };
+    LinkError::Unreachable { addr, reason }
 }
 
 /// Converts the error that ended an admitted connection.
-pub(crate) fn while_open(addr: SocketAddr, error: ConnectionError) -> LinkError {
+pub(crate) fn close_error(addr: SocketAddr, error: ConnectionError) -> LinkError {
     match error {
         ConnectionError::ApplicationClosed(close) if Close::Malformed.is(close.error_code) => {
-            LinkError::Malformed { addr, reason: plain(&close.reason) }
+            LinkError::Malformed { addr, reason: sanitize(&close.reason) }
         }
         ConnectionError::ApplicationClosed(close) if Close::Refused.is(close.error_code) => {
-            LinkError::Refused { addr, reason: plain(&close.reason) }
+            LinkError::Refused { addr, reason: sanitize(&close.reason) }
         }
         error => LinkError::Closed { addr, reason: describe(error) },
     }
@@ -114,7 +105,7 @@ pub(crate) fn distrust(error: &ConnectionError) -> Option<Distrust> {
 }
 
 /// Whether the peer disconnected without a TLS alert, as a node does that shuts down while dialling.
-pub(crate) fn is_hang_up(error: &ConnectionError) -> bool {
+pub(crate) fn is_peer_disconnect(error: &ConnectionError) -> bool {
     match error {
         ConnectionError::ApplicationClosed(_) | ConnectionError::Reset => true,
         ConnectionError::ConnectionClosed(close) => alert(close.error_code.into()).is_none(),
@@ -125,7 +116,7 @@ pub(crate) fn is_hang_up(error: &ConnectionError) -> bool {
 fn describe(error: ConnectionError) -> String {
     match error {
         ConnectionError::ApplicationClosed(close) => {
-            format!("closed by the peer: {}", plain(&close.reason))
+            format!("closed by the peer: {}", sanitize(&close.reason))
         }
         ConnectionError::TimedOut => "idle timeout".into(),
         ConnectionError::Reset => "the peer restarted".into(),
@@ -139,18 +130,14 @@ fn alert(code: u64) -> Option<u8> {
 }
 
 /// Makes untrusted text safe for terminals and logs by truncating it and replacing control characters.
-pub(crate) fn plain(bytes: &[u8]) -> String {
+pub(crate) fn sanitize(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    clipped(&text).to_owned()
+    truncated(&text).to_owned()
 }
 
-fn clipped(text: &str) -> &str {
-    let mut end = text.len().min(REASON_BYTES_MAX);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text.get(..end).unwrap_or_default()
+fn truncated(text: &str) -> &str {
+    text.split_at(text.floor_char_boundary(REASON_BYTES_MAX)).0
 }
 
 #[cfg(test)]
@@ -158,14 +145,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_from_outside_are_bounded_and_carry_no_control_characters() {
-        assert_eq!(plain(b"a\x1b[31mb\nc"), "a [31mb c");
-        assert_eq!(plain("ü".repeat(400).as_bytes()).len(), REASON_BYTES_MAX);
-        assert_eq!(plain(&[0xff, b'x']), "\u{fffd}x");
+    fn sanitize_truncates_and_replaces_control_characters() {
+        assert_eq!(sanitize(b"a\x1b[31mb\nc"), "a [31mb c");
+        assert_eq!(sanitize("ü".repeat(400).as_bytes()).len(), REASON_BYTES_MAX);
+        assert_eq!(sanitize(&[0xff, b'x']), "\u{fffd}x");
     }
 
     #[test]
-    fn a_tls_alert_is_told_from_other_codes() {
+    fn recognises_tls_alert_codes() {
         assert_eq!(alert(0x100 + 116), Some(116));
         assert_eq!(alert(2), None);
         assert_eq!(alert(0x200), None);

@@ -14,15 +14,15 @@ use shared::wire::{Plane, Protocol};
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::LinkError;
-use crate::link::batch::Tells;
+use crate::link::batch::MessageBatch;
 use crate::link::closing::Close;
 use crate::link::incoming::Incoming;
-use crate::link::state::{Link, Outgoing};
+use crate::link::state::{Link, Outgoing, outgoing};
 use crate::link::stream::BATCH_BYTES;
 use crate::pki::identity::Identity;
 
 /// A connection is retired from the pool for the last 1/N of its maximum age.
-const LAST_PART_OF_LIFE: u32 = 100;
+const RETIREMENT_DIVISOR: u32 = 100;
 
 /// A connection to a peer. Cheap to clone. Dropping the last clone closes it.
 #[derive(Clone)]
@@ -93,9 +93,9 @@ impl Connection {
     /// Like [`Self::ask`], for callers that apply their own timeout.
     pub async fn ask_without_deadline(&self, payload: Bytes) -> Result<Bytes, LinkError> {
         let link = self.link();
-        let mut request = link.pending.register().ok_or_else(|| link.end())?;
+        let mut request = link.pending.register().ok_or_else(|| link.close_reason())?;
         link.send(Kind::Ask, request.correlation, payload).await?;
-        let outcome = (&mut request.outcome).await.map_err(|_| link.end())?;
+        let outcome = (&mut request.outcome).await.map_err(|_| link.close_reason())?;
         outcome.map_err(|reason| LinkError::Declined { addr: link.peer.addr, reason })
     }
 
@@ -104,12 +104,12 @@ impl Connection {
     /// Messages up to 64 KiB arrive in order. So do longer ones, but short messages may overtake them.
     /// Messages still queued when the connection closes are lost.
     pub fn try_tell(&self, payload: Bytes) -> Result<(), LinkError> {
-        self.link().try_send(Kind::Tell, 0, payload)
+        self.link().try_queue(outgoing(Kind::Tell, 0, payload)?)
     }
 
     /// Like [`Self::try_tell`], but queues a whole batch or nothing.
-    pub fn try_tell_all(&self, tells: &Tells) -> Result<(), LinkError> {
-        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(tells.frames())))
+    pub fn try_tell_all(&self, batch: &MessageBatch) -> Result<(), LinkError> {
+        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())))
     }
 
     /// Like [`Self::try_tell`], but waits for queue capacity until the deadline.
@@ -192,12 +192,12 @@ impl Connection {
     /// Whether the connection is close to its maximum age and should be replaced.
     pub fn is_ageing(&self) -> bool {
         let (link, age_max) = (self.link(), self.link().settings.age_max);
-        link.opened.elapsed() >= age_max.saturating_sub(age_max / LAST_PART_OF_LIFE)
+        link.opened.elapsed() >= age_max.saturating_sub(age_max / RETIREMENT_DIVISOR)
     }
 
     /// Waits until the connection closes, and returns the reason.
     pub async fn closed(&self) -> LinkError {
-        self.link().ended().await
+        self.link().wait_closed().await
     }
 
     /// Closes the connection immediately and sends `reason` to the peer. Queued and in-flight messages are

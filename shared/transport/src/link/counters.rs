@@ -1,6 +1,6 @@
 //! Endpoint metrics: rejected handshakes by cause, malformed frames and connections.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::error::Distrust;
 
@@ -41,7 +41,7 @@ pub struct Counters {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Refusal {
     Distrust(Distrust),
-    Nobody,
+    NoIdentity,
     OtherCluster,
     Role,
     Revoked,
@@ -49,75 +49,34 @@ pub(crate) enum Refusal {
     Other,
 }
 
-/// The live values behind [`Counters`].
+/// An endpoint's counters. They change only when a connection opens, closes or is rejected.
 #[derive(Debug, Default)]
-pub(crate) struct AtomicCounters {
-    connections_open: AtomicU64,
-    accepted: AtomicU64,
-    dialled: AtomicU64,
-    no_certificate: AtomicU64,
-    other_authority: AtomicU64,
-    out_of_date: AtomicU64,
-    nobody: AtomicU64,
-    other_cluster: AtomicU64,
-    role: AtomicU64,
-    revoked: AtomicU64,
-    too_many: AtomicU64,
-    other: AtomicU64,
-    malformed_frames: AtomicU64,
-    expired: AtomicU64,
-}
+pub(crate) struct SharedCounters(Mutex<Counters>);
 
-impl AtomicCounters {
+impl SharedCounters {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Counters> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn refused(&self, refusal: Refusal) {
-        let tally = match refusal {
-            Refusal::Distrust(Distrust::NoCertificate) => &self.no_certificate,
-            Refusal::Distrust(Distrust::OtherAuthority) => &self.other_authority,
-            Refusal::Distrust(Distrust::OutOfDate) => &self.out_of_date,
-            Refusal::Nobody => &self.nobody,
-            Refusal::OtherCluster => &self.other_cluster,
-            Refusal::Role => &self.role,
-            Refusal::Revoked => &self.revoked,
-            Refusal::TooMany => &self.too_many,
-            Refusal::Distrust(_) | Refusal::Other => &self.other,
-        };
-        tally.fetch_add(1, Relaxed);
+        let mut counters = self.lock();
+        match refusal {
+            Refusal::Distrust(Distrust::NoCertificate) => counters.refused_no_certificate += 1,
+            Refusal::Distrust(Distrust::OtherAuthority) => counters.refused_other_authority += 1,
+            Refusal::Distrust(Distrust::OutOfDate) => counters.refused_out_of_date += 1,
+            Refusal::NoIdentity => counters.refused_nobody += 1,
+            Refusal::OtherCluster => counters.refused_other_cluster += 1,
+            Refusal::Role => counters.refused_role += 1,
+            Refusal::Revoked => counters.refused_revoked += 1,
+            Refusal::TooMany => counters.refused_too_many += 1,
+            Refusal::Distrust(_) | Refusal::Other => counters.refused_other += 1,
+        }
     }
 
     pub(crate) fn opened(&self, accepted: bool) {
-        self.connections_open.fetch_add(1, Relaxed);
-        if accepted { &self.accepted } else { &self.dialled }.fetch_add(1, Relaxed);
-    }
-
-    pub(crate) fn closed(&self) {
-        self.connections_open.fetch_sub(1, Relaxed);
-    }
-
-    pub(crate) fn malformed_frame(&self) {
-        self.malformed_frames.fetch_add(1, Relaxed);
-    }
-
-    pub(crate) fn expired(&self) {
-        self.expired.fetch_add(1, Relaxed);
-    }
-
-    pub(crate) fn snapshot(&self) -> Counters {
-        let read = |tally: &AtomicU64| tally.load(Relaxed);
-        Counters {
-            connections_open: read(&self.connections_open),
-            accepted: read(&self.accepted),
-            dialled: read(&self.dialled),
-            refused_no_certificate: read(&self.no_certificate),
-            refused_other_authority: read(&self.other_authority),
-            refused_out_of_date: read(&self.out_of_date),
-            refused_nobody: read(&self.nobody),
-            refused_other_cluster: read(&self.other_cluster),
-            refused_role: read(&self.role),
-            refused_revoked: read(&self.revoked),
-            refused_too_many: read(&self.too_many),
-            refused_other: read(&self.other),
-            malformed_frames: read(&self.malformed_frames),
-            expired: read(&self.expired),
-        }
+        let mut counters = self.lock();
+        counters.connections_open += 1;
+        counters.accepted += u64::from(accepted);
+        counters.dialled += u64::from(!accepted);
     }
 }

@@ -13,10 +13,10 @@ use shared::wire::Plane;
 use tokio::sync::{Mutex, mpsc};
 
 use crate::error::LinkError;
-use crate::link::admission::{Admission, Handshake, negotiated_protocol, verify_node};
+use crate::link::admission::{Admission, negotiated_protocol, verify_node};
 use crate::link::closing::{self, Close};
 use crate::link::connection::Connection;
-use crate::link::counters::{AtomicCounters, Counters, Refusal};
+use crate::link::counters::{Counters, Refusal, SharedCounters};
 use crate::link::probe::ProbingSocket;
 use crate::link::socket;
 use crate::link::state::{EndpointContext, Link, Peer};
@@ -59,17 +59,17 @@ struct Inner {
     socket: Arc<ProbingSocket>,
     local_addr: SocketAddr,
     own: Arc<Identity>,
-    dialling: RwLock<Arc<Dialling>>,
+    client_configs: RwLock<Arc<ClientConfigs>>,
     admitted: Mutex<mpsc::Receiver<Connection>>,
     turned_away: Mutex<mpsc::Receiver<TurnedAway>>,
     settings: Arc<Settings>,
-    tallies: Arc<AtomicCounters>,
+    counters: Arc<SharedCounters>,
     revoked: RevocationList,
 }
 
 /// The client configuration for each plane, replaced atomically on reload.
 #[derive(Debug)]
-struct Dialling {
+struct ClientConfigs {
     configs: [(Plane, quinn::ClientConfig); 4],
     /// The serial number of the certificate that they present.
     serial: String,
@@ -80,17 +80,15 @@ impl Endpoint {
     ///
     /// Must be called within a tokio runtime.
     pub fn bind(addr: SocketAddr, credentials: &Credentials, settings: Settings) -> Result<Self, LinkError> {
-        let cannot = |reason: String| LinkError::CannotBind { addr, reason };
+        let unusable = |error: tls::Unusable| LinkError::CannotBind { addr, reason: error.to_string() };
+        let bind_error = |error: io::Error| LinkError::CannotBind { addr, reason: error.to_string() };
         let settings = Arc::new(settings);
-        let dialling = Dialling::new(credentials, &settings).map_err(|error| cannot(error.to_string()))?;
+        let client_configs = ClientConfigs::new(credentials, &settings).map_err(unusable)?;
         let accepts = credentials.identity.role == Role::Node;
-        let server = accepts
-            .then(|| tls::server(credentials, &settings))
-            .transpose()
-            .map_err(|e| cannot(e.to_string()))?;
+        let server = accepts.then(|| tls::server(credentials, &settings)).transpose().map_err(unusable)?;
         let socket = socket::bind(addr).map_err(|error| match error.kind() {
             io::ErrorKind::AddrInUse => LinkError::AddressInUse { addr },
-            _ => cannot(error.to_string()),
+            _ => bind_error(error),
         })?;
         if accepts {
             socket::warn_small_buffers(&socket);
@@ -98,41 +96,40 @@ impl Endpoint {
         // Clients need no stable reset key: they restart on a new port, and many may share one private key.
         let config = if accepts { credentials.reset.endpoint_config() } else { EndpointConfig::default() };
         let config = settings::taking_long_datagrams(config);
-        let socket =
-            TokioRuntime.wrap_udp_socket(socket.into()).map_err(|error| cannot(error.to_string()))?;
+        let socket = TokioRuntime.wrap_udp_socket(socket.into()).map_err(bind_error)?;
         let socket = Arc::new(ProbingSocket::new(socket, accepts));
         let quinn =
             quinn::Endpoint::new_with_abstract_socket(config, server, socket.clone(), Arc::new(TokioRuntime))
-                .map_err(|error| cannot(error.to_string()))?;
-        let local_addr = quinn.local_addr().map_err(|error| cannot(error.to_string()))?;
-        let tallies = Arc::new(AtomicCounters::default());
+                .map_err(bind_error)?;
+        let local_addr = quinn.local_addr().map_err(bind_error)?;
+        let counters = Arc::new(SharedCounters::default());
         let (sender, admitted) = mpsc::channel(ADMITTED_MAX);
-        let (turning, turned_away) = mpsc::channel(TURNED_AWAY_MAX);
+        let (rejections, turned_away) = mpsc::channel(TURNED_AWAY_MAX);
         let own = Arc::clone(&credentials.identity);
         let revoked = RevocationList::default();
         let admission = Arc::new(Admission {
             own: Arc::clone(&own),
             settings: Arc::clone(&settings),
-            tallies: Arc::clone(&tallies),
+            counters: Arc::clone(&counters),
             limiter: Arc::default(),
             revoked: revoked.clone(),
-            turned_away: turning,
+            turned_away: rejections,
         });
         if accepts {
             tokio::spawn(accept_loop(quinn.clone(), admission, sender));
         }
-        let dialling = RwLock::new(Arc::new(dialling));
+        let client_configs = RwLock::new(Arc::new(client_configs));
         let (admitted, turned_away) = (Mutex::new(admitted), Mutex::new(turned_away));
         let inner = Inner {
             quinn,
             socket,
             local_addr,
             own,
-            dialling,
+            client_configs,
             admitted,
             turned_away,
             settings,
-            tallies,
+            counters,
             revoked,
         };
         Ok(Self { inner: Arc::new(inner) })
@@ -140,9 +137,9 @@ impl Endpoint {
 
     /// Creates a client endpoint on an ephemeral port, dual-stack if the host supports it.
     pub fn dialer(credentials: &Credentials, settings: Settings) -> Result<Self, LinkError> {
-        let (six, four) =
+        let (v6, v4) =
             (SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)), SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
-        Self::bind(six, credentials, settings.clone()).or_else(|_| Self::bind(four, credentials, settings))
+        Self::bind(v6, credentials, settings.clone()).or_else(|_| Self::bind(v4, credentials, settings))
     }
 
     /// Waits for the next admitted connection. Returns `None` if the endpoint is closed or is not a node's.
@@ -176,18 +173,18 @@ impl Endpoint {
     async fn dial_unbounded(&self, addr: SocketAddr, plane: Plane) -> Result<Connection, LinkError> {
         let unreachable = |reason: String| LinkError::Unreachable { addr, reason };
         let inner = &self.inner;
-        let config = inner.dialling().config(plane);
+        let config = inner.client_configs().config(plane);
         let connecting = inner
             .quinn
             .connect_with(config, addr, tls::NODE_DNS_NAME)
             .map_err(|error| unreachable(error.to_string()))?;
-        let quinn = connecting.await.map_err(|error| closing::while_dialling(addr, error))?;
+        let quinn = connecting.await.map_err(|error| closing::dial_error(addr, error))?;
         let identity = verify_node(&quinn, &inner.own, &inner.revoked).map_err(|reason| {
             closing::close(&quinn, Close::Refused, &reason);
             LinkError::WrongPeer { addr, reason }
         })?;
         let streams = Streams::open(&quinn).await.map_err(|error| match error {
-            StreamSetupError::Lost(error) => closing::while_dialling(addr, error),
+            StreamSetupError::Lost(error) => closing::dial_error(addr, error),
             StreamSetupError::Protocol(reason) => LinkError::WrongPeer { addr, reason: reason.into() },
         })?;
         let (_, protocol) = negotiated_protocol(&quinn).ok_or_else(|| {
@@ -195,8 +192,8 @@ impl Endpoint {
             LinkError::WrongPeer { addr, reason }
         })?;
         let peer = Peer { identity, plane, protocol, addr, accepted: false };
-        let (settings, tallies, revoked) = (&inner.settings, &inner.tallies, &inner.revoked);
-        let context = EndpointContext { settings, tallies, revoked };
+        let (settings, counters, revoked) = (&inner.settings, &inner.counters, &inner.revoked);
+        let context = EndpointContext { settings, counters, revoked };
         // A dialled connection keeps its endpoint alive.
         let link = Link::start(quinn, peer, streams, context, self.clone());
         Ok(Connection::new(link))
@@ -213,22 +210,22 @@ impl Endpoint {
     /// The cluster, role, name and node id must be the same. On error, nothing changes.
     pub fn reload(&self, credentials: &Credentials) -> Result<(), LinkError> {
         let inner = &self.inner;
-        let wrong = |reason: String| LinkError::NotForThisEndpoint { reason };
+        let invalid = |reason: String| LinkError::NotForThisEndpoint { reason };
         let (own, new) = (&inner.own, &credentials.identity);
         if (own.cluster, own.role, own.node, &own.name) != (new.cluster, new.role, new.node, &new.name) {
-            return Err(wrong(format!(
+            return Err(invalid(format!(
                 "it is for {new} in cluster {}, but this is {own} in cluster {}",
                 new.cluster, own.cluster
             )));
         }
-        let dialling =
-            Dialling::new(credentials, &inner.settings).map_err(|error| wrong(error.to_string()))?;
+        let client_configs =
+            ClientConfigs::new(credentials, &inner.settings).map_err(|error| invalid(error.to_string()))?;
         if own.role == Role::Node {
             let server =
-                tls::server(credentials, &inner.settings).map_err(|error| wrong(error.to_string()))?;
+                tls::server(credentials, &inner.settings).map_err(|error| invalid(error.to_string()))?;
             inner.quinn.set_server_config(Some(server));
         }
-        *inner.dialling.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(dialling);
+        *inner.client_configs.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(client_configs);
         Ok(())
     }
 
@@ -239,7 +236,7 @@ impl Endpoint {
 
     /// The serial number of the current certificate, in lower-case hexadecimal.
     pub fn serial(&self) -> String {
-        self.inner.dialling().serial.clone()
+        self.inner.client_configs().serial.clone()
     }
 
     /// Replaces the set of revoked serial numbers. Peers with a revoked certificate are rejected, and their
@@ -260,7 +257,7 @@ impl Endpoint {
 
     /// A snapshot of the counters since the endpoint was bound.
     pub fn counters(&self) -> Counters {
-        self.inner.tallies.snapshot()
+        *self.inner.counters.lock()
     }
 
     /// Closes all connections with `reason`, and waits up to `limit` for the peers to be notified.
@@ -272,8 +269,8 @@ impl Endpoint {
 }
 
 impl Inner {
-    fn dialling(&self) -> Arc<Dialling> {
-        Arc::clone(&self.dialling.read().unwrap_or_else(PoisonError::into_inner))
+    fn client_configs(&self) -> Arc<ClientConfigs> {
+        Arc::clone(&self.client_configs.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -283,7 +280,7 @@ impl Drop for Inner {
     }
 }
 
-impl Dialling {
+impl ClientConfigs {
     fn new(credentials: &Credentials, settings: &Settings) -> Result<Self, tls::Unusable> {
         let config = |plane| Ok((plane, tls::client(credentials, plane, settings)?));
         let [peer, client, look, admin] = Plane::ALL;
@@ -301,33 +298,24 @@ impl Dialling {
 /// Spawns an admission task for each incoming connection until the endpoint closes.
 async fn accept_loop(quinn: quinn::Endpoint, admission: Arc<Admission>, admitted: mpsc::Sender<Connection>) {
     while let Some(incoming) = quinn.accept().await {
-        let under_way = admission.limiter.handshakes();
-        if under_way >= admission.settings.handshakes_max {
-            admission.tallies.refused(Refusal::TooMany);
+        let in_progress = admission.limiter.handshakes();
+        if in_progress >= admission.settings.handshakes_max {
+            admission.counters.refused(Refusal::TooMany);
             incoming.refuse();
-        } else if under_way >= admission.settings.handshakes_unproven_max && incoming.may_retry() {
+        } else if in_progress >= admission.settings.handshakes_unproven_max && incoming.may_retry() {
             // Cannot fail, because `may_retry` is true.
             let _ = incoming.retry();
         } else {
-            tokio::spawn(accept_connection(
-                incoming,
-                Arc::clone(&admission),
-                admission.limiter.handshake(),
-                admitted.clone(),
-            ));
+            let handshake = admission.limiter.handshake();
+            let (admission, admitted) = (Arc::clone(&admission), admitted.clone());
+            tokio::spawn(async move {
+                if let Some(link) = admission.admit(incoming).await {
+                    // If the receiver is gone, dropping the connection closes it.
+                    let _ = admitted.send(Connection::new(link)).await;
+                }
+                // A connection counts as a handshake until it is queued.
+                drop(handshake);
+            });
         }
     }
-}
-
-async fn accept_connection(
-    incoming: quinn::Incoming,
-    admission: Arc<Admission>,
-    handshake: Handshake,
-    admitted: mpsc::Sender<Connection>,
-) {
-    if let Some(link) = admission.admit(incoming).await {
-        // If the receiver is gone, dropping the connection closes it.
-        let _ = admitted.send(Connection::new(link)).await;
-    }
-    drop(handshake);
 }

@@ -63,8 +63,8 @@ impl Responder {
     }
 
     /// Rejects the request with a reason. The peer gets [`crate::LinkError::Declined`].
-    pub fn refuse(mut self, why: &str) {
-        self.respond(Kind::Refusal, Bytes::copy_from_slice(why.as_bytes()));
+    pub fn refuse(mut self, reason: &str) {
+        self.respond(Kind::Refusal, Bytes::copy_from_slice(reason.as_bytes()));
     }
 
     fn respond(&mut self, kind: Kind, payload: Bytes) {

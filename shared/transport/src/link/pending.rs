@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_outcome_finds_its_ask_and_a_dropped_slip_frees_its_slot() {
+    async fn resolves_by_correlation_id_and_frees_slot_on_drop() {
         let pending = Pending::default();
         let (mut one, two) = (pending.register().unwrap(), pending.register().unwrap());
         pending.resolve(two.correlation, Err("no".into()));
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn closing_wakes_who_waits_and_lets_nobody_in() {
+    async fn close_fails_pending_and_new_requests() {
         let pending = Pending::default();
         let mut request = pending.register().unwrap();
         pending.close();

@@ -23,7 +23,7 @@ use crate::link::endpoint::Endpoint;
 #[derive(Debug, Clone)]
 pub struct Pool {
     endpoint: Endpoint,
-    places: Arc<Mutex<HashMap<(SocketAddr, Plane), Entry>>>,
+    entries: Arc<Mutex<HashMap<(SocketAddr, Plane), Entry>>>,
 }
 
 /// The connection state for one address and plane.
@@ -32,7 +32,7 @@ enum Entry {
     /// Connected, though the connection may have closed since.
     Live(Connection),
     /// A dial is in progress. The channel closes when it completes.
-    Dialling { decided: watch::Receiver<()>, failures: u32 },
+    Dialling { done: watch::Receiver<()>, failures: u32 },
     /// The last dial failed.
     Failed { error: LinkError, failures: u32, retry_at: Instant },
 }
@@ -52,13 +52,13 @@ impl Entry {
 enum Step {
     Use(Connection),
     Await(watch::Receiver<()>),
-    Pause { until: Instant, error: LinkError },
+    BackOff { until: Instant, error: LinkError },
 }
 
 impl Pool {
     /// Creates an empty pool that dials from `endpoint`.
     pub fn new(endpoint: Endpoint) -> Self {
-        Self { endpoint, places: Arc::default() }
+        Self { endpoint, entries: Arc::default() }
     }
 
     /// The underlying endpoint.
@@ -80,11 +80,11 @@ impl Pool {
         loop {
             match self.step((addr, plane)) {
                 Step::Use(connection) => return Ok(connection),
-                Step::Pause { until, error } if until >= deadline => return Err(error),
-                Step::Pause { until, .. } => sleep_until(until).await,
-                Step::Await(mut decided) => {
+                Step::BackOff { until, error } if until >= deadline => return Err(error),
+                Step::BackOff { until, .. } => sleep_until(until).await,
+                Step::Await(mut done) => {
                     // The channel carries no value. Closing it is the signal.
-                    if timeout_at(deadline, decided.changed()).await.is_err() {
+                    if timeout_at(deadline, done.changed()).await.is_err() {
                         return Err(LinkError::Deadline { addr });
                     }
                     if let Some(error) = self.failure((addr, plane)) {
@@ -114,50 +114,50 @@ impl Pool {
     /// Removes an address from the pool. Its connections close when their last clone is dropped.
     pub fn forget(&self, addr: SocketAddr) {
         let forgotten: Vec<Entry> = {
-            let mut places = self.lock();
-            Plane::ALL.into_iter().filter_map(|plane| places.remove(&(addr, plane))).collect()
+            let mut entries = self.lock();
+            Plane::ALL.into_iter().filter_map(|plane| entries.remove(&(addr, plane))).collect()
         };
         // Dropping a connection closes it, so do that outside the lock.
         drop(forgotten);
     }
 
     fn step(&self, key: (SocketAddr, Plane)) -> Step {
-        let mut places = self.lock();
-        if let Some(connection) = places.get(&key).and_then(Entry::usable) {
+        let mut entries = self.lock();
+        if let Some(connection) = entries.get(&key).and_then(Entry::usable) {
             return Step::Use(connection);
         }
-        let failures = match places.get(&key) {
-            Some(Entry::Dialling { decided, .. }) => return Step::Await(decided.clone()),
+        let failures = match entries.get(&key) {
+            Some(Entry::Dialling { done, .. }) => return Step::Await(done.clone()),
             Some(Entry::Failed { error, retry_at, .. }) if *retry_at > Instant::now() => {
-                return Step::Pause { until: *retry_at, error: error.clone() };
+                return Step::BackOff { until: *retry_at, error: error.clone() };
             }
             Some(Entry::Failed { failures, .. }) => *failures,
             Some(Entry::Live(_)) | None => 0,
         };
-        let (deciding, decided) = watch::channel(());
-        places.insert(key, Entry::Dialling { decided: decided.clone(), failures });
+        let (done_sender, done) = watch::channel(());
+        entries.insert(key, Entry::Dialling { done: done.clone(), failures });
         // Use a separate task, so that cancelling one caller does not abort the dial for the others.
-        tokio::spawn(self.clone().dial(key, deciding));
-        Step::Await(decided)
+        tokio::spawn(self.clone().dial(key, done_sender));
+        Step::Await(done)
     }
 
-    async fn dial(self, key: (SocketAddr, Plane), deciding: watch::Sender<()>) {
+    async fn dial(self, key: (SocketAddr, Plane), done_sender: watch::Sender<()>) {
         let dialled = self.endpoint.dial(key.0, key.1).await;
-        let mut places = self.lock();
+        let mut entries = self.lock();
         // If the address was removed in the meantime, discard the result. Waiters will dial again.
-        if let Some(Entry::Dialling { failures, .. }) = places.get(&key) {
+        if let Some(Entry::Dialling { failures, .. }) = entries.get(&key) {
             let failures = *failures;
-            let place = match dialled {
+            let entry = match dialled {
                 Ok(connection) => Entry::Live(connection),
                 Err(error) => {
-                    let retry_at = Instant::now() + self.pause(failures);
+                    let retry_at = Instant::now() + self.back_off(failures);
                     Entry::Failed { error, failures: failures.saturating_add(1), retry_at }
                 }
             };
-            places.insert(key, place);
+            entries.insert(key, entry);
         }
-        drop(places);
-        drop(deciding);
+        drop(entries);
+        drop(done_sender);
     }
 
     fn failure(&self, key: (SocketAddr, Plane)) -> Option<LinkError> {
@@ -167,7 +167,7 @@ impl Pool {
         }
     }
 
-    fn pause(&self, failures: u32) -> Duration {
+    fn back_off(&self, failures: u32) -> Duration {
         let settings = self.endpoint.settings();
         let doubled = settings.back_off_min.saturating_mul(1 << failures.min(16));
         jittered(doubled.min(settings.back_off_max))
@@ -175,16 +175,16 @@ impl Pool {
 
     fn lock(&self) -> MutexGuard<'_, HashMap<(SocketAddr, Plane), Entry>> {
         // Poisoning is harmless, because no update can panic partway.
-        self.places.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// A random duration between 50% and 100% of the input.
-fn jittered(pause: Duration) -> Duration {
+fn jittered(back_off: Duration) -> Duration {
     // Each `RandomState` has different keys, which is random enough for jitter.
     let random = RandomState::new().build_hasher().finish();
     let part = u32::try_from(random % 1024).unwrap_or(0);
-    pause / 2 + pause / 2048 * part
+    back_off / 2 + back_off / 2048 * part
 }
 
 #[cfg(test)]
@@ -192,11 +192,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_jittered_pause_lies_between_half_and_all_of_it() {
-        let pause = Duration::from_secs(2);
+    fn jitter_stays_within_bounds() {
+        let back_off = Duration::from_secs(2);
         for _ in 0..200 {
-            let jittered = jittered(pause);
-            assert!(jittered >= pause / 2 && jittered <= pause, "{jittered:?}");
+            let jittered = jittered(back_off);
+            assert!(jittered >= back_off / 2 && jittered <= back_off, "{jittered:?}");
         }
     }
 }

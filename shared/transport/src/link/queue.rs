@@ -58,7 +58,7 @@ impl<T: ByteSize> Queue<T> {
     }
 
     /// Enqueues a message regardless of capacity, for callers that have their own bound.
-    pub(crate) fn push_anyway(&self, message: T) -> Result<(), PushError<T>> {
+    pub(crate) fn force_push(&self, message: T) -> Result<(), PushError<T>> {
         self.put(message, true)
     }
 
@@ -84,7 +84,7 @@ impl<T: ByteSize> Queue<T> {
     }
 
     /// Waits until the queue has capacity or is closed.
-    pub(crate) async fn room(&self) {
+    pub(crate) async fn capacity(&self) {
         if !self.is_full(&self.lock(), 0) {
             return;
         }
@@ -109,8 +109,8 @@ impl<T: ByteSize> Queue<T> {
             {
                 let mut state = self.lock();
                 if !state.messages.is_empty() {
-                    state.move_some(out, bytes_max);
-                    self.made_room(&mut state);
+                    state.drain_into(out, bytes_max);
+                    self.notify_capacity(&mut state);
                     return true;
                 }
                 if state.closed {
@@ -123,10 +123,10 @@ impl<T: ByteSize> Queue<T> {
 
     /// Tops up `out` to `bytes_max` without waiting.
     pub(crate) fn take_more(&self, out: &mut Vec<T>, bytes_max: usize) {
-        let room = bytes_max.saturating_sub(out.iter().map(ByteSize::bytes).sum());
+        let capacity = bytes_max.saturating_sub(out.iter().map(ByteSize::bytes).sum());
         let mut state = self.lock();
-        state.move_some(out, room);
-        self.made_room(&mut state);
+        state.drain_into(out, capacity);
+        self.notify_capacity(&mut state);
     }
 
     /// The next message; `None` once the queue is closed and empty.
@@ -140,7 +140,7 @@ impl<T: ByteSize> Queue<T> {
                         // Wake the next reader, if there is one.
                         self.filled.notify_one();
                     }
-                    self.made_room(&mut state);
+                    self.notify_capacity(&mut state);
                     return Some(message);
                 }
                 if state.closed {
@@ -173,13 +173,13 @@ impl<T: ByteSize> Queue<T> {
         drop(messages);
     }
 
-    fn put(&self, message: T, anyway: bool) -> Result<(), PushError<T>> {
+    fn put(&self, message: T, force: bool) -> Result<(), PushError<T>> {
         let first = {
             let mut state = self.lock();
             if state.closed {
                 return Err(PushError::Closed(message));
             }
-            if !anyway && self.is_full(&state, message.bytes()) {
+            if !force && self.is_full(&state, message.bytes()) {
                 return Err(PushError::Full(message));
             }
             state.bytes += message.bytes();
@@ -198,7 +198,7 @@ impl<T: ByteSize> Queue<T> {
                 || state.bytes.saturating_add(more_bytes) > self.bytes_max)
     }
 
-    fn made_room(&self, state: &mut State<T>) {
+    fn notify_capacity(&self, state: &mut State<T>) {
         if std::mem::take(&mut state.awaited) {
             self.emptied.notify_waiters();
         }
@@ -211,7 +211,7 @@ impl<T: ByteSize> Queue<T> {
 }
 
 impl<T: ByteSize> State<T> {
-    fn move_some(&mut self, out: &mut Vec<T>, bytes_max: usize) {
+    fn drain_into(&mut self, out: &mut Vec<T>, bytes_max: usize) {
         let mut taken = 0;
         while taken < bytes_max {
             let Some(message) = self.messages.pop_front() else { break };
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_is_full_by_count_and_by_bytes_and_never_for_the_first() {
+    async fn enforces_limits_except_when_empty() {
         let queue = Queue::new(2, 10);
         queue.try_push(1).unwrap();
         queue.try_push(2).unwrap();
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_waits_for_room_gets_it_and_closing_wakes_everybody() {
+    async fn blocked_push_wakes_on_pop_and_close() {
         let queue = Arc::new(Queue::new(1, 10));
         queue.try_push(1).unwrap();
         let waiting = tokio::spawn({

@@ -21,7 +21,7 @@ fn bind_with(socket: Socket, addr: SocketAddr) -> io::Result<Socket> {
         // Without dual-stack support, serve the one available family.
         let _ = socket.set_only_v6(false);
     }
-    // The kernel may grant less. See `clipped`.
+    // The kernel may grant less. See `capped_buffer_size`.
     let _ = socket.set_recv_buffer_size(BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(BUFFER_BYTES);
     socket.bind(&addr.into())?;
@@ -29,14 +29,14 @@ fn bind_with(socket: Socket, addr: SocketAddr) -> io::Result<Socket> {
 }
 
 /// The size of the smaller buffer, if the kernel granted less than requested.
-fn clipped(socket: &Socket) -> Option<usize> {
+fn capped_buffer_size(socket: &Socket) -> Option<usize> {
     let sizes = [socket.recv_buffer_size(), socket.send_buffer_size()];
     sizes.into_iter().flatten().min().filter(|bytes| *bytes < BUFFER_BYTES)
 }
 
 /// Warns if the kernel capped the buffers, and names the sysctls to raise.
 pub(crate) fn warn_small_buffers(socket: &Socket) {
-    if let Some(bytes) = clipped(socket) {
+    if let Some(bytes) = capped_buffer_size(socket) {
         tracing::warn!(
             bytes,
             wanted = BUFFER_BYTES,
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_address_is_reached_by_both_families_where_new_sockets_have_one() {
+    fn wildcard_is_dual_stack_despite_bindv6only() {
         let socket = Socket::new(Domain::IPV6, Type::DGRAM, Some(Protocol::UDP)).unwrap();
         // The default with `net.ipv6.bindv6only=1`.
         socket.set_only_v6(true).unwrap();
@@ -60,18 +60,18 @@ mod tests {
         let port = bound.local_addr().unwrap().port();
         let caller = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         caller.send_to(b"four", (Ipv4Addr::LOCALHOST, port)).unwrap();
-        let mut heard = [0; 4];
+        let mut received = [0; 4];
         bound.set_read_timeout(Some(std::time::Duration::from_secs(30))).unwrap();
-        bound.recv(&mut heard).unwrap();
-        assert_eq!(&heard, b"four");
+        bound.recv(&mut received).unwrap();
+        assert_eq!(&received, b"four");
     }
 
     #[test]
-    fn buffers_are_as_large_as_the_system_lets_them_be() {
+    fn enlarges_socket_buffers() {
         let plain = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP)).unwrap();
         let bound = bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         assert!(bound.recv_buffer_size().unwrap() > plain.recv_buffer_size().unwrap());
         assert!(bound.send_buffer_size().unwrap() > plain.send_buffer_size().unwrap());
-        assert!(clipped(&plain).is_some());
+        assert!(capped_buffer_size(&plain).is_some());
     }
 }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::error::LinkError;
 use crate::link::closing::{self, Close};
-use crate::link::counters::{AtomicCounters, Refusal};
+use crate::link::counters::{Refusal, SharedCounters};
 use crate::link::incoming::{Incoming, Responder};
 use crate::link::pending::Pending;
 use crate::link::queue::{ByteSize, PushError, Queue};
@@ -24,7 +24,7 @@ use crate::pki::revocation::{RevocationList, Watch};
 use crate::settings::{QUICK_PAYLOAD_BYTES_MAX, Settings};
 
 /// An in-flight request takes one permit, plus one for each multiple of this size.
-const ASK_BYTES_PER_PERMIT: usize = 16 * 1024;
+const REQUEST_BYTES_PER_PERMIT: usize = 16 * 1024;
 
 /// An entry in a send queue.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ pub(crate) struct Peer {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EndpointContext<'a> {
     pub(crate) settings: &'a Arc<Settings>,
-    pub(crate) tallies: &'a Arc<AtomicCounters>,
+    pub(crate) counters: &'a Arc<SharedCounters>,
     pub(crate) revoked: &'a RevocationList,
 }
 
@@ -78,8 +78,8 @@ pub(crate) struct Link {
     pub(crate) bulk: Queue<Outgoing>,
     in_flight: Arc<Semaphore>,
     in_flight_max: u32,
-    end: watch::Sender<Option<LinkError>>,
-    tallies: Arc<AtomicCounters>,
+    close_reason: watch::Sender<Option<LinkError>>,
+    counters: Arc<SharedCounters>,
 }
 
 impl Link {
@@ -91,24 +91,23 @@ impl Link {
         endpoint: EndpointContext<'_>,
         permit: S,
     ) -> Arc<Self> {
-        let (settings, tallies) = (Arc::clone(endpoint.settings), Arc::clone(endpoint.tallies));
+        let (settings, counters) = (Arc::clone(endpoint.settings), Arc::clone(endpoint.counters));
         let watch = endpoint.revoked.watch();
-        let queue_limits = (settings.queue_messages_max, settings.queue_bytes_max);
-        let outgoing = || Queue::new(queue_limits.0, queue_limits.1);
+        let outgoing = || Queue::new(settings.queue_messages_max, settings.queue_bytes_max);
         let in_flight_max = u32::try_from(settings.asks_in_flight_max.max(1)).unwrap_or(u32::MAX);
-        tallies.opened(peer.accepted);
+        counters.opened(peer.accepted);
         let link = Arc::new(Self {
             quinn,
             peer,
             opened: Instant::now(),
             pending: Pending::default(),
-            inbox: Queue::new(queue_limits.0, queue_limits.1),
+            inbox: Queue::new(settings.queue_messages_max, settings.queue_bytes_max),
             quick: outgoing(),
             bulk: outgoing(),
             in_flight: Arc::new(Semaphore::new(in_flight_max as usize)),
             in_flight_max,
-            end: watch::Sender::new(None),
-            tallies,
+            close_reason: watch::Sender::new(None),
+            counters,
             settings,
         });
         stream::spawn(&link, streams);
@@ -116,22 +115,17 @@ impl Link {
         link
     }
 
-    /// Queues a frame on the stream for its size, or fails if that queue is full.
-    pub(crate) fn try_send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
-        self.try_queue(outgoing(kind, correlation, payload, None)?)
-    }
-
     pub(crate) fn try_queue(&self, outgoing: Outgoing) -> Result<(), LinkError> {
-        self.stream_for(&outgoing).try_push(outgoing).map_err(|not_taken| match not_taken {
+        self.stream_for(&outgoing).try_push(outgoing).map_err(|error| match error {
             PushError::Full(_) => LinkError::Full { addr: self.peer.addr },
-            PushError::Closed(_) => self.end(),
+            PushError::Closed(_) => self.close_reason(),
         })
     }
 
     /// Like [`Self::try_send`], but waits for capacity.
     pub(crate) async fn send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
-        let outgoing = outgoing(kind, correlation, payload, None)?;
-        self.stream_for(&outgoing).push(outgoing).await.map_err(|_| self.end())
+        let outgoing = outgoing(kind, correlation, payload)?;
+        self.stream_for(&outgoing).push(outgoing).await.map_err(|_| self.close_reason())
     }
 
     /// Queues a response or rejection, which holds the request's permit until written.
@@ -140,13 +134,13 @@ impl Link {
         let (kind, payload) = if bytes <= PAYLOAD_BYTES_MAX {
             (kind, payload)
         } else {
-            let words = format!("the response is {bytes} bytes; the limit is {PAYLOAD_BYTES_MAX}");
-            (Kind::Refusal, Bytes::from(words))
+            let message = format!("the response is {bytes} bytes; the limit is {PAYLOAD_BYTES_MAX}");
+            (Kind::Refusal, Bytes::from(message))
         };
         let frame = Frame { kind, correlation, payload };
         let outgoing = Outgoing::Frame { frame, _permit: Some(permit) };
         // This fails only if the connection is closed. The permits bound the number of queued responses.
-        let _ = self.stream_for(&outgoing).push_anyway(outgoing);
+        let _ = self.stream_for(&outgoing).force_push(outgoing);
     }
 
     /// Dispatches a received frame, waiting while limits are reached. Returns false if the connection is
@@ -155,17 +149,17 @@ impl Link {
         match frame.kind {
             Kind::Answer => self.pending.resolve(frame.correlation, Ok(frame.payload)),
             Kind::Refusal => {
-                self.pending.resolve(frame.correlation, Err(closing::plain(&frame.payload)));
+                self.pending.resolve(frame.correlation, Err(closing::sanitize(&frame.payload)));
             }
             Kind::Tell => return self.inbox.push(Incoming::Tell(frame.payload)).await.is_ok(),
-            Kind::Ask => return self.receive_ask(frame).await,
+            Kind::Ask => return self.receive_request(frame).await,
         }
         true
     }
 
-    async fn receive_ask(self: &Arc<Self>, frame: Frame) -> bool {
-        self.bulk.room().await;
-        let permits = 1 + frame.payload.len() / ASK_BYTES_PER_PERMIT;
+    async fn receive_request(self: &Arc<Self>, frame: Frame) -> bool {
+        self.bulk.capacity().await;
+        let permits = 1 + frame.payload.len() / REQUEST_BYTES_PER_PERMIT;
         let permits = u32::try_from(permits).unwrap_or(u32::MAX).min(self.in_flight_max);
         // Try without awaiting first, which would use up the task's cooperative budget. Later requests would
         // then wait unread, hidden from overload detection.
@@ -180,43 +174,41 @@ impl Link {
 
     /// Closes the connection after an invalid frame, because the next frame boundary is unknown.
     pub(crate) fn malformed(&self, what: NotAFrame) {
-        self.tallies.malformed_frame();
+        self.counters.lock().malformed_frames += 1;
         let reason = what.to_string();
-        self.shut(
-            Close::Malformed,
-            &reason,
-            LinkError::Malformed { addr: self.peer.addr, reason: reason.clone() },
-        );
+        let error = LinkError::Malformed { addr: self.peer.addr, reason: reason.clone() };
+        self.terminate(Close::Malformed, &reason, error);
     }
 
     /// Closes the connection locally.
     pub(crate) fn close(&self, close: Close, reason: &str) {
         let error = LinkError::Closed { addr: self.peer.addr, reason: format!("closed locally: {reason}") };
-        self.shut(close, reason, error);
+        self.terminate(close, reason, error);
     }
 
     /// The close reason. The first one recorded wins.
-    pub(crate) fn end(&self) -> LinkError {
-        let end = self.end.borrow().clone();
-        end.unwrap_or_else(|| LinkError::Closed { addr: self.peer.addr, reason: "shutting down".into() })
+    pub(crate) fn close_reason(&self) -> LinkError {
+        let close_reason = self.close_reason.borrow().clone();
+        close_reason
+            .unwrap_or_else(|| LinkError::Closed { addr: self.peer.addr, reason: "shutting down".into() })
     }
 
     pub(crate) fn is_open(&self) -> bool {
-        self.end.borrow().is_none()
+        self.close_reason.borrow().is_none()
     }
 
-    pub(crate) async fn ended(&self) -> LinkError {
-        let mut end = self.end.subscribe();
+    pub(crate) async fn wait_closed(&self) -> LinkError {
+        let mut close_reason = self.close_reason.subscribe();
         // The sender lives in `self`, so this resolves with a reason.
-        let _ = end.wait_for(Option::is_some).await;
-        self.end()
+        let _ = close_reason.wait_for(Option::is_some).await;
+        self.close_reason()
     }
 
-    fn shut(&self, close: Close, reason: &str, error: LinkError) {
-        let first = self.end.send_if_modified(|end| {
-            let first = end.is_none();
+    fn terminate(&self, close: Close, reason: &str, error: LinkError) {
+        let first = self.close_reason.send_if_modified(|close_reason| {
+            let first = close_reason.is_none();
             if first {
-                *end = Some(error);
+                *close_reason = Some(error);
             }
             first
         });
@@ -240,48 +232,43 @@ impl Link {
 
     /// Handles connection loss, maximum age, and expiry or revocation of the peer's certificate.
     async fn supervise<S>(self: Arc<Self>, mut watch: Watch, permit: S) {
-        let mut look = tokio::time::interval(self.settings.expiry_check);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut expiry_timer = tokio::time::interval(self.settings.expiry_check);
+        expiry_timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let age = tokio::time::sleep_until(self.opened + self.settings.age_max);
         tokio::pin!(age);
         loop {
             tokio::select! {
                 error = self.quinn.closed() => {
-                    let error = closing::while_open(self.peer.addr, error);
+                    let error = closing::close_error(self.peer.addr, error);
                     if matches!(error, LinkError::Malformed { .. }) {
                         tracing::warn!(%error, "the peer could not decode our message");
                     }
-                    self.shut(Close::Done, "", error);
+                    self.terminate(Close::Done, "", error);
                     break;
                 }
-                () = &mut age, if self.is_open() => self.close(Close::Aged, "maximum connection age reached"),
-                _ = look.tick(), if self.is_open() => self.check_expiry(),
-                Some(words) = watch.revoked(&self.peer.identity), if self.is_open() => {
-                    self.tallies.refused(Refusal::Revoked);
-                    self.close(Close::Refused, &words);
+                () = &mut age, if self.is_open() => self.close(Close::MaxAge, "maximum connection age reached"),
+                _ = expiry_timer.tick(), if self.is_open() => self.check_expiry(),
+                Some(message) = watch.revoked(&self.peer.identity), if self.is_open() => {
+                    self.counters.refused(Refusal::Revoked);
+                    self.close(Close::Refused, &message);
                 }
             }
         }
-        self.tallies.closed();
+        self.counters.lock().connections_open -= 1;
         drop(permit);
     }
 
     fn check_expiry(&self) {
         if self.settings.clock.now() > self.peer.identity.not_after {
-            self.tallies.expired();
+            self.counters.lock().expired += 1;
             self.close(Close::Expired, &format!("the certificate of {} has expired", self.peer.identity));
         }
     }
 }
 
-fn outgoing(
-    kind: Kind,
-    correlation: u64,
-    payload: Bytes,
-    permit: Option<OwnedSemaphorePermit>,
-) -> Result<Outgoing, LinkError> {
+pub(crate) fn outgoing(kind: Kind, correlation: u64, payload: Bytes) -> Result<Outgoing, LinkError> {
     if payload.len() > PAYLOAD_BYTES_MAX {
         return Err(LinkError::TooLong { bytes: payload.len(), bytes_max: PAYLOAD_BYTES_MAX });
     }
-    Ok(Outgoing::Frame { frame: Frame { kind, correlation, payload }, _permit: permit })
+    Ok(Outgoing::Frame { frame: Frame { kind, correlation, payload }, _permit: None })
 }

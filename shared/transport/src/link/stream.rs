@@ -13,6 +13,7 @@ use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, 
 use shared::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
 
 use crate::link::closing::Close;
+use crate::link::queue::Queue;
 use crate::link::state::{Link, Outgoing};
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
@@ -70,12 +71,12 @@ impl Streams {
             let mut stream = connection.accept_bi().await?;
             let mut announced = [0];
             stream.1.read_exact(&mut announced).await?;
-            let place = match announced {
+            let slot = match announced {
                 [QUICK] => &mut quick,
                 [BULK] => &mut bulk,
                 _ => return Err(StreamSetupError::Protocol("a stream of an unknown kind was opened")),
             };
-            if place.replace(stream).is_some() {
+            if slot.replace(stream).is_some() {
                 return Err(StreamSetupError::Protocol("the same kind of stream was opened twice"));
             }
         }
@@ -124,28 +125,19 @@ impl From<ReadExactError> for StreamSetupError {
 /// Starts the readers and writers.
 pub(crate) fn spawn(link: &Arc<Link>, streams: Streams) {
     let Streams { quick, bulk } = streams;
-    tokio::spawn(write(Arc::clone(link), Lane::Quick, quick.0));
-    tokio::spawn(write(Arc::clone(link), Lane::Bulk, bulk.0));
+    tokio::spawn(write(Arc::clone(link), |link| &link.quick, quick.0));
+    tokio::spawn(write(Arc::clone(link), |link| &link.bulk, bulk.0));
     tokio::spawn(read(Arc::clone(link), quick.1, QUICK_PAYLOAD_BYTES_MAX));
     tokio::spawn(read(Arc::clone(link), bulk.1, PAYLOAD_BYTES_MAX));
 }
 
-#[derive(Clone, Copy)]
-enum Lane {
-    Quick,
-    Bulk,
-}
-
 /// Writes queued frames in batches until the connection closes.
-async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
-    let queue = match lane {
-        Lane::Quick => &link.quick,
-        Lane::Bulk => &link.bulk,
-    };
+async fn write(link: Arc<Link>, queue_of: fn(&Link) -> &Queue<Outgoing>, mut stream: SendStream) {
+    let queue = queue_of(&link);
     let mut frames = Vec::new();
     let mut batch = Batch::default();
     while queue.take(&mut frames, BATCH_BYTES).await {
-        let_others_run().await;
+        reschedule().await;
         queue.take_more(&mut frames, BATCH_BYTES);
         if frames.iter().any(|outgoing| batch.add(outgoing).is_err()) {
             link.close(Close::Done, "a message was too long to send");
@@ -168,7 +160,7 @@ async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
 
 /// Moves this task to the back of the run queue. A newly woken task runs first, and would write single frames
 /// while other tasks are about to queue more. `yield_now` would also poll the I/O driver.
-async fn let_others_run() {
+async fn reschedule() {
     let mut has_waited = false;
     std::future::poll_fn(|cx| {
         if std::mem::replace(&mut has_waited, true) {

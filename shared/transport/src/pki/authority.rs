@@ -17,14 +17,14 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::files;
+use crate::files::pem;
 use crate::pki::credentials::date;
 use crate::pki::identity::{Identity, NotAnIdentity, Role, hexadecimal, uri_of};
-use crate::pki::pem;
 use crate::pki::tls::NODE_DNS_NAME;
 use crate::settings::Clock;
 
 /// Certificates are backdated by this much to tolerate clock skew.
-const CLOCKS_DIFFER_BY_S: u64 = 60 * 60;
+const CLOCK_SKEW_S: u64 = 60 * 60;
 
 const AUTHORITY_NAME_PREFIX: &str = "dynamo authority ";
 
@@ -41,7 +41,7 @@ impl Window {
     /// A period that ends `days` after `now` (Unix seconds). It starts an hour early to tolerate clock skew.
     pub fn days_from(now: u64, days: u32) -> Self {
         Self {
-            not_before: now.saturating_sub(CLOCKS_DIFFER_BY_S),
+            not_before: now.saturating_sub(CLOCK_SKEW_S),
             not_after: now.saturating_add(u64::from(days) * 24 * 60 * 60),
         }
     }
@@ -165,45 +165,45 @@ impl Authority {
 
     /// Creates a successor to the CAs in a PEM bundle. Its bundle includes those that have not expired, so
     /// they stay trusted. Their keys are not needed, since one may have been lost.
-    pub fn succeed(before_pem: &str, window: Window, clock: &Clock) -> Result<Self, AuthorityError> {
-        let (cluster, _) = describe(before_pem)?;
+    pub fn succeed(previous_pem: &str, window: Window, clock: &Clock) -> Result<Self, AuthorityError> {
+        let (cluster, _) = describe(previous_pem)?;
         let mut successor = Self::create(cluster, window)?;
-        for (der, before) in authorities_in(before_pem)? {
+        for (der, before) in authorities_in(previous_pem)? {
             if cluster_in(&der)? != cluster {
                 let reason = "the file contains CAs of several clusters".to_owned();
                 return Err(AuthorityError::NotAnAuthority(reason));
             }
             if clock.now() <= before.not_after {
-                successor.certificate_pem.push_str(&pem::written_certificate(&der));
+                successor.certificate_pem.push_str(&pem::encode_certificate(&der));
             }
         }
         Ok(successor)
     }
 
     /// Returns the details and PEM of the most recently created CA in a bundle.
-    pub fn newest_in(pem: &str) -> Result<(Believed, String), AuthorityError> {
+    pub fn newest_in(pem: &str) -> Result<(AuthorityInfo, String), AuthorityError> {
         // On a tie, pick the first, because a successor precedes its predecessors.
-        let newest = authorities_in(pem)?.into_iter().rev().max_by_key(|(_, said)| said.not_before);
-        let (der, said) =
+        let newest = authorities_in(pem)?.into_iter().rev().max_by_key(|(_, info)| info.not_before);
+        let (der, info) =
             newest.ok_or_else(|| AuthorityError::NotAnAuthority("no certificate found".into()))?;
         cluster_in(&der)?;
-        Ok((said, pem::written_certificate(&der)))
+        Ok((info, pem::encode_certificate(&der)))
     }
 
     /// Loads a CA from its PEM certificate and private key.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::try_from(&pem::private_key(key_pem).map_err(AuthorityError::Key)?)?;
-        let wrong = |reason: &str| AuthorityError::NotAnAuthority(reason.into());
+        let invalid = |reason: &str| AuthorityError::NotAnAuthority(reason.into());
         let all = authorities_in(certificate_pem)?;
         // In a bundle, use the certificate that matches the key.
-        let is_its_own = |(der, _): &&(CertificateDer<'static>, Believed)| {
+        let matches_key = |(der, _): &&(CertificateDer<'static>, AuthorityInfo)| {
             let read = X509Certificate::from_der(der);
             read.is_ok_and(|(_, read)| {
                 read.public_key().subject_public_key.data.as_ref() == key.public_key_raw()
             })
         };
-        let own = all.iter().find(is_its_own);
-        let (der, own) = own.ok_or_else(|| wrong("the key does not match the certificate"))?;
+        let own = all.iter().find(matches_key);
+        let (der, own) = own.ok_or_else(|| invalid("the key does not match the certificate"))?;
         let cluster = cluster_in(der)?;
         let window = Window { not_before: own.not_before, not_after: own.not_after };
         let issuer = Issuer::from_ca_cert_der(der, key)?;
@@ -216,7 +216,7 @@ impl Authority {
             let path = path.to_owned();
             move |source| AuthorityError::File { verb: "read", path, source }
         };
-        if let Some(mode) = files::exposed(key).map_err(failed(key))? {
+        if let Some(mode) = files::exposed_mode(key).map_err(failed(key))? {
             return Err(AuthorityError::KeyExposed { path: key.to_owned(), mode });
         }
         let certificate_pem = files::read_pem(certificate).map_err(failed(certificate))?;
@@ -241,7 +241,7 @@ impl Authority {
 
     /// The private key, which should never leave the administrator's machine.
     pub fn key_pem(&self) -> String {
-        pem::written_key(self.issuer.key().serialized_der())
+        pem::encode_key(self.issuer.key().serialized_der())
     }
 
     /// Writes the certificate (mode 0644) and key (0600), creating missing directories (0700).
@@ -289,12 +289,12 @@ impl Authority {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         for name in names {
-            params.subject_alt_names.push(alternative(name)?);
+            params.subject_alt_names.push(subject_alt_name(name)?);
         }
         params.use_authority_key_identifier_extension = true;
         let certificate_pem = params.signed_by(&key, &self.issuer)?.pem();
         let identity = Identity::from_pem(&certificate_pem)?;
-        Ok(Issued { certificate_pem, key_pem: pem::written_key(key.serialized_der()), identity })
+        Ok(Issued { certificate_pem, key_pem: pem::encode_key(key.serialized_der()), identity })
     }
 }
 
@@ -339,7 +339,7 @@ fn write_pair(
 }
 
 /// Converts a host name or IP address to a subject alternative name.
-fn alternative(name: &str) -> Result<SanType, AuthorityError> {
+fn subject_alt_name(name: &str) -> Result<SanType, AuthorityError> {
     Ok(match name.parse() {
         Ok(address) => SanType::IpAddress(address),
         Err(_) => SanType::DnsName(name.try_into()?),
@@ -369,7 +369,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
 
 /// The subject and validity period of a CA certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Believed {
+pub struct AuthorityInfo {
     /// The subject, which equals [`Identity::issuer`] of the certificates that it signed.
     pub name: String,
     /// The start of validity, in Unix seconds.
@@ -378,10 +378,14 @@ pub struct Believed {
     pub not_after: u64,
 }
 
-impl Believed {
+// The released name, kept for compatibility.
+#[doc(hidden)]
+pub use self::AuthorityInfo as Believed;
+
+impl AuthorityInfo {
     /// Parses every certificate in a PEM bundle, in order.
     pub fn all_in(pem: &str) -> Result<Vec<Self>, AuthorityError> {
-        Ok(authorities_in(pem)?.into_iter().map(|(_, said)| said).collect())
+        Ok(authorities_in(pem)?.into_iter().map(|(_, info)| info).collect())
     }
 
     pub(crate) fn from_der(der: &[u8]) -> Result<Self, AuthorityError> {
@@ -396,15 +400,15 @@ impl Believed {
     }
 }
 
-fn authorities_in(pem: &str) -> Result<Vec<(CertificateDer<'static>, Believed)>, AuthorityError> {
+fn authorities_in(pem: &str) -> Result<Vec<(CertificateDer<'static>, AuthorityInfo)>, AuthorityError> {
     let all = pem::certificates(pem).map_err(AuthorityError::NotAnAuthority)?;
-    all.into_iter().map(|der| Believed::from_der(&der).map(|said| (der, said))).collect()
+    all.into_iter().map(|der| AuthorityInfo::from_der(&der).map(|info| (der, info))).collect()
 }
 
 /// The cluster and validity period of the first CA in a PEM bundle.
 pub fn describe(certificate_pem: &str) -> Result<(ClusterId, Window), AuthorityError> {
     let der = pem::certificate(certificate_pem).map_err(AuthorityError::NotAnAuthority)?;
-    let Believed { not_before, not_after, .. } = Believed::from_der(&der)?;
+    let AuthorityInfo { not_before, not_after, .. } = AuthorityInfo::from_der(&der)?;
     Ok((cluster_in(&der)?, Window { not_before, not_after }))
 }
 
@@ -423,13 +427,13 @@ fn dates(window: Window) -> Option<(OffsetDateTime, OffsetDateTime)> {
 }
 
 fn cluster_in(der: &[u8]) -> Result<ClusterId, AuthorityError> {
-    let wrong = |reason: String| AuthorityError::NotAnAuthority(reason);
-    let (_, certificate) = X509Certificate::from_der(der).map_err(|error| wrong(error.to_string()))?;
+    let invalid = |reason: String| AuthorityError::NotAnAuthority(reason);
+    let (_, certificate) = X509Certificate::from_der(der).map_err(|error| invalid(error.to_string()))?;
     let name = certificate.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
     name.and_then(|name| name.strip_prefix(AUTHORITY_NAME_PREFIX))
         .and_then(|cluster| cluster.parse().ok())
         .filter(|_| certificate.is_ca())
-        .ok_or_else(|| wrong("its subject has no cluster id".into()))
+        .ok_or_else(|| invalid("its subject has no cluster id".into()))
 }
 
 #[cfg(test)]
@@ -437,7 +441,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_machines_are_carried_and_read_back() {
+    fn subject_alt_names_round_trip() {
         let window = Window::days_from(1_700_000_000, 30);
         let authority = Authority::create(ClusterId(7), window).unwrap();
         let name: Name = "node-1".parse().unwrap();

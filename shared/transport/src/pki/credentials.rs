@@ -11,9 +11,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::CertifiedKey;
 
 use crate::files;
-use crate::pki::authority::Believed;
+use crate::files::pem;
+use crate::pki::authority::AuthorityInfo;
 use crate::pki::identity::{Identity, NotAnIdentity};
-use crate::pki::pem;
 use crate::pki::reset_keys::ResetSecrets;
 use crate::pki::tls;
 use crate::pki::trust::Trust;
@@ -113,7 +113,7 @@ pub enum CredentialsError {
 pub struct Credentials {
     pub(crate) identity: Arc<Identity>,
     authorities: Arc<[String]>,
-    ended: Arc<[String]>,
+    expired: Arc<[String]>,
     pub(crate) trust: Trust,
     pub(crate) key: Arc<CertifiedKey>,
     pub(crate) reset: ResetSecrets,
@@ -137,7 +137,7 @@ impl Credentials {
     pub fn read(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
         let (authority_pem, certificate_pem) = (read_pem(authority)?, read_pem(certificate)?);
         let paths = Paths { authority, certificate, key };
-        Self::checked(&paths, &authority_pem, &certificate_pem, &read_key(key)?, &Clock::system())
+        Self::validate(&paths, &authority_pem, &certificate_pem, &read_key(key)?, &Clock::system())
     }
 
     /// Like [`Self::read`], from PEM strings. Validity periods are checked against `clock`.
@@ -152,7 +152,7 @@ impl Credentials {
             certificate: Path::new("(certificate)"),
             key: Path::new("(key)"),
         };
-        Self::checked(&paths, authority_pem, certificate_pem, key_pem, clock)
+        Self::validate(&paths, authority_pem, certificate_pem, key_pem, clock)
     }
 
     /// The identity in the certificate.
@@ -167,10 +167,10 @@ impl Credentials {
 
     /// The subject and expiry date of each expired CA in the bundle. These are not trusted.
     pub fn ended_authorities(&self) -> &[String] {
-        &self.ended
+        &self.expired
     }
 
-    fn checked(
+    fn validate(
         paths: &Paths<'_>,
         authority_pem: &str,
         certificate_pem: &str,
@@ -178,29 +178,31 @@ impl Credentials {
         clock: &Clock,
     ) -> Result<Self, CredentialsError> {
         let authorities = authorities(paths.authority, authority_pem)?;
-        let ended = |(_, authority): &&(_, Believed)| clock.now() > authority.not_after;
-        let (ended, lasting): (Vec<_>, Vec<_>) = authorities.iter().partition(ended);
+        let expired = |(_, authority): &&(_, AuthorityInfo)| clock.now() > authority.not_after;
+        let (expired, unexpired): (Vec<_>, Vec<_>) = authorities.iter().partition(expired);
         if let (Some((_, last)), []) =
-            (ended.iter().max_by_key(|(_, authority)| authority.not_after), &lasting[..])
+            (expired.iter().max_by_key(|(_, authority)| authority.not_after), &unexpired[..])
         {
             let path = paths.authority.to_owned();
             return Err(CredentialsError::AuthorityEnded { path, not_after: last.not_after });
         }
-        for (_, authority) in &ended {
-            let (file, authority) = (paths.authority.display(), described(authority));
+        for (_, authority) in &expired {
+            let (file, authority) = (paths.authority.display(), describe_authority(authority));
             tracing::warn!(%file, authority, "a CA has expired and is no longer trusted: remove it from the file");
         }
-        let told = |some: &[&(_, Believed)]| some.iter().map(|(_, authority)| described(authority)).collect();
-        let (believed, ended) = (told(&lasting), told(&ended));
+        let describe_all = |some: &[&(_, AuthorityInfo)]| {
+            some.iter().map(|(_, authority)| describe_authority(authority)).collect()
+        };
+        let (trusted, expired) = (describe_all(&unexpired), describe_all(&expired));
         // Include expired CAs, so that their certificates are rejected as expired rather than unknown.
         let trust = authorities.iter().map(|(der, authority)| (der.clone(), authority.not_after)).collect();
         let trust = Trust::new(trust).map_err(|error| unusable(paths.authority, &error))?;
         let chain = certificates(paths.certificate, certificate_pem)?;
         let key = pem::private_key(key_pem).map_err(|reason| malformed(paths.key, "private key", &reason))?;
-        let identity = verified(paths, &authorities, &trust, &chain, clock)?;
+        let identity = verify_chain(paths, &authorities, &trust, &chain, clock)?;
         let reset = ResetSecrets::of(key.secret_der());
         let key = certified_key(paths.certificate, paths.key, chain, key)?;
-        Ok(Self { identity: Arc::new(identity), authorities: believed, ended, trust, key, reset })
+        Ok(Self { identity: Arc::new(identity), authorities: trusted, expired, trust, key, reset })
     }
 }
 
@@ -210,7 +212,7 @@ pub(crate) fn read_pem(path: &Path) -> Result<String, CredentialsError> {
 
 /// The group may read a key: that is how Kubernetes and Debian's `ssl-cert` group hand one to a service.
 pub(crate) fn read_key(path: &Path) -> Result<String, CredentialsError> {
-    match files::exposed(path) {
+    match files::exposed_mode(path) {
         Err(source) => Err(CredentialsError::Unreadable { path: path.to_owned(), source }),
         Ok(Some(mode)) if !files::is_shared_with_group_only(mode) => {
             Err(CredentialsError::KeyExposed { path: path.to_owned(), mode })
@@ -251,19 +253,19 @@ pub(crate) fn check_validity(
 }
 
 /// Verifies the chain and its validity periods, and returns the leaf's identity.
-fn verified(
+fn verify_chain(
     paths: &Paths<'_>,
-    authorities: &[(CertificateDer<'static>, Believed)],
+    authorities: &[(CertificateDer<'static>, AuthorityInfo)],
     trust: &Trust,
     chain: &[CertificateDer<'static>],
     clock: &Clock,
 ) -> Result<Identity, CredentialsError> {
     let path = || paths.certificate.to_owned();
-    let Some((own, intermediates)) = chain.split_first() else {
+    let Some((leaf, intermediates)) = chain.split_first() else {
         return Err(malformed(paths.certificate, "certificate", &"it is empty"));
     };
     let identity =
-        Identity::from_der(own).map_err(|source| CredentialsError::Nobody { path: path(), source })?;
+        Identity::from_der(leaf).map_err(|source| CredentialsError::Nobody { path: path(), source })?;
     let now = clock.now();
     check_validity(paths.certificate, identity.not_before, identity.not_after, now)?;
     let issuer = authorities.iter().find(|(_, authority)| authority.name == identity.issuer);
@@ -272,7 +274,7 @@ fn verified(
         return Err(CredentialsError::AuthorityEnded { path, not_after });
     }
     let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(now));
-    trust.callers().verify_client_cert(own, intermediates, now).map_err(|error| {
+    trust.client_verifier().verify_client_cert(leaf, intermediates, now).map_err(|error| {
         CredentialsError::OtherAuthority {
             path: path(),
             authority: paths.authority.to_owned(),
@@ -286,16 +288,16 @@ fn verified(
 fn authorities(
     path: &Path,
     text: &str,
-) -> Result<Vec<(CertificateDer<'static>, Believed)>, CredentialsError> {
-    let described = |der: CertificateDer<'static>| {
-        let said = Believed::from_der(&der).map_err(|error| unusable(path, &error))?;
-        Ok((der, said))
+) -> Result<Vec<(CertificateDer<'static>, AuthorityInfo)>, CredentialsError> {
+    let with_info = |der: CertificateDer<'static>| {
+        let info = AuthorityInfo::from_der(&der).map_err(|error| unusable(path, &error))?;
+        Ok((der, info))
     };
-    certificates(path, text)?.into_iter().map(described).collect()
+    certificates(path, text)?.into_iter().map(with_info).collect()
 }
 
 /// Formats a CA's subject and expiry date.
-fn described(authority: &Believed) -> String {
+fn describe_authority(authority: &AuthorityInfo) -> String {
     format!("{}, valid until {}", authority.name, date(authority.not_after))
 }
 

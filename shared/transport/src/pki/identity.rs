@@ -14,7 +14,7 @@ use shared::wire::Plane;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::pki::pem;
+use crate::files::pem;
 
 const SCHEME: &str = "dynamo://";
 
@@ -79,7 +79,7 @@ pub struct Identity {
     pub name: Name,
     /// The node id; `Some` exactly if the role is [`Role::Node`].
     pub node: Option<NodeId>,
-    /// The issuing CA's subject, as in [`crate::authority::Believed`].
+    /// The issuing CA's subject, as in [`crate::authority::AuthorityInfo`].
     pub issuer: String,
     /// The certificate's serial number, lower-case hexadecimal.
     pub serial: String,
@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_uri_is_read_back_exactly() {
+    fn identity_uri_round_trips() {
         let cluster = ClusterId(7);
         let name: Name = "node-1".parse().unwrap();
         let uri = uri_of(cluster, Role::Node, Some(NodeId(9)), &name);
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_uri_of_another_shape_is_nobody() {
+    fn rejects_malformed_uris() {
         let cluster = "00000000000000000000000000000007";
         for uri in [
             String::new(),
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_hold_which_conversation() {
+    fn roles_permit_the_expected_planes() {
         let allowed = |role: Role| Plane::ALL.map(|plane| role.may_use(plane));
         assert_eq!(allowed(Role::Node), [true, false, true, false]);
         assert_eq!(allowed(Role::Admin), [false, true, true, true]);

@@ -3,7 +3,6 @@
 pub mod authority;
 pub mod credentials;
 pub mod identity;
-pub(crate) mod pem;
 pub(crate) mod reset_keys;
 pub(crate) mod revocation;
 pub(crate) mod server_certificate;

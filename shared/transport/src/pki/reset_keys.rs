@@ -13,29 +13,29 @@ use quinn_proto::HashedConnectionIdGenerator;
 
 /// Short enough to reset thousands of connections within a second. This allows no amplification: only ids
 /// generated with this key get a reset, which is smaller than the packet that caused it.
-const BETWEEN_RESETS: Duration = Duration::from_micros(100);
+const RESET_INTERVAL_MIN: Duration = Duration::from_micros(100);
 
 /// The secrets derived from one private key.
 #[derive(Clone)]
 pub(crate) struct ResetSecrets {
-    proofs: [u8; 32],
+    token_key: [u8; 32],
     /// Recognises our connection ids cheaply, so that stray packets get no reply. Not a security measure.
     ids: u64,
 }
 
 impl ResetSecrets {
     pub(crate) fn of(private_key_der: &[u8]) -> Self {
-        let proofs = blake3::derive_key("dynamo-transport 2026-11-22 reset proofs", private_key_der);
+        let token_key = blake3::derive_key("dynamo-transport 2026-11-22 reset proofs", private_key_der);
         let ids = blake3::derive_key("dynamo-transport 2026-11-22 connection ids", private_key_der);
         let ids = ids.first_chunk().expect("32 bytes begin with 8");
-        Self { proofs, ids: u64::from_le_bytes(*ids) }
+        Self { token_key, ids: u64::from_le_bytes(*ids) }
     }
 
     /// Configures an endpoint that can reset the connections of its previous incarnation.
     pub(crate) fn endpoint_config(&self) -> EndpointConfig {
-        let mut config = EndpointConfig::new(Arc::new(ResetKey(self.proofs)));
+        let mut config = EndpointConfig::new(Arc::new(ResetKey(self.token_key)));
         let ids = self.ids;
-        config.min_reset_interval(BETWEEN_RESETS);
+        config.min_reset_interval(RESET_INTERVAL_MIN);
         config.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(ids)));
         config
     }
@@ -68,19 +68,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_is_back_tells_a_thousand_connections_within_a_second() {
+    fn restarted_node_resets_a_thousand_connections_per_second() {
         let secrets = ResetSecrets::of(b"a key");
         let mut ids = HashedConnectionIdGenerator::from_key(secrets.ids);
         let mut back = quinn_proto::Endpoint::new(Arc::new(secrets.endpoint_config()), None, false, None);
         let caller = ([127, 0, 0, 1], 7400).into();
         let began = Instant::now();
-        let is_told = |&millisecond: &u64| {
+        let is_reset = |&millisecond: &u64| {
             // A short-header packet for an unknown connection.
             let packet = [&[0x40][..], &*ids.generate_cid(), &[7; 40]].concat();
             let now = began + Duration::from_millis(millisecond);
             let answer = back.handle(now, caller, None, None, packet[..].into(), &mut Vec::new());
             matches!(answer, Some(DatagramEvent::Response(_)))
         };
-        assert_eq!((0..1_000).filter(is_told).count(), 1_000);
+        assert_eq!((0..1_000).filter(is_reset).count(), 1_000);
     }
 }

@@ -10,18 +10,12 @@ use tokio::sync::watch;
 use crate::pki::identity::Identity;
 
 /// An endpoint's revoked serial numbers. Clones are cheap and share the list.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct RevocationList(watch::Sender<Arc<BTreeSet<String>>>);
 
 /// One connection's subscription to the list.
 #[derive(Debug)]
 pub(crate) struct Watch(watch::Receiver<Arc<BTreeSet<String>>>);
-
-impl Default for RevocationList {
-    fn default() -> Self {
-        Self(watch::Sender::new(Arc::default()))
-    }
-}
 
 impl RevocationList {
     /// Replaces the list, and notifies connections if it changed.
@@ -29,17 +23,17 @@ impl RevocationList {
         let serials: BTreeSet<String> =
             serials.into_iter().map(|serial| serial_in_certificate(&serial)).collect();
         self.0.send_if_modified(|before| {
-            let is_other = **before != serials;
-            if is_other {
+            let has_changed = **before != serials;
+            if has_changed {
                 *before = Arc::new(serials);
             }
-            is_other
+            has_changed
         });
     }
 
     /// Returns the rejection message if the certificate is revoked.
-    pub(crate) fn against(&self, identity: &Identity) -> Option<String> {
-        has(&self.0.borrow(), identity).then(|| words(identity))
+    pub(crate) fn check(&self, identity: &Identity) -> Option<String> {
+        has(&self.0.borrow(), identity).then(|| message(identity))
     }
 
     /// Subscribes to changes.
@@ -58,7 +52,7 @@ impl Watch {
         loop {
             self.0.changed().await.ok()?;
             if has(&self.0.borrow_and_update(), identity) {
-                return Some(words(identity));
+                return Some(message(identity));
             }
         }
     }
@@ -87,7 +81,7 @@ pub fn serial_in_certificate(digits: &str) -> String {
     }
 }
 
-fn words(identity: &Identity) -> String {
+fn message(identity: &Identity) -> String {
     format!("the certificate {} of {identity} was revoked", identity.serial)
 }
 
@@ -96,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_serial_is_a_number_however_many_zeros_it_has() {
+    fn normalizes_leading_zeros() {
         for (printed, in_certificate) in [
             ("b9e214", "00b9e214"),
             ("00b9e214", "00b9e214"),

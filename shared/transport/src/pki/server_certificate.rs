@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use rustls::sign::CertifiedKey;
 
+use crate::files::pem;
 use crate::pki::credentials::{self, CredentialsError, malformed, unusable};
-use crate::pki::pem;
 use crate::settings::Clock;
 
 /// A certificate chain and its private key. It has no role in the cluster. Cheap to clone.

@@ -63,7 +63,7 @@ pub(crate) fn server(
     let mut tls = rustls::ServerConfig::builder_with_details(provider(), Arc::new(settings.clock.clone()))
         .with_protocol_versions(&[&TLS13])
         .map_err(Unusable::because)?
-        .with_client_cert_verifier(credentials.trust.callers())
+        .with_client_cert_verifier(credentials.trust.client_verifier())
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&credentials.key))));
     tls.alpn_protocols = Plane::ALL.into_iter().flat_map(|plane| settings.alpns(plane)).collect();
     tls.send_tls13_tickets = 0;
@@ -101,7 +101,7 @@ impl Credentials {
         let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[&TLS13, &TLS12])?
             .with_client_cert_verifier(Arc::new(crate::pki::trust::OptionalClientAuth {
-                all: self.trust.callers(),
+                all: self.trust.client_verifier(),
             }))
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(key))));
         tls.send_tls13_tickets = 0;
@@ -121,7 +121,7 @@ pub(crate) fn client(
         .map_err(Unusable::because)?
         // The custom verifier still performs full verification. See `trust`.
         .dangerous()
-        .with_custom_certificate_verifier(credentials.trust.nodes())
+        .with_custom_certificate_verifier(credentials.trust.server_verifier())
         .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&credentials.key))));
     tls.alpn_protocols = settings.alpns(plane).collect();
     tls.resumption = Resumption::disabled();

@@ -35,8 +35,8 @@ struct Verifiers<V: ?Sized> {
 /// The client and server verifiers for the trusted CAs. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Trust {
-    callers: Arc<Verifiers<dyn ClientCertVerifier>>,
-    nodes: Arc<Verifiers<WebPkiServerVerifier>>,
+    client_verifier: Arc<Verifiers<dyn ClientCertVerifier>>,
+    server_verifier: Arc<Verifiers<WebPkiServerVerifier>>,
 }
 
 impl Trust {
@@ -51,24 +51,27 @@ impl Trust {
             each.push((not_after, Arc::new(alone)));
         }
         let all = Arc::new(all);
-        let callers = Verifiers::new(&all, &each, |roots| {
+        let client_verifier = Verifiers::new(&all, &each, |roots| {
             WebPkiClientVerifier::builder_with_provider(roots, provider()).build()
         });
-        let nodes = Verifiers::new(&all, &each, |roots| {
+        let server_verifier = Verifiers::new(&all, &each, |roots| {
             WebPkiServerVerifier::builder_with_provider(roots, provider()).build()
         });
         let unusable = |error: VerifierBuilderError| error.to_string();
-        Ok(Self { callers: Arc::new(callers.map_err(unusable)?), nodes: Arc::new(nodes.map_err(unusable)?) })
+        Ok(Self {
+            client_verifier: Arc::new(client_verifier.map_err(unusable)?),
+            server_verifier: Arc::new(server_verifier.map_err(unusable)?),
+        })
     }
 
     /// Verifies client certificates.
-    pub(crate) fn callers(&self) -> Arc<dyn ClientCertVerifier> {
-        Arc::clone(&self.callers) as Arc<dyn ClientCertVerifier>
+    pub(crate) fn client_verifier(&self) -> Arc<dyn ClientCertVerifier> {
+        Arc::clone(&self.client_verifier) as Arc<dyn ClientCertVerifier>
     }
 
     /// Verifies server certificates.
-    pub(crate) fn nodes(&self) -> Arc<dyn ServerCertVerifier> {
-        Arc::clone(&self.nodes) as Arc<dyn ServerCertVerifier>
+    pub(crate) fn server_verifier(&self) -> Arc<dyn ServerCertVerifier> {
+        Arc::clone(&self.server_verifier) as Arc<dyn ServerCertVerifier>
     }
 }
 
@@ -86,11 +89,11 @@ impl<V: ?Sized> Verifiers<V> {
 
     /// Succeeds if any unexpired CA accepts the certificate. Otherwise prefers a specific error to
     /// `UnknownIssuer`.
-    fn verifier<T>(&self, now: UnixTime, ask: impl Fn(&V) -> Result<T, Error>) -> Result<T, Error> {
+    fn verify<T>(&self, now: UnixTime, verify: impl Fn(&V) -> Result<T, Error>) -> Result<T, Error> {
         let mut refusal = CertificateError::UnknownIssuer.into();
         for Anchor { not_after, verifier } in &self.each {
-            match ask(verifier) {
-                Ok(vouched) if now.as_secs() <= *not_after => return Ok(vouched),
+            match verify(verifier) {
+                Ok(verified) if now.as_secs() <= *not_after => return Ok(verified),
                 Ok(_) => refusal = CertificateError::Expired.into(),
                 Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {}
                 Err(error) => refusal = error,
@@ -101,24 +104,24 @@ impl<V: ?Sized> Verifiers<V> {
 }
 
 /// Delegates handshake signature checks, which do not depend on the CA.
-macro_rules! signatures_as_all {
+macro_rules! delegate_signature_checks {
     () => {
         fn verify_tls12_signature(
             &self,
             message: &[u8],
-            own: &CertificateDer<'_>,
+            end_entity: &CertificateDer<'_>,
             signed: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            self.all.verify_tls12_signature(message, own, signed)
+            self.all.verify_tls12_signature(message, end_entity, signed)
         }
 
         fn verify_tls13_signature(
             &self,
             message: &[u8],
-            own: &CertificateDer<'_>,
+            end_entity: &CertificateDer<'_>,
             signed: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            self.all.verify_tls13_signature(message, own, signed)
+            self.all.verify_tls13_signature(message, end_entity, signed)
         }
 
         fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -134,14 +137,14 @@ impl ClientCertVerifier for Verifiers<dyn ClientCertVerifier> {
 
     fn verify_client_cert(
         &self,
-        own: &CertificateDer<'_>,
+        end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.verifier(now, |verifier| verifier.verify_client_cert(own, intermediates, now))
+        self.verify(now, |verifier| verifier.verify_client_cert(end_entity, intermediates, now))
     }
 
-    signatures_as_all!();
+    delegate_signature_checks!();
 }
 
 /// Verifies a client certificate only if one is presented.
@@ -161,27 +164,27 @@ impl ClientCertVerifier for OptionalClientAuth {
 
     fn verify_client_cert(
         &self,
-        own: &CertificateDer<'_>,
+        end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.all.verify_client_cert(own, intermediates, now)
+        self.all.verify_client_cert(end_entity, intermediates, now)
     }
 
-    signatures_as_all!();
+    delegate_signature_checks!();
 }
 
 impl ServerCertVerifier for Verifiers<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,
-        own: &CertificateDer<'_>,
+        end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.verifier(now, |verifier| verifier.verify_server_cert(own, intermediates, name, ocsp, now))
+        self.verify(now, |verifier| verifier.verify_server_cert(end_entity, intermediates, name, ocsp, now))
     }
 
-    signatures_as_all!();
+    delegate_signature_checks!();
 }

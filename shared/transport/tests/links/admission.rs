@@ -7,7 +7,7 @@ use crate::fixture;
 use std::time::Duration;
 
 use crate::fixture::{
-    DAY_S, authority, bare, credentials, echo, eventually, forged, long, loopback, node, node_with, now,
+    DAY_S, authority, credentials, dial_raw, echo, eventually, forged, long, loopback, node, node_with, now,
     subject, tool,
 };
 use dynamo_transport::{
@@ -20,7 +20,7 @@ use shared::wire::{Plane, Protocol};
 const PLANES: [Plane; 4] = Plane::ALL;
 
 #[tokio::test]
-async fn each_role_gets_the_planes_of_its_row_and_is_refused_the_others_in_words() {
+async fn each_role_is_limited_to_its_planes() {
     let authority = authority(1);
     let node = node(&authority);
     echo(&node);
@@ -36,7 +36,7 @@ async fn each_role_gets_the_planes_of_its_row_and_is_refused_the_others_in_words
             match caller.dial(node.local_addr(), plane).await {
                 Ok(connection) => {
                     assert!(allowed, "{role} {plane:?}");
-                    fixture::assert_answers(&connection).await;
+                    fixture::assert_echoes(&connection).await;
                     assert_eq!((connection.plane(), connection.identity().role), (plane, Role::Node));
                 }
                 Err(LinkError::Refused { reason, .. }) => {
@@ -56,7 +56,7 @@ async fn each_role_gets_the_planes_of_its_row_and_is_refused_the_others_in_words
 }
 
 #[tokio::test]
-async fn the_accepting_side_knows_who_is_calling() {
+async fn both_sides_learn_the_peer_identity() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Admin));
     let (dialled, accepted) = tokio::join!(tool.dial(node.local_addr(), Plane::Admin), node.accept());
@@ -82,16 +82,16 @@ async fn alert(dialled: Result<(quinn::Endpoint, quinn::Connection), ConnectionE
 }
 
 #[tokio::test]
-async fn a_caller_without_a_certificate_gets_nowhere() {
+async fn rejects_client_without_certificate() {
     let authority = authority(1);
     let node = node(&authority);
-    let dialled = bare(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+    let dialled = dial_raw(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
     assert_eq!(alert(dialled).await, 116, "certificate_required");
     eventually(|| node.counters().refused_no_certificate, 1).await;
 }
 
 #[tokio::test]
-async fn whoever_is_turned_away_is_reported_with_what_is_known_of_him() {
+async fn reports_rejections_with_peer_details() {
     let authority = authority(1);
     let (node, olga) = (node(&authority), tool(&authority, Role::Operator));
     olga.dial(node.local_addr(), Plane::Admin).await.unwrap_err();
@@ -102,7 +102,7 @@ async fn whoever_is_turned_away_is_reported_with_what_is_known_of_him() {
         report.reason,
         "the certificate's role is operator: only admin certificates may change the cluster"
     );
-    let _ = bare(&authority, None, &Plane::Admin.alpn(Protocol::FIRST), node.local_addr()).await;
+    let _ = dial_raw(&authority, None, &Plane::Admin.alpn(Protocol::FIRST), node.local_addr()).await;
     let report = node.next_turned_away().await.unwrap();
     assert_eq!((report.identity, report.plane), (None, None));
     assert!(report.reason.contains("peer sent no certificates"), "{}", report.reason);
@@ -113,26 +113,26 @@ async fn whoever_is_turned_away_is_reported_with_what_is_known_of_him() {
 
 /// A node that shuts down while dialling must not appear as rejected in its peers' audit logs.
 #[tokio::test]
-async fn whoever_hangs_up_was_not_turned_away() {
+async fn disconnect_is_not_a_rejection() {
     let authority = authority(1);
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Admin), long()).unwrap();
     let dialled =
-        bare(&authority, Some(&issued), &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+        dial_raw(&authority, Some(&issued), &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
     let (endpoint, connection) = dialled.unwrap();
     connection.close(0_u8.into(), b"");
     endpoint.wait_idle().await;
-    let _ = bare(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
+    let _ = dial_raw(&authority, None, &Plane::Look.alpn(Protocol::FIRST), node.local_addr()).await;
     let report = node.next_turned_away().await.unwrap();
     assert!(report.reason.contains("peer sent no certificates"), "{}", report.reason);
 }
 
 #[tokio::test]
-async fn a_caller_of_another_protocol_gets_nowhere() {
+async fn rejects_unknown_protocol() {
     let authority = authority(1);
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Admin), long()).unwrap();
-    let dialled = bare(&authority, Some(&issued), b"dynamo-look/999", node.local_addr()).await;
+    let dialled = dial_raw(&authority, Some(&issued), b"dynamo-look/999", node.local_addr()).await;
     assert_eq!(alert(dialled).await, 120, "no_application_protocol");
 }
 
@@ -156,8 +156,8 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
         matches!(refused, LinkError::NotAuthorised { by: By::Them, cause: Distrust::OtherAuthority, .. }),
         "{refused}"
     );
-    let words = refused.to_string();
-    assert!(words.contains("it is not signed by the cluster's CA"), "{words}");
+    let message = refused.to_string();
+    assert!(message.contains("it is not signed by the cluster's CA"), "{message}");
     // The client that aborted its own handshake counts as `refused_other`.
     let seen = || (node.counters().refused_other_authority, node.counters().refused_other);
     eventually(seen, (1, 1)).await;
@@ -182,9 +182,9 @@ async fn an_expired_certificate_is_refused() {
         matches!(error, LinkError::NotAuthorised { by: By::Them, cause: Distrust::OutOfDate, .. }),
         "{error}"
     );
-    let words = error.to_string();
-    assert!(words.contains("it has expired or is not valid yet"), "{words}");
-    assert!(words.contains("certificate expired"), "{words}");
+    let message = error.to_string();
+    assert!(message.contains("it has expired or is not valid yet"), "{message}");
+    assert!(message.contains("certificate expired"), "{message}");
 }
 
 #[tokio::test]
@@ -208,7 +208,7 @@ async fn an_expired_node_is_refused_by_the_dialer() {
 
 /// Other tools can issue certificates that outlive their CA. They are trusted only until the CA expires.
 #[tokio::test]
-async fn what_an_authority_issued_is_refused_by_either_end_once_it_has_ended() {
+async fn both_sides_reject_certificates_of_an_expired_ca() {
     let authority = Authority::create(ClusterId(1), Window::days_from(now(), 10)).unwrap();
     let here = "dynamo://00000000000000000000000000000001";
     let lasting =
@@ -229,12 +229,12 @@ async fn what_an_authority_issued_is_refused_by_either_end_once_it_has_ended() {
 }
 
 #[tokio::test]
-async fn good_certificates_that_say_the_wrong_thing_are_refused_in_words() {
+async fn rejects_trusted_certificates_with_invalid_identities() {
     let authority = authority(1);
     let node = node(&authority);
     let here = "dynamo://00000000000000000000000000000001";
     let (admin, twice) = (format!("{here}/admin/a"), format!("{here}/client/a"));
-    for (uris, words) in [
+    for (uris, message) in [
         (vec![], "has no role"),
         (vec!["https://example.org/"], "does not specify a cluster, role and name"),
         (vec![admin.as_str(), twice.as_str()], "has 2 URIs"),
@@ -243,11 +243,11 @@ async fn good_certificates_that_say_the_wrong_thing_are_refused_in_words() {
         let issued = forged(&authority, &uris);
         let alpn = Plane::Look.alpn(Protocol::FIRST);
         let (_endpoint, connection) =
-            bare(&authority, Some(&issued), &alpn, node.local_addr()).await.unwrap();
+            dial_raw(&authority, Some(&issued), &alpn, node.local_addr()).await.unwrap();
         match connection.closed().await {
             ConnectionError::ApplicationClosed(close) => {
                 let reason = String::from_utf8(close.reason.to_vec()).unwrap();
-                assert!(reason.contains(words), "{reason}");
+                assert!(reason.contains(message), "{reason}");
             }
             other => panic!("{other}"),
         }
@@ -257,19 +257,19 @@ async fn good_certificates_that_say_the_wrong_thing_are_refused_in_words() {
 }
 
 #[tokio::test]
-async fn a_dialer_makes_sure_that_it_reached_a_node_of_its_cluster() {
+async fn client_verifies_server_role_and_cluster() {
     let authority = authority(1);
     let caller = tool(&authority, Role::Client);
-    for (uri, words) in [
+    for (uri, message) in [
         ("dynamo://00000000000000000000000000000001/admin/a", "has the role admin, not node"),
         ("dynamo://00000000000000000000000000000002/node/0000000000000001/n", "it belongs to cluster"),
     ] {
-        let impostor = fixture::bare_server(&forged(&authority, &[uri]));
+        let impostor = fixture::raw_server(&forged(&authority, &[uri]));
         let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
-        assert!(matches!(&error, LinkError::WrongPeer { reason, .. } if reason.contains(words)), "{error}");
+        assert!(matches!(&error, LinkError::WrongPeer { reason, .. } if reason.contains(message)), "{error}");
     }
     // A real admin certificate is not valid as a server certificate.
-    let impostor = fixture::bare_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
+    let impostor = fixture::raw_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
     let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
     assert!(matches!(error, LinkError::NotAuthorised { by: By::Us, .. }), "{error}");
 }
@@ -287,7 +287,7 @@ async fn only_nodes_accept() {
 }
 
 #[tokio::test]
-async fn callers_beyond_the_limits_are_refused_in_words() {
+async fn enforces_connection_and_handshake_limits() {
     let authority = authority(1);
     let settings = Settings { connections_per_certificate_max: 1, ..Settings::default() };
     let node = node_with(&authority, settings);
@@ -297,7 +297,7 @@ async fn callers_beyond_the_limits_are_refused_in_words() {
     let error = first.dial(node.local_addr(), Plane::Look).await.unwrap_err();
     assert!(error.to_string().ends_with("is unreachable: too many connections"), "{error}");
     other.dial(node.local_addr(), Plane::Client).await.unwrap();
-    fixture::assert_answers(&held).await;
+    fixture::assert_echoes(&held).await;
     eventually(|| node.counters().refused_too_many, 1).await;
 
     let full = node_with(&authority, Settings { handshakes_max: 0, ..Settings::default() });
@@ -306,10 +306,10 @@ async fn callers_beyond_the_limits_are_refused_in_words() {
 }
 
 #[tokio::test]
-async fn under_load_a_caller_proves_its_address_first() {
+async fn connects_with_address_validation() {
     let authority = authority(1);
     let node = node_with(&authority, Settings { handshakes_unproven_max: 0, ..Settings::default() });
     echo(&node);
     let caller = tool(&authority, Role::Client);
-    fixture::assert_answers(&caller.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
+    fixture::assert_echoes(&caller.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
 }

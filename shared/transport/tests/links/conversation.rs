@@ -7,7 +7,7 @@ use crate::fixture;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::fixture::{authority, credentials, echo, node, node_with, pair, soon, tool};
+use crate::fixture::{authority, credentials, deadline, echo, node, node_with, pair, tool};
 use bytes::Bytes;
 use dynamo_transport::{Endpoint, Incoming, LinkError, Responder, Role, Settings};
 use shared::wire::frame::PAYLOAD_BYTES_MAX;
@@ -23,34 +23,34 @@ async fn ask(incoming: impl Future<Output = Option<Incoming>>) -> (Bytes, Respon
 }
 
 #[tokio::test]
-async fn many_asks_in_flight_are_answered_out_of_order() {
+async fn concurrent_requests_complete_out_of_order() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (asking, answering) = pair(&node, &tool).await;
-    let mut asks = JoinSet::new();
+    let (client, server) = pair(&node, &tool).await;
+    let mut requests = JoinSet::new();
     for number in 0..1000_u32 {
-        let asking = asking.clone();
-        asks.spawn(async move {
-            let answer = asking.ask(Bytes::copy_from_slice(&number.to_be_bytes()), soon()).await;
+        let client = client.clone();
+        requests.spawn(async move {
+            let answer = client.ask(Bytes::copy_from_slice(&number.to_be_bytes()), deadline()).await;
             (number, answer)
         });
     }
     let mut held = Vec::new();
     for _ in 0..1000 {
-        held.push(ask(answering.next_incoming()).await);
+        held.push(ask(server.next_incoming()).await);
     }
     for (payload, responder) in held.into_iter().rev() {
         responder.answer([&payload[..], b"!"].concat().into());
     }
-    while let Some(done) = asks.join_next().await {
+    while let Some(done) = requests.join_next().await {
         let (number, answer) = done.unwrap();
         assert_eq!(answer.unwrap(), [&number.to_be_bytes()[..], b"!"].concat());
     }
-    assert_eq!(asking.asks_under_way(), 0);
+    assert_eq!(client.asks_under_way(), 0);
 }
 
 #[tokio::test]
-async fn both_ends_speak_the_newest_protocol_that_both_know() {
+async fn negotiates_newest_common_protocol() {
     let authority = authority(1);
     let speaks = |protocol_max| Settings { protocol_max, ..Settings::default() };
     for (caller, called) in [(1, 1), (1, 2), (2, 1), (2, 2)]
@@ -71,24 +71,24 @@ async fn a_long_payload_does_not_hold_up_short_ones() {
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let order = Arc::new(Mutex::new(Vec::new()));
-    let mut asks = JoinSet::new();
+    let mut requests = JoinSet::new();
     let sizes = std::iter::once(PAYLOAD_BYTES_MAX).chain(std::iter::repeat_n(1000, 20));
     for bytes in sizes {
         let (connection, order) = (connection.clone(), Arc::clone(&order));
-        asks.spawn(async move {
+        requests.spawn(async move {
             let payload = Bytes::from(vec![7; bytes]);
-            assert_eq!(connection.ask(payload.clone(), soon()).await, Ok(payload));
+            assert_eq!(connection.ask(payload.clone(), deadline()).await, Ok(payload));
             order.lock().unwrap().push(bytes);
         });
     }
-    while let Some(done) = asks.join_next().await {
+    while let Some(done) = requests.join_next().await {
         done.unwrap();
     }
     assert_eq!(order.lock().unwrap().last(), Some(&PAYLOAD_BYTES_MAX));
 }
 
 #[tokio::test]
-async fn what_is_told_arrives_in_order_on_both_ends() {
+async fn one_way_messages_arrive_in_order() {
     let authority = authority(1);
     let (one, two) = (node(&authority), node(&authority));
     let (dialled, accepted) = tokio::join!(two.dial(one.local_addr(), Plane::Peer), one.accept());
@@ -105,13 +105,13 @@ async fn what_is_told_arrives_in_order_on_both_ends() {
             }
         }
         let long = Bytes::from(vec![3; 300_000]);
-        from.tell(long.clone(), soon()).await.unwrap();
+        from.tell(long.clone(), deadline()).await.unwrap();
         assert!(matches!(to.next_incoming().await, Some(Incoming::Tell(payload)) if payload == long));
     }
 }
 
 #[tokio::test]
-async fn telling_into_a_full_queue_fails_and_leaves_the_rest_intact() {
+async fn full_queue_rejects_only_the_new_message() {
     let authority = authority(1);
     let settings = Settings { queue_messages_max: 4, ..Settings::default() };
     let (one, two) = (node(&authority), node_with(&authority, settings));
@@ -122,7 +122,7 @@ async fn telling_into_a_full_queue_fails_and_leaves_the_rest_intact() {
         dialled.try_tell(Bytes::from(vec![number])).unwrap();
     }
     assert_eq!(dialled.try_tell(Bytes::new()), Err(LinkError::Full { addr: one.local_addr() }));
-    dialled.tell(Bytes::from(vec![4]), soon()).await.unwrap();
+    dialled.tell(Bytes::from(vec![4]), deadline()).await.unwrap();
     for number in 0..5 {
         assert!(
             matches!(accepted.next_incoming().await, Some(Incoming::Tell(payload)) if payload[..] == [number])
@@ -131,100 +131,100 @@ async fn telling_into_a_full_queue_fails_and_leaves_the_rest_intact() {
 }
 
 #[tokio::test]
-async fn a_payload_longer_than_any_frame_is_refused_before_it_is_sent() {
+async fn rejects_oversized_payload_locally() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let long = Bytes::from(vec![0; PAYLOAD_BYTES_MAX + 1]);
     let too_long = LinkError::TooLong { bytes: PAYLOAD_BYTES_MAX + 1, bytes_max: PAYLOAD_BYTES_MAX };
-    assert_eq!(connection.ask(long.clone(), soon()).await, Err(too_long.clone()));
+    assert_eq!(connection.ask(long.clone(), deadline()).await, Err(too_long.clone()));
     assert_eq!(connection.try_tell(long), Err(too_long));
-    fixture::assert_answers(&connection).await;
+    fixture::assert_echoes(&connection).await;
 }
 
 #[tokio::test]
-async fn an_answer_that_does_not_come_ends_at_the_deadline_and_frees_its_slot() {
+async fn request_times_out_and_frees_its_slot() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (asking, answering) = pair(&node, &tool).await;
-    let soon_over = Instant::now() + Duration::from_millis(50);
-    let error = asking.ask(Bytes::from_static(b"x"), soon_over).await.unwrap_err();
+    let (client, server) = pair(&node, &tool).await;
+    let short_deadline = Instant::now() + Duration::from_millis(50);
+    let error = client.ask(Bytes::from_static(b"x"), short_deadline).await.unwrap_err();
     assert_eq!(error, LinkError::Deadline { addr: node.local_addr() });
-    assert_eq!(asking.asks_under_way(), 0);
+    assert_eq!(client.asks_under_way(), 0);
     // The late response is discarded, and the connection stays open.
-    ask(answering.next_incoming()).await.1.answer(Bytes::from_static(b"late"));
-    tokio::spawn(fixture::echo_on(answering));
-    fixture::assert_answers(&asking).await;
+    ask(server.next_incoming()).await.1.answer(Bytes::from_static(b"late"));
+    tokio::spawn(fixture::echo_on(server));
+    fixture::assert_echoes(&client).await;
 }
 
 #[tokio::test]
-async fn a_refused_and_a_forgotten_ask_are_told_so_in_words() {
+async fn rejected_and_dropped_requests_return_a_reason() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (asking, answering) = pair(&node, &tool).await;
+    let (client, server) = pair(&node, &tool).await;
     let refusing = async {
-        ask(answering.next_incoming()).await.1.refuse("not today");
-        drop(ask(answering.next_incoming()).await.1);
+        ask(server.next_incoming()).await.1.refuse("not today");
+        drop(ask(server.next_incoming()).await.1);
     };
-    let asks = async {
-        let first = asking.ask(Bytes::new(), soon()).await.unwrap_err();
-        (first, asking.ask(Bytes::new(), soon()).await.unwrap_err())
+    let requests = async {
+        let first = client.ask(Bytes::new(), deadline()).await.unwrap_err();
+        (first, client.ask(Bytes::new(), deadline()).await.unwrap_err())
     };
-    let ((first, second), ()) = tokio::join!(asks, refusing);
+    let ((first, second), ()) = tokio::join!(requests, refusing);
     assert_eq!(first.to_string(), format!("{} rejected the request: not today", node.local_addr()));
     assert!(second.to_string().ends_with("the request was dropped without a response"), "{second}");
 }
 
 #[tokio::test]
-async fn no_more_asks_are_read_than_may_be_in_flight() {
+async fn in_flight_limit_applies_backpressure() {
     let authority = authority(1);
     let node = node_with(&authority, Settings { asks_in_flight_max: 2, ..Settings::default() });
     let tool = tool(&authority, Role::Client);
-    let (asking, answering) = pair(&node, &tool).await;
-    let mut asks = JoinSet::new();
+    let (client, server) = pair(&node, &tool).await;
+    let mut requests = JoinSet::new();
     for _ in 0..3 {
-        let asking = asking.clone();
-        asks.spawn(async move { asking.ask(Bytes::from_static(b"x"), soon()).await });
+        let client = client.clone();
+        requests.spawn(async move { client.ask(Bytes::from_static(b"x"), deadline()).await });
     }
-    let first = ask(answering.next_incoming()).await;
-    let second = ask(answering.next_incoming()).await;
-    let third = tokio::time::timeout(Duration::from_millis(100), answering.next_incoming()).await;
+    let first = ask(server.next_incoming()).await;
+    let second = ask(server.next_incoming()).await;
+    let third = tokio::time::timeout(Duration::from_millis(100), server.next_incoming()).await;
     assert!(third.is_err(), "{third:?}");
     first.1.answer(Bytes::new());
-    let third = ask(answering.next_incoming()).await;
+    let third = ask(server.next_incoming()).await;
     second.1.answer(Bytes::new());
     third.1.answer(Bytes::new());
-    while let Some(done) = asks.join_next().await {
+    while let Some(done) = requests.join_next().await {
         assert_eq!(done.unwrap(), Ok(Bytes::new()));
     }
 }
 
 #[tokio::test]
-async fn asks_under_way_fail_with_the_reason_when_the_other_end_closes() {
+async fn pending_requests_fail_with_the_close_reason() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (asking, answering) = pair(&node, &tool).await;
+    let (client, server) = pair(&node, &tool).await;
     let closing = async {
-        let asked = ask(answering.next_incoming()).await;
-        answering.close("maintenance");
-        drop(asked);
+        let request = ask(server.next_incoming()).await;
+        server.close("maintenance");
+        drop(request);
     };
-    let (answer, ()) = tokio::join!(asking.ask(Bytes::new(), soon()), closing);
-    let words = answer.unwrap_err().to_string();
-    assert!(words.ends_with("closed by the peer: maintenance"), "{words}");
-    assert_eq!(asking.closed().await, asking.try_tell(Bytes::new()).unwrap_err());
-    assert!(!asking.is_open());
-    assert!(asking.next_incoming().await.is_none());
+    let (answer, ()) = tokio::join!(client.ask(Bytes::new(), deadline()), closing);
+    let message = answer.unwrap_err().to_string();
+    assert!(message.ends_with("closed by the peer: maintenance"), "{message}");
+    assert_eq!(client.closed().await, client.try_tell(Bytes::new()).unwrap_err());
+    assert!(!client.is_open());
+    assert!(client.next_incoming().await.is_none());
 }
 
 #[tokio::test]
-async fn a_connection_that_nobody_holds_is_closed() {
+async fn dropping_the_last_handle_closes_the_connection() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (asking, answering) = pair(&node, &tool).await;
-    asking.try_tell(Bytes::from_static(b"never taken")).unwrap();
-    drop(asking);
-    let words = answering.closed().await.to_string();
-    assert!(words.ends_with("no longer needed"), "{words}");
+    let (client, server) = pair(&node, &tool).await;
+    client.try_tell(Bytes::from_static(b"never taken")).unwrap();
+    drop(client);
+    let message = server.closed().await.to_string();
+    assert!(message.ends_with("no longer needed"), "{message}");
 }

@@ -40,7 +40,7 @@ impl Files {
         Credentials::read(&self.authority, &self.certificate, &self.key)
     }
 
-    fn words(&self) -> String {
+    fn message(&self) -> String {
         self.read().unwrap_err().to_string()
     }
 }
@@ -50,7 +50,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn what_is_written_is_read_back_and_only_its_owner_can_read_the_key() {
+fn credentials_round_trip_with_private_key_mode() {
     let window = Window { not_before: now() - DAY_S, not_after: now() + DAY_S };
     let files = Files::new(&authority(7), window);
     let identity = files.read().unwrap().identity().clone();
@@ -72,7 +72,7 @@ fn renewing_replaces_the_files_in_place() {
 }
 
 #[test]
-fn a_key_that_others_can_read_is_refused_with_the_command_that_mends_it() {
+fn rejects_exposed_key_with_chmod_hint() {
     let files = Files::new(&authority(7), long());
     for mode in [0o440, 0o640] {
         fs::set_permissions(&files.key, fs::Permissions::from_mode(mode)).unwrap();
@@ -80,9 +80,9 @@ fn a_key_that_others_can_read_is_refused_with_the_command_that_mends_it() {
     }
     for mode in [0o644, 0o604, 0o660, 0o620] {
         fs::set_permissions(&files.key, fs::Permissions::from_mode(mode)).unwrap();
-        let words = files.words();
-        assert!(words.contains(&format!("mode 0{mode:o}")), "{words}");
-        assert!(words.contains(&format!("`chmod 600 {}`", files.key.display())), "{words}");
+        let message = files.message();
+        assert!(message.contains(&format!("mode 0{mode:o}")), "{message}");
+        assert!(message.contains(&format!("`chmod 600 {}`", files.key.display())), "{message}");
     }
 }
 
@@ -92,31 +92,34 @@ fn a_missing_or_malformed_file_is_named() {
         let files = Files::new(&authority(7), long());
         let path = files.key.with_file_name(which);
         fs::write(&path, "-----BEGIN NONSENSE-----\n").unwrap();
-        let words = files.words();
-        assert!(words.contains(which) && words.contains("contains no PEM"), "{words}");
+        let message = files.message();
+        assert!(message.contains(which) && message.contains("contains no PEM"), "{message}");
         fs::remove_file(&path).unwrap();
-        let words = files.words();
-        assert!(words.starts_with(&format!("cannot read {}", path.display())), "{words}");
+        let message = files.message();
+        assert!(message.starts_with(&format!("cannot read {}", path.display())), "{message}");
     }
 }
 
 #[test]
-fn nothing_of_a_key_is_said_whatever_is_wrong_with_its_file() {
+fn errors_never_contain_key_material() {
     let files = Files::new(&authority(7), long());
     let whole = fs::read_to_string(&files.key).unwrap();
     let secret = whole.lines().nth(1).unwrap();
-    let said = |text: &str| {
+    let error_for = |text: &str| {
         fs::write(&files.key, text).unwrap();
-        let words = files.words();
+        let message = files.message();
         let bytes = format!("{:?}", &secret.as_bytes()[..8]);
-        assert!(!words.contains(&secret[..8]) && !words.contains(bytes.trim_matches(['[', ']'])), "{words}");
-        words
+        assert!(
+            !message.contains(&secret[..8]) && !message.contains(bytes.trim_matches(['[', ']'])),
+            "{message}"
+        );
+        message
     };
-    assert!(said(&whole.replacen("-----\n", "\n", 1)).contains("copy the file again"));
-    assert!(said(&whole.replace(secret, &format!("{secret}*"))).contains("copy the file again"));
-    assert!(said(&whole.replace("-----END", "")).contains("copy the file again"));
-    assert!(said(&whole.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY")).contains("decrypt it"));
-    assert!(said(secret).contains("no matching section found"));
+    assert!(error_for(&whole.replacen("-----\n", "\n", 1)).contains("copy the file again"));
+    assert!(error_for(&whole.replace(secret, &format!("{secret}*"))).contains("copy the file again"));
+    assert!(error_for(&whole.replace("-----END", "")).contains("copy the file again"));
+    assert!(error_for(&whole.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY")).contains("decrypt it"));
+    assert!(error_for(secret).contains("no matching section found"));
 }
 
 /// Encodes text as file contents.
@@ -124,7 +127,7 @@ type Save<'a> = &'a dyn Fn(&str) -> Vec<u8>;
 
 /// Covers the changes made by Windows editors, form fields, environment variables and secret stores.
 #[test]
-fn certificates_and_keys_are_read_however_they_were_saved() {
+fn accepts_reencoded_and_reflowed_pem() {
     let files = Files::new(&authority(7), long());
     let all = [&files.authority, &files.certificate, &files.key];
     let whole = all.map(|path| fs::read_to_string(path).unwrap());
@@ -143,29 +146,29 @@ fn certificates_and_keys_are_read_however_they_were_saved() {
         for (path, text) in all.iter().zip(&whole) {
             fs::write(path, save(text)).unwrap();
         }
-        assert!(files.read().is_ok(), "{how}: {}", files.words());
+        assert!(files.read().is_ok(), "{how}: {}", files.message());
     }
 }
 
 /// During a rotation, `cat old.pem new.pem` must work even if the first file lacks a trailing newline.
 #[test]
-fn every_authority_in_a_file_is_believed() {
+fn trusts_every_ca_in_a_bundle() {
     let (old, new) = (authority(7), authority(7));
     let files = Files::new(&old, long());
-    let glued = |first: &Authority, second: &Authority| {
+    let concatenated = |first: &Authority, second: &Authority| {
         let both = ["\u{feff}", first.certificate_pem().trim_end(), second.certificate_pem()].concat();
         fs::write(&files.authority, both).unwrap();
         files.read().unwrap().authorities().len()
     };
-    assert_eq!((glued(&old, &new), glued(&new, &old)), (2, 2));
+    assert_eq!((concatenated(&old, &new), concatenated(&new, &old)), (2, 2));
     let cut_off = old.certificate_pem().replace("-----END CERTIFICATE-----", "") + new.certificate_pem();
     fs::write(&files.authority, cut_off).unwrap();
-    assert!(files.words().contains("copy the file again"), "{}", files.words());
+    assert!(files.message().contains("copy the file again"), "{}", files.message());
 }
 
 /// Certificates from an expired CA are untrusted regardless of their own validity period.
 #[test]
-fn an_authority_that_has_ended_is_left_out_and_named_if_it_is_the_only_one() {
+fn expired_ca_is_skipped_or_fails_if_alone() {
     let (old, new) = (authority(7), authority(7));
     let ends = old.window().not_after;
     let successor_ends = Window { not_after: ends + 365 * DAY_S, ..long() };
@@ -175,20 +178,20 @@ fn an_authority_that_has_ended_is_left_out_and_named_if_it_is_the_only_one() {
         Credentials::from_pem(pem, &issued.certificate_pem, &issued.key_pem, &Clock::new(move || at))
     };
     let both = [old.certificate_pem(), lasting.certificate_pem()].concat();
-    let believed = read(&both, &lasting, ends).unwrap();
-    assert_eq!((believed.authorities().len(), believed.ended_authorities().len()), (2, 0));
-    let believed = read(&both, &lasting, ends + 1).unwrap();
-    assert_eq!((believed.authorities().len(), believed.ended_authorities().len()), (1, 1));
+    let trusted = read(&both, &lasting, ends).unwrap();
+    assert_eq!((trusted.authorities().len(), trusted.ended_authorities().len()), (2, 0));
+    let trusted = read(&both, &lasting, ends + 1).unwrap();
+    assert_eq!((trusted.authorities().len(), trusted.ended_authorities().len()), (1, 1));
 
     let ended = Window { not_before: 0, not_after: DAY_S - 1 };
     let files = Files::new(&new, long());
     fs::write(&files.authority, Authority::create(ClusterId(7), ended).unwrap().certificate_pem()).unwrap();
-    let words = files.words();
-    assert!(words.contains("ca.crt expired on 1970-01-01 23:59:59 UTC"), "{words}");
+    let message = files.message();
+    assert!(message.contains("ca.crt expired on 1970-01-01 23:59:59 UTC"), "{message}");
 }
 
 #[test]
-fn what_an_authority_issues_ends_with_it_at_the_latest() {
+fn certificates_do_not_outlive_their_ca() {
     let authority = authority(7);
     let longer = Window { not_after: long().not_after + DAY_S, ..long() };
     let issued = authority.issue(&subject(Role::Node), longer).unwrap();
@@ -199,7 +202,7 @@ fn what_an_authority_issues_ends_with_it_at_the_latest() {
 }
 
 #[test]
-fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_as_it_lasts() {
+fn successor_keeps_cluster_and_unexpired_cas() {
     let old = authority(7);
     let new = Authority::succeed(old.certificate_pem(), long(), &Clock::system()).unwrap();
     assert_eq!(new.cluster(), ClusterId(7));
@@ -208,8 +211,8 @@ fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_a
         assert_eq!(fixture::with(&new, &issued).authorities().len(), 2);
     }
     // The key selects the CA, regardless of the order in the bundle.
-    let turned = [old.certificate_pem(), new.certificate_pem()].concat();
-    assert!(Authority::from_pem(&turned, &new.key_pem()).is_ok());
+    let reversed = [old.certificate_pem(), new.certificate_pem()].concat();
+    assert!(Authority::from_pem(&reversed, &new.key_pem()).is_ok());
     let after_its_end = Clock::new(|| long().not_after + 1);
     let alone = Authority::succeed(old.certificate_pem(), long(), &after_its_end).unwrap();
     assert_eq!(alone.certificate_pem().matches("BEGIN CERTIFICATE").count(), 1);
@@ -219,7 +222,7 @@ fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_a
 
 /// OpenSSL 3.0 and Python's cryptography read only PKCS #8 v1.
 #[test]
-fn keys_are_written_as_other_programs_read_them() {
+fn writes_keys_as_pkcs8_v1() {
     let authority = authority(7);
     let issued = authority.issue(&subject(Role::Node), long()).unwrap();
     for key in [authority.key_pem(), issued.key_pem] {
@@ -241,13 +244,13 @@ fn a_key_of_another_certificate_is_refused() {
 }
 
 #[test]
-fn a_certificate_out_of_its_window_is_refused_with_the_date() {
+fn rejects_certificate_outside_validity_period() {
     let expired = Window { not_before: 0, not_after: DAY_S - 1 };
-    let words = Files::new(&authority(7), expired).words();
-    assert!(words.ends_with("expired on 1970-01-01 23:59:59 UTC"), "{words}");
-    let to_come = Window { not_before: now() + DAY_S, not_after: now() + 2 * DAY_S };
-    let words = Files::new(&authority(7), to_come).words();
-    assert!(words.ends_with("check the system clock"), "{words}");
+    let message = Files::new(&authority(7), expired).message();
+    assert!(message.ends_with("expired on 1970-01-01 23:59:59 UTC"), "{message}");
+    let future = Window { not_before: now() + DAY_S, not_after: now() + 2 * DAY_S };
+    let message = Files::new(&authority(7), future).message();
+    assert!(message.ends_with("check the system clock"), "{message}");
 }
 
 #[test]
@@ -258,15 +261,15 @@ fn a_certificate_of_another_authority_is_refused() {
 }
 
 #[test]
-fn a_certificate_that_speaks_for_nobody_is_refused() {
+fn rejects_certificate_without_identity() {
     let authority = authority(7);
     let files = Files::new(&authority, long());
     fs::write(&files.certificate, forged(&authority, &[]).certificate_pem).unwrap();
-    assert!(files.words().contains("has no role"));
+    assert!(files.message().contains("has no role"));
 }
 
 #[test]
-fn an_authority_is_read_back_and_issues_further() {
+fn reloaded_ca_issues_valid_certificates() {
     let folder = tempfile::tempdir().unwrap();
     let (certificate, key) = (folder.path().join("ca.crt"), folder.path().join("ca.key"));
     let made = authority(7);

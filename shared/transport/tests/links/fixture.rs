@@ -58,7 +58,7 @@ pub(crate) fn loopback() -> SocketAddr {
 }
 
 /// A deadline that fails a stuck operation before the test runner times out.
-pub(crate) fn soon() -> Instant {
+pub(crate) fn deadline() -> Instant {
     Instant::now() + Duration::from_secs(30)
 }
 
@@ -99,17 +99,17 @@ pub(crate) async fn pair(node: &Endpoint, tool: &Endpoint) -> (Connection, Conne
 }
 
 /// Polls until the value equals `expected`. Panics with the last value on timeout.
-pub(crate) async fn eventually<T: PartialEq + std::fmt::Debug>(look: impl Fn() -> T, expected: T) {
-    let give_up_at = soon();
-    while look() != expected {
-        assert!(Instant::now() < give_up_at, "{:?} was expected, {:?} was seen", expected, look());
+pub(crate) async fn eventually<T: PartialEq + std::fmt::Debug>(observe: impl Fn() -> T, expected: T) {
+    let give_up_at = deadline();
+    while observe() != expected {
+        assert!(Instant::now() < give_up_at, "{:?} was expected, {:?} was seen", expected, observe());
         tokio::task::yield_now().await;
     }
 }
 
-pub(crate) async fn assert_answers(connection: &Connection) {
-    let asked = Bytes::from_static(b"are you there?");
-    assert_eq!(connection.ask(asked.clone(), soon()).await, Ok(asked));
+pub(crate) async fn assert_echoes(connection: &Connection) {
+    let request = Bytes::from_static(b"are you there?");
+    assert_eq!(connection.ask(request.clone(), deadline()).await, Ok(request));
 }
 
 /// Issues a certificate with arbitrary URIs, valid for both client and server use.
@@ -135,7 +135,7 @@ fn provider() -> Arc<rustls::crypto::CryptoProvider> {
 }
 
 /// Opens a raw QUIC connection with an optional certificate and any ALPN identifier.
-pub(crate) async fn bare(
+pub(crate) async fn dial_raw(
     authority: &Authority,
     issued: Option<&Issued>,
     alpn: &[u8],
@@ -160,7 +160,7 @@ pub(crate) async fn bare(
 }
 
 /// A raw QUIC server that presents the given certificate and accepts every client.
-pub(crate) fn bare_server(issued: &Issued) -> quinn::Endpoint {
+pub(crate) fn raw_server(issued: &Issued) -> quinn::Endpoint {
     let (chain, key) = chain_and_key(issued);
     let mut tls = rustls::ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])

@@ -4,13 +4,13 @@
 
 use crate::fixture;
 
-use crate::fixture::{assert_answers, authority, bare, echo, long, node, subject, tool};
+use crate::fixture::{assert_echoes, authority, dial_raw, echo, long, node, subject, tool};
 use dynamo_transport::Role;
 use quinn::ConnectionError;
 use shared::wire::{Plane, Protocol};
 
 #[tokio::test]
-async fn garbage_on_the_port_disturbs_nobody() {
+async fn ignores_random_datagrams() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     echo(&node);
@@ -26,8 +26,8 @@ async fn garbage_on_the_port_disturbs_nobody() {
         .collect();
         socket.send_to(&datagram, node.local_addr()).await.unwrap();
     }
-    assert_answers(&connection).await;
-    assert_answers(&tool.dial(node.local_addr(), Plane::Look).await.unwrap()).await;
+    assert_echoes(&connection).await;
+    assert_echoes(&tool.dial(node.local_addr(), Plane::Look).await.unwrap()).await;
     assert_eq!(node.counters().malformed_frames, 0);
 }
 
@@ -39,7 +39,7 @@ async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
     let good = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     let issued = authority.issue(&subject(Role::Client), long()).unwrap();
     let (_endpoint, bad) =
-        bare(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
+        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
             .await
             .unwrap();
     let (mut quick, mut bulk) = (bad.open_bi().await.unwrap(), bad.open_bi().await.unwrap());
@@ -52,7 +52,7 @@ async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
         ConnectionError::ApplicationClosed(close) => String::from_utf8(close.reason.to_vec()).unwrap(),
         other => panic!("{other}"),
     };
-    assert_answers(&good).await;
+    assert_echoes(&good).await;
     (reason, node.counters())
 }
 
@@ -78,12 +78,12 @@ async fn a_frame_of_an_unknown_kind_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn streams_that_are_none_of_the_protocol_are_refused() {
+async fn rejects_unknown_stream_kind() {
     let authority = authority(1);
     let node = node(&authority);
     let issued = authority.issue(&subject(Role::Client), long()).unwrap();
     let (_endpoint, bad) =
-        bare(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
+        dial_raw(&authority, Some(&issued), &Plane::Client.alpn(Protocol::FIRST), node.local_addr())
             .await
             .unwrap();
     let mut stream = bad.open_bi().await.unwrap();

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 use crate::fixture::{
-    assert_answers, authority, credentials, echo, eventually, long, loopback, node, node_with, now, soon,
+    assert_echoes, authority, credentials, deadline, echo, eventually, long, loopback, node, node_with, now,
     subject, tool,
 };
 use bytes::Bytes;
@@ -30,7 +30,7 @@ async fn an_address_in_use_is_named() {
 }
 
 #[tokio::test]
-async fn new_credentials_serve_new_connections_and_leave_the_old_ones() {
+async fn reload_affects_only_new_connections() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     echo(&node);
@@ -41,13 +41,13 @@ async fn new_credentials_serve_new_connections_and_leave_the_old_ones() {
     let after = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     assert_eq!(&after.identity().serial, &new_node.identity().serial);
     assert_ne!(before.identity().serial, after.identity().serial);
-    assert_answers(&before).await;
-    assert_answers(&after).await;
+    assert_echoes(&before).await;
+    assert_echoes(&after).await;
 }
 
 /// At each step of the rotation, updated endpoints interoperate with those one step behind.
 #[tokio::test]
-async fn one_authority_follows_another_while_connections_come_and_go() {
+async fn ca_rotation_preserves_connectivity() {
     let old = authority(1);
     let new = Authority::succeed(old.certificate_pem(), long(), &Clock::system()).unwrap();
     let alone = new.certificate_pem().split_inclusive("-----END CERTIFICATE-----").next().unwrap();
@@ -57,18 +57,18 @@ async fn one_authority_follows_another_while_connections_come_and_go() {
     };
     let (node, tool) = (node(&old), tool(&old, Role::Client));
     echo(&node);
-    for (believed, by) in [(new.certificate_pem(), &old), (new.certificate_pem(), &new), (alone, &new)] {
-        node.reload(&with(believed, by, Role::Node)).unwrap();
-        assert_answers(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
-        tool.reload(&with(believed, by, Role::Client)).unwrap();
-        assert_answers(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
+    for (trusted, by) in [(new.certificate_pem(), &old), (new.certificate_pem(), &new), (alone, &new)] {
+        node.reload(&with(trusted, by, Role::Node)).unwrap();
+        assert_echoes(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
+        tool.reload(&with(trusted, by, Role::Client)).unwrap();
+        assert_echoes(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
     }
     let late = self::tool(&old, Role::Client).dial(node.local_addr(), Plane::Client).await;
     assert!(matches!(late, Err(LinkError::NotAuthorised { .. })), "the old one is believed no more");
 }
 
 #[tokio::test]
-async fn credentials_of_somebody_else_are_not_taken_over() {
+async fn reload_rejects_a_different_identity() {
     let (ours, theirs) = (authority(1), authority(2));
     let (node, tool) = (node(&ours), tool(&ours, Role::Client));
     echo(&node);
@@ -76,11 +76,11 @@ async fn credentials_of_somebody_else_are_not_taken_over() {
         let error = node.reload(&foreign).unwrap_err();
         assert!(matches!(error, LinkError::NotForThisEndpoint { .. }), "{error}");
     }
-    assert_answers(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
+    assert_echoes(&tool.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
 }
 
 #[tokio::test]
-async fn a_connection_does_not_outlive_the_others_certificate() {
+async fn closes_when_peer_certificate_expires() {
     let authority = authority(1);
     let time = Arc::new(AtomicU64::new(now()));
     let clock = Clock::new({
@@ -91,30 +91,30 @@ async fn a_connection_does_not_outlive_the_others_certificate() {
     let (node, tool) = (node_with(&authority, settings), tool(&authority, Role::Client));
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
-    assert_answers(&connection).await;
+    assert_echoes(&connection).await;
     time.store(now() + 1000 * fixture::DAY_S, SeqCst);
-    let words = connection.closed().await.to_string();
-    assert!(words.ends_with("the certificate of client carl has expired"), "{words}");
+    let message = connection.closed().await.to_string();
+    assert!(message.ends_with("the certificate of client carl has expired"), "{message}");
     eventually(|| node.counters().expired, 1).await;
 }
 
 #[tokio::test]
-async fn a_connection_has_a_greatest_age_and_the_pool_dials_a_new_one() {
+async fn pool_replaces_connection_at_max_age() {
     let authority = authority(1);
     let node = node(&authority);
     echo(&node);
     let settings = Settings { age_max: Duration::from_millis(300), ..Settings::default() };
     let pool = Pool::new(Endpoint::dialer(&credentials(&authority, Role::Client), settings).unwrap());
-    let first = pool.connection(node.local_addr(), Plane::Client, soon()).await.unwrap();
-    let words = first.closed().await.to_string();
-    assert!(words.ends_with("maximum connection age reached"), "{words}");
+    let first = pool.connection(node.local_addr(), Plane::Client, deadline()).await.unwrap();
+    let message = first.closed().await.to_string();
+    assert!(message.ends_with("maximum connection age reached"), "{message}");
     assert!(first.is_ageing());
-    pool.connection(node.local_addr(), Plane::Client, soon()).await.unwrap();
+    pool.connection(node.local_addr(), Plane::Client, deadline()).await.unwrap();
     assert!(node.counters().accepted >= 2);
 }
 
 #[tokio::test]
-async fn callers_at_the_same_time_share_one_dial() {
+async fn concurrent_callers_share_one_dial() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     echo(&node);
@@ -122,20 +122,21 @@ async fn callers_at_the_same_time_share_one_dial() {
     let mut callers = JoinSet::new();
     for _ in 0..50 {
         let (pool, addr) = (pool.clone(), node.local_addr());
-        callers.spawn(async move { pool.ask(addr, Plane::Client, Bytes::from_static(b"x"), soon()).await });
+        callers
+            .spawn(async move { pool.ask(addr, Plane::Client, Bytes::from_static(b"x"), deadline()).await });
     }
     while let Some(answer) = callers.join_next().await {
         assert_eq!(answer.unwrap(), Ok(Bytes::from_static(b"x")));
     }
     assert_eq!(node.counters().accepted, 1);
     assert_eq!(pool.endpoint().counters().connections_open, 1);
-    pool.ask(node.local_addr(), Plane::Look, Bytes::new(), soon()).await.unwrap();
+    pool.ask(node.local_addr(), Plane::Look, Bytes::new(), deadline()).await.unwrap();
     assert_eq!(node.counters().accepted, 2);
 }
 
 /// Binds an address that is about to become free.
 async fn bind_again(authority: &Authority, addr: SocketAddr) -> Endpoint {
-    let give_up_at = soon();
+    let give_up_at = deadline();
     loop {
         match Endpoint::bind(addr, &credentials(authority, Role::Node), Settings::default()) {
             Err(LinkError::AddressInUse { .. }) if Instant::now() < give_up_at => {
@@ -147,22 +148,22 @@ async fn bind_again(authority: &Authority, addr: SocketAddr) -> Endpoint {
 }
 
 #[tokio::test]
-async fn the_pool_dials_again_after_the_other_end_has_restarted() {
+async fn pool_reconnects_after_peer_restart() {
     let authority = authority(1);
     let first =
         Endpoint::bind(loopback(), &credentials(&authority, Role::Node), Settings::default()).unwrap();
     let addr = first.local_addr();
     echo(&first);
     let pool = Pool::new(tool(&authority, Role::Client));
-    let before = pool.connection(addr, Plane::Client, soon()).await.unwrap();
+    let before = pool.connection(addr, Plane::Client, deadline()).await.unwrap();
     first.shutdown("restart", Duration::from_secs(5)).await;
     drop(first);
-    let words = before.closed().await.to_string();
-    assert!(words.ends_with("closed by the peer: restart"), "{words}");
+    let message = before.closed().await.to_string();
+    assert!(message.ends_with("closed by the peer: restart"), "{message}");
     let second = bind_again(&authority, addr).await;
     echo(&second);
     assert_eq!(
-        pool.ask(addr, Plane::Client, Bytes::from_static(b"x"), soon()).await,
+        pool.ask(addr, Plane::Client, Bytes::from_static(b"x"), deadline()).await,
         Ok(Bytes::from_static(b"x"))
     );
     assert_eq!(second.counters().accepted, 1);
@@ -171,33 +172,33 @@ async fn the_pool_dials_again_after_the_other_end_has_restarted() {
 /// Without a stateless reset, a node that restarts within a second appears down to existing connections for
 /// the whole 10 s idle timeout.
 #[test]
-fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
+fn restarted_node_resets_stale_connections() {
     let authority = authority(1);
     let same = credentials(&authority, Role::Node);
     // With a second worker, one could still send a close frame while the other drops the endpoint.
     let runtime =
         || tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let (first_life, second_life, users) = (runtime(), runtime(), runtime());
+    let (first_runtime, second_runtime, users) = (runtime(), runtime(), runtime());
     // With this idle timeout, only a reset can close the connection in time.
-    let patient = Settings { idle_timeout: Duration::from_hours(1), ..Settings::default() };
-    let bind = |addr| Endpoint::bind(addr, &same, patient.clone());
+    let long_idle = Settings { idle_timeout: Duration::from_hours(1), ..Settings::default() };
+    let bind = |addr| Endpoint::bind(addr, &same, long_idle.clone());
 
-    let addr = first_life.block_on(async {
+    let addr = first_runtime.block_on(async {
         let node = bind(loopback()).unwrap();
         echo(&node);
         node.local_addr()
     });
     let connection = users.block_on(async {
-        let tool = Endpoint::dialer(&credentials(&authority, Role::Client), patient.clone()).unwrap();
+        let tool = Endpoint::dialer(&credentials(&authority, Role::Client), long_idle.clone()).unwrap();
         let connection = tool.dial(addr, Plane::Client).await.unwrap();
-        assert_answers(&connection).await;
+        assert_echoes(&connection).await;
         connection
     });
     // Simulate a crash: all tasks stop without sending a close frame.
-    first_life.shutdown_timeout(Duration::from_secs(30));
+    first_runtime.shutdown_timeout(Duration::from_secs(30));
 
-    let give_up_at = soon();
-    let _node = second_life.block_on(async {
+    let give_up_at = deadline();
+    let _node = second_runtime.block_on(async {
         loop {
             match bind(addr) {
                 Err(LinkError::AddressInUse { .. }) if Instant::now() < give_up_at => {
@@ -207,12 +208,12 @@ fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
             }
         }
     });
-    let lost = users.block_on(connection.ask(Bytes::from_static(b"are you there?"), soon())).unwrap_err();
+    let lost = users.block_on(connection.ask(Bytes::from_static(b"are you there?"), deadline())).unwrap_err();
     assert!(lost.to_string().ends_with("the peer restarted"), "{lost}");
 }
 
 /// A pool with a short handshake timeout and a fixed back-off.
-fn hasty(authority: &Authority, pause: Duration) -> Pool {
+fn pool_with_back_off(authority: &Authority, pause: Duration) -> Pool {
     let settings = Settings {
         handshake_timeout: Duration::from_millis(500),
         back_off_min: pause,
@@ -223,52 +224,52 @@ fn hasty(authority: &Authority, pause: Duration) -> Pool {
 }
 
 #[tokio::test]
-async fn within_the_pause_after_a_failure_the_impatient_fail_at_once() {
-    let pool = hasty(&authority(1), Duration::from_hours(1));
-    let deaf = std::net::UdpSocket::bind(loopback()).unwrap();
-    let addr = deaf.local_addr().unwrap();
-    let error = pool.connection(addr, Plane::Client, soon()).await.unwrap_err();
+async fn fails_fast_if_back_off_exceeds_deadline() {
+    let pool = pool_with_back_off(&authority(1), Duration::from_hours(1));
+    let unresponsive = std::net::UdpSocket::bind(loopback()).unwrap();
+    let addr = unresponsive.local_addr().unwrap();
+    let error = pool.connection(addr, Plane::Client, deadline()).await.unwrap_err();
     assert!(matches!(error, LinkError::Unreachable { .. }), "{error}");
     // The back-off is at least 30 minutes, well past these deadlines.
-    assert_eq!(pool.connection(addr, Plane::Client, soon()).await.unwrap_err(), error);
-    assert_eq!(pool.ask(addr, Plane::Client, Bytes::new(), soon()).await, Err(error));
+    assert_eq!(pool.connection(addr, Plane::Client, deadline()).await.unwrap_err(), error);
+    assert_eq!(pool.ask(addr, Plane::Client, Bytes::new(), deadline()).await, Err(error));
 }
 
 #[tokio::test]
-async fn after_the_pause_it_is_dialled_again() {
+async fn reconnects_after_back_off() {
     let authority = authority(1);
-    let pool = hasty(&authority, Duration::from_millis(5));
-    let deaf = std::net::UdpSocket::bind(loopback()).unwrap();
-    let addr = deaf.local_addr().unwrap();
-    pool.connection(addr, Plane::Client, soon()).await.unwrap_err();
-    drop(deaf);
+    let pool = pool_with_back_off(&authority, Duration::from_millis(5));
+    let unresponsive = std::net::UdpSocket::bind(loopback()).unwrap();
+    let addr = unresponsive.local_addr().unwrap();
+    pool.connection(addr, Plane::Client, deadline()).await.unwrap_err();
+    drop(unresponsive);
     let node = bind_again(&authority, addr).await;
     echo(&node);
-    let give_up_at = soon();
+    let give_up_at = deadline();
     let connection = loop {
-        match pool.connection(addr, Plane::Client, soon()).await {
+        match pool.connection(addr, Plane::Client, deadline()).await {
             Ok(connection) => break connection,
             Err(error) => assert!(Instant::now() < give_up_at, "{error}"),
         }
     };
-    assert_answers(&connection).await;
+    assert_echoes(&connection).await;
 }
 
 #[tokio::test]
-async fn a_forgotten_address_is_hung_up_on() {
+async fn forget_closes_pooled_connections() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     let pool = Pool::new(tool);
     let (pooled, accepted) =
-        tokio::join!(pool.connection(node.local_addr(), Plane::Client, soon()), node.accept());
+        tokio::join!(pool.connection(node.local_addr(), Plane::Client, deadline()), node.accept());
     drop(pooled.unwrap());
     pool.forget(node.local_addr());
-    let words = accepted.unwrap().connection.closed().await.to_string();
-    assert!(words.ends_with("no longer needed"), "{words}");
+    let message = accepted.unwrap().connection.closed().await.to_string();
+    assert!(message.ends_with("no longer needed"), "{message}");
 }
 
 #[tokio::test]
-async fn what_is_open_is_counted() {
+async fn counts_open_connections() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     let (dialled, accepted) = fixture::pair(&node, &tool).await;

@@ -11,7 +11,7 @@ use dynamo_transport::{Connection, Endpoint, Role};
 use shared::wire::Plane;
 use tokio::net::UdpSocket;
 
-use crate::fixture::{authority, echo, loopback, node, soon, tool};
+use crate::fixture::{authority, deadline, echo, loopback, node, tool};
 
 /// The maximum UDP payloads of standard Ethernet and of jumbo frames.
 const ETHERNET_BYTES: usize = 1_472;
@@ -20,12 +20,12 @@ const JUMBO_BYTES: usize = 8_972;
 /// A connection through a relay that drops oversized datagrams.
 struct Path {
     connection: Connection,
-    widths: Arc<Widths>,
+    stats: Arc<MtuStats>,
     ends: [Endpoint; 2],
 }
 
 #[derive(Default)]
-struct Widths {
+struct MtuStats {
     allowed_bytes: AtomicUsize,
     /// The numbers of forwarded datagrams above 1,400 bytes and above the Ethernet limit.
     full: AtomicUsize,
@@ -39,8 +39,8 @@ impl Path {
         echo(&node);
         let socket = UdpSocket::bind(loopback()).await.unwrap();
         let (relay, called) = (socket.local_addr().unwrap(), node.local_addr());
-        let widths = Arc::new(Widths { allowed_bytes: allowed_bytes.into(), ..Widths::default() });
-        let seen = Arc::clone(&widths);
+        let stats = Arc::new(MtuStats { allowed_bytes: allowed_bytes.into(), ..MtuStats::default() });
+        let seen = Arc::clone(&stats);
         tokio::spawn(async move {
             let (mut datagram, mut caller) = (vec![0; 65_536], called);
             while let Ok((bytes, from)) = socket.recv_from(&mut datagram).await {
@@ -54,12 +54,12 @@ impl Path {
                 }
             }
         });
-        Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), widths, ends: [node, tool] }
+        Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), stats, ends: [node, tool] }
     }
 
     /// Sends requests until the counter reaches 100.
     async fn ask_until(&self, counted: &AtomicUsize) {
-        let give_up_at = soon();
+        let give_up_at = deadline();
         while counted.load(Relaxed) < 100 {
             assert!(tokio::time::Instant::now() < give_up_at, "such datagrams are not sent");
             self.ask(20_000).await;
@@ -67,37 +67,37 @@ impl Path {
     }
 
     async fn ask(&self, bytes: usize) {
-        let asked = Bytes::from(vec![7; bytes]);
-        assert_eq!(self.connection.ask(asked.clone(), soon()).await, Ok(asked));
+        let request = Bytes::from(vec![7; bytes]);
+        assert_eq!(self.connection.ask(request.clone(), deadline()).await, Ok(request));
     }
 }
 
 #[tokio::test]
-async fn ordinary_ethernet_is_filled() {
+async fn discovers_ethernet_mtu() {
     let path = Path::of(ETHERNET_BYTES).await;
-    path.ask_until(&path.widths.full).await;
+    path.ask_until(&path.stats.full).await;
 }
 
 #[tokio::test]
-async fn jumbo_frames_are_used_and_a_connection_outlives_them() {
+async fn uses_jumbo_frames_and_survives_mtu_drop() {
     let path = Path::of(JUMBO_BYTES).await;
-    path.ask_until(&path.widths.long).await;
-    path.widths.allowed_bytes.store(ETHERNET_BYTES, Relaxed);
+    path.ask_until(&path.stats.long).await;
+    path.stats.allowed_bytes.store(ETHERNET_BYTES, Relaxed);
     for bytes in [20_000, 20_000, 20_000, 20_000, 20_000, 2_000, 1_000_000, 10] {
         path.ask(bytes).await;
     }
 }
 
 #[tokio::test]
-async fn probes_tell_a_small_mtu_from_a_cut() {
+async fn probes_distinguish_small_mtu_from_partition() {
     let path = Path::of(ETHERNET_BYTES).await;
     let ([_, tool], relay) = (&path.ends, path.connection.remote_addr());
     let (long, short) = (Duration::from_mins(1), Duration::from_millis(100));
     assert!(tool.probe(relay, 1_200, long).await);
     path.ask(20_000).await;
-    path.widths.allowed_bytes.store(1_100, Relaxed);
+    path.stats.allowed_bytes.store(1_100, Relaxed);
     assert!(tool.probe(relay, 16, long).await);
     assert!(!tool.probe(relay, 1_200, short).await);
-    path.widths.allowed_bytes.store(0, Relaxed);
+    path.stats.allowed_bytes.store(0, Relaxed);
     assert!(!tool.probe(relay, 16, short).await);
 }

@@ -11,16 +11,16 @@ use dynamo_transport::{LinkError, Role};
 use shared::wire::Plane;
 
 #[tokio::test]
-async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_once() {
+async fn revocation_rejects_and_disconnects_the_peer() {
     let authority = authority(1);
     let node = node(&authority);
     echo(&node);
-    let (thief, other) = (tool(&authority, Role::Admin), tool(&authority, Role::Admin));
-    let open = thief.dial(node.local_addr(), Plane::Look).await.unwrap();
+    let (revoked, other) = (tool(&authority, Role::Admin), tool(&authority, Role::Admin));
+    let open = revoked.dial(node.local_addr(), Plane::Look).await.unwrap();
     let kept = other.dial(node.local_addr(), Plane::Look).await.unwrap();
-    fixture::assert_answers(&open).await;
+    fixture::assert_echoes(&open).await;
 
-    let serial = thief.serial();
+    let serial = revoked.serial();
     assert_ne!(serial, other.serial());
     node.revoke(BTreeSet::from([serial.clone()]));
     eventually(|| open.is_open(), false).await;
@@ -29,12 +29,12 @@ async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_
     assert!(reason.starts_with(&format!("the certificate {serial} of admin ")), "{reason}");
     assert!(reason.ends_with("was revoked"), "{reason}");
     for plane in [Plane::Look, Plane::Admin, Plane::Client] {
-        match thief.dial(node.local_addr(), plane).await {
+        match revoked.dial(node.local_addr(), plane).await {
             Err(LinkError::Refused { reason, .. }) => assert!(reason.contains("was revoked"), "{reason}"),
             other => panic!("{plane:?}: {other:?}"),
         }
     }
-    fixture::assert_answers(&kept).await;
+    fixture::assert_echoes(&kept).await;
     eventually(|| node.counters().refused_revoked, 4).await;
 
     // Clients also reject a node whose certificate is revoked.

@@ -18,20 +18,16 @@ pub(super) fn compare(from: &[u8], to: &[u8]) -> Vec<Difference> {
 }
 
 fn difference(offset: usize, old: Option<&[u8]>, new: Option<&[u8]>) -> Difference {
-    let change = match (old, new) {
-        (None, _) => Change::Added,
-        (_, None) => Change::Removed,
-        _ => Change::Changed,
-    };
     let digits = |row: &[u8]| String::from_utf8_lossy(&KeyEncoding::Hex.encode(row)).into_owned();
     let line = |sign: char, row: &[u8]| format!("{sign} {}", hex_row(offset, row));
     let lines = old.map(|row| line('-', row)).into_iter().chain(new.map(|row| line('+', row)));
     Difference {
+        change: Change::between(old, new),
         offset: Some(offset),
         from: old.map(|row| digits(row).into()),
         to: new.map(|row| digits(row).into()),
         lines: lines.collect(),
-        ..Difference::new(change)
+        ..Difference::default()
     }
 }
 
@@ -40,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_that_differ_are_told_by_offset() {
+    fn differing_rows_are_reported_by_offset() {
         let found = compare(b"12345678abcdefgh", b"12345678abcdefgX!");
         let lines: Vec<&str> =
             found.iter().flat_map(|difference| &difference.lines).map(String::as_str).collect();

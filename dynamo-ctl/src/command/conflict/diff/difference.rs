@@ -5,19 +5,29 @@ use serde_json::Value as Json;
 use crate::prelude::*;
 
 /// Time limit for finding a minimal diff. After that, an approximate one is used.
-pub(super) const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);
+pub(super) const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Change {
     Added,
     Removed,
     Changed,
     /// Unchanged context around a difference.
+    #[default]
     Same,
 }
 
 impl Change {
+    /// Classifies two sides that are known to differ.
+    pub(super) fn between<T: ?Sized>(from: Option<&T>, to: Option<&T>) -> Self {
+        match (from, to) {
+            (None, _) => Self::Added,
+            (_, None) => Self::Removed,
+            _ => Self::Changed,
+        }
+    }
+
     pub(super) fn sign(self) -> char {
         match self {
             Self::Added => '+',
@@ -29,7 +39,7 @@ impl Change {
 }
 
 /// One difference. The format of the values determines which location fields are set.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub(super) struct Difference {
     pub(super) change: Change,
     /// For JSON: the path.
@@ -47,21 +57,6 @@ pub(super) struct Difference {
     /// The human-readable rendering.
     #[serde(skip)]
     pub(super) lines: Vec<String>,
-}
-
-impl Difference {
-    pub(super) fn new(change: Change) -> Self {
-        Self {
-            change,
-            path: None,
-            from_line: None,
-            to_line: None,
-            offset: None,
-            from: None,
-            to: None,
-            lines: Vec::new(),
-        }
-    }
 }
 
 impl Item for Difference {

@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use serde_json::{Map, Value};
-use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
+use similar::{Algorithm, DiffTag, capture_diff_slices_deadline};
 
-use crate::command::conflict::diff::difference::{Change, Difference, LOOKED_FOR_MAX};
+use crate::command::conflict::diff::difference::{Change, DIFF_TIMEOUT, Difference};
 use crate::text::preview;
 
 /// Maximum length of a value's preview.
@@ -30,64 +30,53 @@ fn walk(found: &mut Vec<Difference>, path: &str, from: Option<&Value>, to: Optio
 
 fn objects(found: &mut Vec<Difference>, path: &str, from: &Map<String, Value>, to: &Map<String, Value>) {
     for (name, value) in from {
-        walk(found, &below(path, name), Some(value), to.get(name));
+        walk(found, &child_path(path, name), Some(value), to.get(name));
     }
     for (name, value) in to.iter().filter(|(name, _)| !from.contains_key(*name)) {
-        walk(found, &below(path, name), None, Some(value));
+        walk(found, &child_path(path, name), None, Some(value));
     }
 }
 
 /// A removed element is reported at its index in `from`, any other at its index in `to`.
 fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Value], to: &[Value]) {
     let texts = |values: &[Value]| -> Vec<String> { values.iter().map(Value::to_string).collect() };
-    let until = Some(Instant::now() + LOOKED_FOR_MAX);
+    let until = Some(Instant::now() + DIFF_TIMEOUT);
     for op in capture_diff_slices_deadline(Algorithm::Myers, &texts(from), &texts(to), until) {
-        let (old, new) = match op {
-            DiffOp::Equal { .. } => continue,
-            DiffOp::Delete { old_index, old_len, new_index } => {
-                (old_index..old_index + old_len, new_index..new_index)
-            }
-            DiffOp::Insert { old_index, new_index, new_len } => {
-                (old_index..old_index, new_index..new_index + new_len)
-            }
-            DiffOp::Replace { old_index, old_len, new_index, new_len } => {
-                (old_index..old_index + old_len, new_index..new_index + new_len)
-            }
-        };
+        let (tag, old, new) = op.as_tag_tuple();
+        if tag == DiffTag::Equal {
+            continue;
+        }
         // Paired elements count as changed, and the remainder as added or removed.
         let paired = old.len().min(new.len());
         for (old, new) in old.clone().zip(new.clone()) {
-            walk(found, &below(path, &new.to_string()), from.get(old), to.get(new));
+            walk(found, &child_path(path, &new.to_string()), from.get(old), to.get(new));
         }
         for old in old.skip(paired) {
-            walk(found, &below(path, &old.to_string()), from.get(old), None);
+            walk(found, &child_path(path, &old.to_string()), from.get(old), None);
         }
         for new in new.skip(paired) {
-            walk(found, &below(path, &new.to_string()), None, to.get(new));
+            walk(found, &child_path(path, &new.to_string()), None, to.get(new));
         }
     }
 }
 
 /// Appends an escaped segment to a JSON pointer (RFC 6901).
-fn below(path: &str, name: &str) -> String {
+fn child_path(path: &str, name: &str) -> String {
     format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
 fn difference(path: &str, from: Option<&Value>, to: Option<&Value>) -> Difference {
-    let change = match (from, to) {
-        (None, _) => Change::Added,
-        (_, None) => Change::Removed,
-        _ => Change::Changed,
-    };
+    let change = Change::between(from, to);
     let shown = |value: &Value| preview(value.to_string().as_bytes(), SHOWN_MAX);
     let values: Vec<String> = [from, to].into_iter().flatten().map(shown).collect();
     let place = if path.is_empty() { "(root)" } else { path };
     Difference {
+        change,
         path: Some(path.to_owned()),
         from: from.cloned(),
         to: to.cloned(),
         lines: vec![format!("{} {place}  {}", change.sign(), values.join(" -> "))],
-        ..Difference::new(change)
+        ..Difference::default()
     }
 }
 
@@ -97,7 +86,7 @@ mod tests {
 
     use super::*;
 
-    fn told(from: &Value, to: &Value) -> Vec<String> {
+    fn diff_lines(from: &Value, to: &Value) -> Vec<String> {
         compare(Some(from), Some(to)).into_iter().flat_map(|difference| difference.lines).collect()
     }
 
@@ -106,22 +95,22 @@ mod tests {
         let from = json!({"milk": 1, "eggs": 2, "of": {"a/b": true, "c": [1]}});
         let to = json!({"milk": 3, "bread": 1, "of": {"a/b": false, "c": [1]}});
         assert_eq!(
-            told(&from, &to),
+            diff_lines(&from, &to),
             ["- /eggs  2", "~ /milk  1 -> 3", "~ /of/a~1b  true -> false", "+ /bread  1"]
         );
-        assert_eq!(told(&from, &from), Vec::<String>::new());
+        assert_eq!(diff_lines(&from, &from), Vec::<String>::new());
     }
 
     #[test]
-    fn an_element_that_was_put_in_does_not_change_those_behind_it() {
-        assert_eq!(told(&json!(["a", "b", "c"]), &json!(["x", "a", "b", "c"])), ["+ /0  \"x\""]);
-        assert_eq!(told(&json!(["a", "b", "c"]), &json!(["a", "c"])), ["- /1  \"b\""]);
-        assert_eq!(told(&json!([{"n": 1}, 2]), &json!([{"n": 5}, 2])), ["~ /0/n  1 -> 5"]);
+    fn an_insertion_does_not_shift_later_elements() {
+        assert_eq!(diff_lines(&json!(["a", "b", "c"]), &json!(["x", "a", "b", "c"])), ["+ /0  \"x\""]);
+        assert_eq!(diff_lines(&json!(["a", "b", "c"]), &json!(["a", "c"])), ["- /1  \"b\""]);
+        assert_eq!(diff_lines(&json!([{"n": 1}, 2]), &json!([{"n": 5}, 2])), ["~ /0/n  1 -> 5"]);
     }
 
     #[test]
-    fn what_is_of_another_kind_is_changed_as_a_whole() {
-        assert_eq!(told(&json!({"a": [1]}), &json!({"a": {"b": 1}})), ["~ /a  [1] -> {\"b\":1}"]);
-        assert_eq!(told(&json!([]), &json!({})), ["~ (root)  [] -> {}"]);
+    fn a_type_change_replaces_the_whole_value() {
+        assert_eq!(diff_lines(&json!({"a": [1]}), &json!({"a": {"b": 1}})), ["~ /a  [1] -> {\"b\":1}"]);
+        assert_eq!(diff_lines(&json!([]), &json!({})), ["~ (root)  [] -> {}"]);
     }
 }

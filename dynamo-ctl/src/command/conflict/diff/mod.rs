@@ -14,7 +14,7 @@ use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::command::get::{chosen, not_found};
 use crate::command::place::{Place, ReadArgs};
 use crate::prelude::*;
-use crate::text::is_fit_for_a_terminal;
+use crate::text::is_terminal_safe;
 
 /// Show the differences between two siblings.
 ///
@@ -51,8 +51,9 @@ struct DiffHead {
     same: bool,
 }
 
-impl Verb for ConflictDiff {
+impl Subcommand for ConflictDiff {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Quorum, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict diff cart:42",
         "dynamo-ctl conflict diff cart:42 1 3",
@@ -71,7 +72,7 @@ impl Verb for ConflictDiff {
         if let Some(data_type) = dynamo_client::types::DataType::of(&got) {
             let error = format!("nothing to compare: the key is a {data_type}, and has no siblings");
             return Err(Problem::new(Exit::NotFound, "no-such-sibling", error)
-                .try_this("`dynamo-ctl inspect` compares its replicas")
+                .with_hint("`dynamo-ctl inspect` compares its replicas")
                 .into());
         }
         let (from, to) = self.numbers(&got, &mut app.output)?;
@@ -127,7 +128,7 @@ fn compare(
         ValueFormat::Json => Kind::Json,
         ValueFormat::Text => Kind::Text,
         ValueFormat::Auto if values().all(|value| structured(value).is_some()) => Kind::Json,
-        ValueFormat::Auto if values().all(is_fit_for_a_terminal) => Kind::Text,
+        ValueFormat::Auto if values().all(is_terminal_safe) => Kind::Text,
         ValueFormat::Hex | ValueFormat::Auto => Kind::Hex,
     };
     let differences = match kind {
@@ -150,7 +151,7 @@ fn print(output: &mut Output, head: DiffHead, differences: Vec<Difference>) -> R
     if output.format().is_table() {
         let mut lines = vec![title(&head, &differences)];
         lines.extend(differences.into_iter().flat_map(|difference| difference.lines));
-        return Ok(output.fact("conflict-diff", head, lines, "")?);
+        return Ok(output.summary("conflict-diff", head, lines, "")?);
     }
     Ok(output.list("conflict-diff", head, differences)?)
 }
@@ -173,7 +174,7 @@ fn title(head: &DiffHead, differences: &[Difference]) -> String {
 mod tests {
     use super::*;
 
-    fn told(one: Option<&str>, other: Option<&str>) -> (Kind, String) {
+    fn diff_lines(one: Option<&str>, other: Option<&str>) -> (Kind, String) {
         let (kind, differences) =
             compare(ValueFormat::Auto, one.map(str::as_bytes), other.map(str::as_bytes)).unwrap();
         let lines: Vec<String> = differences.into_iter().flat_map(|difference| difference.lines).collect();
@@ -181,12 +182,12 @@ mod tests {
     }
 
     #[test]
-    fn values_are_compared_as_what_both_are() {
-        assert_eq!(told(Some("[1]"), Some("[1]")), (Kind::Json, String::new()));
-        assert_eq!(told(Some("[1]"), Some("milk")).0, Kind::Text);
-        assert_eq!(told(Some("[1]"), Some("\u{1b}")).0, Kind::Hex);
-        assert_eq!(told(None, Some("milk")), (Kind::Text, "+ milk".into()), "a deletion is nothing");
-        assert_eq!(told(Some("[1]"), None), (Kind::Json, "- (root)  [1]".into()));
+    fn auto_picks_a_format_that_fits_both_values() {
+        assert_eq!(diff_lines(Some("[1]"), Some("[1]")), (Kind::Json, String::new()));
+        assert_eq!(diff_lines(Some("[1]"), Some("milk")).0, Kind::Text);
+        assert_eq!(diff_lines(Some("[1]"), Some("\u{1b}")).0, Kind::Hex);
+        assert_eq!(diff_lines(None, Some("milk")), (Kind::Text, "+ milk".into()), "a deletion is nothing");
+        assert_eq!(diff_lines(Some("[1]"), None), (Kind::Json, "- (root)  [1]".into()));
         assert_eq!(compare(ValueFormat::Json, Some(b"milk"), None).unwrap_err().exit.code(), 9);
     }
 }

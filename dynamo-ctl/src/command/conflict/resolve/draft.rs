@@ -9,7 +9,7 @@ use tempfile::NamedTempFile;
 use tokio::process::Command;
 
 use super::from::Target;
-use super::strategy::{Choice, time_left};
+use super::strategy::{Choice, remaining_ttl};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
@@ -21,35 +21,35 @@ const MARKER_MIN: usize = 7;
 pub(super) struct Draft(NamedTempFile);
 
 impl Draft {
-    /// Keeps the file, and returns its path.
-    pub(super) fn keep(self) -> Option<PathBuf> {
-        self.0.keep().ok().map(|(_, path)| path)
+    /// Keeps the file after a failure, so that the edits are not lost, and names it in the hint.
+    pub(super) fn keep(self, problem: Problem) -> Problem {
+        match self.0.keep() {
+            Ok((_, path)) => problem.with_hint(format!("your edits are saved in {}", path.display())),
+            Err(_) => problem,
+        }
     }
 }
 
 /// Lets the user merge the siblings in an editor. Fails if the file is left unchanged or unfinished.
 pub(super) async fn edit(target: &Target, got: &Got, map: &ClusterMap) -> Result<Choice, Problem> {
     let before = Merge::of(target, got, map)?;
-    let draft = written(&before.text)?;
+    let draft = write_draft(&before.text)?;
     let path = draft.0.path();
     run_editor(&editor(|name| std::env::var(name).ok()), path).await?;
-    let after = fs::read(path).map_err(|error| Problem::file("read", path, &error))?;
-    match before.finished(after) {
+    let after = fs::read(path).map_err(|error| Problem::unreadable(path, &error))?;
+    match before.parse_edited(after) {
         Ok(value) => {
-            let time_to_live = time_left(&got.siblings, now_ms());
+            let time_to_live = remaining_ttl(&got.siblings, now_ms());
             Ok(Choice { value: Some(value), time_to_live, draft: Some(draft), ..Choice::default() })
         }
-        Err(Unfinished { why, is_work }) => {
+        Err(Unfinished { why, has_edits }) => {
             let problem = Problem::new(Exit::Refused, "not-edited", format!("{why}; nothing was written"));
-            Err(match is_work.then(|| draft.keep()).flatten() {
-                Some(path) => problem.try_this(format!("your edits are saved in {}", path.display())),
-                None => problem,
-            })
+            Err(if has_edits { draft.keep(problem) } else { problem })
         }
     }
 }
 
-fn written(text: &str) -> Result<Draft, Problem> {
+fn write_draft(text: &str) -> Result<Draft, Problem> {
     let failed = |error: std::io::Error| {
         Problem::new(Exit::Other, "file", "cannot create a temporary file to edit").because(error.to_string())
     };
@@ -67,18 +67,15 @@ fn editor(variable: impl Fn(&str) -> Option<String>) -> String {
 /// Runs the editor through the shell, so that the command may include arguments.
 async fn run_editor(editor: &str, path: &Path) -> Result<(), Problem> {
     let failed = |how: String| {
-        Problem::new(
-            Exit::Refused,
-            "editor-failed",
-            format!("the editor `{editor}` {how}; nothing was written"),
-        )
-        .try_this("set $VISUAL or $EDITOR to use another editor")
+        let error = format!("the editor `{editor}` {how}; nothing was written");
+        Problem::new(Exit::Refused, "editor-failed", error)
+            .with_hint("set $VISUAL or $EDITOR to use another editor")
     };
     let mut command = Command::new("sh");
     command.args(["-c", &format!("{editor} \"$1\""), "sh"]).arg(path).kill_on_drop(true);
-    let ended = command.status().await;
+    let result = command.status().await;
     let status =
-        ended.map_err(|error| failed("could not be started".to_owned()).because(error.to_string()))?;
+        result.map_err(|error| failed("could not be started".to_owned()).because(error.to_string()))?;
     if status.success() { Ok(()) } else { Err(failed(format!("failed ({status})"))) }
 }
 
@@ -95,7 +92,7 @@ struct Merge {
 struct Unfinished {
     why: &'static str,
     /// Whether the file has edits worth keeping.
-    is_work: bool,
+    has_edits: bool,
 }
 
 impl Merge {
@@ -106,24 +103,18 @@ impl Merge {
             .map(|(number, sibling)| text_of(number, sibling))
             .collect::<Result<_, _>>()?;
         let lines = || values.iter().flatten().flat_map(|value| value.lines());
-        let longest = lines().map(marker_of).max().unwrap_or(0);
+        let longest = lines().map(marker_len).max().unwrap_or(0);
         let marker = MARKER_MIN.max(longest + 1);
         let line =
             |sign: &str, words: &str| format!("{} {words}", sign.repeat(marker)).trim_end().to_owned() + "\n";
-        let mut text = line(
-            "#",
-            &format!(
-                "{}/{}: edit the value and remove all marker lines, including this one",
-                target.bucket, target.key
-            ),
-        );
+        let Target { bucket, key } = target;
+        let title = format!("{bucket}/{key}: edit the value and remove all marker lines, including this one");
+        let mut text = line("#", &title);
         for (form, value) in SiblingForm::all(&got.siblings, map).iter().zip(&values) {
             let sign = if form.sibling == 1 { "<" } else { "=" };
             let what = if form.deleted { ", tombstone" } else { "" };
-            text += &line(
-                sign,
-                &format!("sibling {} {} {}{what}", form.sibling, form.dot.for_people(), form.written),
-            );
+            let label = format!("sibling {} {} {}{what}", form.sibling, form.dot.notation(), form.written);
+            text += &line(sign, &label);
             text += value.unwrap_or_default();
             if !text.ends_with('\n') {
                 text.push('\n');
@@ -135,19 +126,19 @@ impl Merge {
     }
 
     /// Validates the edited file, and returns the merged value.
-    fn finished(&self, mut after: Vec<u8>) -> Result<Value, Unfinished> {
+    fn parse_edited(&self, mut after: Vec<u8>) -> Result<Value, Unfinished> {
         if after == self.text.as_bytes() {
-            return Err(Unfinished { why: "the file was not modified", is_work: false });
+            return Err(Unfinished { why: "the file was not modified", has_edits: false });
         }
         if after.iter().all(u8::is_ascii_whitespace) {
-            return Err(Unfinished { why: "the file is empty", is_work: false });
+            return Err(Unfinished { why: "the file is empty", has_edits: false });
         }
         if after.len() > VALUE_BYTES_MAX {
-            return Err(Unfinished { why: "the file exceeds the value size limit", is_work: true });
+            return Err(Unfinished { why: "the file exceeds the value size limit", has_edits: true });
         }
-        let has_marker = String::from_utf8_lossy(&after).lines().any(|line| marker_of(line) >= self.marker);
+        let has_marker = String::from_utf8_lossy(&after).lines().any(|line| marker_len(line) >= self.marker);
         if has_marker {
-            return Err(Unfinished { why: "the file still contains conflict markers", is_work: true });
+            return Err(Unfinished { why: "the file still contains conflict markers", has_edits: true });
         }
         if !self.ends_line && after.last() == Some(&b'\n') {
             after.pop();
@@ -161,12 +152,12 @@ fn text_of(number: usize, sibling: &Sibling) -> Result<Option<&str>, Problem> {
     std::str::from_utf8(value.as_bytes()).map(Some).map_err(|error| {
         Problem::new(Exit::Refused, "no-text", format!("sibling {number} is binary and cannot be edited"))
             .because(error.to_string())
-            .try_this("use --keep, --newest or --with")
+            .with_hint("use --keep, --newest or --with")
     })
 }
 
 /// The length of the run of marker characters at the start of a line.
-fn marker_of(line: &str) -> usize {
+fn marker_len(line: &str) -> usize {
     let first = line.chars().next();
     let sign = first.filter(|first| ['<', '=', '>', '#'].contains(first));
     sign.map_or(0, |sign| line.chars().take_while(|next| *next == sign).count())
@@ -185,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn siblings_stand_between_markers() {
+    fn siblings_are_separated_by_markers() {
         let text = text(&[Some(b"milk"), Some(b"eggs\n"), None]).unwrap();
         assert_eq!(
             text.text,
@@ -201,38 +192,38 @@ mod tests {
     }
 
     #[test]
-    fn markers_are_longer_than_what_looks_like_one() {
+    fn markers_outgrow_similar_lines() {
         let text = text(&[Some(b"Title\n========\n"), Some(b"other")]).unwrap();
         assert!(text.text.contains("\n========= sibling 2"), "{}", text.text);
-        let value = text.finished(b"Title\n========\nother\n".to_vec()).unwrap();
+        let value = text.parse_edited(b"Title\n========\nother\n".to_vec()).unwrap();
         assert_eq!(value, Value::from("Title\n========\nother\n"));
     }
 
     #[test]
-    fn only_what_is_finished_is_taken() {
+    fn unfinished_edits_are_rejected() {
         let text = text(&[Some(b"milk"), Some(b"eggs")]).unwrap();
-        let why = |after: &str| text.finished(after.as_bytes().to_vec()).unwrap_err();
-        assert_eq!(why(&text.text), Unfinished { why: "the file was not modified", is_work: false });
-        assert_eq!(why(" \n"), Unfinished { why: "the file is empty", is_work: false });
+        let why = |after: &str| text.parse_edited(after.as_bytes().to_vec()).unwrap_err();
+        assert_eq!(why(&text.text), Unfinished { why: "the file was not modified", has_edits: false });
+        assert_eq!(why(" \n"), Unfinished { why: "the file is empty", has_edits: false });
         assert_eq!(
             why("milk\n=======\neggs\n"),
-            Unfinished { why: "the file still contains conflict markers", is_work: true }
+            Unfinished { why: "the file still contains conflict markers", has_edits: true }
         );
-        let value = text.finished(b"milk\neggs\n".to_vec()).unwrap();
+        let value = text.parse_edited(b"milk\neggs\n".to_vec()).unwrap();
         assert_eq!(value, Value::from("milk\neggs"), "the editor's line end is none of the value's");
     }
 
     #[test]
-    fn what_is_no_text_is_not_edited() {
-        let wrong = text(&[Some(b"milk"), Some(b"\xff")]).err().unwrap();
+    fn binary_siblings_cannot_be_edited() {
+        let invalid = text(&[Some(b"milk"), Some(b"\xff")]).err().unwrap();
         assert_eq!(
-            (wrong.exit.code(), wrong.error.as_str()),
+            (invalid.exit.code(), invalid.error.as_str()),
             (9, "sibling 2 is binary and cannot be edited")
         );
     }
 
     #[test]
-    fn the_editor_is_the_one_that_is_named() {
+    fn the_editor_comes_from_the_environment() {
         let named = |names: &[(&str, &str)]| {
             let names: Vec<(String, String)> =
                 names.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();

@@ -80,15 +80,15 @@ fn parse(list: &[u8], place: &Place, format: ListFormat, separator: u8) -> Resul
         if line.is_empty() {
             continue;
         }
-        let wrong = |why: String| Problem::usage(format!("invalid key on line {number}")).because(why);
+        let invalid = |why: String| Problem::usage(format!("invalid key on line {number}")).because(why);
         match format {
             ListFormat::Name => {
-                let key = place.key_encoding.key(OsStr::from_bytes(line)).map_err(wrong)?;
+                let key = place.key_encoding.key(OsStr::from_bytes(line)).map_err(invalid)?;
                 targets.push(Target { bucket: place.bucket.clone(), key });
             }
             ListFormat::Jsonl => {
-                let json = serde_json::from_slice(line).map_err(|error| wrong(error.to_string()))?;
-                targets.extend(of_json(json, place).map_err(wrong)?);
+                let json = serde_json::from_slice(line).map_err(|error| invalid(error.to_string()))?;
+                targets.extend(of_json(json, place).map_err(invalid)?);
             }
         }
     }
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_come_one_a_line_in_the_encoding_that_is_asked_for() {
+    fn parses_one_encoded_key_per_line() {
         let of = |keys: &[&str]| -> Vec<(String, String)> {
             keys.iter().map(|key| ("default".to_owned(), (*key).to_owned())).collect()
         };
@@ -138,13 +138,13 @@ mod tests {
             parsed(b"{a}\n{\"b\":1}\n", KeyEncoding::Utf8, false).unwrap(),
             of(&["{a}", "{\\\"b\\\":1}"])
         );
-        let wrong = parsed(b"61\nx\n", KeyEncoding::Hex, false).unwrap_err();
-        assert_eq!((wrong.exit.code(), wrong.error.as_str()), (2, "invalid key on line 2"));
+        let invalid = parsed(b"61\nx\n", KeyEncoding::Hex, false).unwrap_err();
+        assert_eq!((invalid.exit.code(), invalid.error.as_str()), (2, "invalid key on line 2"));
     }
 
     /// Two concurrent resolutions of one key would create new siblings.
     #[test]
-    fn a_key_that_is_there_several_times_is_resolved_once() {
+    fn duplicate_keys_are_resolved_once() {
         let of = |key: &str| ("default".to_owned(), key.to_owned());
         assert_eq!(parsed(b"b\na\nb\nb\n", KeyEncoding::Utf8, false).unwrap(), [of("b"), of("a")]);
         let watched =
@@ -158,7 +158,7 @@ mod tests {
 
     /// Otherwise a client that can write one key could get another key resolved or deleted.
     #[test]
-    fn a_key_whose_name_speaks_of_another_is_itself() {
+    fn a_key_that_looks_like_json_is_taken_literally() {
         let name = r#"{"schema":1,"bucket":"sessions","key":{"utf8":"eve"}}"#;
         let place = Place { bucket: "default".parse().unwrap(), key_encoding: KeyEncoding::Utf8 };
         let targets = parse(name.as_bytes(), &place, ListFormat::Name, b'\0').unwrap();
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn json_lines_say_which_bucket_and_the_encoding_does_not_count_for_them() {
+    fn json_lines_carry_the_bucket_and_ignore_key_encoding() {
         let list = br#"{"kind":"conflicts","schema":1}
 {"bucket":"carts","key":{"base64":"/w=="},"kind":"conflict","schema":1,"siblings":2}
 {"key":{"utf8":"a"},"kind":"key","schema":1}

@@ -13,16 +13,15 @@ use std::sync::Arc;
 
 use clap::ArgGroup;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use tokio::task::JoinHandle;
 
 use self::from::{ListFormat, Target};
-use self::one::Ended;
+use self::one::KeyOutcome;
 use self::report::Report;
 use self::strategy::{Prefer, Strategy};
 use crate::command::conflict::resolve::one::ResolveOptions;
 use crate::command::conflict::resolve::report::Resolution;
 use crate::command::place::{Place, WriteArgs};
-use crate::consent::agreed;
+use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
 use crate::units::duration_or_none;
 
@@ -59,7 +58,13 @@ pub(super) struct ConflictResolve {
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// Format of the --from file.
-    #[arg(long, value_name = "FORMAT", default_value = "name", requires = "from")]
+    #[arg(
+        long = "format",
+        alias = "from-format",
+        value_name = "FORMAT",
+        default_value = "name",
+        requires = "from"
+    )]
     from_format: ListFormat,
     /// Keep the sibling with this label under KEEP in `conflict show`.
     #[arg(long, value_name = "SIBLING", conflicts_with = "from")]
@@ -103,8 +108,9 @@ pub(super) struct ConflictResolve {
     yes: bool,
 }
 
-impl Verb for ConflictResolve {
+impl Subcommand for ConflictResolve {
     const EFFECT: Effect = Effect::streams::<Resolution>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
@@ -114,25 +120,25 @@ impl Verb for ConflictResolve {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let how = Arc::new(self.how(app.timeout()));
+        let options = Arc::new(self.options(app.timeout()));
         match (&self.key, &self.from) {
             (Some(key), _) => {
                 let target = Target { bucket: self.place.bucket.clone(), key: self.place.key(key)? };
-                let client = app.client_to_change(self.dry_run).await?;
-                let ended = one::resolve(&client, &target, &how).await?;
-                report::tell_one(&mut app.output, &target, &how.way, ended)
+                let client = app.client_for_writes(self.dry_run).await?;
+                let result = one::resolve(&client, &target, &options).await?;
+                report::print_one(&mut app.output, &target, &options.strategy, result)
             }
-            (None, Some(path)) => self.many(app, path, how).await,
+            (None, Some(path)) => self.resolve_many(app, path, options).await,
             (None, None) => Err(Problem::usage("a key or --from is required").into()),
         }
     }
 }
 
 impl ConflictResolve {
-    fn how(&self, timeout: Duration) -> ResolveOptions {
+    fn options(&self, timeout: Duration) -> ResolveOptions {
         let (strict, timeout) = (self.write.strictness.wanted(), Some(timeout));
         ResolveOptions {
-            way: self.way(),
+            strategy: self.strategy(),
             get: GetOptions { r: self.r, strict, timeout },
             put: PutOptions {
                 context: None,
@@ -146,7 +152,7 @@ impl ConflictResolve {
         }
     }
 
-    fn way(&self) -> Strategy {
+    fn strategy(&self) -> Strategy {
         if let Some(name) = &self.keep {
             Strategy::Keep(name.clone())
         } else if let Some(command) = &self.with {
@@ -163,60 +169,60 @@ impl ConflictResolve {
         }
     }
 
-    async fn many(&self, app: &mut App, path: &Path, how: Arc<ResolveOptions>) -> Result<Exit, Stop> {
+    async fn resolve_many(
+        &self,
+        app: &mut App,
+        path: &Path,
+        options: Arc<ResolveOptions>,
+    ) -> Result<Exit, Stop> {
         if self.edit && path == Path::new("-") {
-            let wrong = Problem::usage("cannot read keys from standard input with --edit");
-            return Err(wrong.try_this("use --from FILE").into());
+            let invalid = Problem::usage("cannot read keys from standard input with --edit");
+            return Err(invalid.with_hint("use --from FILE").into());
         }
         if self.null && self.from_format == ListFormat::Jsonl {
-            return Err(Problem::usage("-0 cannot be used with --from-format jsonl").into());
+            return Err(Problem::usage("-0 cannot be used with --format jsonl").into());
         }
         let targets = from::read(&mut app.output, path, &self.place, self.from_format, self.null).await?;
         if self.from_format == ListFormat::Name && targets.first().is_some_and(from::looks_like_json) {
-            app.output.note(
-                "the input looks like JSON lines but is being read as key names; use --from-format jsonl",
-            );
+            app.output
+                .note("the input looks like JSON lines but is being read as key names; use --format jsonl");
         }
         if targets.is_empty() {
             app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
         if !self.dry_run {
-            let question = format!("{} {}?", how.way.in_words(), count(targets.len() as u64, "key"));
-            agreed(&mut app.output, self.yes, &question).await?;
+            let question = format!("{} {}?", options.strategy.describe(), count(targets.len() as u64, "key"));
+            confirm_or_prompt(&mut app.output, self.yes, &question).await?;
         }
-        let client = app.client_to_change(self.dry_run).await?;
+        let client = app.client_for_writes(self.dry_run).await?;
         let mut report = Report::new(self.place.key_encoding);
-        let (mut ahead, mut under_way) = (targets.into_iter(), VecDeque::new());
+        let (mut pending, mut in_flight) = (targets.into_iter(), VecDeque::new());
         loop {
-            while under_way.len() < how.way.at_once()
-                && let Some(target) = ahead.next()
+            while in_flight.len() < options.strategy.concurrency()
+                && let Some(target) = pending.next()
             {
-                under_way.push_back(begin(client.clone(), target, Arc::clone(&how)));
+                in_flight.push_back(tokio::spawn(resolve_listed(
+                    client.clone(),
+                    target,
+                    Arc::clone(&options),
+                )));
             }
-            let Some(next) = under_way.pop_front() else { break };
-            report.take(&mut app.output, finished(next).await?)?;
+            let Some(next) = in_flight.pop_front() else { break };
+            let resolution = next.await.map_err(|error| {
+                Problem::new(Exit::Other, "internal", "a resolve task failed unexpectedly")
+                    .because(error.to_string())
+            })?;
+            report.take(&mut app.output, resolution)?;
         }
         report.end(&mut app.output)
     }
 }
 
-type UnderWay = JoinHandle<(Target, Result<Ended, Problem>)>;
-
-fn begin(client: Client, target: Target, how: Arc<ResolveOptions>) -> UnderWay {
-    tokio::spawn(async move {
-        let ended = one::resolve(&client, &target, &how).await;
-        (target, ended)
-    })
-}
-
-/// Awaits one task. Tasks are awaited in the order in which they started.
-async fn finished(next: UnderWay) -> Result<Resolution, Problem> {
-    let joined = next.await;
-    let (target, ended) = joined.map_err(|error| {
-        Problem::new(Exit::Other, "internal", "a resolve task failed unexpectedly").because(error.to_string())
-    })?;
-    let is_missing = matches!(ended, Ok(Ended::NoConflict { siblings: 0 }));
-    let resolution = Resolution::new(&target, ended);
-    Ok(if is_missing { resolution.of_no_key(&target) } else { resolution })
+/// Resolves a key of `--from`. A missing key fails, because the list may have been misread.
+async fn resolve_listed(client: Client, target: Target, options: Arc<ResolveOptions>) -> Resolution {
+    let result = one::resolve(&client, &target, &options).await;
+    let is_missing = matches!(result, Ok(KeyOutcome::NoConflict { siblings: 0 }));
+    let resolution = Resolution::new(&target, result);
+    if is_missing { resolution.key_not_found(&target) } else { resolution }
 }

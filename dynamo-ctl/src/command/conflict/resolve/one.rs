@@ -1,11 +1,9 @@
 //! Resolves one key: reads it, applies the strategy and writes with the context of the read.
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
-use shared::context::Context;
 use shared::key::Value;
 use shared::wire::client::Written;
 
-use super::draft::Draft;
 use super::from::Target;
 use super::strategy::Choice;
 use crate::command::conflict::resolve::strategy::Strategy;
@@ -14,21 +12,21 @@ use crate::text::preview;
 
 /// The outcome of resolving one key.
 #[derive(Debug)]
-pub(super) enum Ended {
+pub(super) enum KeyOutcome {
     /// There is nothing to resolve.
     NoConflict {
         /// 0 if the key does not exist.
         siblings: usize,
     },
     /// The result of a dry run.
-    Would(Made),
+    DryRun(Merged),
     /// The merged value was written.
-    Resolved(Made, Written),
+    Resolved(Merged, Written),
 }
 
 /// The result of applying a strategy to a key's siblings.
 #[derive(Debug)]
-pub(super) struct Made {
+pub(super) struct Merged {
     /// The number of siblings that were read.
     pub(super) siblings: usize,
     /// `None` for a tombstone.
@@ -41,55 +39,40 @@ pub(super) struct Made {
 pub(super) async fn resolve(
     client: &Client,
     target: &Target,
-    how: &ResolveOptions,
-) -> Result<Ended, Problem> {
-    let got = client.get_any(&target.bucket, &target.key, &how.get).await?;
+    options: &ResolveOptions,
+) -> Result<KeyOutcome, Problem> {
+    let Target { bucket, key } = target;
+    let got = client.get_any(bucket, key, &options.get).await?;
     let siblings = got.siblings.len();
     if siblings < 2 {
-        return Ok(Ended::NoConflict { siblings });
+        return Ok(KeyOutcome::NoConflict { siblings });
     }
-    let Choice { value, time_to_live, notes, draft } =
-        how.way.choose(target, &got, &client.map()).await.map_err(|problem| of_key(target, problem))?;
-    if how.dry_run {
-        return Ok(Ended::Would(Made { siblings, value, notes }));
+    let choice = options.strategy.choose(target, &got, &client.map()).await;
+    let Choice { value, time_to_live, notes, draft } = choice.map_err(|problem| Problem {
+        error: format!("cannot resolve `{}`: {}", preview(key.as_bytes(), 80), problem.error),
+        ..problem
+    })?;
+    if options.dry_run {
+        return Ok(KeyOutcome::DryRun(Merged { siblings, value, notes }));
     }
-    let put = PutOptions { time_to_live: how.put.time_to_live.or(time_to_live), ..how.put.clone() };
-    match write(client, target, value.clone(), got.context, put).await {
-        Ok(written) => Ok(Ended::Resolved(Made { siblings, value, notes }, written)),
-        Err(problem) => Err(match draft.and_then(Draft::keep) {
-            Some(path) => problem.try_this(format!("your edits are saved in {}", path.display())),
-            None => problem,
-        }),
+    let (context, time_to_live) = (Some(got.context), options.put.time_to_live.or(time_to_live));
+    let written = if let Some(value) = value.clone() {
+        client.put(bucket, key, value, &PutOptions { context, time_to_live, ..options.put }).await
+    } else {
+        let PutOptions { w, strict, durability, timeout, .. } = options.put;
+        client.delete(bucket, key, &DeleteOptions { context, w, strict, durability, timeout }).await
+    };
+    match (written, draft) {
+        (Ok(written), _) => Ok(KeyOutcome::Resolved(Merged { siblings, value, notes }, written)),
+        (Err(error), Some(draft)) => Err(draft.keep(error.into())),
+        (Err(error), None) => Err(error.into()),
     }
-}
-
-async fn write(
-    client: &Client,
-    target: &Target,
-    value: Option<Value>,
-    seen: Context,
-    options: PutOptions,
-) -> Result<Written, Problem> {
-    let Target { bucket, key } = target;
-    if let Some(value) = value {
-        let options = PutOptions { context: Some(seen), ..options };
-        return Ok(client.put(bucket, key, value, &options).await?);
-    }
-    let PutOptions { w, strict, durability, timeout, .. } = options;
-    let options = DeleteOptions { context: Some(seen), w, strict, durability, timeout };
-    Ok(client.delete(bucket, key, &options).await?)
-}
-
-/// Prefixes the error message with the key.
-fn of_key(target: &Target, problem: Problem) -> Problem {
-    let error = format!("cannot resolve `{}`: {}", preview(target.key.as_bytes(), 80), problem.error);
-    Problem { error, ..problem }
 }
 
 /// Options that apply to every key.
 #[derive(Debug)]
 pub(super) struct ResolveOptions {
-    pub(super) way: Strategy,
+    pub(super) strategy: Strategy,
     pub(super) get: GetOptions,
     /// The context is filled in from each key's read.
     pub(super) put: PutOptions,

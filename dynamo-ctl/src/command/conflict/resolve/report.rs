@@ -3,13 +3,13 @@
 use shared::key::Value;
 
 use super::from::Target;
-use super::one::{Ended, Made};
+use super::one::{KeyOutcome, Merged};
 use super::strategy::Strategy;
 use crate::command::conflict::view::{self, ValueFormat};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 /// Maximum lines of the value that a dry run shows.
 const LINES_MAX: usize = 40;
@@ -64,7 +64,7 @@ pub(crate) struct Resolution {
 }
 
 impl Resolution {
-    pub(super) fn new(target: &Target, ended: Result<Ended, Problem>) -> Self {
+    pub(super) fn new(target: &Target, ended: Result<KeyOutcome, Problem>) -> Self {
         let mut resolution = Self {
             bucket: target.bucket.clone(),
             key: target.key.as_bytes().into(),
@@ -80,56 +80,51 @@ impl Resolution {
             written: target.key.as_bytes().to_vec(),
         };
         match ended {
-            Ok(Ended::NoConflict { siblings }) => {
+            Ok(KeyOutcome::NoConflict { siblings }) => {
                 resolution.siblings = Some(siblings);
                 resolution.siblings_left = u32::try_from(siblings).ok();
             }
-            Ok(Ended::Would(made)) => {
+            Ok(KeyOutcome::DryRun(merged)) => {
                 resolution.outcome = Outcome::WouldResolve;
-                resolution.siblings_left = u32::try_from(made.siblings).ok();
-                resolution.made(made);
+                resolution.siblings_left = u32::try_from(merged.siblings).ok();
+                resolution.set_merged(merged);
             }
-            Ok(Ended::Resolved(made, written)) => {
-                resolution.made(made);
+            Ok(KeyOutcome::Resolved(merged, written)) => {
+                resolution.set_merged(merged);
                 resolution.siblings_left = Some(written.siblings);
                 resolution.outcome = Outcome::Resolved;
                 if written.siblings > 1 {
-                    resolution.outcome = Outcome::SiblingSurvived;
-                    resolution.failed(survived(&target.key, written.siblings));
+                    resolution.fail(Outcome::SiblingSurvived, survived(&target.key, written.siblings));
                 }
             }
-            Err(problem) => {
-                resolution.outcome = Outcome::Failed;
-                resolution.failed(problem);
-            }
+            Err(problem) => resolution.fail(Outcome::Failed, problem),
         }
         resolution
     }
 
     /// Marks a listed key that does not exist as failed, since that suggests a mistake in the list.
-    pub(super) fn of_no_key(mut self, target: &Target) -> Self {
+    pub(super) fn key_not_found(mut self, target: &Target) -> Self {
         let (key, name) = (target.key.as_bytes(), preview(target.key.as_bytes(), 80));
         let error = format!("key `{name}` not found in bucket {}", target.bucket);
-        let problem = Problem::new(Exit::NotFound, "not-found", error);
-        self.outcome = Outcome::Failed;
-        self.failed(if key.trim_ascii() == key {
-            problem
-        } else {
-            problem
+        let mut problem = Problem::new(Exit::NotFound, "not-found", error);
+        if key.trim_ascii() != key {
+            problem = problem
                 .because("the key has leading or trailing whitespace")
-                .try_this("remove the whitespace from the list")
-        });
+                .with_hint("remove the whitespace from the list");
+        }
+        self.fail(Outcome::Failed, problem);
         self
     }
 
-    fn made(&mut self, made: Made) {
-        self.siblings = Some(made.siblings);
-        self.deleted = made.value.is_none();
-        self.value = made.value.as_ref().map(|value| value.as_bytes().into());
-        self.notes = made.notes;
+    fn set_merged(&mut self, merged: Merged) {
+        self.siblings = Some(merged.siblings);
+        self.deleted = merged.value.is_none();
+        self.value = merged.value.as_ref().map(|value| value.as_bytes().into());
+        self.notes = merged.notes;
     }
 
-    fn failed(&mut self, problem: Problem) {
+    fn fail(&mut self, outcome: Outcome, problem: Problem) {
+        self.outcome = outcome;
         self.error_code = Some(problem.code);
         self.error = Some(problem.error.clone());
         self.problem = Some(problem);
@@ -149,8 +144,8 @@ fn survived(key: &Key, siblings: u32) -> Problem {
     let error = format!("`{name}` still has {siblings} siblings because of a concurrent write");
     Problem::new(Exit::Conflict, "sibling-survived", error)
         .because("the resolved value was written, and the concurrent write was kept as its sibling")
-        .try_this("run `dynamo-ctl conflict resolve` again")
-        .after_a_change()
+        .with_hint("run `dynamo-ctl conflict resolve` again")
+        .after_change()
 }
 
 impl Item for Resolution {
@@ -172,49 +167,47 @@ impl Item for Resolution {
 }
 
 /// Prints the result for a single key.
-pub(super) fn tell_one(
+pub(super) fn print_one(
     output: &mut Output,
     target: &Target,
-    way: &Strategy,
-    ended: Ended,
+    strategy: &Strategy,
+    ended: KeyOutcome,
 ) -> Result<Exit, Stop> {
     let name = preview(target.key.as_bytes(), 80);
     match &ended {
-        Ended::NoConflict { siblings: 0 } => {
+        KeyOutcome::NoConflict { siblings: 0 } => {
             output.note(&format!("key `{name}` not found in bucket {}; nothing to do", target.bucket));
         }
-        Ended::NoConflict { .. } => output.note(&format!("`{name}` has no conflict; nothing to do")),
-        Ended::Would(made) => made.notes.iter().for_each(|note| output.note(note)),
-        Ended::Resolved(made, _) => {
-            made.notes.iter().for_each(|note| output.note(note));
-            let siblings = count(made.siblings as u64, "sibling");
-            output.note(&format!("`{name}`: replaced {siblings} with {}", what(made.value.as_ref())));
+        KeyOutcome::NoConflict { .. } => output.note(&format!("`{name}` has no conflict; nothing to do")),
+        KeyOutcome::DryRun(merged) => merged.notes.iter().for_each(|note| output.note(note)),
+        KeyOutcome::Resolved(merged, _) => {
+            merged.notes.iter().for_each(|note| output.note(note));
+            let siblings = count(merged.siblings as u64, "sibling");
+            let value = describe_value(merged.value.as_ref());
+            output.note(&format!("`{name}`: replaced {siblings} with {value}"));
         }
     }
     let lines = match &ended {
-        Ended::Would(made) => would(&name, way, made),
+        KeyOutcome::DryRun(merged) => dry_run_lines(&name, strategy, merged),
         _ => Vec::new(),
     };
-    let is_dry = matches!(ended, Ended::Would(_));
+    let is_dry = matches!(ended, KeyOutcome::DryRun(_));
     let resolution = Resolution::new(target, Ok(ended));
     if output.format.is_some() || is_dry {
-        output.fact("resolution", &resolution, lines, &name)?;
+        output.summary("resolution", &resolution, lines, &name)?;
     }
     resolution.problem.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
 }
 
-fn what(value: Option<&Value>) -> String {
-    value.map_or_else(|| "a tombstone".to_owned(), |value| bytes_for_people(value.len() as u64))
+fn describe_value(value: Option<&Value>) -> String {
+    value.map_or_else(|| "a tombstone".to_owned(), |value| format_bytes(value.len() as u64))
 }
 
-fn would(name: &str, way: &Strategy, made: &Made) -> Vec<String> {
-    let siblings = count(made.siblings as u64, "sibling");
-    let mut lines = vec![format!(
-        "would {} `{name}`: {} in place of {siblings}",
-        way.in_words(),
-        what(made.value.as_ref())
-    )];
-    if let Some(value) = &made.value {
+fn dry_run_lines(name: &str, strategy: &Strategy, merged: &Merged) -> Vec<String> {
+    let siblings = count(merged.siblings as u64, "sibling");
+    let (action, value) = (strategy.describe(), describe_value(merged.value.as_ref()));
+    let mut lines = vec![format!("would {action} `{name}`: {value} in place of {siblings}")];
+    if let Some(value) = &merged.value {
         let bytes = Some(value.as_bytes());
         let shown = view::lines(bytes, ValueFormat::Auto.kind(bytes), LINES_MAX);
         lines.extend(shown.into_iter().map(|line| format!("  {line}")));
@@ -278,7 +271,7 @@ impl Report {
         let error = format!("{failed} of {} not resolved", count(all, "key"));
         let outcome = if self.done > 0 { StateAfter::Changed } else { first.outcome };
         let problem = Problem { outcome, ..Problem::new(exit, "not-resolved", error).because(first.error) };
-        Err(problem.try_this("see the report for the reasons, then retry the remaining keys").into())
+        Err(problem.with_hint("see the report for the reasons, then retry the remaining keys").into())
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) struct Choice {
 
 impl Strategy {
     /// The verb phrase for prompts and dry runs.
-    pub(super) fn in_words(&self) -> &'static str {
+    pub(super) fn describe(&self) -> &'static str {
         match self {
             Self::Keep(_) => "keep one sibling of",
             Self::Newest => "keep the newest sibling of",
@@ -61,8 +61,8 @@ impl Strategy {
     }
 
     /// How many keys to resolve concurrently. Editors and merge commands run one at a time.
-    pub(super) fn at_once(&self) -> usize {
-        if matches!(self, Self::With(_) | Self::Edit) { 1 } else { AT_ONCE }
+    pub(super) fn concurrency(&self) -> usize {
+        if matches!(self, Self::With(_) | Self::Edit) { 1 } else { CONCURRENCY }
     }
 
     /// Computes the value that replaces the siblings.
@@ -73,13 +73,13 @@ impl Strategy {
         map: &ClusterMap,
     ) -> Result<Choice, Problem> {
         match self {
-            Self::Keep(name) => Ok(kept(called(got, name)?)),
+            Self::Keep(name) => Ok(kept(find_by_label(got, name)?)),
             Self::Newest => Ok(newest(&got.siblings).map_or_else(Choice::default, kept)),
             Self::Union(prefer) => union::union(&got.siblings, *prefer),
             Self::Delete => Ok(Choice::default()),
             Self::With(command) => {
                 let value = with::run(command, target, got, map).await?;
-                let time_to_live = time_left(&got.siblings, now_ms());
+                let time_to_live = remaining_ttl(&got.siblings, now_ms());
                 Ok(Choice { value: Some(value), time_to_live, ..Choice::default() })
             }
             Self::Edit => draft::edit(target, got, map).await,
@@ -88,24 +88,24 @@ impl Strategy {
 }
 
 /// Finds a sibling by label. No label matches if the siblings have changed since it was shown.
-fn called<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
+fn find_by_label<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
     let known = names(&got.siblings).into_iter().zip(&got.siblings).find(|(known, _)| known == name);
     known.map(|(_, sibling)| sibling).ok_or_else(|| {
         Problem::new(Exit::Conflict, "siblings-changed", format!("no sibling has the label `{name}`"))
             .because("all labels change when the siblings do, so that an unseen write is never replaced")
-            .try_this("run `dynamo-ctl conflict show` to see the current labels under KEEP")
+            .with_hint("run `dynamo-ctl conflict show` to see the current labels under KEEP")
     })
 }
 
 /// Keeps a sibling's value and expiry time.
 fn kept(sibling: &Sibling) -> Choice {
-    let time_to_live = time_left(std::slice::from_ref(sibling), now_ms());
+    let time_to_live = remaining_ttl(std::slice::from_ref(sibling), now_ms());
     Choice { value: sibling.value.clone(), time_to_live, ..Choice::default() }
 }
 
 /// The TTL of a value merged from these siblings, which lasts until their latest expiry. `None` if all are
 /// tombstones.
-pub(super) fn time_left(siblings: &[Sibling], now_ms: u64) -> Option<Duration> {
+pub(super) fn remaining_ttl(siblings: &[Sibling], now_ms: u64) -> Option<Duration> {
     let values = siblings.iter().filter(|sibling| sibling.value.is_some());
     let last = values.map(|sibling| sibling.expires_ms).reduce(later)?;
     Some(time_to_live(last, now_ms))
@@ -121,7 +121,7 @@ fn newest(siblings: &[Sibling]) -> Option<&Sibling> {
 }
 
 /// How many keys the built-in strategies resolve concurrently.
-pub(super) const AT_ONCE: usize = 8;
+pub(super) const CONCURRENCY: usize = 8;
 
 #[cfg(test)]
 mod tests {
@@ -139,15 +139,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_of_siblings_hides_when_the_last_of_them_was_to_hide() {
+    fn a_merged_value_has_the_latest_expiry() {
         let mut siblings = sample::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
-        assert_eq!(time_left(&siblings, 0), Some(Duration::ZERO), "never");
+        assert_eq!(remaining_ttl(&siblings, 0), Some(Duration::ZERO), "never");
         siblings[0].expires_ms = Some(1_500);
-        assert_eq!(time_left(&siblings[..1], 1_000), Some(Duration::from_millis(500)));
-        assert_eq!(time_left(&siblings[..1], 2_000), Some(Duration::from_millis(1)), "never for ever");
-        assert_eq!(time_left(&siblings, 1_000), Some(Duration::ZERO), "one of them stays");
+        assert_eq!(remaining_ttl(&siblings[..1], 1_000), Some(Duration::from_millis(500)));
+        assert_eq!(remaining_ttl(&siblings[..1], 2_000), Some(Duration::from_millis(1)), "never for ever");
+        assert_eq!(remaining_ttl(&siblings, 1_000), Some(Duration::ZERO), "one of them stays");
         siblings[1].expires_ms = Some(1_700);
-        assert_eq!(time_left(&siblings, 1_000), Some(Duration::from_millis(700)));
-        assert_eq!(time_left(&siblings[2..], 1_000), None, "a deletion does not say");
+        assert_eq!(remaining_ttl(&siblings, 1_000), Some(Duration::from_millis(700)));
+        assert_eq!(remaining_ttl(&siblings[2..], 1_000), None, "a deletion does not say");
     }
 }

@@ -3,11 +3,11 @@
 //! As in the paper's shopping cart (Dynamo §4.4), an added item is never lost, but a removed one can
 //! reappear.
 
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 use shared::key::Value;
 use shared::wire::client::Sibling;
 
-use super::strategy::{Choice, Prefer, age, time_left};
+use super::strategy::{Choice, Prefer, age, remaining_ttl};
 use crate::command::conflict::loss::loss;
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -15,7 +15,7 @@ use crate::text::preview;
 use crate::units::now_ms;
 
 /// The hint for siblings that have no union.
-const OTHERWISE: &str =
+const OTHER_STRATEGIES_HINT: &str =
     "inspect the siblings with `dynamo-ctl conflict show`, then use --keep, --newest, --with or --edit";
 
 /// Merges the siblings, oldest first. Tombstones are ignored; if all are tombstones, so is the result.
@@ -23,7 +23,7 @@ pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choi
     let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
     numbered.sort_by_key(|(_, sibling)| age(sibling));
     let mut merged: Option<(usize, Json)> = None;
-    let mut choice = Choice { time_to_live: time_left(siblings, now_ms()), ..Choice::default() };
+    let mut choice = Choice { time_to_live: remaining_ttl(siblings, now_ms()), ..Choice::default() };
     for (number, sibling) in numbered {
         let Some(value) = &sibling.value else {
             choice
@@ -35,34 +35,30 @@ pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choi
         merged = Some(match merged {
             None => (number, next),
             Some((first, so_far)) if kind(&so_far) == kind(&next) => {
-                (first, Merge { prefer }.merge("", so_far, next)?)
+                (first, merge("", so_far, next, prefer)?)
             }
-            Some((first, so_far)) => return Err(two_kinds(first, &so_far, number, &next)),
+            Some((first, so_far)) => return Err(type_mismatch(first, &so_far, number, &next)),
         });
     }
-    let ends_lines = siblings.iter().filter_map(|sibling| sibling.value.as_ref()).all(ends_line);
+    let ends_lines =
+        siblings.iter().flat_map(|sibling| &sibling.value).all(|value| value.as_bytes().ends_with(b"\n"));
     let text = |json: &Json| json.to_string() + if ends_lines { "\n" } else { "" };
     choice.value = merged.map(|(_, json)| Value::from(text(&json)));
     Ok(choice)
 }
 
-fn ends_line(value: &Value) -> bool {
-    value.as_bytes().ends_with(b"\n")
-}
-
 fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json, Problem> {
-    let refused = |what: String| Problem::new(Exit::Refused, "no-union", format!("sibling {number} {what}"));
-    let json: Json = serde_json::from_slice(value.as_bytes()).map_err(|error| {
-        refused("is not valid JSON".to_owned()).because(error.to_string()).try_this(OTHERWISE)
-    })?;
+    let refused = |what: &str| {
+        Problem::new(Exit::Refused, "no-union", format!("sibling {number} {what}"))
+            .with_hint(OTHER_STRATEGIES_HINT)
+    };
+    let json: Json = serde_json::from_slice(value.as_bytes())
+        .map_err(|error| refused("is not valid JSON").because(error.to_string()))?;
     // Scalars can be merged only with --prefer.
     if kind(&json) == SCALAR && prefer.is_none() {
-        return Err(refused("is JSON, but neither an array nor an object".to_owned()).try_this(OTHERWISE));
+        return Err(refused("is JSON, but neither an array nor an object"));
     }
-    if let Some(loss) = loss(value.as_bytes()) {
-        return Err(refused(format!("has {loss}")).try_this(OTHERWISE));
-    }
-    Ok(json)
+    loss(value.as_bytes()).map_or(Ok(json), |loss| Err(refused(&format!("has {loss}"))))
 }
 
 const SCALAR: &str = "a scalar";
@@ -75,41 +71,28 @@ fn kind(json: &Json) -> &'static str {
     }
 }
 
-fn two_kinds(first: usize, so_far: &Json, number: usize, next: &Json) -> Problem {
+fn type_mismatch(first: usize, so_far: &Json, number: usize, next: &Json) -> Problem {
     let error = format!("sibling {first} is {} and sibling {number} {}", kind(so_far), kind(next));
-    Problem::new(Exit::Refused, "no-union", error).try_this(OTHERWISE)
+    Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT)
 }
 
 /// Recursively merges an older and a newer JSON value.
-struct Merge {
-    prefer: Option<Prefer>,
-}
-
-impl Merge {
-    fn merge(&self, path: &str, older: Json, newer: Json) -> Result<Json, Problem> {
-        match (older, newer) {
-            (Json::Object(older), Json::Object(newer)) => self.objects(path, older, newer).map(Json::Object),
-            (Json::Array(older), Json::Array(newer)) => Ok(Json::Array(arrays(older, newer))),
-            (older, newer) if older == newer => Ok(newer),
-            (_, newer) if self.prefer == Some(Prefer::Newest) => Ok(newer),
-            (older, newer) => Err(clash(path, &older, &newer)),
+fn merge(path: &str, older: Json, newer: Json, prefer: Option<Prefer>) -> Result<Json, Problem> {
+    match (older, newer) {
+        (Json::Object(mut older), Json::Object(newer)) => {
+            for (name, value) in newer {
+                let merged = match older.remove(&name) {
+                    None => value,
+                    Some(old) => merge(&format!("{path}/{name}"), old, value, prefer)?,
+                };
+                older.insert(name, merged);
+            }
+            Ok(Json::Object(older))
         }
-    }
-
-    fn objects(
-        &self,
-        path: &str,
-        mut older: Map<String, Json>,
-        newer: Map<String, Json>,
-    ) -> Result<Map<String, Json>, Problem> {
-        for (name, value) in newer {
-            let merged = match older.remove(&name) {
-                None => value,
-                Some(old) => self.merge(&format!("{path}/{name}"), old, value)?,
-            };
-            older.insert(name, merged);
-        }
-        Ok(older)
+        (Json::Array(older), Json::Array(newer)) => Ok(Json::Array(arrays(older, newer))),
+        (older, newer) if older == newer => Ok(newer),
+        (_, newer) if prefer == Some(Prefer::Newest) => Ok(newer),
+        (older, newer) => Err(clash(path, &older, &newer)),
     }
 }
 
@@ -132,7 +115,7 @@ fn clash(path: &str, older: &Json, newer: &Json) -> Problem {
     let error = format!("the siblings differ at {path}: {} and {}", shown(older), shown(newer));
     Problem::new(Exit::Refused, "no-union", error)
         .because("these values cannot be merged")
-        .try_this("use --prefer newest to keep the newer one")
+        .with_hint("use --prefer newest to keep the newer one")
 }
 
 #[cfg(test)]
@@ -155,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn arrays_have_what_one_of_them_has_in_order() {
+    fn arrays_merge_as_ordered_multisets() {
         assert_eq!(text(&[r#"["milk", "eggs"]"#, r#"["bread", "milk"]"#]), r#"["milk","eggs","bread"]"#);
         assert_eq!(text(&["[1]", "[2]", "[3, 1]"]), "[1,2,3]");
         assert_eq!(text(&["[1, 1]", "[1]"]), "[1,1]", "two of a kind stay two");
@@ -175,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_scalars_the_newest_is_taken_where_it_is_preferred() {
+    fn prefer_newest_resolves_scalars() {
         let prefer = Some(Prefer::Newest);
         assert_eq!(merged(&[Some("5"), Some("6")], prefer).unwrap().0, "6");
         let mixed = merged(&[Some("5"), Some("[6]")], prefer).unwrap_err();
@@ -191,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_union_is_refused_and_named() {
+    fn unmergeable_siblings_are_rejected() {
         let refused = |values: &[&str]| {
             let values: Vec<Option<&str>> = values.iter().map(|value| Some(*value)).collect();
             merged(&values, None).unwrap_err()
@@ -207,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deletion_adds_nothing_and_that_is_said() {
+    fn tombstones_are_ignored_with_a_note() {
         assert_eq!(merged(&[Some("[1]"), None], None).unwrap(), ("[1]".into(), 1));
         assert_eq!(merged(&[None, None], None).unwrap(), ("(deleted)".into(), 2));
     }

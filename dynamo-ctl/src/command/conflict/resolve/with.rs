@@ -31,7 +31,7 @@ pub(super) async fn run(
     got: &Got,
     map: &ClusterMap,
 ) -> Result<Value, Problem> {
-    let given = given(target, got, map)?;
+    let payload = encode_input(target, got, map)?;
     let mut child = Command::new("sh")
         .args(["-c", command])
         .stdin(Stdio::piped())
@@ -40,36 +40,36 @@ pub(super) async fn run(
         .spawn()
         .map_err(|error| failed("could not be started").because(error.to_string()))?;
     let (input, output) = (child.stdin.take(), child.stdout.take());
-    let say = async move {
+    let write_input = async move {
         if let Some(mut input) = input {
             // The command may legitimately exit without reading all of its input.
-            let _ = input.write_all(given.as_bytes()).await;
+            let _ = input.write_all(payload.as_bytes()).await;
         }
     };
-    let ((), made) = tokio::join!(say, said(output));
+    let ((), merged) = tokio::join!(write_input, read_output(output));
     let status =
         child.wait().await.map_err(|error| failed("returned no exit status").because(error.to_string()))?;
-    let made = made.map_err(|error| failed("output could not be read").because(error.to_string()))?;
+    let merged = merged.map_err(|error| failed("output could not be read").because(error.to_string()))?;
     // Check the size first: oversized output is not drained, which may itself make the command fail.
-    if made.len() > VALUE_BYTES_MAX {
+    if merged.len() > VALUE_BYTES_MAX {
         return Err(failed(&format!("output exceeds the value size limit of {VALUE_BYTES_MAX} bytes")));
     }
     if !status.success() {
         return Err(failed("failed").because(status.to_string()));
     }
-    if made.is_empty() {
+    if merged.is_empty() {
         return Err(failed("printed nothing")
-            .try_this("use --delete to delete the key, or `put --update` to write an empty value"));
+            .with_hint("use --delete to delete the key, or `put --update` to write an empty value"));
     }
-    Ok(Value::from(made))
+    Ok(Value::from(merged))
 }
 
-async fn said(output: Option<ChildStdout>) -> std::io::Result<Vec<u8>> {
-    let mut made = Vec::new();
+async fn read_output(output: Option<ChildStdout>) -> std::io::Result<Vec<u8>> {
+    let mut merged = Vec::new();
     if let Some(output) = output {
-        output.take(VALUE_BYTES_MAX as u64 + 1).read_to_end(&mut made).await?;
+        output.take(VALUE_BYTES_MAX as u64 + 1).read_to_end(&mut merged).await?;
     }
-    Ok(made)
+    Ok(merged)
 }
 
 fn failed(how: &str) -> Problem {
@@ -77,7 +77,7 @@ fn failed(how: &str) -> Problem {
 }
 
 /// Encodes the siblings as JSON lines.
-fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem> {
+fn encode_input(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem> {
     let json = |sibling: &Sibling| {
         let bytes = sibling.value.as_ref().map(Value::as_bytes)?;
         let json = serde_json::from_slice(bytes).ok()?;
@@ -85,8 +85,8 @@ fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem
     };
     let line = |(sibling, source): (SiblingForm, &Sibling)| {
         let key = target.key.as_bytes().into();
-        let given = SiblingInput { bucket: &target.bucket, key, sibling, json: json(source) };
-        Output::json_text(SiblingForm::KIND, &given).map(|line| line + "\n")
+        let payload = SiblingInput { bucket: &target.bucket, key, sibling, json: json(source) };
+        Output::json_text(SiblingForm::KIND, &payload).map(|line| line + "\n")
     };
     let forms = SiblingForm::all(&got.siblings, map);
     let lines: std::io::Result<String> = forms.into_iter().zip(&got.siblings).map(line).collect();
@@ -100,17 +100,17 @@ mod tests {
     use super::*;
     use crate::command::conflict::sample;
 
-    async fn ran(command: &str) -> Result<String, Problem> {
+    async fn run_merge(command: &str) -> Result<String, Problem> {
         let got = sample::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };
-        let made = run(command, &target, &got, &crate::form::sample::map()).await?;
-        Ok(String::from_utf8(made.as_bytes().to_vec()).unwrap())
+        let merged = run(command, &target, &got, &crate::form::sample::map()).await?;
+        Ok(String::from_utf8(merged.as_bytes().to_vec()).unwrap())
     }
 
     #[tokio::test]
     async fn siblings_go_in_as_json_lines_and_the_value_comes_out() {
-        let heard = ran("cat").await.unwrap();
-        let lines: Vec<Json> = heard.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let echoed = run_merge("cat").await.unwrap();
+        let lines: Vec<Json> = echoed.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         assert_eq!(lines.len(), 3);
         assert_eq!((&lines[0]["schema"], &lines[0]["kind"]), (&1.into(), &"sibling".into()));
         assert_eq!((&lines[0]["key"]["utf8"], &lines[0]["bucket"]), (&"cart:42".into(), &"default".into()));
@@ -121,24 +121,30 @@ mod tests {
         assert_eq!((&lines[1]["value"]["base64"], &lines[1]["json"]), (&"/w==".into(), &Json::Null));
         assert_eq!((&lines[2]["deleted"], &lines[2]["value"]), (&true.into(), &Json::Null));
         assert_eq!(
-            ran("printf 'milk\\neggs\\n'").await.unwrap(),
+            run_merge("printf 'milk\\neggs\\n'").await.unwrap(),
             "milk\neggs\n",
             "byte for byte, input unread"
         );
     }
 
     #[tokio::test]
-    async fn a_command_that_fails_or_says_nothing_changes_nothing() {
-        let wrong = ran("echo half a value; exit 3").await.unwrap_err();
-        assert_eq!((wrong.exit.code(), wrong.error.as_str()), (9, "the command failed; nothing was written"));
-        assert_eq!(wrong.cause.unwrap(), "exit status: 3");
-        assert_eq!(ran("true").await.unwrap_err().error, "the command printed nothing; nothing was written");
-        assert!(ran("nowhere-to-be-found 2>&-").await.is_err());
+    async fn a_failed_or_silent_command_is_an_error() {
+        let invalid = run_merge("echo half a value; exit 3").await.unwrap_err();
+        assert_eq!(
+            (invalid.exit.code(), invalid.error.as_str()),
+            (9, "the command failed; nothing was written")
+        );
+        assert_eq!(invalid.cause.unwrap(), "exit status: 3");
+        assert_eq!(
+            run_merge("true").await.unwrap_err().error,
+            "the command printed nothing; nothing was written"
+        );
+        assert!(run_merge("nowhere-to-be-found 2>&-").await.is_err());
     }
 
     #[tokio::test]
-    async fn a_command_may_say_more_than_a_pipe_holds_before_it_listens() {
-        let made = ran("head -c 300000 /dev/zero | tr '\\0' x; cat > /dev/null").await.unwrap();
-        assert_eq!(made.len(), 300_000);
+    async fn large_output_before_reading_does_not_deadlock() {
+        let merged = run_merge("head -c 300000 /dev/zero | tr '\\0' x; cat > /dev/null").await.unwrap();
+        assert_eq!(merged.len(), 300_000);
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
 use super::{List, Parser, check_length, json_key};
-use crate::dump::sibling::Spelled;
+use crate::dump::sibling::InputBytes;
 use crate::prelude::*;
 
 /// The kinds of lines that have no key: summaries, and scans in the slow log.
@@ -41,13 +41,13 @@ struct Collector<'a> {
 type Collected = Result<(), String>;
 
 impl Collector<'_> {
-    fn push(&mut self, key: &Spelled, key_bytes: Option<usize>) -> Collected {
+    fn push(&mut self, key: &InputBytes, key_bytes: Option<usize>) -> Collected {
         let key = match key {
-            Spelled::Plain(text) => {
+            InputBytes::Plain(text) => {
                 self.has_plain_strings = true;
                 self.parser.key(text.as_bytes())?
             }
-            Spelled::Bytes(bytes) => json_key(bytes)?,
+            InputBytes::Bytes(bytes) => json_key(bytes)?,
         };
         check_length(&key, key_bytes)?;
         self.keys.push(key);
@@ -73,7 +73,7 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
     fn visit_str<E>(self, text: &str) -> Result<Collected, E> {
         let number = self.keys.len() + 1;
         Ok(self
-            .push(&Spelled::Plain(text.to_owned()), None)
+            .push(&InputBytes::Plain(text.to_owned()), None)
             .map_err(|error| format!("key {number}: {error}")))
     }
 
@@ -92,7 +92,7 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
         while let Some(field) = object.next_key::<String>()? {
             fields += 1;
             match field.as_str() {
-                "key" => key = Some(object.next_value::<Option<Spelled>>()?),
+                "key" => key = Some(object.next_value::<Option<InputBytes>>()?),
                 "utf8" => bare = Some(JsonBytes::Utf8(object.next_value()?)),
                 "base64" => bare = Some(JsonBytes::Base64(object.next_value()?)),
                 "items" => items = Some(object.next_value_seed(&mut *self)?),
@@ -104,7 +104,7 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
         }
         let is_scan = key == Some(None) && (key_bytes.is_some() || kind == SLOW_REQUEST);
         let bucket = bucket.as_deref().map(str::as_bytes);
-        let collected = match (key.flatten().or(bare.filter(|_| fields == 1).map(Spelled::Bytes)), items) {
+        let collected = match (key.flatten().or(bare.filter(|_| fields == 1).map(InputBytes::Bytes)), items) {
             (Some(key), _) => {
                 self.keys.truncate(before);
                 self.parser.check_bucket(bucket).and_then(|()| self.push(&key, key_bytes))

@@ -12,7 +12,7 @@ use super::{BUFFER_BYTES, LINE_BYTES_MAX, Records};
 use crate::dump::line::is_blank_or_comment;
 
 /// How much of the input is sampled to detect its format and layout.
-const START_BYTES: u64 = 64 * 1024;
+const SAMPLE_BYTES: u64 = 64 * 1024;
 
 /// The input format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -38,39 +38,39 @@ pub(in super::super) struct FormatArgs {
 }
 
 /// An input whose format has been detected.
-pub(super) struct Seen {
+pub(super) struct DetectedInput {
     pub(super) records: Records<Box<dyn BufRead + Send>>,
     /// The unit of record numbers in messages: "line" or "record".
     pub(super) noun: &'static str,
     /// A description of the format, unless it is the one that `export` writes.
-    pub(super) taken_for: Option<String>,
+    pub(super) format_description: Option<String>,
 }
 
 /// Detects the format from the start of the input. Fails with [`io::ErrorKind::InvalidData`] if it is not
 /// recognised.
-pub(super) fn find_out(source: impl Read + Send + 'static, wanted: &FormatArgs) -> io::Result<Seen> {
+pub(super) fn detect(source: impl Read + Send + 'static, wanted: &FormatArgs) -> io::Result<DetectedInput> {
     let (unpacked, packing) = unpack(source)?;
     let mut text = TextReader::new(unpacked)?;
-    let start = beginning(&mut text)?;
+    let start = read_sample(&mut text)?;
     let whole = Cursor::new(start.clone()).chain(text);
     // Some spreadsheets and legacy programs end lines with a bare CR.
-    let is_cut_off = start.len() as u64 >= START_BYTES && start.last() == Some(&b'\r');
-    let is_old = start.contains(&b'\r') && !start.contains(&b'\n') && !is_cut_off;
-    let (start, whole): (Vec<u8>, Box<dyn BufRead + Send>) = if is_old {
+    let is_truncated = start.len() as u64 >= SAMPLE_BYTES && start.last() == Some(&b'\r');
+    let has_cr_endings = start.contains(&b'\r') && !start.contains(&b'\n') && !is_truncated;
+    let (start, whole): (Vec<u8>, Box<dyn BufRead + Send>) = if has_cr_endings {
         let start = start.iter().map(|byte| plain(*byte)).collect();
-        (start, Box::new(BufReader::with_capacity(BUFFER_BYTES, PlainLineEnds(whole))))
+        (start, Box::new(BufReader::with_capacity(BUFFER_BYTES, CrToLf(whole))))
     } else {
         (start, Box::new(BufReader::with_capacity(BUFFER_BYTES, whole)))
     };
     let packed = packing.map(|packing| format!("{packing}-compressed ")).unwrap_or_default();
-    let seen = |records, noun, taken_for: String| {
-        Ok(Seen { records, noun, taken_for: Some(packed.clone() + &taken_for) })
+    let seen = |records, noun, format_description: String| {
+        Ok(DetectedInput { records, noun, format_description: Some(packed.clone() + &format_description) })
     };
-    match wanted.format.unwrap_or_else(|| looks_like(&start)) {
-        Format::Jsonl => Ok(Seen {
+    match wanted.format.unwrap_or_else(|| guess_format(&start)) {
+        Format::Jsonl => Ok(DetectedInput {
             records: Records::Lines(whole, 0),
             noun: "line",
-            taken_for: packing.map(|_| packed.clone() + "JSON lines"),
+            format_description: packing.map(|_| packed.clone() + "JSON lines"),
         }),
         Format::Json => {
             seen(Records::Values(Values::new(whole, LINE_BYTES_MAX), 0), "record", "JSON".to_owned())
@@ -84,7 +84,7 @@ pub(super) fn find_out(source: impl Read + Send + 'static, wanted: &FormatArgs) 
             let layout = layout(&start, wanted, separators);
             let layout = layout.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))?;
             let whole = wanted.columns.prepare(whole, layout.separator);
-            let words = layout.in_words();
+            let words = layout.describe();
             seen(Records::Table(Box::new(Table::new(whole, layout))), "line", words)
         }
     }
@@ -100,7 +100,7 @@ fn skip_comments(start: &[u8]) -> &[u8] {
     if is_json { rest } else { start }.trim_ascii_start()
 }
 
-fn looks_like(start: &[u8]) -> Format {
+fn guess_format(start: &[u8]) -> Format {
     let start = skip_comments(start);
     let first_line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
     match first_line.trim_ascii_end() {
@@ -113,7 +113,7 @@ fn looks_like(start: &[u8]) -> Format {
 
 fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout, String> {
     // The sample may end in the middle of a line.
-    let is_whole = (start.len() as u64) < START_BYTES;
+    let is_whole = (start.len() as u64) < SAMPLE_BYTES;
     let end = start.iter().rposition(|byte| *byte == b'\n').filter(|_| !is_whole);
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
     shared::text::decode(lines).map_err(|error| error.to_string())?;
@@ -122,10 +122,10 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
 
 /// Reads the first line of JSON, or enough of a table to detect its layout. Stops early for JSON, whose lines
 /// may be typed or produced slowly.
-fn beginning(text: &mut impl Read) -> io::Result<Vec<u8>> {
+fn read_sample(text: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
     let mut chunk = vec![0; 4096];
-    while (start.len() as u64) < START_BYTES {
+    while (start.len() as u64) < SAMPLE_BYTES {
         let read = text.read(&mut chunk)?;
         start.extend(chunk.iter().take(read));
         let line = skip_comments(&start);
@@ -141,9 +141,9 @@ fn plain(byte: u8) -> u8 {
 }
 
 /// A reader that converts CR line endings to LF.
-struct PlainLineEnds<R>(R);
+struct CrToLf<R>(R);
 
-impl<R: Read> Read for PlainLineEnds<R> {
+impl<R: Read> Read for CrToLf<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let read = self.0.read(into)?;
         into.iter_mut().take(read).for_each(|byte| *byte = plain(*byte));
@@ -153,7 +153,7 @@ impl<R: Read> Read for PlainLineEnds<R> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Content, Numbered};
+    use super::super::{Content, RawRecord};
     use super::*;
     use crate::dump::line::{self, Line, Record};
 
@@ -161,13 +161,13 @@ mod tests {
     type Read = Result<Vec<(u64, String, String)>, String>;
 
     fn read_with(saved: &[u8], format: &FormatArgs) -> Read {
-        let seen = find_out(Cursor::new(saved.to_vec()), format).map_err(|error| error.to_string())?;
+        let seen = detect(Cursor::new(saved.to_vec()), format).map_err(|error| error.to_string())?;
         let mut records = seen.records;
         let next = || records.next().transpose();
         std::iter::from_fn(next)
             .filter_map(|next| match next {
                 Err(error) => Some(Err(error.to_string())),
-                Ok(Numbered { number, content, .. }) => {
+                Ok(RawRecord { number, content, .. }) => {
                     let record = match content {
                         Content::Json(text) => line::read(&text),
                         Content::Row(record) => record.map(Line::Record),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn json_is_read_however_it_is_laid_out() {
+    fn reads_all_json_layouts() {
         let (a, b) = (r#"{"key":"a","value":"milk, eggs"}"#, r#"{"key":"b","value":"größe"}"#);
         for text in [
             format!("{a}\n{b}\n"),
@@ -241,7 +241,7 @@ mod tests {
 
     /// Covers spreadsheet exports from different locales and platforms, and title rows.
     #[test]
-    fn a_table_is_read_however_it_was_saved() {
+    fn reads_all_table_dialects() {
         let table = "key,value\na,\"milk, eggs\"\nb,größe\n";
         let other = "Key;Value\na;milk, eggs\nb;größe\n";
         let marked = ["\u{feff}", other].concat();
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_certain_is_refused_before_anything_is_read() {
+    fn ambiguous_input_is_rejected_up_front() {
         for (saved, format, why) in [
             (
                 &b"id,name\na,x\n"[..],
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_would_lose_something_is_named() {
+    fn malformed_rows_are_reported() {
         for (table, why) in [
             ("key,value\na,milk, eggs\n", "2: the row has 3 columns, expected 2"),
             ("key,value\na\n", "2: too few columns (1)"),

@@ -15,8 +15,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use tokio::sync::{mpsc, oneshot};
 
+use self::kind::DetectedInput;
 pub(super) use self::kind::FormatArgs;
-use self::kind::Seen;
 use self::table::Table;
 use self::values::Values;
 use crate::dump::line::Record;
@@ -27,16 +27,16 @@ use crate::problem::Problem;
 pub(super) const LINE_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Give up after this many bytes without a newline: the input is not text, and may be endless.
-const PASSED_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
+const SKIPPED_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 
 const BUFFER_BYTES: usize = 256 * 1024;
 
 /// Maximum records queued by the reader thread.
-const WAITING_MAX: usize = 64;
+const QUEUE_CAPACITY: usize = 64;
 
 /// A raw record and its position in the input.
 #[derive(Debug)]
-pub(super) struct Numbered {
+pub(super) struct RawRecord {
     /// The line number, or the record's ordinal for multi-line JSON.
     pub(super) number: u64,
     pub(super) bytes: u64,
@@ -55,13 +55,13 @@ pub(super) enum Content {
 
 /// The stream of input records.
 pub(super) struct Input {
-    records: mpsc::Receiver<io::Result<Numbered>>,
+    records: mpsc::Receiver<io::Result<RawRecord>>,
     /// Taken from the channel together, so that the reading thread is not woken for each. The next one is last.
-    taken: Vec<io::Result<Numbered>>,
+    taken: Vec<io::Result<RawRecord>>,
     /// The unit of record numbers in messages: "line" or "record".
     pub(super) noun: &'static str,
     /// A description of the detected format, unless it is plain JSON lines.
-    pub(super) taken_for: Option<String>,
+    pub(super) format_description: Option<String>,
     /// Bytes read so far.
     read_bytes: Arc<AtomicU64>,
     /// The total size, if the input is a regular file.
@@ -74,36 +74,36 @@ impl Input {
         let (source, bytes): (Box<dyn Read + Send>, _) = if path == Path::new("-") {
             (Box::new(io::stdin()), None)
         } else {
-            let file = File::open(path).map_err(|error| Problem::file("read", path, &error))?;
+            let file = File::open(path).map_err(|error| Problem::unreadable(path, &error))?;
             let bytes =
                 file.metadata().ok().filter(std::fs::Metadata::is_file).map(|metadata| metadata.len());
             (Box::new(file), bytes)
         };
         let read_bytes = Arc::<AtomicU64>::default();
-        let source = Counted { source, bytes: Arc::clone(&read_bytes) };
-        let (sender, records) = mpsc::channel(WAITING_MAX);
-        let (say, seen) = oneshot::channel();
+        let source = CountingReader { source, bytes: Arc::clone(&read_bytes) };
+        let (sender, records) = mpsc::channel(QUEUE_CAPACITY);
+        let (format_sender, seen) = oneshot::channel();
         let format = format.clone();
-        tokio::task::spawn_blocking(move || match kind::find_out(source, &format) {
-            Ok(Seen { records, noun, taken_for }) => {
-                if say.send(Ok((noun, taken_for))).is_ok() {
-                    pass_on(records, &sender);
+        tokio::task::spawn_blocking(move || match kind::detect(source, &format) {
+            Ok(DetectedInput { records, noun, format_description }) => {
+                if format_sender.send(Ok((noun, format_description))).is_ok() {
+                    send_records(records, &sender);
                 }
             }
-            Err(error) => drop(say.send(Err(error))),
+            Err(error) => drop(format_sender.send(Err(error))),
         });
         let seen = seen.await.unwrap_or_else(|_| Err(io::Error::other("the reader stopped unexpectedly")));
-        let (noun, taken_for) = seen.map_err(|error| match error.kind() {
-            io::ErrorKind::InvalidData => not_known(path, &error),
-            _ => Problem::file("read", path, &error),
+        let (noun, format_description) = seen.map_err(|error| match error.kind() {
+            io::ErrorKind::InvalidData => unknown_format(path, &error),
+            _ => Problem::unreadable(path, &error),
         })?;
-        Ok(Self { records, taken: Vec::new(), noun, taken_for, read_bytes, bytes })
+        Ok(Self { records, taken: Vec::new(), noun, format_description, read_bytes, bytes })
     }
 
     /// The next record, or `None` at the end of the input.
-    pub(super) async fn next(&mut self) -> Option<io::Result<Numbered>> {
+    pub(super) async fn next(&mut self) -> Option<io::Result<RawRecord>> {
         if self.taken.is_empty() {
-            self.records.recv_many(&mut self.taken, WAITING_MAX).await;
+            self.records.recv_many(&mut self.taken, QUEUE_CAPACITY).await;
             self.taken.reverse();
         }
         self.taken.pop()
@@ -116,22 +116,22 @@ impl Input {
 }
 
 /// The error for an unrecognised or ambiguous format.
-fn not_known(path: &Path, error: &io::Error) -> Problem {
+fn unknown_format(path: &Path, error: &io::Error) -> Problem {
     let name = if path == Path::new("-") { "standard input".to_owned() } else { path.display().to_string() };
     Problem::new(Exit::Usage, "no-records", format!("cannot import {name}"))
         .because(error.to_string())
-        .try_this(
+        .with_hint(
             "see `man dynamo-ctl-import` for supported formats and how to convert data from other stores",
         )
 }
 
 /// A reader that counts bytes.
-struct Counted<R> {
+struct CountingReader<R> {
     source: R,
     bytes: Arc<AtomicU64>,
 }
 
-impl<R: Read> Read for Counted<R> {
+impl<R: Read> Read for CountingReader<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let read = self.source.read(into)?;
         self.bytes.fetch_add(read as u64, Relaxed);
@@ -149,20 +149,20 @@ enum Records<R> {
 }
 
 impl<R: BufRead> Records<R> {
-    fn next(&mut self) -> io::Result<Option<Numbered>> {
+    fn next(&mut self) -> io::Result<Option<RawRecord>> {
         match self {
             Self::Lines(source, number) => {
                 *number += 1;
-                let next = line(source, LINE_BYTES_MAX, PASSED_BYTES_MAX);
+                let next = line(source, LINE_BYTES_MAX, SKIPPED_BYTES_MAX);
                 let next =
                     next.map_err(|error| io::Error::new(error.kind(), format!("line {number}: {error}")))?;
                 let content = |text: Option<_>| text.map_or(Content::TooLong, Content::Json);
-                Ok(next.map(|(text, bytes)| Numbered { number: *number, bytes, content: content(text) }))
+                Ok(next.map(|(text, bytes)| RawRecord { number: *number, bytes, content: content(text) }))
             }
             Self::Values(values, number) => {
                 *number += 1;
                 let next = values.next()?;
-                Ok(next.map(|text| Numbered {
+                Ok(next.map(|text| RawRecord {
                     number: *number,
                     bytes: text.len() as u64,
                     content: Content::Json(text),
@@ -173,7 +173,7 @@ impl<R: BufRead> Records<R> {
     }
 }
 
-fn pass_on(mut records: Records<impl BufRead>, to: &mpsc::Sender<io::Result<Numbered>>) {
+fn send_records(mut records: Records<impl BufRead>, to: &mpsc::Sender<io::Result<RawRecord>>) {
     while let Some(next) = records.next().transpose() {
         let is_last = next.is_err();
         if to.blocking_send(next).is_err() || is_last {
@@ -183,22 +183,18 @@ fn pass_on(mut records: Records<impl BufRead>, to: &mpsc::Sender<io::Result<Numb
 }
 
 /// Reads a line and its size in bytes, or `None` at the end of the input. An oversized line is skipped, up to
-/// `passed_max` bytes, and has no text.
+/// `skipped_max` bytes, and has no text.
 fn line(
     source: &mut impl BufRead,
     bytes_max: usize,
-    passed_max: u64,
+    skipped_max: u64,
 ) -> io::Result<Option<(Option<Vec<u8>>, u64)>> {
     let mut text = Vec::new();
     let mut bytes = source.take(bytes_max as u64 + 1).read_until(b'\n', &mut text)? as u64;
     if bytes == 0 {
         return Ok(None);
     }
-    if text.last() == Some(&b'\n') {
-        text.pop();
-        return Ok(Some((Some(text), bytes)));
-    }
-    if text.len() <= bytes_max {
+    if text.pop_if(|last| *last == b'\n').is_some() || text.len() <= bytes_max {
         return Ok(Some((Some(text), bytes)));
     }
     drop(text);
@@ -208,8 +204,8 @@ fn line(
         let passed = end.map_or(rest.len(), |end| end + 1);
         source.consume(passed);
         bytes += passed as u64;
-        if bytes > passed_max {
-            return Err(io::Error::other(format!("no line break in more than {passed_max} bytes")));
+        if bytes > skipped_max {
+            return Err(io::Error::other(format!("no line break in more than {skipped_max} bytes")));
         }
         if end.is_some() || passed == 0 {
             return Ok(Some((None, bytes)));
@@ -224,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_is_too_long_is_passed_over() {
+    fn an_oversized_line_is_skipped() {
         let mut source = BufReader::with_capacity(3, &b"ab\n\nabcdefgh\nabcd\nlast"[..]);
         let mut lines = Vec::new();
         while let Some((text, bytes)) = line(&mut source, 4, 100).unwrap() {
@@ -235,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_an_end_is_given_up() {
+    fn an_endless_line_is_an_error() {
         let error = line(&mut BufReader::new(io::repeat(0)), 4, 100).unwrap_err();
         assert!(error.to_string().contains("more than 100 bytes"), "{error}");
     }

@@ -10,9 +10,9 @@ use csv::{ByteRecord, Reader, ReaderBuilder};
 use serde_json::Value as Json;
 
 use super::cells::{Trimmed, unescape};
-use super::{Content, Numbered};
+use super::{Content, RawRecord};
 use crate::dump::line::{self, Record};
-use crate::text::few;
+use crate::text::join_truncated;
 
 /// Maximum rows of titles, dates or blanks before the header.
 const ROWS_ABOVE_MAX: usize = 20;
@@ -56,6 +56,7 @@ impl Columns {
 }
 
 /// The detected structure of a table.
+#[derive(Default)]
 pub(super) struct Layout {
     pub(super) separator: u8,
     is_escaped: bool,
@@ -89,7 +90,7 @@ impl Layout {
                 Self::with_names(*separator, rows, wanted)
             }
         };
-        let mut wrong = None;
+        let mut best_error = None;
         let mut fitting = Vec::new();
         // The delimiter that yields the most columns gives the most useful error.
         for table in &tables {
@@ -97,17 +98,17 @@ impl Layout {
                 Ok(layout) => fitting.push(layout),
                 Err(error) => {
                     let columns = table.1.iter().map(Vec::len).max().unwrap_or(0);
-                    if wrong.as_ref().is_none_or(|(most, _)| columns > *most) {
-                        wrong = Some((columns, error));
+                    if best_error.as_ref().is_none_or(|(most, _)| columns > *most) {
+                        best_error = Some((columns, error));
                     }
                 }
             }
         }
-        match (fitting.len(), wrong) {
-            (1, _) if wanted.trim => fitting.pop().ok_or_else(String::new),
-            (1, _) => fitting.pop().ok_or_else(String::new)?.unless_padded(start),
-            (0, Some((_, error))) => Err(error),
-            (0, None) => {
+        match (fitting.pop(), best_error) {
+            (Some(layout), _) if fitting.is_empty() && wanted.trim => Ok(layout),
+            (Some(layout), _) if fitting.is_empty() => layout.unless_padded(start),
+            (None, Some((_, error))) => Err(error),
+            (None, None) => {
                 Err("unrecognised format: expected JSON, or CSV or TSV with at least two columns".to_owned())
             }
             _ => Err("ambiguous delimiter: pass --format csv or --format tsv, and add a header with the \
@@ -122,12 +123,12 @@ impl Layout {
         let Some(header) = self.header else { return Ok(self) };
         let rows = reader(start, self.separator).into_byte_records().map_while(Result::ok);
         let rows: Vec<_> = rows.skip(header).filter(|row| row.len() > 1).take(2).collect();
-        let is_used = |place: usize| place == self.key || self.value.is_none_or(|value| value == place);
-        let is_padded = |place: usize| {
-            let cells = rows.iter().filter_map(|row| row.get(place));
+        let is_used = |index: usize| index == self.key || self.value.is_none_or(|value| value == index);
+        let is_padded = |index: usize| {
+            let cells = rows.iter().filter_map(|row| row.get(index));
             cells.filter(|cell| cell.starts_with(b" ") || cell.ends_with(b" ")).count() == 2
         };
-        match self.names.iter().enumerate().find(|&(place, _)| is_used(place) && is_padded(place)) {
+        match self.names.iter().enumerate().find(|&(index, _)| is_used(index) && is_padded(index)) {
             Some((_, name)) => Err(format!(
                 "column `{name}` has leading or trailing whitespace: --trim removes it; to store it, remove it from the header line only"
             )),
@@ -140,11 +141,11 @@ impl Layout {
         let Some((header, names)) = rows.iter().enumerate().find(|(_, row)| filled(row) > 1) else {
             return Err("no header with at least two columns".to_owned());
         };
-        let place = |name: &str| position(names, name);
+        let index = |name: &str| position(names, name);
         let found = |flag: &str, given: Option<&String>, default: &str| {
             let name = given.map_or(default, String::as_str);
-            place(name)?.ok_or_else(|| {
-                let all = few(names, 12);
+            index(name)?.ok_or_else(|| {
+                let all = join_truncated(names, 12);
                 format!(
                     "no column named `{name}` (found {all}); use {flag} to select one, or \
                      --no-header if there is no header"
@@ -163,8 +164,8 @@ impl Layout {
             header: Some(header),
             key,
             value,
-            bucket: place("bucket")?,
-            expires_ms: place("expires_ms")?,
+            bucket: index("bucket")?,
+            expires_ms: index("expires_ms")?,
         })
     }
 
@@ -185,37 +186,28 @@ impl Layout {
             _ => Some(number("--value-column", wanted.value_column.as_ref(), 2)?),
         };
         let key = number("--key-column", wanted.key_column.as_ref(), 1)?;
-        Ok(Self {
-            separator,
-            is_escaped: wanted.unescape,
-            names: Vec::new(),
-            header: None,
-            key,
-            value,
-            bucket: None,
-            expires_ms: None,
-        })
+        Ok(Self { separator, is_escaped: wanted.unescape, key, value, ..Self::default() })
     }
 
     /// Describes the delimiter and the chosen columns for the user.
-    pub(super) fn in_words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let separator = SEPARATORS.iter().find(|(separator, _)| *separator == self.separator);
         let separator = separator.map_or("?", |(_, name)| name);
-        let column = |place: usize| match self.names.get(place) {
+        let column = |index: usize| match self.names.get(index) {
             Some(name) => format!("`{name}`"),
-            None => format!("column {}", place + 1),
+            None => format!("column {}", index + 1),
         };
         let value = self.value.map_or_else(|| "whole rows".to_owned(), column);
         let used = [Some(self.key), self.value, self.bucket, self.expires_ms];
         let left: Vec<&String> = (0..)
             .zip(&self.names)
-            .filter(|(place, _)| !used.contains(&Some(*place)))
+            .filter(|(index, _)| !used.contains(&Some(*index)))
             .map(|(_, name)| name)
             .collect();
         let left = if left.is_empty() || self.value.is_none() {
             String::new()
         } else {
-            format!("; ignored columns: {}", few(&left, 12))
+            format!("; ignored columns: {}", join_truncated(&left, 12))
         };
         format!("{separator}-delimited text; keys from {}, values from {value}{left}", column(self.key))
     }
@@ -233,7 +225,7 @@ fn position(names: &[String], name: &str) -> Result<Option<usize>, String> {
     let mut all = names.iter().enumerate().filter(|(_, known)| plain(known) == name);
     match (all.next(), all.next()) {
         (Some(_), Some(_)) => Err(format!("duplicate column `{name}`")),
-        (first, _) => Ok(first.map(|(place, _)| place)),
+        (first, _) => Ok(first.map(|(index, _)| index)),
     }
 }
 
@@ -243,18 +235,18 @@ fn reader<R: Read>(source: R, separator: u8) -> Reader<R> {
 
 /// Reads table rows as records.
 pub(super) struct Table<R> {
-    rows: Reader<Watched<R>>,
+    rows: Reader<LineTracker<R>>,
     layout: Layout,
     row: usize,
 }
 
 impl<R: BufRead> Table<R> {
     pub(super) fn new(source: R, layout: Layout) -> Self {
-        Self { rows: reader(Watched::new(source), layout.separator), layout, row: 0 }
+        Self { rows: reader(LineTracker::new(source), layout.separator), layout, row: 0 }
     }
 
     /// The next non-blank data row.
-    pub(super) fn next(&mut self) -> io::Result<Option<Numbered>> {
+    pub(super) fn next(&mut self) -> io::Result<Option<RawRecord>> {
         let mut row = ByteRecord::new();
         while self.rows.read_byte_record(&mut row).map_err(io::Error::from)? {
             let is_above = self.layout.header.is_some_and(|header| self.row <= header);
@@ -275,7 +267,7 @@ impl<R: BufRead> Table<R> {
                 self.layout.record(&row)
             };
             let (number, bytes) = (line, row.as_slice().len() as u64);
-            return Ok(Some(Numbered { number, bytes, content: Content::Row(record) }));
+            return Ok(Some(RawRecord { number, bytes, content: Content::Row(record) }));
         }
         Ok(None)
     }
@@ -290,27 +282,32 @@ impl Layout {
                 row.len()
             ));
         }
-        let cell = |place: usize| {
-            let cell = row.get(place).ok_or_else(|| format!("too few columns ({})", row.len()))?;
+        let cell = |index: usize| {
+            let cell = row.get(index).ok_or_else(|| format!("too few columns ({})", row.len()))?;
             let text = std::str::from_utf8(cell).map_err(|_| "invalid UTF-8: save the file as UTF-8")?;
             if self.is_escaped { unescape(text).map(Cow::Owned) } else { Ok(Cow::Borrowed(text)) }
         };
-        let value = if let Some(place) = self.value {
-            cell(place)?.into_owned()
+        let value = if let Some(index) = self.value {
+            cell(index)?.into_owned()
         } else {
             let names = self.names.iter().enumerate().filter(|(_, name)| !name.is_empty());
-            let members = names.map(|(place, name)| Ok((name.clone(), Json::from(cell(place)?))));
+            let members = names.map(|(index, name)| Ok((name.clone(), Json::from(cell(index)?))));
             Json::Object(members.collect::<Result<_, String>>()?).to_string()
         };
-        let told = |place: Option<usize>| {
-            place.map(cell).transpose().map(|cell| cell.filter(|cell| !cell.trim().is_empty()))
+        let optional_cell = |index: Option<usize>| {
+            index.map(cell).transpose().map(|cell| cell.filter(|cell| !cell.trim().is_empty()))
         };
-        line::plain(told(self.bucket)?.as_deref(), &cell(self.key)?, value, told(self.expires_ms)?.as_deref())
+        line::plain(
+            optional_cell(self.bucket)?.as_deref(),
+            &cell(self.key)?,
+            value,
+            optional_cell(self.expires_ms)?.as_deref(),
+        )
     }
 }
 
 /// A pass-through reader that tracks line numbers and open quotes, which the CSV reader does not report.
-struct Watched<R> {
+struct LineTracker<R> {
     source: R,
     has_open_quote: bool,
     is_over: bool,
@@ -320,27 +317,27 @@ struct Watched<R> {
     lines: u64,
 }
 
-impl<R> Watched<R> {
+impl<R> LineTracker<R> {
     fn new(source: R) -> Self {
         Self { source, has_open_quote: false, is_over: false, bytes: 0, line_ends: VecDeque::new(), lines: 0 }
     }
 
     /// The one-based line number of a byte offset. Offsets must not decrease between calls.
-    fn line_of(&mut self, place: u64) -> u64 {
-        while self.line_ends.pop_front_if(|end| *end < place).is_some() {
+    fn line_of(&mut self, index: u64) -> u64 {
+        while self.line_ends.pop_front_if(|end| *end < index).is_some() {
             self.lines += 1;
         }
         self.lines + 1
     }
 }
 
-impl<R: Read> Read for Watched<R> {
+impl<R: Read> Read for LineTracker<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let read = self.source.read(into)?;
         self.is_over = read == 0 && !into.is_empty();
-        for (place, byte) in (self.bytes..).zip(into.iter().take(read)) {
+        for (index, byte) in (self.bytes..).zip(into.iter().take(read)) {
             match byte {
-                b'\n' => self.line_ends.push_back(place),
+                b'\n' => self.line_ends.push_back(index),
                 b'"' => self.has_open_quote = !self.has_open_quote,
                 _ => {}
             }

@@ -7,7 +7,7 @@ use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 /// Magic numbers of unsupported formats, with advice for each.
-const OTHERS: [(&[u8], &str); 4] = [
+const UNSUPPORTED: [(&[u8], &str); 4] = [
     (
         b"PK\x03\x04",
         "the input is a spreadsheet or a zip archive: save it as CSV, or unpack it (`unzip -p FILE | \
@@ -20,21 +20,21 @@ const OTHERS: [(&[u8], &str); 4] = [
 
 /// Returns a reader of the decompressed input, and the name of the compression format, if any.
 pub(super) fn unpack(
-    packed: impl Read + Send + 'static,
+    mut packed: impl Read + Send + 'static,
 ) -> io::Result<(Box<dyn Read + Send>, Option<&'static str>)> {
-    let mut packed = packed;
     let mut start = Vec::with_capacity(6);
     packed.by_ref().take(6).read_to_end(&mut start)?;
-    if let Some((_, words)) = OTHERS.iter().find(|(magic, _)| start.starts_with(magic)) {
+    if let Some((_, words)) = UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
         return Err(io::Error::new(io::ErrorKind::InvalidData, *words));
     }
     let whole = BufReader::new(io::Cursor::new(start.clone()).chain(packed));
     Ok(match start.as_slice() {
         [0x1f, 0x8b, ..] => (Box::new(MultiGzDecoder::new(whole)), Some("gzip")),
         // A zstd data frame or skippable frame.
-        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
-            (Box::new(Frames { packed: whole, decoder: FrameDecoder::new(), is_within: false }), Some("zstd"))
-        }
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => (
+            Box::new(Frames { packed: whole, decoder: FrameDecoder::new(), is_in_frame: false }),
+            Some("zstd"),
+        ),
         _ => (Box::new(whole), None),
     })
 }
@@ -43,7 +43,7 @@ pub(super) fn unpack(
 struct Frames<R> {
     packed: R,
     decoder: FrameDecoder,
-    is_within: bool,
+    is_in_frame: bool,
 }
 
 impl<R: BufRead> Frames<R> {
@@ -58,7 +58,7 @@ impl<R: BufRead> Frames<R> {
                 })) => {
                     io::copy(&mut self.packed.by_ref().take(length.into()), &mut io::sink())?;
                 }
-                Err(error) => return Err(damaged(&error)),
+                Err(error) => return Err(corrupt(&error)),
             }
         }
         Ok(false)
@@ -68,31 +68,31 @@ impl<R: BufRead> Frames<R> {
 impl<R: BufRead> Read for Frames<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         loop {
-            if !self.is_within {
-                self.is_within = self.begin()?;
-                if !self.is_within {
+            if !self.is_in_frame {
+                self.is_in_frame = self.begin()?;
+                if !self.is_in_frame {
                     return Ok(0);
                 }
             }
             while self.decoder.can_collect() == 0 && !self.decoder.is_finished() {
                 let blocks =
                     self.decoder.decode_blocks(&mut self.packed, BlockDecodingStrategy::UptoBlocks(1));
-                blocks.map_err(|error| damaged(&error))?;
+                blocks.map_err(|error| corrupt(&error))?;
             }
             let read = self.decoder.read(into)?;
             if read > 0 || into.is_empty() {
                 return Ok(read);
             }
-            self.is_within = false;
-            let told = self.decoder.get_checksum_from_data();
-            if told.is_some() && told != self.decoder.get_calculated_checksum() {
-                return Err(damaged(&"checksum mismatch"));
+            self.is_in_frame = false;
+            let expected = self.decoder.get_checksum_from_data();
+            if expected.is_some() && expected != self.decoder.get_calculated_checksum() {
+                return Err(corrupt(&"checksum mismatch"));
             }
         }
     }
 }
 
-fn damaged(what: &dyn std::fmt::Display) -> io::Error {
+fn corrupt(what: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("the input is corrupt or truncated: {what}"))
 }
 
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn several_parts_that_were_packed_alone_are_all_there() {
+    fn concatenated_streams_are_decompressed() {
         let zstd = |text: &str| compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
         assert_eq!(unpacked([gzip("one\n"), gzip("two\n")].concat()).unwrap(), "one\ntwo\n");
         let skipped = [0x50, 0x2a, 0x4d, 0x18, 3, 0, 0, 0, 1, 2, 3].to_vec();
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_or_another_archive_is_said() {
+    fn truncated_and_unsupported_archives_fail() {
         for packed in [gzip("something"), compress_to_vec(&b"something"[..], CompressionLevel::Fastest)] {
             assert!(unpacked(packed[..packed.len() - 3].to_vec()).is_err());
         }

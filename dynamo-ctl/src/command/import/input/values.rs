@@ -23,7 +23,12 @@ impl<R: BufRead> Values<R> {
             match byte {
                 b'[' if !self.is_in_list => self.is_in_list = true,
                 b']' if self.is_in_list => self.is_in_list = false,
-                b',' if self.is_in_list => {}
+                b',' => {}
+                // A stray bracket becomes a record of its own, which is reported as invalid.
+                b']' | b'}' => {
+                    self.source.consume(1);
+                    return Ok(Some(vec![byte]));
+                }
                 b'#' | b'/' | b'`' => {
                     let mut line = Vec::new();
                     (&mut self.source).take(self.bytes_max as u64).read_until(b'\n', &mut line)?;
@@ -51,10 +56,10 @@ impl<R: BufRead> Values<R> {
     /// Reads up to the matching closing bracket or quote. Other scalars end before a comma, a bracket or
     /// whitespace.
     fn value(&mut self) -> io::Result<Vec<u8>> {
-        let (mut text, mut place) = (Vec::new(), Place::default());
+        let (mut text, mut scanner) = (Vec::new(), Scanner::default());
         loop {
             let buffer = self.source.fill_buf()?;
-            let end = buffer.iter().position(|byte| place.ends_before(*byte));
+            let end = buffer.iter().position(|byte| scanner.ends_before(*byte));
             let length = end.unwrap_or(buffer.len());
             text.extend(buffer.iter().take(length));
             self.source.consume(length);
@@ -73,14 +78,14 @@ impl<R: BufRead> Values<R> {
 
 /// The state of a byte-by-byte scan for the end of a value.
 #[derive(Default)]
-struct Place {
+struct Scanner {
     depth: usize,
     is_in_string: bool,
     is_escaped: bool,
     is_over: bool,
 }
 
-impl Place {
+impl Scanner {
     /// Consumes a byte, and returns whether the value ended before it.
     fn ends_before(&mut self, byte: u8) -> bool {
         if self.is_over {
@@ -127,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_told_apart_however_they_are_laid_out() {
+    fn values_are_split_in_any_layout() {
         for text in [
             r#"[{"a":"]}\"{"},{"b":[1,{"c":2}]}]"#,
             "[\n  {\"a\":\"]}\\\"{\"},\n  {\"b\":[1,{\"c\":2}]}\n]\n",
@@ -141,10 +146,19 @@ mod tests {
     }
 
     #[test]
-    fn a_list_without_an_end_is_told_of() {
+    fn an_unterminated_array_is_an_error() {
         for text in ["[{\"a\":1}", "[", "[{\"a\":1},"] {
             assert!(read(text).unwrap_err().to_string().contains("unterminated JSON array"), "{text}");
         }
         assert!(read(&format!("[\"{}\"]", "long ".repeat(10))).unwrap_err().to_string().contains("30 bytes"));
+    }
+
+    #[test]
+    fn stray_punctuation_is_consumed() {
+        let mut values = Values::new("{},\n{}}]{}".as_bytes(), 30);
+        for expected in ["{}", "{}", "}", "]", "{}"] {
+            assert_eq!(values.next().unwrap().unwrap(), expected.as_bytes());
+        }
+        assert_eq!(values.next().unwrap(), None);
     }
 }

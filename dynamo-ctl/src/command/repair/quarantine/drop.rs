@@ -2,18 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::BucketId;
-use shared::wire::admin::Admin;
-use shared::wire::cluster::NodeView;
-
-use crate::command::repair::quarantine::read::{Held, Quarantine};
+use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::consent::agreed;
+use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
 
 /// Maximum keys per request.
-const KEYS_AT_ONCE: usize = 256;
+const BATCH_KEYS: usize = 256;
 
 /// Delete quarantined records permanently.
 ///
@@ -31,8 +27,9 @@ pub(super) struct QuarantineDrop {
     dry_run: bool,
 }
 
-impl Verb for QuarantineDrop {
+impl Subcommand for QuarantineDrop {
     const EFFECT: Effect = Effect::changes::<OutcomeRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair quarantine drop cart:42",
         "dynamo-ctl repair quarantine drop --all --node node-3 --yes",
@@ -48,8 +45,8 @@ impl Verb for QuarantineDrop {
             held.iter().map(|held| OutcomeRow::new(held, outcome, &map)).collect();
         if !self.dry_run {
             let question = format!("permanently delete {} from quarantine?", count(held.len() as u64, "key"));
-            agreed(&mut app.output, self.yes, &question).await?;
-            let everywhere = held.iter().map(|held| held.nodes.iter().chain(&held.damaged).collect());
+            confirm_or_prompt(&mut app.output, self.yes, &question).await?;
+            let everywhere = held.iter().map(|held| held.nodes.iter().chain(&held.corrupt).collect());
             let failed = drop_all(app, &members, held.iter().zip(everywhere)).await?;
             for (held, line) in held.iter().zip(&mut lines) {
                 if let Some(problem) = failed.get(&(held.bucket, held.key.clone())) {
@@ -66,7 +63,7 @@ impl Verb for QuarantineDrop {
 pub(super) async fn drop_all<'a>(
     app: &mut App,
     members: &Members,
-    keys: impl Iterator<Item = (&'a Held, Vec<&'a NodeView>)>,
+    keys: impl Iterator<Item = (&'a QuarantinedKey, Vec<&'a NodeView>)>,
 ) -> Result<BTreeMap<(BucketId, Key), Problem>, Stop> {
     let mut by_node = BTreeMap::<NodeId, (&NodeView, Vec<(BucketId, Key)>)>::new();
     for (held, nodes) in keys {
@@ -77,9 +74,9 @@ pub(super) async fn drop_all<'a>(
     }
     let mut failed = BTreeMap::new();
     for (node, keys) in by_node.into_values() {
-        for keys in keys.chunks(KEYS_AT_ONCE) {
-            let change = Admin::DropQuarantined { keys: keys.to_vec() };
-            let mut answers = members.change_each(app, std::slice::from_ref(node), &change).await?;
+        for keys in keys.chunks(BATCH_KEYS) {
+            let change = Command::DropQuarantined { keys: keys.to_vec() };
+            let mut answers = members.command_each(app, std::slice::from_ref(node), &change).await?;
             if let Some(Err(problem)) = answers.pop() {
                 failed.extend(keys.iter().map(|key| (key.clone(), problem.clone())));
             }

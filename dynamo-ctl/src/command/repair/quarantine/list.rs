@@ -16,8 +16,9 @@ pub(super) struct QuarantineList {
     node: Option<Name>,
 }
 
-impl Verb for QuarantineList {
+impl Subcommand for QuarantineList {
     const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair quarantine list",
         "dynamo-ctl repair quarantine list --node node-3",
@@ -28,7 +29,7 @@ impl Verb for QuarantineList {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let quarantine = Quarantine::read(app, &members, self.node.as_ref()).await?;
-        let form = |(node, record): &(_, _)| QuarantinedForm::new(name_of(node), record, &map);
+        let form = |(node, record): &(NodeView, _)| QuarantinedForm::new(node.name.as_str(), record, &map);
         let items: Vec<QuarantinedForm> = quarantine.records.iter().map(form).collect();
         if items.is_empty() && quarantine.silent.is_empty() {
             app.output.note("no quarantined records");
@@ -37,10 +38,6 @@ impl Verb for QuarantineList {
         app.output.list("quarantine", QuarantineHead { silent }, items)?;
         quarantine.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
     }
-}
-
-fn name_of(node: &shared::wire::cluster::NodeView) -> &str {
-    node.name.as_str()
 }
 
 #[derive(Debug, Serialize)]

@@ -7,14 +7,14 @@ mod report;
 mod restore;
 mod selection;
 
-use crate::verb::{Entry, group, verb};
+use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "quarantine",
     "List, restore or drop quarantined records",
     &[
-        verb::<list::QuarantineList>("list"),
-        verb::<restore::QuarantineRestore>("restore"),
-        verb::<drop::QuarantineDrop>("drop"),
+        subcommand::<list::QuarantineList>("list"),
+        subcommand::<restore::QuarantineRestore>("restore"),
+        subcommand::<drop::QuarantineDrop>("drop"),
     ],
 );

@@ -3,16 +3,13 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use shared::id::BucketId;
 use shared::key::Value;
-use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 use shared::wire::types::Collection;
 
 use crate::command::put::later;
-use crate::command::repair::quarantine::selection::{Selection, Wanted};
-use crate::command::repair::scope::partly;
-use crate::members::not_done_by;
+use crate::command::repair::quarantine::selection::{RecordFilter, Selection};
+use crate::command::repair::scope::partial_failure;
 use crate::pages::Pages;
 use crate::prelude::*;
 
@@ -20,7 +17,7 @@ use crate::prelude::*;
 const PAGE: u32 = 256;
 
 /// The default timeout, after which a member is left out.
-const PATIENCE: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The quarantined records of the queried members.
 pub(super) struct Quarantine {
@@ -32,22 +29,22 @@ pub(super) struct Quarantine {
 }
 
 /// A key that is quarantined on one or more nodes.
-pub(super) struct Held {
+pub(super) struct QuarantinedKey {
     pub(super) bucket: BucketId,
     pub(super) key: Key,
     /// The nodes with a readable record.
     pub(super) nodes: Vec<NodeView>,
     /// The nodes with a corrupt record.
-    pub(super) damaged: Vec<NodeView>,
+    pub(super) corrupt: Vec<NodeView>,
     /// The distinct values.
-    pub(super) values: Vec<HeldValue>,
+    pub(super) values: Vec<RestorableValue>,
     /// The distinct sets and maps, with their expiry times.
     pub(super) collections: Vec<(Collection, Option<u64>)>,
 }
 
 /// One value of a quarantined key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HeldValue {
+pub(super) struct RestorableValue {
     pub(super) value: Value,
     /// The latest expiry among the value's copies; `None` means never.
     pub(super) expires_ms: Option<u64>,
@@ -56,17 +53,14 @@ pub(super) struct HeldValue {
 impl Quarantine {
     /// Reads the quarantine of every member, or only of the named one.
     pub(super) async fn read(app: &App, members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
-        let nodes: Vec<NodeView> = match only {
-            Some(name) => vec![members.member(name)?.clone()],
-            None => members.members().cloned().collect(),
-        };
-        let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(PATIENCE));
+        let nodes = members.selected(only)?;
+        let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(QUERY_TIMEOUT));
         let reading = nodes.iter().map(async |node| {
             let (mut records, mut pages) = (Vec::new(), Pages::new(None));
             while let Some(after) = pages.cursor() {
                 let page = match observer.quarantine(node.address, after, PAGE).await {
                     Ok(page) => page,
-                    Err(error) => return (node, records, Some(not_done_by(&node.name, error))),
+                    Err(error) => return (node, records, Some(node_error(&node.name, error))),
                 };
                 records.extend(page.records);
                 pages.advance(page.next.map(Some));
@@ -89,18 +83,18 @@ impl Quarantine {
         members: &Members,
         map: &ClusterMap,
         selection: &Selection,
-    ) -> Result<(Vec<Held>, Option<Problem>), Problem> {
+    ) -> Result<(Vec<QuarantinedKey>, Option<Problem>), Problem> {
         let wanted = selection.find(map)?;
         let quarantine = Self::read(app, members, selection.node.as_ref()).await?.of(&wanted);
         match (quarantine.by_key(), quarantine.missing()) {
-            (held, missing) if held.is_empty() => Err(missing.unwrap_or_else(|| wanted.not_there())),
+            (held, missing) if held.is_empty() => Err(missing.unwrap_or_else(|| wanted.not_found())),
             found => Ok(found),
         }
     }
 
     /// Keeps only the matching records.
-    pub(super) fn of(mut self, wanted: &Wanted) -> Self {
-        self.records.retain(|(_, record)| wanted.fits(record.bucket, &record.key));
+    pub(super) fn of(mut self, wanted: &RecordFilter) -> Self {
+        self.records.retain(|(_, record)| wanted.matches(record.bucket, &record.key));
         self
     }
 
@@ -110,23 +104,23 @@ impl Quarantine {
         if self.silent.len() == self.asked {
             return Some(first.clone());
         }
-        Some(partly(self.silent.len(), self.asked, "did not report quarantined records", first))
+        Some(partial_failure(self.silent.len(), self.asked, "did not report quarantined records", first))
     }
 
     /// Groups the records by key.
-    pub(super) fn by_key(&self) -> Vec<Held> {
-        let mut keys = BTreeMap::<(BucketId, Key), Held>::new();
+    pub(super) fn by_key(&self) -> Vec<QuarantinedKey> {
+        let mut keys = BTreeMap::<(BucketId, Key), QuarantinedKey>::new();
         for (node, record) in &self.records {
             let (bucket, key) = (record.bucket, record.key.clone());
-            let held = keys.entry((bucket, key.clone())).or_insert_with(|| Held {
+            let held = keys.entry((bucket, key.clone())).or_insert_with(|| QuarantinedKey {
                 bucket,
                 key,
                 nodes: Vec::new(),
-                damaged: Vec::new(),
+                corrupt: Vec::new(),
                 values: Vec::new(),
                 collections: Vec::new(),
             });
-            let who = if record.values.is_empty() { &mut held.damaged } else { &mut held.nodes };
+            let who = if record.values.is_empty() { &mut held.corrupt } else { &mut held.nodes };
             who.push(node.clone());
             match record.collection() {
                 Some(collection) if held.collections.contains(&collection) => {}
@@ -138,12 +132,12 @@ impl Quarantine {
     }
 }
 
-impl Held {
+impl QuarantinedKey {
     fn take(&mut self, one: &QuarantinedValue) {
         let QuarantinedValue { value: Some(value), expires_ms, .. } = one else { return };
         match self.values.iter_mut().find(|known| known.value == *value) {
             Some(known) => known.expires_ms = later(known.expires_ms, *expires_ms),
-            None => self.values.push(HeldValue { value: value.clone(), expires_ms: *expires_ms }),
+            None => self.values.push(RestorableValue { value: value.clone(), expires_ms: *expires_ms }),
         }
     }
 }
@@ -154,7 +148,7 @@ mod tests {
     use crate::form::sample;
 
     #[test]
-    fn a_key_that_several_have_set_aside_is_one_with_each_value_once() {
+    fn copies_of_a_key_are_merged_without_duplicates() {
         let nodes = sample::view().nodes;
         let value = |value: Option<&str>| QuarantinedValue {
             value: value.map(|text| Value::from(text.to_owned())),
@@ -183,8 +177,8 @@ mod tests {
         assert!(held[0].values.is_empty() && held[0].nodes.len() == 1, "only a deletion");
         let values: Vec<&[u8]> = held[1].values.iter().map(|held| held.value.as_bytes()).collect();
         assert_eq!(values, [&b"milk"[..], b"eggs"]);
-        assert_eq!((held[1].nodes.len(), held[1].damaged.len()), (2, 1));
-        let wanted = Wanted { bucket: None, key: Some(Key::new("a").unwrap()) };
+        assert_eq!((held[1].nodes.len(), held[1].corrupt.len()), (2, 1));
+        let wanted = RecordFilter { bucket: None, key: Some(Key::new("a").unwrap()) };
         assert_eq!(quarantine.of(&wanted).records.len(), 1);
     }
 }

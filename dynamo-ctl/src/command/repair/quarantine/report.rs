@@ -1,9 +1,8 @@
 //! Reports the outcome for each key that was to be restored or dropped.
 
-use crate::command::repair::quarantine::read::Held;
-use crate::command::repair::scope::bucket_name;
+use crate::command::repair::quarantine::read::QuarantinedKey;
+use crate::form::conflict::bucket_label;
 use crate::prelude::*;
-use crate::text::preview;
 
 /// The result for one key.
 #[derive(Debug, Serialize)]
@@ -39,10 +38,10 @@ pub(super) enum Outcome {
 }
 
 impl OutcomeRow {
-    pub(super) fn new(held: &Held, outcome: Outcome, map: &ClusterMap) -> Self {
-        let nodes = held.nodes.iter().chain(&held.damaged);
+    pub(super) fn new(held: &QuarantinedKey, outcome: Outcome, map: &ClusterMap) -> Self {
+        let nodes = held.nodes.iter().chain(&held.corrupt);
         Self {
-            bucket: bucket_name(map, held.bucket),
+            bucket: bucket_label(map, held.bucket),
             key: held.key.as_bytes().into(),
             nodes: nodes.map(|node| node.name.to_string()).collect(),
             outcome,

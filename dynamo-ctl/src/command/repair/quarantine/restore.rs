@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 
 use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition};
 use dynamo_client::types::{Collection, Contents};
-use dynamo_client::{BucketId, Client, GetOptions, PutOptions};
-use shared::map::{Bucket, ConflictPolicy};
+use dynamo_client::{Client, GetOptions, PutOptions};
+use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
-use shared::wire::options::BucketOptions;
+use shared::wire::settings::BucketConfig;
 
 use crate::command::put::time_to_live;
 use crate::command::repair::quarantine::drop::drop_all;
-use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
+use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey, RestorableValue};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
 use crate::command::types::errors::check;
 use crate::prelude::*;
 
 /// Keys per batch. Each batch is restored, then deleted from the quarantine.
-const KEYS_AT_ONCE: usize = 64;
+const BATCH_KEYS: usize = 64;
 
 /// Restore quarantined records.
 ///
@@ -39,8 +39,9 @@ pub(super) struct QuarantineRestore {
     dry_run: bool,
 }
 
-impl Verb for QuarantineRestore {
+impl Subcommand for QuarantineRestore {
     const EFFECT: Effect = Effect::changes::<OutcomeRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair quarantine restore cart:42",
         "dynamo-ctl repair quarantine restore --all --node node-3",
@@ -51,18 +52,18 @@ impl Verb for QuarantineRestore {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let (held, missing) = Quarantine::select(app, &members, &map, &self.selection).await?;
-        let client = app.client_to_change(self.dry_run).await?;
-        let options = members.bucket_options().await?;
-        let restore = Restore { client, map, options, dry_run: self.dry_run, timeout: app.timeout() };
+        let client = app.client_for_writes(self.dry_run).await?;
+        let buckets = members.buckets().await?;
+        let restore = Restore { client, map, buckets, dry_run: self.dry_run, timeout: app.timeout() };
         let mut lines = Vec::new();
-        for held in held.chunks(KEYS_AT_ONCE) {
+        for held in held.chunks(BATCH_KEYS) {
             let first = lines.len();
             for held in held {
                 lines.push(restore.line(held).await);
             }
             let fresh = lines.get_mut(first..).unwrap_or_default();
             if !self.dry_run {
-                forget(app, &members, held, fresh).await?;
+                drop_restored(app, &members, held, fresh).await?;
             }
         }
         print(&mut app.output, "quarantine-restored", self.dry_run, lines, missing)
@@ -70,10 +71,10 @@ impl Verb for QuarantineRestore {
 }
 
 /// Deletes the successfully restored keys from the quarantine.
-async fn forget(
+async fn drop_restored(
     app: &mut App,
     members: &Members,
-    held: &[Held],
+    held: &[QuarantinedKey],
     lines: &mut [OutcomeRow],
 ) -> Result<(), Stop> {
     let restored = held.iter().zip(lines.iter()).filter(|(_, line)| line.outcome == Outcome::Restored);
@@ -92,34 +93,36 @@ async fn forget(
 struct Restore {
     client: Client,
     map: ClusterMap,
-    options: BTreeMap<BucketId, BucketOptions>,
+    buckets: BTreeMap<BucketId, BucketConfig>,
     dry_run: bool,
     timeout: Duration,
 }
 
 impl Restore {
     /// Restores one key, and returns its result.
-    async fn line(&self, held: &Held) -> OutcomeRow {
+    async fn line(&self, held: &QuarantinedKey) -> OutcomeRow {
         let outcome = if self.dry_run { Outcome::WouldRestore } else { Outcome::Restored };
         let mut line = OutcomeRow::new(held, outcome, &self.map);
-        match self.put_back(held, &mut line).await {
-            Ok(()) if !held.damaged.is_empty() => line.fail(damaged(held)),
+        match self.write_back(held, &mut line).await {
+            Ok(()) if !held.corrupt.is_empty() => line.fail(corrupt(held)),
             Ok(()) => {}
             Err(problem) => line.fail(problem),
         }
         line
     }
 
-    async fn put_back(&self, held: &Held, line: &mut OutcomeRow) -> Result<(), Problem> {
+    async fn write_back(&self, held: &QuarantinedKey, line: &mut OutcomeRow) -> Result<(), Problem> {
         if held.nodes.is_empty() {
             return Ok(());
         }
-        let Some(bucket) = self.map.buckets.get(&held.bucket) else {
+        let Some(bucket) = self.buckets.get(&held.bucket) else {
             let error = format!("bucket {} no longer exists", held.bucket);
             return Err(Problem::new(Exit::NotFound, "unknown-bucket", error));
         };
-        let is_over = |held: &&HeldValue| held.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms());
-        let (expired, current): (Vec<&HeldValue>, Vec<&HeldValue>) = held.values.iter().partition(is_over);
+        let is_over =
+            |held: &&RestorableValue| held.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms());
+        let (expired, current): (Vec<&RestorableValue>, Vec<&RestorableValue>) =
+            held.values.iter().partition(is_over);
         let is_alive = |(_, expires_ms): &&(_, Option<u64>)| expires_ms.is_none_or(|at| at > now_ms());
         let collections: Vec<_> = held.collections.iter().filter(is_alive).collect();
         line.values_expired = expired.len() + held.collections.len() - collections.len();
@@ -138,16 +141,15 @@ impl Restore {
             _ => {
                 let error = "the quarantined copies of the set or map differ";
                 return Err(
-                    Problem::new(Exit::Conflict, "would-replace", error).try_this("choose one with --node")
+                    Problem::new(Exit::Conflict, "would-replace", error).with_hint("choose one with --node")
                 );
             }
         }
-        let is_linearizable = self.options.get(&held.bucket).is_some_and(|options| options.linearizable);
-        for HeldValue { value, expires_ms } in Self::missing(bucket, is_linearizable, &got, current)? {
+        for RestorableValue { value, expires_ms } in Self::missing(bucket, &got, current)? {
             if !self.dry_run {
                 let time_to_live = Some(time_to_live(*expires_ms, now_ms()));
                 // In a linearizable bucket, the context makes the put fail after a concurrent write.
-                let context = is_linearizable.then(|| got.context.clone());
+                let context = bucket.linearizable.then(|| got.context.clone());
                 let options = PutOptions {
                     context,
                     time_to_live,
@@ -187,38 +189,29 @@ impl Restore {
 
     /// Returns the values that the key lacks. Fails if writing them would overwrite another value.
     fn missing<'a>(
-        bucket: &Bucket,
-        is_linearizable: bool,
+        bucket: &BucketConfig,
         got: &Got,
-        mut lacking: Vec<&'a HeldValue>,
-    ) -> Result<Vec<&'a HeldValue>, Problem> {
-        let there: Vec<_> = got.siblings.iter().flat_map(|sibling| &sibling.value).collect();
-        lacking.retain(|held| !there.contains(&&held.value));
-        let keeps_one = is_linearizable || bucket.conflict_policy == ConflictPolicy::Lww;
-        if keeps_one && !lacking.is_empty() && !there.is_empty() {
-            return Err(Problem::new(
-                Exit::Conflict,
-                "would-replace",
-                "restoring would overwrite the current value",
-            )
-            .because(format!("the bucket {} keeps only the newest value", bucket.name)));
-        }
-        if keeps_one && lacking.len() > 1 {
-            return Err(Problem::new(
-                Exit::Conflict,
-                "would-replace",
-                "the quarantined record has several values",
-            )
-            .because(format!("the bucket {} keeps only the newest value", bucket.name)));
-        }
-        Ok(lacking)
+        mut lacking: Vec<&'a RestorableValue>,
+    ) -> Result<Vec<&'a RestorableValue>, Problem> {
+        let existing: Vec<_> = got.siblings.iter().flat_map(|sibling| &sibling.value).collect();
+        lacking.retain(|held| !existing.contains(&&held.value));
+        let keeps_one = bucket.linearizable || bucket.conflict_policy == ConflictPolicy::Lww;
+        let error = if keeps_one && !lacking.is_empty() && !existing.is_empty() {
+            "restoring would overwrite the current value"
+        } else if keeps_one && lacking.len() > 1 {
+            "the quarantined record has several values"
+        } else {
+            return Ok(lacking);
+        };
+        Err(Problem::new(Exit::Conflict, "would-replace", error)
+            .because(format!("the bucket {} keeps only the newest value", bucket.name)))
     }
 }
 
-fn damaged(held: &Held) -> Problem {
-    let who: Vec<&str> = held.damaged.iter().map(|node| node.name.as_str()).collect();
+fn corrupt(held: &QuarantinedKey) -> Problem {
+    let who: Vec<&str> = held.corrupt.iter().map(|node| node.name.as_str()).collect();
     let error = format!("the quarantined record on {} is corrupt and cannot be read", who.join(", "));
-    Problem::new(Exit::Other, "damaged", error).try_this(
+    Problem::new(Exit::Other, "damaged", error).with_hint(
         "the key was repaired from other replicas if they had it; delete this copy with `dynamo-ctl repair quarantine drop`",
     )
 }

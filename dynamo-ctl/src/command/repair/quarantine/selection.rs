@@ -1,10 +1,8 @@
 //! Selects the quarantined records that a command applies to.
 
-use shared::id::BucketId;
-
-use crate::command::place::unknown_bucket;
+use crate::command::place::known;
 use crate::prelude::*;
-use crate::text::{KeyEncoding, preview};
+use crate::text::KeyEncoding;
 
 /// Which records.
 #[derive(Debug, Args)]
@@ -27,36 +25,33 @@ pub(super) struct Selection {
 }
 
 /// A [`Selection`] with the bucket resolved and the key decoded.
-pub(super) struct Wanted {
+pub(super) struct RecordFilter {
     pub(super) bucket: Option<BucketId>,
     pub(super) key: Option<Key>,
 }
 
 impl Selection {
-    pub(super) fn find(&self, map: &ClusterMap) -> Result<Wanted, Problem> {
-        let bucket = match &self.bucket {
-            Some(name) => Some(map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))?.0),
-            None => None,
-        };
+    pub(super) fn find(&self, map: &ClusterMap) -> Result<RecordFilter, Problem> {
+        let bucket = self.bucket.as_ref().map(|name| known(map, name)).transpose()?.map(|(id, _)| id);
         let key = self.key.as_ref().map(|key| self.key_encoding.key(key)).transpose();
-        let key = key.map_err(|wrong| Problem::usage("invalid key").because(wrong))?;
-        Ok(Wanted { bucket, key })
+        let key = key.map_err(|cause| Problem::usage("invalid key").because(cause))?;
+        Ok(RecordFilter { bucket, key })
     }
 }
 
-impl Wanted {
-    pub(super) fn fits(&self, bucket: BucketId, key: &Key) -> bool {
+impl RecordFilter {
+    pub(super) fn matches(&self, bucket: BucketId, key: &Key) -> bool {
         self.bucket.is_none_or(|wanted| wanted == bucket)
             && self.key.as_ref().is_none_or(|wanted| wanted == key)
     }
 
     /// The error for a selection that matches no record.
-    pub(super) fn not_there(&self) -> Problem {
+    pub(super) fn not_found(&self) -> Problem {
         let error = match &self.key {
             Some(key) => format!("`{}` is not quarantined", preview(key.as_bytes(), 80)),
             None => "no quarantined records".to_owned(),
         };
         Problem::new(Exit::NotFound, "not-quarantined", error)
-            .try_this("see `dynamo-ctl repair quarantine list`")
+            .with_hint("see `dynamo-ctl repair quarantine list`")
     }
 }

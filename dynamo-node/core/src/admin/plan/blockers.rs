@@ -4,30 +4,34 @@ use std::collections::BTreeSet;
 
 use shared::id::{Name, NodeId};
 use shared::token::PartitionId;
-use shared::wire::look::Liveness;
 use shared::wire::plan::Blocker;
+use shared::wire::status::Liveness;
 
 use super::draft::Draft;
-use super::estimate::Flow;
-use super::ground::Ground;
-use super::rejection::WAYS_TO_LEAVE;
-use super::survey::EXAMPLES;
+use super::estimate::Movement;
+use super::input::PlannerInput;
+use super::rejection::REMOVAL_HELP;
+use super::survey::EXAMPLES_MAX;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
-pub(super) fn blockers(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Vec<Blocker> {
-    let whole = [transfer(ground), replicas(ground, draft), sources(ground, draft, flow)];
-    let nodes: BTreeSet<NodeId> = draft.members.keys().chain(ground.members.keys()).copied().collect();
+pub(super) fn blockers(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Vec<Blocker> {
+    let whole = [transfer(input), replicas(input, draft), sources(input, draft, movement)];
+    let nodes: BTreeSet<NodeId> = draft.members.keys().chain(input.members.keys()).copied().collect();
     let each = nodes.into_iter().flat_map(|node| {
-        [alive(ground, draft, node), unreachable(ground, draft, flow, node), disk(ground, draft, flow, node)]
+        [
+            alive(input, draft, node),
+            unreachable(input, draft, movement, node),
+            disk(input, draft, movement, node),
+        ]
     });
     let mut blockers: Vec<Blocker> = whole.into_iter().chain(each).flatten().collect();
     blockers.sort_by(|one, other| one.node.cmp(&other.node));
     blockers
 }
 
-fn transfer(ground: &Ground<'_>) -> Option<Blocker> {
-    let operation = ground.moving?;
-    Some(of_cluster(
+fn transfer(input: &PlannerInput<'_>) -> Option<Blocker> {
+    let operation = input.moving?;
+    Some(cluster_blocker(
         "transfer",
         format!(
             "operation {operation} is in progress, and only one ring change can run at a time: wait \
@@ -37,10 +41,10 @@ fn transfer(ground: &Ground<'_>) -> Option<Blocker> {
     ))
 }
 
-fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
-    let (n, before, after) = (draft.quorum.n(), ground.members.len(), draft.members.len());
+fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
+    let (n, before, after) = (draft.quorum.n(), input.members.len(), draft.members.len());
     (after < usize::from(n) && after < before).then(|| {
-        of_cluster(
+        cluster_blocker(
             "replicas",
             format!(
                 "only {after} of {before} nodes would remain for replication factor {n}: every \
@@ -53,104 +57,110 @@ fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
 }
 
 /// Blocks if fewer than N-min(R,W)+1 owners remain, since those may miss an acknowledged write.
-fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocker> {
-    let is_gone = |node: &NodeId| draft.lost.contains(node) || !ground.is_not_down(*node);
+fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
+    let is_gone = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
     let lacking = |before: &[NodeId]| {
         let left = before.iter().filter(|node| !is_gone(node)).count();
-        left < (before.len() + 1).saturating_sub(usize::from(ground.rules(before).quorum_least)).max(1)
+        left < (before.len() + 1).saturating_sub(usize::from(input.rules(before).min_quorum)).max(1)
     };
-    let short: Vec<_> = flow.moves.iter().filter(|moved| lacking(&moved.before)).collect();
+    let short: Vec<_> = movement.moves.iter().filter(|moved| lacking(&moved.before)).collect();
     let owners = short.iter().flat_map(|moved| &moved.before);
     let gone: BTreeSet<NodeId> = owners.copied().filter(is_gone).collect();
-    let gone: Vec<String> = gone.into_iter().map(|node| ground.name_of(node)).collect();
-    let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES).collect();
+    let gone: Vec<String> = gone.into_iter().map(|node| input.name_of(node)).collect();
+    let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES_MAX).collect();
     let reason = format!(
         "too few source replicas remain for {} of the moving partitions ({} lost or down): writes \
          acknowledged only by those nodes may be lost; bring one of them back",
         short.len(),
         gone.join(", ")
     );
-    (!short.is_empty()).then(|| Blocker { partitions, ..of_cluster("sources", reason, true) })
+    (!short.is_empty()).then(|| Blocker { partitions, ..cluster_blocker("sources", reason, true) })
 }
 
 /// Blocks if a node that the plan treats as lost is up.
-fn alive(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker> {
-    if !draft.lost.contains(&node) || ground.liveness(node) != Liveness::Up {
+fn alive(input: &PlannerInput<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker> {
+    if !draft.lost.contains(&node) || input.liveness(node) != Liveness::Up {
         return None;
     }
-    let name = name_of(ground, draft, node)?;
+    let name = name_of(input, draft, node)?;
     let reason = format!(
         "{name} is up, but this plan treats its data as lost: clear that change and stage `node leave \
-         {name}`, or stop {name} first {WAYS_TO_LEAVE}"
+         {name}`, or stop {name} first {REMOVAL_HELP}"
     );
-    Some(of_node(name, "alive", reason, Vec::new(), true))
+    Some(node_blocker(name, "alive", reason, Vec::new(), true))
 }
 
 /// Blocks if a participating node is not up.
-fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Option<Blocker> {
-    let tally = flow.of(node);
+fn unreachable(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+    movement: &Movement,
+    node: NodeId,
+) -> Option<Blocker> {
+    let tally = movement.of(node);
     let joins = draft.joining.contains(&node);
     let refills =
-        || flow.moves.iter().any(|moved| draft.resizes(&moved.before) && moved.after.contains(&node));
-    let takes_part = joins || draft.leaving.contains(&node) || tally.taken + tally.given > 0 || refills();
-    if draft.lost.contains(&node) || !takes_part {
+        || movement.moves.iter().any(|moved| draft.resizes(&moved.before) && moved.after.contains(&node));
+    let participates =
+        joins || draft.leaving.contains(&node) || tally.replicas_in + tally.replicas_out > 0 || refills();
+    if draft.lost.contains(&node) || !participates {
         return None;
     }
-    let seen = match ground.liveness(node) {
+    let status = match input.liveness(node) {
         Liveness::Up => return None,
         Liveness::Suspect => "has not responded recently",
         Liveness::Down => "is down",
     };
-    let name = name_of(ground, draft, node)?;
+    let name = name_of(input, draft, node)?;
     let reason = if joins {
-        format!("{name} {seen}, so it cannot receive its partitions: start it, or clear its change")
+        format!("{name} {status}, so it cannot receive its partitions: start it, or clear its change")
     } else if draft.leaving.contains(&node) {
         format!(
-            "{name} {seen}, and the plan would wait for it to stream its data: start it; if it is \
-             permanently lost, clear that change and replace or remove it {WAYS_TO_LEAVE}"
+            "{name} {status}, and the plan would wait for it to stream its data: start it; if it is \
+             permanently lost, clear that change and replace or remove it {REMOVAL_HELP}"
         )
     } else {
-        format!("{name} {seen}, and transfers to or from it would wait until it is back: start it")
+        format!("{name} {status}, and transfers to or from it would wait until it is back: start it")
     };
-    let partitions = examples(flow, node);
-    Some(of_node(name, "unreachable", reason, partitions, !joins))
+    let partitions = examples(movement, node);
+    Some(node_blocker(name, "unreachable", reason, partitions, !joins))
 }
 
 /// Blocks if a node lacks disk space for its incoming replicas. A tenth of the free space is reserved for the
 /// store.
-fn disk(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Option<Blocker> {
-    let free = ground.load(node)?.free_bytes;
-    let room = free - free / 10;
-    let bytes = flow.of(node).bytes_in;
-    if bytes <= room {
+fn disk(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement, node: NodeId) -> Option<Blocker> {
+    let free = input.load(node)?.free_bytes;
+    let capacity = free - free / 10;
+    let bytes = movement.of(node).bytes_in;
+    if bytes <= capacity {
         return None;
     }
-    let name = name_of(ground, draft, node)?;
+    let name = name_of(input, draft, node)?;
     let reason = format!(
-        "{name} would receive about {bytes} bytes but has space for {room} ({free} free, minus a 10% \
+        "{name} would receive about {bytes} bytes but has space for {capacity} ({free} free, minus a 10% \
          reserve): lower its weight, give it a larger disk, or add more nodes"
     );
-    Some(of_node(name, "disk", reason, examples(flow, node), true))
+    Some(node_blocker(name, "disk", reason, examples(movement, node), true))
 }
 
-fn examples(flow: &Flow, node: NodeId) -> Vec<PartitionId> {
+fn examples(movement: &Movement, node: NodeId) -> Vec<PartitionId> {
     let is_moved = |list: &[NodeId], other: &[NodeId]| list.contains(&node) && !other.contains(&node);
-    let moved = flow
+    let moved = movement
         .moves
         .iter()
         .filter(|moved| is_moved(&moved.before, &moved.after) || is_moved(&moved.after, &moved.before));
-    moved.map(|moved| moved.partition).take(EXAMPLES).collect()
+    moved.map(|moved| moved.partition).take(EXAMPLES_MAX).collect()
 }
 
-fn name_of(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Name> {
-    draft.members.get(&node).or_else(|| ground.members.get(&node)).map(|member| member.name.clone())
+fn name_of(input: &PlannerInput<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Name> {
+    draft.members.get(&node).or_else(|| input.members.get(&node)).map(|member| member.name.clone())
 }
 
-fn of_cluster(code: &str, reason: String, may_insist: bool) -> Blocker {
+fn cluster_blocker(code: &str, reason: String, may_insist: bool) -> Blocker {
     Blocker { node: None, code: code.to_owned(), reason, partitions: Vec::new(), may_insist }
 }
 
-fn of_node(
+fn node_blocker(
     name: Name,
     code: &str,
     reason: String,

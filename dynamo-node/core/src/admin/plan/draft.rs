@@ -8,9 +8,9 @@ use shared::id::{Name, NodeId};
 use shared::quorum::Quorum;
 use shared::wire::plan::Change;
 
-use super::ground::{Ground, Newcomer};
-use super::rejection::{Rejection, WAYS_TO_LEAVE};
-use crate::admin::replicas::unsuited;
+use super::input::{PlannerInput, WaitingNode};
+use super::rejection::{REMOVAL_HELP, Rejection};
+use crate::admin::replicas::incompatible_bucket;
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
 use crate::state::{Member, Status};
@@ -33,7 +33,7 @@ pub(super) enum Step {
 /// The membership that results from a list of changes.
 #[derive(Debug, Clone)]
 pub(super) struct Draft<'a> {
-    ground: &'a Ground<'a>,
+    input: &'a PlannerInput<'a>,
     /// The final N, R and W.
     pub(super) quorum: Quorum,
     /// The final members.
@@ -45,30 +45,30 @@ pub(super) struct Draft<'a> {
     /// Members that are replaced or removed.
     pub(super) lost: BTreeSet<NodeId>,
     /// Maps each replaced member to its replacement.
-    pub(super) heirs: BTreeMap<NodeId, NodeId>,
+    pub(super) replacements: BTreeMap<NodeId, NodeId>,
     /// The changes in canonical order, regardless of the order of staging.
     pub(super) steps: BTreeSet<Step>,
-    said: BTreeMap<NodeId, Vec<&'a Change>>,
+    changes_by_node: BTreeMap<NodeId, Vec<&'a Change>>,
     zones: BTreeSet<&'a Name>,
 }
 
 impl<'a> Draft<'a> {
     /// Applies the changes. The result does not depend on their order.
     pub(super) fn of(
-        ground: &'a Ground<'a>,
+        input: &'a PlannerInput<'a>,
         changes: impl Iterator<Item = &'a Change> + Clone,
     ) -> Result<Self, Rejection> {
         let mut draft = Self {
-            ground,
-            quorum: ground.replicas.and_then(|n| ground.quorum.resized(n).ok()).unwrap_or(ground.quorum),
-            members: ground.members.clone(),
+            input,
+            quorum: input.replicas.and_then(|n| input.quorum.resized(n).ok()).unwrap_or(input.quorum),
+            members: input.members.clone(),
             joining: BTreeSet::new(),
             leaving: BTreeSet::new(),
             lost: BTreeSet::new(),
-            heirs: BTreeMap::new(),
-            steps: ground.replicas.map(Step::Replicas).into_iter().collect(),
-            said: BTreeMap::new(),
-            zones: zones(ground, changes.clone()),
+            replacements: BTreeMap::new(),
+            steps: input.replicas.map(Step::Replicas).into_iter().collect(),
+            changes_by_node: BTreeMap::new(),
+            zones: zones(input, changes.clone()),
         };
         for change in changes {
             draft.add(change)?;
@@ -83,12 +83,12 @@ impl<'a> Draft<'a> {
 
     /// Whether a partition with this list gets another replication factor.
     pub(super) fn resizes(&self, before: &[NodeId]) -> bool {
-        self.ground.rules(before).n != self.quorum.n()
+        self.input.rules(before).n != self.quorum.n()
     }
 
     fn with_valid_replicas(self) -> Result<Self, Rejection> {
-        let (ground, n, members) = (self.ground, self.quorum.n(), self.members.len());
-        if n == ground.quorum.n() {
+        let (input, n, members) = (self.input, self.quorum.n(), self.members.len());
+        if n == input.quorum.n() {
             return Ok(self);
         }
         if members < usize::from(n) {
@@ -97,7 +97,7 @@ impl<'a> Draft<'a> {
                 "stage `node join` for more nodes first",
             ));
         }
-        match unsuited(ground.buckets, ground.quorum, self.quorum) {
+        match incompatible_bucket(input.buckets, input.quorum, self.quorum) {
             Some((bucket, why)) => Err(Rejection::refused(
                 why,
                 format!(
@@ -118,7 +118,7 @@ impl<'a> Draft<'a> {
             return Ok(self);
         }
         let gone: Vec<String> =
-            self.leaving.iter().chain(&self.lost).map(|&node| self.ground.name_of(node)).collect();
+            self.leaving.iter().chain(&self.lost).map(|&node| self.input.name_of(node)).collect();
         let left = self.members.len();
         let (gone, members) = (gone.join(", "), if left == 1 { "member" } else { "members" });
         Err(Rejection::refused(
@@ -126,7 +126,7 @@ impl<'a> Draft<'a> {
                 "without {gone} there would be {left} {members} left, and {quorum} needs {least} to \
                  serve requests"
             ),
-            format!("stage joins in the same plan, or replace the dead nodes {WAYS_TO_LEAVE}"),
+            format!("stage joins in the same plan, or replace the dead nodes {REMOVAL_HELP}"),
         ))
     }
 
@@ -135,9 +135,9 @@ impl<'a> Draft<'a> {
     }
 
     /// The current ring with each replaced member substituted by its replacement.
-    pub(super) fn inherited(&self) -> Ring {
-        let heir = |node: &NodeId| self.heirs.get(node).copied().unwrap_or(*node);
-        Ring::new(self.ground.ring.lists().iter().map(|list| list.iter().map(heir).collect()).collect())
+    pub(super) fn ring_with_replacements(&self) -> Ring {
+        let replacement = |node: &NodeId| self.replacements.get(node).copied().unwrap_or(*node);
+        Ring::new(self.input.ring.lists().iter().map(|list| list.iter().map(replacement).collect()).collect())
     }
 
     fn add(&mut self, change: &'a Change) -> Result<(), Rejection> {
@@ -146,7 +146,7 @@ impl<'a> Draft<'a> {
             Change::Leave { node } => self.leave(change, node),
             Change::Replace { node, by } => self.replace(change, node, by),
             Change::Remove { node } => self.remove(change, node),
-            Change::Weight { node, weight } => self.weigh(change, node, *weight),
+            Change::Weight { node, weight } => self.set_weight(change, node, *weight),
             Change::Zone { node, zone, is_new } => self.rezone(change, node, zone, *is_new),
         }
     }
@@ -159,7 +159,7 @@ impl<'a> Draft<'a> {
         zone: Option<&Name>,
     ) -> Result<(), Rejection> {
         let (node, newcomer) = self.newcomer(name)?;
-        self.say(node, change)?;
+        self.record_change(node, change)?;
         check_weight(name, weight)?;
         let zone = zone.unwrap_or(&newcomer.zone);
         if !self.zones.contains(zone) {
@@ -186,13 +186,13 @@ impl<'a> Draft<'a> {
 
     fn replace(&mut self, change: &'a Change, name: &Name, by: &Name) -> Result<(), Rejection> {
         let (node, lost) = self.member(name, change)?;
-        let (heir, newcomer) = self.newcomer(by)?;
-        self.say(heir, change)?;
-        self.admit(heir, newcomer, lost.zone.clone(), lost.weight);
+        let (replacement, newcomer) = self.newcomer(by)?;
+        self.record_change(replacement, change)?;
+        self.admit(replacement, newcomer, lost.zone.clone(), lost.weight);
         self.members.remove(&node);
         self.lost.insert(node);
-        self.heirs.insert(node, heir);
-        self.steps.insert(Step::Replace { node, by: heir });
+        self.replacements.insert(node, replacement);
+        self.steps.insert(Step::Replace { node, by: replacement });
         Ok(())
     }
 
@@ -204,7 +204,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn weigh(&mut self, change: &'a Change, name: &Name, weight: u32) -> Result<(), Rejection> {
+    fn set_weight(&mut self, change: &'a Change, name: &Name, weight: u32) -> Result<(), Rejection> {
         check_weight(name, weight)?;
         let (node, before) = self.member(name, change)?;
         if before.weight == weight {
@@ -228,16 +228,16 @@ impl<'a> Draft<'a> {
         is_new: bool,
     ) -> Result<(), Rejection> {
         let (node, before) = self.member(name, change)?;
-        let inhabitant = self.ground.members.values().find(|member| member.zone == *zone);
+        let zone_member = self.input.members.values().find(|member| member.zone == *zone);
         if before.zone == *zone {
             return Err(Rejection::conflict(
                 format!("{name} is already in zone {zone}"),
                 "specify a different zone",
             ));
         }
-        if let (true, Some(inhabitant)) = (is_new, inhabitant) {
+        if let (true, Some(zone_member)) = (is_new, zone_member) {
             return Err(Rejection::refused(
-                format!("cannot create zone {zone} for {name}: {} is already in it", inhabitant.name),
+                format!("cannot create zone {zone} for {name}: {} is already in it", zone_member.name),
                 "omit `--new` to use the existing zone, or choose another name",
             ));
         }
@@ -254,7 +254,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn admit(&mut self, node: NodeId, newcomer: &Newcomer, zone: Name, weight: u32) {
+    fn admit(&mut self, node: NodeId, newcomer: &WaitingNode, zone: Name, weight: u32) {
         let (name, address) = (newcomer.name.clone(), newcomer.address);
         self.members.insert(node, Member { name, address, zone, weight, status: Status::Active });
         self.joining.insert(node);
@@ -262,22 +262,22 @@ impl<'a> Draft<'a> {
 
     /// Looks up an active member, and records that `change` applies to it.
     fn member(&mut self, name: &Name, change: &'a Change) -> Result<(NodeId, &'a Member), Rejection> {
-        let ground = self.ground;
-        let Some((node, member)) = ground.member(name) else { return Err(self.no_member(name)) };
+        let input = self.input;
+        let Some((node, member)) = input.member(name) else { return Err(self.no_member(name)) };
         if member.status != Status::Active {
             return Err(Rejection::conflict(
                 format!("{name} is part of a ring change in progress"),
                 "wait for it to finish (`op list`, `op wait`) or cancel it",
             ));
         }
-        self.say(node, change)?;
+        self.record_change(node, change)?;
         Ok((node, member))
     }
 
     fn no_member(&self, name: &Name) -> Rejection {
-        let (what, hint) = if self.ground.left.values().any(|former| former == name) {
+        let (what, hint) = if self.input.left.values().any(|former| former == name) {
             (format!("{name} has left the cluster"), "see `ring history`".to_owned())
-        } else if !self.ground.newcomers(name).is_empty() {
+        } else if !self.input.waiting_named(name).is_empty() {
             (
                 format!("{name} is waiting to join and is not a member yet"),
                 format!("stage `node join {name}` to add it"),
@@ -285,31 +285,31 @@ impl<'a> Draft<'a> {
         } else {
             (format!("no member is named {name}"), "see `node list`".to_owned())
         };
-        Rejection::conflict(what, format!("{hint} {WAYS_TO_LEAVE}"))
+        Rejection::conflict(what, format!("{hint} {REMOVAL_HELP}"))
     }
 
     /// Looks up a waiting node, and checks that it may join.
-    fn newcomer(&self, name: &Name) -> Result<(NodeId, &'a Newcomer), Rejection> {
-        let ground = self.ground;
-        let newcomers = ground.newcomers(name);
+    fn newcomer(&self, name: &Name) -> Result<(NodeId, &'a WaitingNode), Rejection> {
+        let input = self.input;
+        let waiting_named = input.waiting_named(name);
         // `name` may be a node id.
-        let name = newcomers.first().map_or(name, |(_, newcomer)| &newcomer.name);
-        if ground.member(name).is_some() {
-            return Err(taken(name, !newcomers.is_empty()));
+        let name = waiting_named.first().map_or(name, |(_, newcomer)| &newcomer.name);
+        if input.member(name).is_some() {
+            return Err(name_taken(name, !waiting_named.is_empty()));
         }
-        if ground.left.values().any(|former| former == name) {
+        if input.left.values().any(|former| former == name) {
             return Err(Rejection::conflict(
                 format!("{name} has left the cluster, and its name and id cannot be reused"),
                 "issue a certificate with another name, and start the node with an empty store",
             ));
         }
-        match newcomers.as_slice() {
+        match waiting_named.as_slice() {
             [] => Err(Rejection::conflict(
                 format!("no waiting node named {name} has been seen recently"),
                 format!(
                     "start it with an empty store, with a certificate of this cluster ({}), and with `seeds` that reach \
                      a member; it then shows as waiting in `node list`",
-                    ground.cluster
+                    input.cluster
                 ),
             )),
             &[(node, _)]
@@ -320,9 +320,7 @@ impl<'a> Draft<'a> {
                     "run `plan clear` first to join this node instead",
                 ))
             }
-            &[(node, newcomer)]
-                if !ground.members.contains_key(&node) && !ground.left.contains_key(&node) =>
-            {
+            &[(node, newcomer)] if !input.members.contains_key(&node) && !input.left.contains_key(&node) => {
                 Ok((node, newcomer))
             }
             [_] => Err(Rejection::conflict(
@@ -330,7 +328,7 @@ impl<'a> Draft<'a> {
                 "issue a new certificate for it: ids cannot be reused",
             )),
             _ => Err(Rejection::conflict(
-                format!("{} waiting nodes are named {name}", newcomers.len()),
+                format!("{} waiting nodes are named {name}", waiting_named.len()),
                 "specify the node by its id, shown by `node list -o wide`",
             )),
         }
@@ -338,16 +336,16 @@ impl<'a> Draft<'a> {
 
     /// Records a change to a node. Two changes to one node conflict, except for one of weight and one of
     /// zone.
-    fn say(&mut self, node: NodeId, change: &'a Change) -> Result<(), Rejection> {
-        let said = self.said.entry(node).or_default();
-        let goes_with = |other: &Change| {
+    fn record_change(&mut self, node: NodeId, change: &'a Change) -> Result<(), Rejection> {
+        let earlier = self.changes_by_node.entry(node).or_default();
+        let is_compatible = |other: &Change| {
             matches!(
                 (other, change),
                 (Change::Weight { .. }, Change::Zone { .. }) | (Change::Zone { .. }, Change::Weight { .. })
             )
         };
-        if let Some(other) = said.iter().find(|other| !goes_with(other)) {
-            let name = self.ground.name_of(node);
+        if let Some(other) = earlier.iter().find(|other| !is_compatible(other)) {
+            let name = self.input.name_of(node);
             let what = if *other == change {
                 format!("`{change}` is already staged")
             } else {
@@ -355,10 +353,10 @@ impl<'a> Draft<'a> {
             };
             return Err(Rejection::conflict(
                 what,
-                format!("to stage a different change for {name}, run `plan clear` first {WAYS_TO_LEAVE}"),
+                format!("to stage a different change for {name}, run `plan clear` first {REMOVAL_HELP}"),
             ));
         }
-        said.push(change);
+        earlier.push(change);
         Ok(())
     }
 }
@@ -368,7 +366,7 @@ pub(super) fn candidates(members: &BTreeMap<NodeId, Member>) -> Vec<Candidate> {
     members.iter().map(|(&node, member)| member.candidate(node)).collect()
 }
 
-fn taken(name: &Name, is_another: bool) -> Rejection {
+fn name_taken(name: &Name, is_another: bool) -> Rejection {
     if is_another {
         Rejection::conflict(
             format!("the name {name} is taken: both a member and a waiting node use it"),
@@ -396,14 +394,14 @@ fn check_weight(name: &Name, weight: u32) -> Result<(), Rejection> {
 
 /// The existing zones plus those that the changes create. They are collected up front so that the order of
 /// changes does not matter.
-fn zones<'a>(ground: &'a Ground<'a>, changes: impl Iterator<Item = &'a Change>) -> BTreeSet<&'a Name> {
-    let brought = changes.filter_map(|change| match change {
+fn zones<'a>(input: &'a PlannerInput<'a>, changes: impl Iterator<Item = &'a Change>) -> BTreeSet<&'a Name> {
+    let created = changes.filter_map(|change| match change {
         Change::Zone { zone, is_new: true, .. } => Some(zone),
         Change::Join { node, zone, .. } => {
-            let (_, newcomer) = ground.newcomers(node).into_iter().next()?;
+            let (_, newcomer) = input.waiting_named(node).into_iter().next()?;
             zone.as_ref().is_none_or(|zone| *zone == newcomer.zone).then_some(&newcomer.zone)
         }
         _ => None,
     });
-    brought.chain(ground.members.values().map(|member| &member.zone)).collect()
+    created.chain(input.members.values().map(|member| &member.zone)).collect()
 }

@@ -10,56 +10,56 @@ use shared::token::PartitionId;
 use shared::wire::plan::{Move, Pair, Share};
 
 use super::draft::Draft;
-use super::ground::Ground;
+use super::input::PlannerInput;
 use crate::ring::Ring;
 
 /// The data movement of a plan.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Flow {
+pub(super) struct Movement {
     /// Partitions whose replica list changes, in ring order.
     pub(super) moves: Vec<Move>,
-    tallies: BTreeMap<NodeId, Tally>,
+    tallies: BTreeMap<NodeId, NodeMovement>,
     pairs: BTreeMap<(NodeId, NodeId), (u32, u64)>,
 }
 
 /// One node's replica counts and transfer volume.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Tally {
+pub(super) struct NodeMovement {
     /// Replicas held before.
     pub(super) before: u32,
     /// Replicas held after.
     pub(super) after: u32,
     /// Replicas received.
-    pub(super) taken: u32,
+    pub(super) replicas_in: u32,
     /// Replicas given up.
-    pub(super) given: u32,
+    pub(super) replicas_out: u32,
     pub(super) bytes_in: u64,
     pub(super) bytes_out: u64,
 }
 
-impl Flow {
+impl Movement {
     /// Computes the movement from the current ring to `after`.
-    pub(super) fn between(ground: &Ground<'_>, draft: &Draft<'_>, after: &Ring) -> Self {
-        let sizes = Sizes::reported(ground);
-        let mut flow = Self::default();
-        for (partition, (before, after)) in (0..).zip(ground.ring.lists().iter().zip(after.lists())) {
-            before.iter().for_each(|&node| flow.tally(node).before += 1);
-            after.iter().for_each(|&node| flow.tally(node).after += 1);
+    pub(super) fn between(input: &PlannerInput<'_>, draft: &Draft<'_>, after: &Ring) -> Self {
+        let sizes = Sizes::reported(input);
+        let mut movement = Self::default();
+        for (partition, (before, after)) in (0..).zip(input.ring.lists().iter().zip(after.lists())) {
+            before.iter().for_each(|&node| movement.tally(node).before += 1);
+            after.iter().for_each(|&node| movement.tally(node).after += 1);
             if before != after {
                 let partition = PartitionId(partition);
-                flow.moves.push(Move { partition, before: before.clone(), after: after.clone() });
-                flow.transfer(ground, draft, before, after, sizes.replica_bytes(before));
+                movement.moves.push(Move { partition, before: before.clone(), after: after.clone() });
+                movement.transfer(input, draft, before, after, sizes.replica_bytes(before));
             }
         }
-        flow
+        movement
     }
 
-    pub(super) fn of(&self, node: NodeId) -> Tally {
+    pub(super) fn of(&self, node: NodeId) -> NodeMovement {
         self.tallies.get(&node).copied().unwrap_or_default()
     }
 
     pub(super) fn replicas_moved(&self) -> u32 {
-        self.tallies.values().map(|tally| tally.taken).sum()
+        self.tallies.values().map(|tally| tally.replicas_in).sum()
     }
 
     /// The lower bound on moves for reaching these shares (rule P13).
@@ -86,26 +86,26 @@ impl Flow {
     }
 
     /// The share of every current or future member, sorted by name.
-    pub(super) fn shares(&self, ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<Share> {
-        let before = ground.members.iter().filter(|(node, _)| !draft.members.contains_key(node));
+    pub(super) fn shares(&self, input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<Share> {
+        let before = input.members.iter().filter(|(node, _)| !draft.members.contains_key(node));
         let all = draft.members.iter().chain(before);
         let mut shares: Vec<Share> = all
             .map(|(&node, member)| {
                 let tally = self.of(node);
-                let weight = |declared: &BTreeMap<NodeId, crate::state::Member>| {
-                    declared.get(&node).map_or(0, |member| member.weight)
+                let weight = |members: &BTreeMap<NodeId, crate::state::Member>| {
+                    members.get(&node).map_or(0, |member| member.weight)
                 };
-                let load = ground.load(node);
+                let load = input.load(node);
                 Share {
                     node,
                     name: member.name.clone(),
                     zone: member.zone.clone(),
-                    weight_before: weight(ground.members),
+                    weight_before: weight(input.members),
                     weight_after: weight(&draft.members),
                     replicas_before: tally.before,
                     replicas_after: tally.after,
-                    replicas_in: tally.taken,
-                    replicas_out: tally.given,
+                    replicas_in: tally.replicas_in,
+                    replicas_out: tally.replicas_out,
                     bytes_in: tally.bytes_in,
                     bytes_out: tally.bytes_out,
                     disk_peak_bytes: load.map(|load| load.stored_bytes.saturating_add(tally.bytes_in)),
@@ -117,7 +117,7 @@ impl Flow {
         shares
     }
 
-    fn tally(&mut self, node: NodeId) -> &mut Tally {
+    fn tally(&mut self, node: NodeId) -> &mut NodeMovement {
         self.tallies.entry(node).or_default()
     }
 
@@ -125,27 +125,31 @@ impl Flow {
     /// order.
     fn transfer(
         &mut self,
-        ground: &Ground<'_>,
+        input: &PlannerInput<'_>,
         draft: &Draft<'_>,
         before: &[NodeId],
         after: &[NodeId],
         bytes: u64,
     ) {
-        let mut going: Vec<NodeId> = before.iter().copied().filter(|node| !after.contains(node)).collect();
-        for &node in &going {
+        let mut departing: Vec<NodeId> =
+            before.iter().copied().filter(|node| !after.contains(node)).collect();
+        for &node in &departing {
             let tally = self.tally(node);
-            tally.given += 1;
+            tally.replicas_out += 1;
             tally.bytes_out = tally.bytes_out.saturating_add(bytes);
         }
-        going.retain(|node| draft.heirs.get(node).is_none_or(|heir| !after.contains(heir)));
-        let mut going = going.into_iter();
+        departing.retain(|node| {
+            draft.replacements.get(node).is_none_or(|replacement| !after.contains(replacement))
+        });
+        let mut departing = departing.into_iter();
         for &target in after.iter().filter(|node| !before.contains(node)) {
             let tally = self.tally(target);
-            tally.taken += 1;
+            tally.replicas_in += 1;
             tally.bytes_in = tally.bytes_in.saturating_add(bytes);
-            let is_heir = |lost: &NodeId| draft.heirs.get(lost) == Some(&target);
-            let gives_up = if before.iter().any(is_heir) { None } else { going.next() };
-            if let Some(source) = source(ground, draft, gives_up, before, after) {
+            let is_replaced_by_target = |lost: &NodeId| draft.replacements.get(lost) == Some(&target);
+            let departing_owner =
+                if before.iter().any(is_replaced_by_target) { None } else { departing.next() };
+            if let Some(source) = source(input, draft, departing_owner, before, after) {
                 let pair = self.pairs.entry((source, target)).or_default();
                 *pair = (pair.0 + 1, pair.1.saturating_add(bytes));
             }
@@ -156,20 +160,20 @@ impl Flow {
 /// Chooses the source of a transfer: the departing owner, unless it is lost or down. Otherwise the first live
 /// old owner, preferring those that stay. `None` if every copy is lost.
 fn source(
-    ground: &Ground<'_>,
+    input: &PlannerInput<'_>,
     draft: &Draft<'_>,
-    gives_up: Option<NodeId>,
+    departing_owner: Option<NodeId>,
     before: &[NodeId],
     after: &[NodeId],
 ) -> Option<NodeId> {
     let has_copy = |node: &NodeId| !draft.lost.contains(node);
-    let is_alive = |node: &NodeId| has_copy(node) && ground.is_not_down(*node);
+    let is_alive = |node: &NodeId| has_copy(node) && input.is_not_down(*node);
     let stays = before.iter().filter(|node| after.contains(node));
     let any = stays.chain(before).copied();
-    gives_up
+    departing_owner
         .filter(is_alive)
         .or_else(|| any.clone().find(is_alive))
-        .or(gives_up.filter(has_copy))
+        .or(departing_owner.filter(has_copy))
         .or_else(|| any.clone().find(has_copy))
 }
 
@@ -182,12 +186,11 @@ struct Sizes {
 }
 
 impl Sizes {
-    fn reported(ground: &Ground<'_>) -> Self {
-        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
+    fn reported(input: &PlannerInput<'_>) -> Self {
+        let held = input.ring.replica_counts();
         let reported: Vec<(NodeId, u64, u64)> = held
             .iter()
-            .filter_map(|(&node, &held)| Some((node, held, ground.load(node)?.stored_bytes)))
+            .filter_map(|(&node, &held)| Some((node, held, input.load(node)?.stored_bytes)))
             .collect();
         let replicas: u64 = reported.iter().map(|(_, held, _)| held).sum();
         let bytes: u128 = reported.iter().map(|&(_, _, stored)| u128::from(stored)).sum();

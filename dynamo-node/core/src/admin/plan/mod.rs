@@ -1,6 +1,6 @@
 //! Previews staged ring changes (Dynamo §4.9).
 //!
-//! These are pure functions of a [`Ground`]: [`check_with`] validates changes, [`make`] computes their plan, and
+//! These are pure functions of a [`PlannerInput`]: [`check_with`] validates changes, [`make`] computes their plan, and
 //! [`propose()`] suggests alternatives. Local observations affect only estimates and blockers, so every node
 //! computes the same ring and plan id (invariant M2).
 
@@ -8,7 +8,7 @@ mod blockers;
 mod check;
 mod draft;
 mod estimate;
-mod ground;
+mod input;
 mod propose;
 mod rejection;
 mod survey;
@@ -20,7 +20,7 @@ mod zone_loss;
 mod tests;
 
 pub(crate) use check::check_with;
-pub(crate) use ground::{Ground, ListRules, Newcomer, Observed};
+pub(crate) use input::{ListRules, Observed, PlannerInput, WaitingNode};
 pub(crate) use propose::propose;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,7 @@ use crate::ring::Ring;
 use crate::ring::placement::{Placement, rearrange};
 use crate::state::Member;
 use draft::Draft;
-use estimate::Flow;
+use estimate::Movement;
 
 /// The result of planning.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,63 +58,63 @@ pub(crate) struct Target {
 /// # Errors
 ///
 /// [`Failure::Conflict`] or [`Failure::Refused`] if the changes are invalid under the current metadata.
-pub(crate) fn make(ground: &Ground<'_>, changes: &[Change]) -> Result<Target, Failure> {
-    let draft = Draft::of(ground, changes.iter())
+pub(crate) fn make(input: &PlannerInput<'_>, changes: &[Change]) -> Result<Target, Failure> {
+    let draft = Draft::of(input, changes.iter())
         .and_then(Draft::validated)
         .map_err(|rejection| rejection.into_failure("nothing was planned"))?;
     let candidates = draft.candidates();
     let n = survey::replicas(draft.quorum, candidates.len());
-    let placement = rearrange(&draft.inherited(), &candidates, n)
+    let placement = rearrange(&draft.ring_with_replacements(), &candidates, n)
         .map_err(|none| Failure::Refused { reason: format!("{none}: nothing was planned") })?;
-    let plan = plan(ground, changes, &draft, &placement);
+    let plan = plan(input, changes, &draft, &placement);
     let Draft { members, joining, leaving, lost, .. } = draft;
     Ok(Target { members, joining, leaving, lost, ring: placement.ring, plan })
 }
 
 /// The plan of further changes on top of the staged ones.
 pub(crate) fn preview(
-    mut ground: Ground<'_>,
+    mut input: PlannerInput<'_>,
     mut staged: Vec<Change>,
     changes: &[Change],
     replicas: Option<u8>,
 ) -> Result<Plan, Failure> {
     if !changes.is_empty() || replicas.is_some() {
-        check_with(&mut ground, &staged, changes, replicas)?;
+        check_with(&mut input, &staged, changes, replicas)?;
         staged.extend_from_slice(changes);
     }
-    Ok(make(&ground, &staged)?.plan)
+    Ok(make(&input, &staged)?.plan)
 }
 
-fn plan(ground: &Ground<'_>, changes: &[Change], draft: &Draft<'_>, placement: &Placement) -> Plan {
+fn plan(input: &PlannerInput<'_>, changes: &[Change], draft: &Draft<'_>, placement: &Placement) -> Plan {
     let (after, n) = (&placement.ring, draft.quorum.n());
-    let flow = Flow::between(ground, draft, after);
-    let (live_replicas_least, live_replicas_examples) = survey::live_replicas_least(ground, draft, after);
+    let movement = Movement::between(input, draft, after);
+    let (live_replicas_least, live_replicas_examples) = survey::live_replicas_least(input, draft, after);
     Plan {
-        id: id(ground, draft, after),
-        cluster: ground.cluster,
-        base_ring_version: ground.ring_version,
+        id: id(input, draft, after),
+        cluster: input.cluster,
+        base_ring_version: input.ring_version,
         changes: changes.to_vec(),
-        shares: flow.shares(ground, draft),
-        pairs: flow.pairs(),
-        replicas_moved: flow.replicas_moved(),
-        replicas_moved_least: flow.replicas_moved_least(),
-        time_ms: flow.time_ms(ground.limits.bytes_per_second),
+        shares: movement.shares(input, draft),
+        pairs: movement.pairs(),
+        replicas_moved: movement.replicas_moved(),
+        replicas_moved_least: movement.replicas_moved_least(),
+        time_ms: movement.time_ms(input.limits.bytes_per_second),
         live_replicas_least,
         live_replicas_examples,
-        zoned_before: survey::zoned(ground.ring, ground.members, ground.quorum.n()),
+        zoned_before: survey::zoned(input.ring, input.members, input.quorum.n()),
         zoned_after: survey::zoned(after, &draft.members, n),
-        skew_before_permille: survey::skew_permille(ground.ring, &survey::ideals_before(ground)),
+        skew_before_permille: survey::skew_permille(input.ring, &survey::ideals_before(input)),
         skew_after_permille: survey::skew_permille(after, &placement.ideal_millireplicas),
-        blockers: blockers::blockers(ground, draft, &flow),
-        warnings: warnings::warnings(ground, draft, &flow, after),
-        moves: flow.moves,
+        blockers: blockers::blockers(input, draft, &movement),
+        warnings: warnings::warnings(input, draft, &movement, after),
+        moves: movement.moves,
     }
 }
 
 /// The first 64 bits of a hash of the base version, changes and resulting ring. Changes are hashed in
 /// canonical order, so the order of staging does not affect the id.
-fn id(ground: &Ground<'_>, draft: &Draft<'_>, after: &Ring) -> PlanId {
-    let named = (ground.cluster, ground.ring_version, &draft.steps, after.lists());
+fn id(input: &PlannerInput<'_>, draft: &Draft<'_>, after: &Ring) -> PlanId {
+    let named = (input.cluster, input.ring_version, &draft.steps, after.lists());
     let hash = blake3::hash(&encode_oldest(&named).1);
     PlanId(u64::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
 }

@@ -7,7 +7,7 @@ use shared::error::Failure;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
 
 use super::draft::Draft;
-use super::ground::Ground;
+use super::input::PlannerInput;
 use super::make;
 use super::weights::Weights;
 use crate::ring::Ring;
@@ -16,7 +16,7 @@ use crate::ring::Ring;
 const STEPS: u64 = 32;
 
 /// The default weight of a joining node.
-const FIRST_WEIGHT: u32 = 1;
+const DEFAULT_WEIGHT: u32 = 1;
 
 /// Suggests ways to balance the ring with the staged changes, best first. Without `moves_max` there are at
 /// least two.
@@ -25,28 +25,28 @@ const FIRST_WEIGHT: u32 = 1;
 ///
 /// Those of [`make`], and [`Failure::Refused`] if every suggestion moves more than `moves_max` replicas.
 pub(crate) fn propose(
-    ground: &Ground<'_>,
+    input: &PlannerInput<'_>,
     staged: &[Change],
     objective: Objective,
     moves_max: Option<u32>,
 ) -> Result<Vec<Proposal>, Failure> {
-    let first = make(ground, staged)?.plan;
-    let draft = Draft::of(ground, staged.iter())
+    let first = make(input, staged)?.plan;
+    let draft = Draft::of(input, staged.iter())
         .map_err(|rejection| rejection.into_failure("nothing was proposed"))?;
-    let mut gathered = Gathered { ground, staged, draft: &draft, moves_max, found: Vec::new() };
-    gathered.as_staged();
-    gathered.fewest_moves();
-    gathered.part_of_the_way();
-    gathered.by_disk();
+    let mut suggestions = Suggestions { input, staged, draft: &draft, moves_max, found: Vec::new() };
+    suggestions.as_staged();
+    suggestions.fewest_moves();
+    suggestions.partial_step();
+    suggestions.by_disk();
     if objective == Objective::Load {
-        gathered.by_load();
+        suggestions.by_load();
     }
-    gathered.with_who_waits();
-    if gathered.found.len() < 2 {
-        gathered.finer_weights();
+    suggestions.with_waiting_nodes();
+    if suggestions.found.len() < 2 {
+        suggestions.finer_weights();
     }
-    let mut proposals: Vec<Proposal> = gathered.found.into_iter().map(|(_, proposal)| proposal).collect();
-    proposals.sort_by_cached_key(|proposal| merit(ground, &draft, objective, &proposal.plan));
+    let mut proposals: Vec<Proposal> = suggestions.found.into_iter().map(|(_, proposal)| proposal).collect();
+    proposals.sort_by_cached_key(|proposal| sort_key(input, &draft, objective, &proposal.plan));
     if proposals.is_empty() {
         return Err(Failure::Refused {
             reason: format!(
@@ -62,15 +62,15 @@ pub(crate) fn propose(
 }
 
 /// Collects suggestions.
-struct Gathered<'a> {
-    ground: &'a Ground<'a>,
+struct Suggestions<'a> {
+    input: &'a PlannerInput<'a>,
     staged: &'a [Change],
     draft: &'a Draft<'a>,
     moves_max: Option<u32>,
     found: Vec<(Ring, Proposal)>,
 }
 
-impl Gathered<'_> {
+impl Suggestions<'_> {
     fn as_staged(&mut self) {
         let (title, why) = if self.staged.is_empty() {
             ("as it is", "Keeps the current weights and rebalances where needed.")
@@ -83,10 +83,10 @@ impl Gathered<'_> {
     /// Keeps the current shares, because rebalancing the remaining members costs moves that were not
     /// requested.
     fn fewest_moves(&mut self) {
-        let weights = Weights::staged(self.draft).as_held(self.ground, self.draft, self.staged);
+        let weights = Weights::staged(self.draft).by_current_shares(self.input, self.draft, self.staged);
         let Some(changes) = weights.map(|weights| self.changes(&weights)) else { return };
         let cheapest = self.found.iter().map(|(_, proposal)| proposal.plan.replicas_moved).min();
-        let Ok(target) = make(self.ground, &changes) else { return };
+        let Ok(target) = make(self.input, &changes) else { return };
         if cheapest.is_none_or(|cheapest| target.plan.replicas_moved < cheapest) {
             let why = "Sets weights to match the current shares, which minimises data movement but keeps \
                  any imbalance.";
@@ -96,13 +96,13 @@ impl Gathered<'_> {
 
     /// Goes part of the way from the current shares to the staged ones: up to the move limit, or halfway
     /// without one.
-    fn part_of_the_way(&mut self) {
-        let (now, staged) = (Weights::now(self.ground, self.draft), Weights::staged(self.draft));
-        if now == staged || !self.draft.heirs.is_empty() {
+    fn partial_step(&mut self) {
+        let (now, staged) = (Weights::now(self.input, self.draft), Weights::staged(self.draft));
+        if now == staged || !self.draft.replacements.is_empty() {
             return;
         }
         let step = match self.moves_max {
-            Some(_) => self.furthest(&now, &staged, 1),
+            Some(_) => self.furthest(&now, &staged),
             None => Some(STEPS / 2),
         };
         let Some(step) = step.filter(|&step| step < STEPS) else { return };
@@ -111,26 +111,26 @@ impl Gathered<'_> {
              once. Stage their weights again later.",
             step * 100 / STEPS
         );
-        self.offer("part of the way", &why, &self.changes(&now.towards(&staged, step, STEPS)));
+        self.offer("part of the way", &why, &self.changes(&now.interpolate(&staged, step, STEPS)));
     }
 
     fn by_disk(&mut self) {
-        let Some(wanted) = Weights::staged(self.draft).by_disk(self.ground) else { return };
+        let Some(wanted) = Weights::staged(self.draft).by_disk(self.input) else { return };
         let why = "Sets weights by disk capacity, so that all disks fill up at the same time.";
-        self.lean("by disk", why, &wanted);
+        self.offer_towards("by disk", why, &wanted);
     }
 
     fn by_load(&mut self) {
-        let Some(wanted) = Weights::staged(self.draft).by_load(self.ground, self.draft) else { return };
+        let Some(wanted) = Weights::staged(self.draft).by_load(self.input, self.draft) else { return };
         let why = "Adjusts weights to even out stored bytes, which differ by more than 10% between nodes.";
-        self.lean("by load", why, &wanted);
+        self.offer_towards("by load", why, &wanted);
     }
 
-    fn with_who_waits(&mut self) {
-        let joins = self.ground.waiting.iter().filter(|(node, _)| !self.draft.members.contains_key(node));
+    fn with_waiting_nodes(&mut self) {
+        let joins = self.input.waiting.iter().filter(|(node, _)| !self.draft.members.contains_key(node));
         let mut members: Vec<u32> = self.draft.members.values().map(|member| member.weight).collect();
         members.sort_unstable();
-        let weight = members.get(members.len() / 2).copied().unwrap_or(FIRST_WEIGHT);
+        let weight = members.get(members.len() / 2).copied().unwrap_or(DEFAULT_WEIGHT);
         let joins: Vec<Change> = joins
             .map(|(_, newcomer)| Change::Join { node: newcomer.name.clone(), weight, zone: None })
             .collect();
@@ -144,13 +144,13 @@ impl Gathered<'_> {
     /// The only alternative for a balanced ring. Skipped if there is a replacement, whose weight cannot
     /// change in the same plan.
     fn finer_weights(&mut self) {
-        if !self.draft.heirs.is_empty() {
+        if !self.draft.replacements.is_empty() {
             return;
         }
         let Some(weights) = Weights::staged(self.draft).finer() else { return };
         let why = "Scales all weights up to allow finer adjustments later. Moves no extra data.";
         let changes = self.changes(&weights);
-        if let Ok(target) = make(self.ground, &changes)
+        if let Ok(target) = make(self.input, &changes)
             && self.fits(&target.plan)
         {
             self.push("finer weights", why, target.ring, target.plan);
@@ -158,38 +158,38 @@ impl Gathered<'_> {
     }
 
     /// Suggests the `wanted` weights, or the closest ones within the move limit.
-    fn lean(&mut self, title: &str, why: &str, wanted: &Weights) {
+    fn offer_towards(&mut self, title: &str, why: &str, wanted: &Weights) {
         let staged = Weights::staged(self.draft);
-        match self.furthest(&staged, wanted, 1) {
+        match self.furthest(&staged, wanted) {
             Some(STEPS) => self.offer(title, why, &self.changes(wanted)),
             Some(step) => {
                 let why =
                     format!("{why} Goes {}% of the way, to stay within the move limit.", step * 100 / STEPS);
-                self.offer(title, &why, &self.changes(&staged.towards(wanted, step, STEPS)));
+                self.offer(title, &why, &self.changes(&staged.interpolate(wanted, step, STEPS)));
             }
             None => {}
         }
     }
 
-    /// Finds the last interpolation step, from `least` on, that is within the move limit.
-    fn furthest(&self, from: &Weights, to: &Weights, least: u64) -> Option<u64> {
+    /// Finds the last interpolation step after zero that is within the move limit.
+    fn furthest(&self, from: &Weights, to: &Weights) -> Option<u64> {
         let fits = |step: u64| {
-            let weights = if step == STEPS { to.clone() } else { from.towards(to, step, STEPS) };
-            make(self.ground, &self.changes(&weights)).is_ok_and(|target| self.fits(&target.plan))
+            let weights = if step == STEPS { to.clone() } else { from.interpolate(to, step, STEPS) };
+            make(self.input, &self.changes(&weights)).is_ok_and(|target| self.fits(&target.plan))
         };
         if fits(STEPS) {
             return Some(STEPS);
         }
         let (mut good, mut bad) = (None, STEPS);
-        while good.unwrap_or(least - 1) + 1 < bad {
-            let middle = u64::midpoint(good.unwrap_or(least - 1), bad);
+        while good.unwrap_or(0) + 1 < bad {
+            let middle = u64::midpoint(good.unwrap_or(0), bad);
             if fits(middle) { good = Some(middle) } else { bad = middle }
         }
         good
     }
 
     fn changes(&self, weights: &Weights) -> Vec<Change> {
-        weights.changes(self.ground, self.draft, self.staged)
+        weights.changes(self.input, self.draft, self.staged)
     }
 
     fn fits(&self, plan: &Plan) -> bool {
@@ -197,7 +197,7 @@ impl Gathered<'_> {
     }
 
     fn offer(&mut self, title: &str, why: &str, changes: &[Change]) {
-        let Ok(target) = make(self.ground, changes) else { return };
+        let Ok(target) = make(self.input, changes) else { return };
         if self.fits(&target.plan) && self.found.iter().all(|(ring, _)| *ring != target.ring) {
             self.push(title, why, target.ring, target.plan);
         }
@@ -212,11 +212,11 @@ impl Gathered<'_> {
 }
 
 /// The sort key of a plan: the objective, then the cost. Lower is better.
-fn merit(ground: &Ground<'_>, draft: &Draft<'_>, objective: Objective, plan: &Plan) -> (u64, u64) {
+fn sort_key(input: &PlannerInput<'_>, draft: &Draft<'_>, objective: Objective, plan: &Plan) -> (u64, u64) {
     let moves = u64::from(plan.replicas_moved);
     let bytes = plan.pairs.iter().fold(0_u64, |sum, pair| sum.saturating_add(pair.bytes));
     match objective {
-        Objective::Load => (unevenness_permille(ground, draft, plan), moves),
+        Objective::Load => (imbalance_permille(input, draft, plan), moves),
         Objective::Bytes => (bytes, moves),
         Objective::Moves => (moves, bytes),
     }
@@ -224,13 +224,13 @@ fn merit(ground: &Ground<'_>, draft: &Draft<'_>, objective: Objective, plan: &Pl
 
 /// The fullest member's load per unit of staged weight, in thousandths of the average. Load is in bytes if
 /// all remaining members have reported, and otherwise in replicas.
-fn unevenness_permille(ground: &Ground<'_>, draft: &Draft<'_>, plan: &Plan) -> u64 {
+fn imbalance_permille(input: &PlannerInput<'_>, draft: &Draft<'_>, plan: &Plan) -> u64 {
     let members = || plan.shares.iter().filter(|share| share.weight_after > 0);
     let stays = || members().filter(|share| share.weight_before > 0);
-    let by_bytes = stays().all(|share| ground.load(share.node).is_some_and(|load| load.stored_bytes > 0));
+    let by_bytes = stays().all(|share| input.load(share.node).is_some_and(|load| load.stored_bytes > 0));
     let loads: Vec<(u128, u128)> = members()
         .map(|share| {
-            let stored = ground.load(share.node).map_or(0, |load| load.stored_bytes);
+            let stored = input.load(share.node).map_or(0, |load| load.stored_bytes);
             let bytes = stored.saturating_add(share.bytes_in).saturating_sub(share.bytes_out);
             let load = if by_bytes { bytes } else { u64::from(share.replicas_after) };
             let weight = draft.members.get(&share.node).map_or(share.weight_after, |member| member.weight);

@@ -1,11 +1,11 @@
 //! The error for a rejected change: what is wrong, that nothing was done, and what to try.
 //!
-//! `dynamo-ctl` splits off the hint at `: nothing was staged; `, so that text must not change.
+//! Releases of `dynamo-ctl` before 0.4 split off the hint at `: nothing was staged; `, so that text must not change.
 
 use shared::error::Failure;
 
 /// Explains leave, replace and remove. Appended to errors that may come from confusing them.
-pub(super) const WAYS_TO_LEAVE: &str = "(leave: decommission a live node after streaming its data; replace: give a dead node's \
+pub(super) const REMOVAL_HELP: &str = "(leave: decommission a live node after streaming its data; replace: give a dead node's \
      partitions to a new node; remove: drop a dead node and rebuild its replicas on the others)";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,9 +32,9 @@ impl Rejection {
         Self { kind: Kind::Refused, what: what.into(), hint: hint.into() }
     }
 
-    /// Formats the error for the administrator. `undone` states what was not done.
-    pub(super) fn into_failure(self, undone: &str) -> Failure {
-        let reason = format!("{}: {undone}; {}", self.what, self.hint);
+    /// Formats the error for the administrator. `consequence` states what was not done.
+    pub(super) fn into_failure(self, consequence: &str) -> Failure {
+        let reason = format!("{}: {consequence}; {}", self.what, self.hint);
         match self.kind {
             Kind::Conflict => Failure::Conflict { reason },
             Kind::Refused => Failure::Refused { reason },

@@ -7,13 +7,13 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
 use super::draft::{Draft, candidates};
-use super::ground::Ground;
+use super::input::PlannerInput;
 use crate::ring::Ring;
 use crate::ring::placement::ideal_millireplicas;
 use crate::state::Member;
 
 /// The maximum number of partitions listed as examples.
-pub(super) const EXAMPLES: usize = 5;
+pub(super) const EXAMPLES_MAX: usize = 5;
 
 /// The minimum number of live replicas of any partition during the change, and examples of partitions at that
 /// minimum.
@@ -21,17 +21,17 @@ pub(super) const EXAMPLES: usize = 5;
 /// Both the old and the new list are checked, since each serves reads in turn. A replica is live unless its
 /// node is down or declared lost.
 pub(super) fn live_replicas_least(
-    ground: &Ground<'_>,
+    input: &PlannerInput<'_>,
     draft: &Draft<'_>,
     after: &Ring,
 ) -> (u8, Vec<PartitionId>) {
-    let is_live = |node: &&NodeId| !draft.lost.contains(node) && ground.is_not_down(**node);
+    let is_live = |node: &&NodeId| !draft.lost.contains(node) && input.is_not_down(**node);
     let live = |list: &[NodeId]| list.iter().filter(is_live).count();
-    let both = ground.ring.lists().iter().zip(after.lists());
+    let both = input.ring.lists().iter().zip(after.lists());
     let least_of: Vec<usize> = both.map(|(before, after)| live(before).min(live(after))).collect();
     let least = least_of.iter().copied().min().unwrap_or(0);
     let examples = (0..).zip(&least_of).filter(|&(_, &live)| live == least);
-    let examples = examples.take(EXAMPLES).map(|(partition, _)| PartitionId(partition));
+    let examples = examples.take(EXAMPLES_MAX).map(|(partition, _)| PartitionId(partition));
     (u8::try_from(least).unwrap_or(u8::MAX), examples.collect())
 }
 
@@ -51,8 +51,7 @@ pub(super) fn zoned(ring: &Ring, members: &BTreeMap<NodeId, Member>, n: u8) -> u
 
 /// The largest excess of any node over its ideal share, in thousandths of that share.
 pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, u64>) -> u32 {
-    let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
-    ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
+    let held = ring.replica_counts();
     let over = ideal_millireplicas.iter().filter(|&(_, &ideal)| ideal > 0).map(|(node, &ideal)| {
         let held = held.get(node).copied().unwrap_or(0);
         (held * 1_000_000 / ideal).saturating_sub(1_000)
@@ -61,10 +60,10 @@ pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, 
 }
 
 /// The ideal shares of the current members, in thousandths of a replica.
-pub(super) fn ideals_before(ground: &Ground<'_>) -> BTreeMap<NodeId, u64> {
-    let candidates = candidates(ground.members);
-    let n = replicas(ground.quorum, candidates.len());
-    ideal_millireplicas(ground.ring, &candidates, n).unwrap_or_default()
+pub(super) fn ideals_before(input: &PlannerInput<'_>) -> BTreeMap<NodeId, u64> {
+    let candidates = candidates(input.members);
+    let n = replicas(input.quorum, candidates.len());
+    ideal_millireplicas(input.ring, &candidates, n).unwrap_or_default()
 }
 
 /// N, capped at the number of nodes.

@@ -5,35 +5,41 @@ use std::collections::BTreeSet;
 use shared::id::{Name, NodeId};
 
 use super::draft::Draft;
-use super::estimate::Flow;
-use super::ground::Ground;
+use super::estimate::Movement;
+use super::input::PlannerInput;
 use super::survey::zone_count;
 use super::zone_loss;
 use crate::ring::Ring;
 
 /// Returns all warnings, most severe first.
-pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, after: &Ring) -> Vec<String> {
-    let replicas = [resize(ground, draft), few_replicas(draft), few_zones(ground, draft)];
-    let rest = [paused(ground, flow), nothing(draft, flow)];
+pub(super) fn warnings(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+    movement: &Movement,
+    after: &Ring,
+) -> Vec<String> {
+    let replicas = [resize(input, draft), few_replicas(draft), few_zones(input, draft)];
+    let rest = [paused(input, movement), nothing(draft, movement)];
     let whole = replicas
         .into_iter()
         .flatten()
         .chain(zone_loss::warnings(draft, after))
         .chain(rest.into_iter().flatten());
-    let heirs = draft.heirs.iter().filter_map(|(&lost, &heir)| other_zone(ground, lost, heir));
-    let zones = new_zones(ground, draft);
-    whole.chain(heirs).chain(zones).chain(unknown_sizes(ground, flow)).collect()
+    let replacements =
+        draft.replacements.iter().filter_map(|(&lost, &replacement)| other_zone(input, lost, replacement));
+    let zones = new_zones(input, draft);
+    whole.chain(replacements).chain(zones).chain(unknown_sizes(input, movement)).collect()
 }
 
 /// Reports a change of N as a warning, because older tools have no other way to show it.
-fn resize(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (before, after) = (ground.quorum, draft.quorum);
+fn resize(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
+    let (before, after) = (input.quorum, draft.quorum);
     if before.n() != after.n() {
         let (from, to, r, w) = (before.n(), after.n(), after.r(), after.w());
         return Some(format!("the replication factor changes from {from} to {to}, with R={r} and W={w}"));
     }
-    let resized = ground.ring.lists().iter().filter(|list| draft.resizes(list)).count();
-    (resized > 0 && ground.moving.is_none())
+    let resized = input.ring.lists().iter().filter(|list| draft.resizes(list)).count();
+    (resized > 0 && input.moving.is_none())
         .then(|| format!("{resized} partitions return to replication factor {}", after.n()))
 }
 
@@ -44,21 +50,21 @@ fn few_replicas(draft: &Draft<'_>) -> Option<String> {
     })
 }
 
-fn few_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (n, before, zones) = (draft.quorum.n(), zone_count(ground.members), zone_count(&draft.members));
+fn few_zones(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
+    let (n, before, zones) = (draft.quorum.n(), zone_count(input.members), zone_count(&draft.members));
     let fewer = if zones < before { format!("{zones}, down from {before}") } else { zones.to_string() };
     (zones < usize::from(n) && draft.members.len() >= usize::from(n))
         .then(|| format!("too few zones ({fewer}) for replication factor {n}: replicas will share a zone"))
 }
 
-fn paused(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
-    (ground.limits.is_paused && !flow.moves.is_empty())
+fn paused(input: &PlannerInput<'_>, movement: &Movement) -> Option<String> {
+    (input.limits.is_paused && !movement.moves.is_empty())
         .then(|| "transfers are paused: nothing moves until `transfer resume`".to_owned())
 }
 
-fn nothing(draft: &Draft<'_>, flow: &Flow) -> Option<String> {
+fn nothing(draft: &Draft<'_>, movement: &Movement) -> Option<String> {
     draft.steps.is_empty().then(|| {
-        if flow.moves.is_empty() {
+        if movement.moves.is_empty() {
             "nothing is staged, and the ring is balanced: there is nothing to do".to_owned()
         } else {
             "nothing is staged: this plan only rebalances the ring".to_owned()
@@ -66,29 +72,29 @@ fn nothing(draft: &Draft<'_>, flow: &Flow) -> Option<String> {
     })
 }
 
-fn other_zone(ground: &Ground<'_>, lost: NodeId, heir: NodeId) -> Option<String> {
-    let (lost, heir) = (ground.members.get(&lost)?, ground.waiting.get(&heir)?);
-    (lost.zone != heir.zone).then(|| {
+fn other_zone(input: &PlannerInput<'_>, lost: NodeId, replacement: NodeId) -> Option<String> {
+    let (lost, replacement) = (input.members.get(&lost)?, input.waiting.get(&replacement)?);
+    (lost.zone != replacement.zone).then(|| {
         format!(
             "{} replaces {} in zone {} but is configured for zone {}: if that is correct, stage `node \
              zone {} {}` afterwards",
-            heir.name, lost.name, lost.zone, heir.zone, heir.name, heir.zone
+            replacement.name, lost.name, lost.zone, replacement.zone, replacement.name, replacement.zone
         )
     })
 }
 
-fn new_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<String> {
-    let known: BTreeSet<&Name> = ground.members.values().map(|member| &member.zone).collect();
+fn new_zones(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<String> {
+    let known: BTreeSet<&Name> = input.members.values().map(|member| &member.zone).collect();
     let new = draft.members.values().filter(|member| !known.contains(&member.zone));
     new.map(|member| format!("{} adds a new zone, {}", member.name, member.zone)).collect()
 }
 
 /// Without a node's report, its replica sizes are estimated from other nodes and its free space is not
 /// checked.
-fn unknown_sizes(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
-    let involved = flow.moves.iter().flat_map(|moved| moved.before.iter().chain(&moved.after));
-    let silent: BTreeSet<NodeId> = involved.copied().filter(|&node| ground.load(node).is_none()).collect();
-    let silent: Vec<String> = silent.into_iter().map(|node| ground.name_of(node)).collect();
+fn unknown_sizes(input: &PlannerInput<'_>, movement: &Movement) -> Option<String> {
+    let involved = movement.moves.iter().flat_map(|moved| moved.before.iter().chain(&moved.after));
+    let silent: BTreeSet<NodeId> = involved.copied().filter(|&node| input.load(node).is_none()).collect();
+    let silent: Vec<String> = silent.into_iter().map(|node| input.name_of(node)).collect();
     (!silent.is_empty()).then(|| {
         format!(
             "sizes are estimated and free space is unchecked for nodes that have not reported: {}",

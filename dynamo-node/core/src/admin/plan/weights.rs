@@ -8,7 +8,7 @@ use shared::id::{Name, NodeId};
 use shared::wire::plan::Change;
 
 use super::draft::{Draft, WEIGHT_MAX};
-use super::ground::Ground;
+use super::input::PlannerInput;
 
 const MICRO: u64 = 1_000_000;
 
@@ -24,17 +24,17 @@ impl Weights {
 
     /// The current weights of the final members. Joiners have 0, and a replacement has the weight that it
     /// inherits.
-    pub(super) fn now(ground: &Ground<'_>, draft: &Draft<'_>) -> Self {
-        let inherits = |node| draft.heirs.values().any(|&heir| heir == node);
+    pub(super) fn now(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Self {
+        let inherits = |node| draft.replacements.values().any(|&replacement| replacement == node);
         let now = |(&node, member): (&NodeId, &crate::state::Member)| {
-            let before = ground.members.get(&node).map_or(0, |before| before.weight);
+            let before = input.members.get(&node).map_or(0, |before| before.weight);
             (node, micro(if inherits(node) { member.weight } else { before }))
         };
         Self(draft.members.iter().map(now).collect())
     }
 
     /// Interpolates `step / steps` of the way to `other`.
-    pub(super) fn towards(&self, other: &Self, step: u64, steps: u64) -> Self {
+    pub(super) fn interpolate(&self, other: &Self, step: u64, steps: u64) -> Self {
         let between = |(&node, &from): (&NodeId, &u64)| {
             let to = other.0.get(&node).copied().unwrap_or(from);
             (node, (from * (steps - step) + to * step) / steps)
@@ -44,12 +44,16 @@ impl Weights {
 
     /// Weights the remaining members by their current replica counts, unless their weight is staged. They
     /// then give up only what joining and reweighted nodes receive.
-    pub(super) fn as_held(&self, ground: &Ground<'_>, draft: &Draft<'_>, staged: &[Change]) -> Option<Self> {
-        let is_said =
+    pub(super) fn by_current_shares(
+        &self,
+        input: &PlannerInput<'_>,
+        draft: &Draft<'_>,
+        staged: &[Change],
+    ) -> Option<Self> {
+        let is_staged =
             |name| staged.iter().any(|change| matches!(change, Change::Weight { node, .. } if node == name));
-        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
-        held.retain(|node, _| ground.members.get(node).is_some_and(|member| !is_said(&member.name)));
+        let mut held = input.ring.replica_counts();
+        held.retain(|node, _| input.members.get(node).is_some_and(|member| !is_staged(&member.name)));
         held.retain(|node, _| draft.members.contains_key(node));
         let weights: u64 = held.keys().filter_map(|node| self.0.get(node)).sum();
         let replicas: u64 = held.values().sum();
@@ -63,33 +67,34 @@ impl Weights {
 
     /// Weights by disk capacity, stored plus free bytes. `None` if a node has not reported, or the weights
     /// are already within 10%.
-    pub(super) fn by_disk(&self, ground: &Ground<'_>) -> Option<Self> {
-        let room = |&node: &NodeId| {
-            let load = ground.load(node)?;
+    pub(super) fn by_disk(&self, input: &PlannerInput<'_>) -> Option<Self> {
+        let capacity = |&node: &NodeId| {
+            let load = input.load(node)?;
             Some((node, load.stored_bytes.saturating_add(load.free_bytes)))
         };
-        let rooms: BTreeMap<NodeId, u64> = self.0.keys().map(room).collect::<Option<_>>()?;
-        let most = rooms.values().copied().max().filter(|&most| most > 0)?;
+        let capacities: BTreeMap<NodeId, u64> = self.0.keys().map(capacity).collect::<Option<_>>()?;
+        let most = capacities.values().copied().max().filter(|&most| most > 0)?;
         // Round to hundredths of the largest disk. Disks of the same nominal size differ by less.
-        let hundredths = |room: u64| (u128::from(room) * 100 / u128::from(most)).max(1);
-        let rooms: BTreeMap<NodeId, u128> =
-            rooms.into_iter().map(|(node, room)| (node, hundredths(room))).collect();
-        let (weights, all) =
-            (self.0.values().map(|&weight| u128::from(weight)).sum::<u128>(), rooms.values().sum::<u128>());
-        let share = |room: u128| u64::try_from(weights * room / all).unwrap_or(u64::MAX);
-        let wanted = Self(rooms.into_iter().map(|(node, room)| (node, share(room))).collect());
+        let hundredths = |capacity: u64| (u128::from(capacity) * 100 / u128::from(most)).max(1);
+        let capacities: BTreeMap<NodeId, u128> =
+            capacities.into_iter().map(|(node, capacity)| (node, hundredths(capacity))).collect();
+        let (weights, all) = (
+            self.0.values().map(|&weight| u128::from(weight)).sum::<u128>(),
+            capacities.values().sum::<u128>(),
+        );
+        let share = |capacity: u128| u64::try_from(weights * capacity / all).unwrap_or(u64::MAX);
+        let wanted = Self(capacities.into_iter().map(|(node, capacity)| (node, share(capacity))).collect());
         let ratios = self.0.iter().filter_map(|(node, &weight)| ratio(*wanted.0.get(node)?, weight));
         differ(ratios).then_some(wanted)
     }
 
     /// Weights by stored bytes: nodes with larger replicas than average get fewer of them. `None` if a node
     /// has not reported, or loads already match the weights within 10%.
-    pub(super) fn by_load(&self, ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Self> {
-        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
+    pub(super) fn by_load(&self, input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Self> {
+        let held = input.ring.replica_counts();
         let staying = held.into_iter().filter(|(node, _)| draft.members.contains_key(node));
         let reports: Vec<(NodeId, u64, u64)> = staying
-            .map(|(node, held)| Some((node, held, ground.load(node)?.stored_bytes)))
+            .map(|(node, held)| Some((node, held, input.load(node)?.stored_bytes)))
             .collect::<Option<_>>()?;
         let loads = reports.iter().filter_map(|(node, _, stored)| ratio(*stored, *self.0.get(node)?));
         let replicas: u128 = reports.iter().map(|&(_, held, _)| u128::from(held)).sum();
@@ -118,8 +123,13 @@ impl Weights {
 
     /// Combines the staged changes with those that set these weights, replacing any staged weights. A
     /// replacement's weight cannot change in the same plan, so weights are not rescaled if there is one.
-    pub(super) fn changes(&self, ground: &Ground<'_>, draft: &Draft<'_>, staged: &[Change]) -> Vec<Change> {
-        let whole = self.whole(draft.heirs.is_empty());
+    pub(super) fn changes(
+        &self,
+        input: &PlannerInput<'_>,
+        draft: &Draft<'_>,
+        staged: &[Change],
+    ) -> Vec<Change> {
+        let whole = self.whole(draft.replacements.is_empty());
         let weight_of = |name: &Name| {
             let (node, _) = draft.members.iter().find(|(_, member)| member.name == *name)?;
             whole.get(node).copied()
@@ -133,7 +143,7 @@ impl Weights {
             },
             other => other.clone(),
         });
-        let stays = ground.members.iter().filter(|(node, _)| draft.members.contains_key(node));
+        let stays = input.members.iter().filter(|(node, _)| draft.members.contains_key(node));
         let weighed = stays.filter_map(|(node, member)| {
             let weight = whole.get(node).copied().filter(|&weight| weight != member.weight)?;
             Some(Change::Weight { node: member.name.clone(), weight })

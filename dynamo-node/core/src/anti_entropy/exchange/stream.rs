@@ -4,13 +4,13 @@
 
 use super::{Exchange, ExchangeState};
 use crate::backoff::transfer_ms;
-use crate::comparison::Compared;
 use crate::context::Context;
-use crate::message::{Compare, StreamReply, StreamRequest};
+use crate::exchange::Compared;
+use crate::message::{AntiEntropyMessage, StreamReply, StreamRequest};
 use crate::pending::{ExchangeStep, Pending};
 use crate::record::RecordHash;
 use crate::row::Row;
-use crate::store::{NextPage, OpKind, PageRead, Query, RecordPage};
+use crate::store::{NextPage, OpKind, PageRead, RecordPage, StoreQuery};
 use crate::view::View;
 
 /// The maximum page size, unless a single record is larger.
@@ -59,7 +59,7 @@ impl Exchange {
             let (spans, after, limit) =
                 (self.listed.clone(), self.after.clone(), cx.config.compare_page_rows);
             let pending = Pending::Exchange(ExchangeStep::Own { exchange: self.id });
-            cx.query(Query::Listed { spans, after, limit }, pending);
+            cx.query(StoreQuery::Listed { spans, after, limit }, pending);
             PageState::Listing
         } else {
             PageState::Held { known: Vec::new(), until: None }
@@ -82,8 +82,10 @@ impl Exchange {
             rows_max: cx.page_records(cx.config.compare_page_rows),
             bytes_max: *bytes,
         };
-        (*state, self.moved) = (PageState::Requested, cx.now.monotonic);
-        self.say(cx, |op| Compare::Stream(Box::new(StreamRequest { op, partition, read })));
+        (*state, self.last_progress_at) = (PageState::Requested, cx.now.monotonic);
+        self.send_request(cx, |op| {
+            AntiEntropyMessage::Stream(Box::new(StreamRequest { op, partition, read }))
+        });
     }
 
     /// Submits all records of a page together, so that they share a sync.
@@ -98,7 +100,7 @@ impl Exchange {
             // A record's absence on this peer proves nothing (rule P7). Retry after the timeout.
             return Vec::new();
         }
-        let RecordPage { mut records, corrupt, stamped, next } = reply.page;
+        let RecordPage { mut records, corrupt, purge_epoch, next } = reply.page;
         // Do not recreate a partition that this node has since dropped.
         let partition = self.differing.front().copied();
         let partition = partition.filter(|&partition| view.state().placed(partition).is_holder(cx.me.node));
@@ -111,10 +113,10 @@ impl Exchange {
         let state = PageState::Merging { unsynced: records.len(), next };
         self.stage = ExchangeState::Page { state, bytes: self.page_bytes() };
         for (row, encoded) in records {
-            self.course.records += 1;
-            self.course.bytes += encoded.bytes().len() as u64;
+            self.progress.records += 1;
+            self.progress.bytes += encoded.bytes().len() as u64;
             let pending = Pending::Exchange(ExchangeStep::Merge { exchange: self.id, row: row.clone() });
-            cx.lane(view.synced(row, OpKind::MergeEncoded { encoded, stamped }), pending);
+            cx.lane(view.synced(row, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
         }
         Vec::new()
     }
@@ -127,7 +129,7 @@ impl Exchange {
         next: Option<NextPage>,
     ) -> Vec<Compared> {
         self.completed_bytes += self.page_bytes();
-        let Some(next) = next else { return self.go_down(cx, view) };
+        let Some(next) = next else { return self.descend(cx, view) };
         self.begin_page(cx, next);
         Vec::new()
     }

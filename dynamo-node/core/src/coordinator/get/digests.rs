@@ -5,10 +5,10 @@
 
 use shared::id::NodeId;
 
-use super::{Get, Heard};
+use super::{Get, ReadResponse};
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Held, Standing};
+use crate::message::{Held, ReadValidity};
 use crate::record::RecordHash;
 use crate::time::Instant;
 use crate::view::View;
@@ -25,16 +25,16 @@ pub(super) struct Digests {
 struct Digest {
     from: NodeId,
     hash: RecordHash,
-    standing: Standing,
-    stamped: u64,
+    validity: ReadValidity,
+    purge_epoch: u64,
     is_fetched: bool,
 }
 
 impl Digests {
     /// Stores a digest. Its sender stays pending in the tally.
-    pub(super) fn add(&mut self, from: NodeId, hash: RecordHash, standing: Standing, stamped: u64) {
+    pub(super) fn add(&mut self, from: NodeId, hash: RecordHash, validity: ReadValidity, purge_epoch: u64) {
         if self.unmatched.iter().all(|digest| digest.from != from) {
-            self.unmatched.push(Digest { from, hash, standing, stamped, is_fetched: false });
+            self.unmatched.push(Digest { from, hash, validity, purge_epoch, is_fetched: false });
         }
     }
 
@@ -52,12 +52,12 @@ impl Get {
     /// Picks the nearest owner, unless the local read has answered. Traces and repairs want every record.
     pub(super) fn choose_source(&mut self, cx: &Context<'_>, view: View<'_>) {
         let (me, members) = (cx.me.node, view.members);
-        let has_local = self.known.is_some() || self.witnesses.contains(&me);
-        if cx.farthest_ms == 0 || has_local || self.is_for_repair || self.log.is_kept() {
+        let has_local = self.known.is_some() || self.intact_owners.contains(&me);
+        if cx.farthest_ms == 0 || has_local || self.is_for_repair || self.log.is_enabled() {
             return;
         }
         let is_asked = |owner: &NodeId| {
-            self.tally.awaits(*owner) && self.spares.iter().all(|spare| spare.node != *owner)
+            self.tally.awaits(*owner) && self.hedge_targets.iter().all(|hedge| hedge.node != *owner)
         };
         let owners = self.list.readers.iter().copied().filter(is_asked);
         let nearest =
@@ -72,24 +72,20 @@ impl Get {
         self.digests.source.is_some_and(is_from_another) && view.members.is_far(node)
     }
 
-    /// Counts the digests of records that have arrived, and fetches the others. Returns true like [`Self::hear`].
+    /// Counts the digests of records that have arrived, and fetches the others. Returns true like [`Self::on_response`].
     pub(super) fn match_digests(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> bool {
         if self.digests.unmatched.is_empty() {
             return false;
         }
         for digest in std::mem::take(&mut self.digests.unmatched) {
-            let Digest { from, hash, standing, stamped, .. } = digest;
+            let Digest { from, hash, validity, purge_epoch, .. } = digest;
             if !self.tally.awaits(from) {
                 continue;
             }
+            let response = ReadResponse { held: Held::Digest(hash), hash: None, validity, purge_epoch };
             if !self.answers.values().any(|answer| *answer == Some(hash)) {
                 self.digests.unmatched.push(digest);
-            } else if self.hear(
-                cx,
-                view,
-                from,
-                Heard { held: Held::Digest(hash), hash: None, standing, stamped },
-            ) {
+            } else if self.on_response(cx, view, from, response) {
                 return true;
             }
         }
@@ -115,6 +111,6 @@ impl Get {
                 holders.push(digest.from);
             }
         }
-        self.read_at(cx, view, op, |node| holders.contains(&node));
+        self.send_reads(cx, view, op, |node| holders.contains(&node));
     }
 }

@@ -4,7 +4,7 @@ use shared::error::Failure;
 use shared::wire::trace::TraceEvent;
 
 use super::super::settings::Settings;
-use super::super::{Charge, Step};
+use super::super::{RequestParams, Step};
 use super::Get;
 use crate::context::Context;
 use crate::ids::OpId;
@@ -24,8 +24,8 @@ impl Get {
         deadline: Instant,
         is_traced: bool,
     ) -> (Box<Self>, Step) {
-        let charge = Charge::for_update(cx, deadline, is_traced);
-        let mut get = Self::new(cx, view, charge, row.clone(), settings);
+        let params = RequestParams::for_update(cx, deadline, is_traced);
+        let mut get = Self::new(cx, view, params, row.clone(), settings);
         let step = get.ask(cx, view, op).map_or(Step::Done, |()| Step::Wait(get.next_wake()));
         (get, step)
     }
@@ -38,6 +38,6 @@ impl Get {
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
         let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);
         let failure = Failure::QuorumNotMet { needed, reached, uncompared };
-        (self.merged.zip(self.stamped), (self.tally.verdict() != Verdict::Reached).then_some(failure))
+        (self.merged.zip(self.purge_epoch), (self.tally.verdict() != Verdict::Reached).then_some(failure))
     }
 }

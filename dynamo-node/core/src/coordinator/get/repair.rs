@@ -17,19 +17,19 @@ use crate::view::View;
 impl Get {
     /// Whether the merge contains every acknowledged write. Any N-W+1 intact owners other than the corrupt
     /// one include one of the W that stored it.
-    fn lacks_nothing(&self, view: View<'_>) -> bool {
-        self.witnesses.len() > self.owners_without_a_write(view)
+    fn has_all_writes(&self, view: View<'_>) -> bool {
+        self.intact_owners.len() > self.owners_without_a_write(view)
     }
 
-    /// Like [`Self::lacks_nothing`], for a corrupt hint. Its recipient may be among the owners read, so one
+    /// Like [`Self::has_all_writes`], for a corrupt hint. Its recipient may be among the owners read, so one
     /// more is needed.
-    fn lacks_nothing_kept(&self, view: View<'_>) -> bool {
-        self.witnesses.len() > self.owners_without_a_write(view) + 1
+    fn has_all_hinted_writes(&self, view: View<'_>) -> bool {
+        self.intact_owners.len() > self.owners_without_a_write(view) + 1
     }
 
     /// Whether the merge also restores this node's votes (rule P17). Any owner may be counting one, so all must have been read
     /// after the corruption was found.
-    fn lacks_no_votes(&self, view: View<'_>, merged: &Record) -> bool {
+    fn has_all_votes(&self, view: View<'_>, merged: &Record) -> bool {
         let state = view.state();
         let is_read = |owner: &NodeId| {
             (self.answers.contains_key(owner) || self.unreadable.contains(owner))
@@ -39,7 +39,7 @@ impl Get {
         let needed = usize::from(state.factor_of(&self.list.readers).div_ceil(2));
         self.is_for_repair
             && owners().all(is_read)
-            && (merged.votes.is_none() || self.witnesses.len() >= needed)
+            && (merged.votes.is_none() || self.intact_owners.len() >= needed)
     }
 
     /// N-W: how many owners may lack an acknowledged write. W is the lower of the cluster's and the bucket's.
@@ -63,7 +63,7 @@ impl Get {
     /// Sends the merged record to the owners whose responses were stale (Dynamo §5).
     pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else { return };
-        let stamped = self.stamped.unwrap_or_default();
+        let purge_epoch = self.purge_epoch.unwrap_or_default();
         // If all replicas agree, the merge has the same hash.
         let first = self.answers.values().next().copied().flatten();
         let agreed = first.filter(|_| self.answers.values().all(|answer| *answer == first));
@@ -72,19 +72,19 @@ impl Get {
         for &owner in &self.list.readers {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)
                 && !self.may_be_in_flight(cx, view, &merged, owner);
-            let refills = self.unreadable.contains(&owner) && self.lacks_nothing(view);
+            let refills = self.unreadable.contains(&owner) && self.has_all_writes(view);
             // This node may have dropped the partition during the read. A record stored now would never be
             // cleaned up, and would reappear if the partition returned.
-            let is_given_up = owner == me && !view.is_holder(&self.row, me);
-            if is_given_up || !(is_stale || refills) {
+            let is_dropped = owner == me && !view.is_holder(&self.row, me);
+            if is_dropped || !(is_stale || refills) {
                 continue;
             }
             // An owner that fails to merge into its corrupt row starts a read of its own.
             let is_corrupt = refills;
             let refills = refills
-                && (!view.state().has_consensus() || (owner == me && self.lacks_no_votes(view, &merged)));
+                && (!view.state().has_consensus() || (owner == me && self.has_all_votes(view, &merged)));
             if owner == me && is_corrupt && !refills {
-                cx.damaged.extend((!self.is_for_repair).then(|| self.row.clone()));
+                cx.corrupt_rows.extend((!self.is_for_repair).then(|| self.row.clone()));
                 continue;
             }
             cx.counters.read_repairs += 1;
@@ -92,24 +92,24 @@ impl Get {
             if owner == me {
                 let record = Arc::clone(&merged);
                 let kind = if refills {
-                    OpKind::Refill { record, stamped }
+                    OpKind::Repair { record, purge_epoch }
                 } else {
-                    OpKind::Merge { record, stamped }
+                    OpKind::Merge { record, purge_epoch }
                 };
-                cx.lane(view.synced(self.row.clone(), kind), Pending::Nobody);
+                cx.lane(view.synced(self.row.clone(), kind), Pending::Ignored);
             } else {
                 let (row, record) = (self.row.clone(), Arc::clone(&merged));
                 let durability = Durability::Synced;
                 let epoch = self.list.epoch;
-                let stands_in_for = None;
+                let fallback_for = None;
                 let replicate =
-                    Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped };
+                    Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch };
                 cx.send(owner, Body::Replicate(replicate));
             }
         }
-        if self.is_for_repair && self.lacks_nothing_kept(view) {
-            let refill = OpKind::RefillHints { record: merged, stamped };
-            cx.lane(view.synced(self.row.clone(), refill), Pending::Nobody);
+        if self.is_for_repair && self.has_all_hinted_writes(view) {
+            let refill = OpKind::RepairHints { record: merged, purge_epoch };
+            cx.lane(view.synced(self.row.clone(), refill), Pending::Ignored);
         }
     }
 }

@@ -86,7 +86,7 @@ impl Order {
 
     fn may_coordinate(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
         !needs_grants(view, row)
-            || cx.config.flaws.skips_handover
+            || flaw!(cx.config, skips_handover)
             || self.grants_of(view.partition_of(row)).is_held(cx, view)
     }
 
@@ -230,7 +230,7 @@ impl Coordinator {
         self.enqueue(cx, view, row.clone(), updates);
     }
 
-    pub(super) fn hear_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, turn: Turn) {
+    pub(super) fn on_turn_message(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, turn: Turn) {
         let partition = view.state().partitions.of(turn.token());
         match turn {
             Turn::Claim { ticket, .. } => self.order.grants_of(partition).claimed_by(from, ticket),

@@ -24,7 +24,7 @@ pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, reque
     let row = Row::new(put.bucket, put.key.clone());
     let is_exempt = matches!(request.options.stamping, Stamping::Backdated(_))
         || view.placed(&row).readers().iter().any(|&owner| view.members.is_far(owner))
-        || cx.config.flaws.puts_skip_queue;
+        || flaw!(cx.config, puts_skip_queue);
     (!is_exempt && has_majority(cx, view, &row)).then_some(row)
 }
 
@@ -40,7 +40,8 @@ impl Coordinator {
     ) {
         // Load is shed where a put enters. Refusing it here would only move the partition to the next owner.
         let is_limited = intake == Intake::Limited && matches!(caller, Caller::Client(_));
-        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_room(cx, &request.verb) {
+        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_capacity(cx, &request.verb)
+        {
             return refuse(cx, view, caller);
         }
         let deadline = deadline_of(cx, &request);
@@ -76,7 +77,9 @@ impl Coordinator {
         key.running_puts = key.running_puts.saturating_sub(1);
         match ending {
             // No second round follows a duplicate of a put that has completed.
-            Ending::Outranked if !order.completed.contains(&id) && !cx.config.flaws.frees_outranked_turn => {
+            Ending::Outranked
+                if !order.completed.contains(&id) && !flaw!(cx.config, frees_outranked_turn) =>
+            {
                 key.outranked.push((id, cx.now.monotonic));
             }
             Ending::Outranked | Ending::Failed => {}

@@ -9,7 +9,7 @@ use shared::wire::scan::Digest;
 use smallvec::SmallVec;
 
 use super::round::{Reply, Round};
-use crate::message::{ReplicaStatus, Standing};
+use crate::message::{ReadValidity, ReplicaStatus};
 use crate::record::{Content, Record, Sibling};
 use crate::row::Row;
 use crate::store::{ScanEntry, TokenRange};
@@ -87,20 +87,21 @@ impl<'a> Merged<'a> {
                 within(entries, range, token_of).iter().map(|entry| (*node, entry))
             })
         };
-        let stamps = owners.iter().filter_map(status_of).map(|status| status.stamped);
-        let newest = stamps.chain(hinted().filter_map(|(_, entry)| entry.hint_stamped)).max().unwrap_or(0);
+        let stamps = owners.iter().filter_map(status_of).map(|status| status.purge_epoch);
+        let newest =
+            stamps.chain(hinted().filter_map(|(_, entry)| entry.hint_purge_epoch)).max().unwrap_or(0);
         // Rule P9: a store that is further behind was restored from a copy, and may hold keys that were deleted since.
-        let is_current = |stamped: u64| stamped >= newest.saturating_sub(1);
+        let is_current = |purge_epoch: u64| purge_epoch >= newest.saturating_sub(1);
         // In this case, catching up would add nothing that is not already in the merge.
         let has_everything = has_all_hints
-            && owners.iter().all(|node| status_of(node).is_some_and(|status| is_current(status.stamped)));
+            && owners.iter().all(|node| status_of(node).is_some_and(|status| is_current(status.purge_epoch)));
 
         let mut merged = Self::default();
         for &node in owners {
             match (round.replies.get(&node), status_of(&node)) {
-                (Some(Reply::Batch(batch)), Some(status)) if is_current(status.stamped) => {
-                    let counts = status.standing == Standing::Compared
-                        || (status.standing == Standing::Uncompared && has_everything);
+                (Some(Reply::Batch(batch)), Some(status)) if is_current(status.purge_epoch) => {
+                    let counts = status.validity == ReadValidity::CaughtUp
+                        || (status.validity == ReadValidity::CatchingUp && has_everything);
                     merged.counted.extend(counts.then_some(node));
                     merged.uncompared += u8::from(!counts);
                     let has_values = round.value_sources.contains(&node);
@@ -115,11 +116,11 @@ impl<'a> Merged<'a> {
                         merged.rows.entry(row).or_default().is_listed = true;
                     }
                 }
-                (Some(Reply::Batch(_) | Reply::Uncompared), _) => merged.uncompared += 1,
+                (Some(Reply::Batch(_) | Reply::CatchingUp), _) => merged.uncompared += 1,
                 (Some(Reply::Failed(_)) | None, _) => {}
             }
         }
-        for (node, entry) in hinted().filter(|(_, entry)| entry.hint_stamped.is_some_and(is_current)) {
+        for (node, entry) in hinted().filter(|(_, entry)| entry.hint_purge_epoch.is_some_and(is_current)) {
             // A scan of records reads every hint with its values.
             merged.rows.entry(&entry.row).or_default().add(node, entry, false, true);
         }
@@ -129,7 +130,8 @@ impl<'a> Merged<'a> {
     /// The partition's digest, if every owner counts and has the same root, and no hint was reported.
     pub(super) fn digest(&self, round: &Round, owners: &[NodeId], partition: PartitionId) -> Option<Digest> {
         let statuses = || owners.iter().filter_map(|node| status(round.replies.get(node)?, partition));
-        let (root, reap_epoch) = (statuses().next()?.root?, statuses().map(|status| status.stamped).max()?);
+        let (root, reap_epoch) =
+            (statuses().next()?.root?, statuses().map(|status| status.purge_epoch).max()?);
         let agree = self.counted == owners && statuses().all(|status| status.root == Some(root));
         (agree && self.rows.is_empty()).then(|| Digest::new(partition, root, reap_epoch))
     }

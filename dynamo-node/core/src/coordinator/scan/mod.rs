@@ -3,7 +3,7 @@
 //! A page takes a few rounds. Hints are read before objects, so that a write which is handed off meanwhile is found in one place or the
 //! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
 
-mod legacy;
+mod compat;
 mod merge;
 mod page;
 mod round;
@@ -17,9 +17,9 @@ use shared::token::{PartitionId, Token};
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::rpc::{Answer, Verb};
 
-use super::reading::{Reader, got_of};
-use super::settings::{Own, Settings};
-use super::{Charge, Event, Step};
+use super::reading::{Reader, get_response};
+use super::settings::{Overrides, Settings};
+use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::state::quorums::Quorums;
@@ -27,7 +27,7 @@ use crate::store::TokenRange;
 use crate::time::Instant;
 use crate::view::View;
 use merge::{Hints, Merged};
-use page::{Form, Page};
+use page::{Page, RequestKind};
 use round::{Reply, Round};
 
 /// The partitions of the first round, and the factor by which rounds grow while they reach their end.
@@ -51,7 +51,7 @@ const DIGEST_STRAGGLER_MS: u64 = 400;
 const PAGE_MS: u64 = 500;
 
 /// The retry delay after a placement mismatch.
-const MISPLACED_AGAIN_MS: u64 = 25;
+const PLACEMENT_RETRY_MS: u64 = 25;
 
 /// The state of one page request.
 #[derive(Debug)]
@@ -70,7 +70,7 @@ pub(super) struct Scan {
     /// The last token that `hints` covers; `None` before they are read.
     hints_until: Option<Token>,
     /// The members that some round has skipped.
-    unheard: BTreeSet<NodeId>,
+    skipped: BTreeSet<NodeId>,
     reader: Reader,
     began: Instant,
     round_began: Instant,
@@ -85,21 +85,22 @@ impl Scan {
         cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
-        charge: &Charge,
+        params: &RequestParams,
         verb: Verb,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let (Charge { caller, deadline, reader, .. }, state, now) = (charge, view.state(), cx.now.monotonic);
+        let (RequestParams { caller, deadline, reader, .. }, state, now) =
+            (params, view.state(), cx.now.monotonic);
         let page = Page::new(state.partitions, verb)?;
-        legacy::check(cx, view, page.form)?;
-        let own = Own { r: page.rest.r, ..Own::default() };
+        compat::check(cx, view, page.kind)?;
+        let overrides = Overrides { r: page.rest.r, ..Overrides::default() };
         let mut quorums = Vec::new();
         for &bucket in &page.filter.buckets {
-            let of_bucket = Settings::of(state, bucket, own)?.quorums;
+            let of_bucket = Settings::of(state, bucket, overrides)?.quorums;
             if !quorums.contains(&of_bucket) {
                 quorums.push(of_bucket);
             }
         }
-        let is_local = page.form == Form::Keys && matches!(caller, Caller::Node(..));
+        let is_local = page.kind == RequestKind::Keys && matches!(caller, Caller::Node(..));
         // Hints may date from a time of more members or fewer replicas.
         let has_fallbacks = state.members.len() > usize::from(state.quorum.n())
             || !state.left.is_empty()
@@ -113,7 +114,7 @@ impl Scan {
             window: first_window(view, &page),
             hints: Hints::new(),
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
-            unheard: BTreeSet::new(),
+            skipped: BTreeSet::new(),
             page,
             reader: *reader,
             began: now,
@@ -136,12 +137,14 @@ impl Scan {
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> (OpId, Step) {
         let now = cx.now.monotonic;
         match event {
-            Event::Scanned { from, result: Ok(batch) } => self.round.hear(from, Reply::Batch(batch)),
+            Event::Scanned { from, result: Ok(batch) } => self.round.on_response(from, Reply::Batch(batch)),
             Event::Scanned { from, result: Err(reason) } => {
-                self.round.hear(from, Reply::Failed(store_failed(view, from, reason)));
+                self.round.on_response(from, Reply::Failed(store_failed(view, from, reason)));
             }
-            Event::Forwarded { from, response } => self.round.hear_legacy(cx, from, *response),
-            Event::Misplaced { .. } => self.resend_at = self.resend_at.min(now.plus_ms(MISPLACED_AGAIN_MS)),
+            Event::Forwarded { from, response } => self.round.on_legacy_response(cx, from, *response),
+            Event::WrongPlacement { .. } => {
+                self.resend_at = self.resend_at.min(now.plus_ms(PLACEMENT_RETRY_MS));
+            }
             _ => {}
         }
         if self.round.is_outdated(view) {
@@ -161,19 +164,19 @@ impl Scan {
     }
 
     fn begin_round(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let Some(&partition) = self.page.ahead.front() else { return };
+        let Some(&partition) = self.page.remaining.front() else { return };
         let mut scan = self.page.rest.clone();
         scan.first = self.page.range_of(partition).first;
         if let Some(hints_until) = self.hints_until.filter(|&until| until >= scan.first) {
             scan.last = hints_until;
             self.round = Round::new(op, scan, self.reader.wall);
-            for &partition in self.page.ahead.iter().take(self.window) {
+            for &partition in self.page.remaining.iter().take(self.window) {
                 self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
                 // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
                 let readers = view.state().placed(partition).readers();
                 let mut owners = readers.iter().filter(|&&node| view.members.is_not_down(node));
                 if owners.clone().count() < usize::from(self.r(view, readers))
-                    || owners.any(|&node| legacy::is_needed(cx, view, node))
+                    || owners.any(|&node| compat::is_needed(cx, view, node))
                 {
                     break;
                 }
@@ -185,11 +188,11 @@ impl Scan {
             self.round = Round::new(op, scan, self.reader.wall);
             self.round.want_hints(cx, view);
         }
-        match self.page.form {
-            Form::Records if self.wants_all_values || self.round.window.is_empty() => {
+        match self.page.kind {
+            RequestKind::Records if self.wants_all_values || self.round.window.is_empty() => {
                 self.round.want_all_values();
             }
-            Form::Records => self.round.want_values_once(view, cx.me.node),
+            RequestKind::Records => self.round.want_values_once(view, cx.me.node),
             _ => {}
         }
         self.round_began = cx.now.monotonic;
@@ -199,7 +202,7 @@ impl Scan {
     }
 
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.round.ask(cx, view, &self.page.filter, self.page.form.detail());
+        self.round.ask(cx, view, &self.page.filter, self.page.kind.detail());
         self.resend_at = cx.now.monotonic.plus_ms(self.resend_after_ms);
     }
 
@@ -208,16 +211,16 @@ impl Scan {
         if !self.page.filter.buckets.iter().all(|bucket| view.state().buckets.contains_key(bucket)) {
             return self.answer(cx, view, Err(Failure::UnknownBucket));
         }
-        if let Err(failure) = legacy::check(cx, view, self.page.form) {
+        if let Err(failure) = compat::check(cx, view, self.page.kind) {
             return self.end(cx, view, failure);
         }
         let now = cx.now.monotonic;
-        let mut is_round_over = !self.page.is_full() && self.has_heard_enough(cx, view);
+        let mut is_round_over = !self.page.is_full() && self.has_enough_responses(cx, view);
         if is_round_over && self.round.window.is_empty() {
             self.take_hints(view);
         } else if is_round_over && let Err((partition, failure)) = self.take_objects(cx, view) {
             let owners = view.state().placed(partition).readers();
-            if !self.silent(view).any(|node| owners.contains(&node)) {
+            if !self.unresponsive(view).any(|node| owners.contains(&node)) {
                 return self.end(cx, view, failure);
             }
             is_round_over = false;
@@ -230,40 +233,42 @@ impl Scan {
             return self.end(cx, view, self.timed_out(view));
         }
         if is_round_over {
-            self.unheard.extend(self.round.awaited());
+            self.skipped.extend(self.round.awaited());
             self.next_round(cx, view);
         }
         // Poll, because no event reports that a member has become suspect.
-        let pause_ms = if self.silent(view).next().is_some() { STRAGGLER_MS } else { 1 };
+        let pause_ms = if self.unresponsive(view).next().is_some() { STRAGGLER_MS } else { 1 };
         Step::Wait(self.deadline.min(self.resend_at).min(now.plus_ms(pause_ms)))
     }
 
     /// The members that may still answer in this round.
-    fn silent(&self, view: View<'_>) -> impl Iterator<Item = NodeId> {
+    fn unresponsive(&self, view: View<'_>) -> impl Iterator<Item = NodeId> {
         self.round.awaited().filter(move |&node| view.members.is_not_down(node))
     }
 
     /// R owners are not always enough: under a sloppy quorum, any W members may be the only ones that hold a write.
-    fn has_heard_enough(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        let is_new = |node: &NodeId| !self.unheard.contains(node);
-        let missing = self.unheard.len() + self.round.awaited().filter(is_new).count();
-        let straggler_ms = if self.page.form == Form::Digests { DIGEST_STRAGGLER_MS } else { STRAGGLER_MS };
+    fn has_enough_responses(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        let is_new = |node: &NodeId| !self.skipped.contains(node);
+        let missing = self.skipped.len() + self.round.awaited().filter(is_new).count();
+        let straggler_ms =
+            if self.page.kind == RequestKind::Digests { DIGEST_STRAGGLER_MS } else { STRAGGLER_MS };
         let wait_ms = straggler_ms + ROUND_TRIPS * self.round.round_trip_ms(view);
         let is_late = cx.now.monotonic >= self.round_began.plus_ms(wait_ms);
         // A client that cannot choose R gets the answer of every member that is up.
-        let is_late = is_late && (!self.page.form.is_legacy() || missing <= 1);
-        let is_spare = missing <= self.spare(view);
-        self.silent(view).all(|node| is_spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
+        let is_late = is_late && (!self.page.kind.is_legacy() || missing <= 1);
+        let may_skip = missing <= self.skippable(view);
+        self.unresponsive(view)
+            .all(|node| may_skip && (is_late || !is_new(&node) || !view.members.is_up(node)))
     }
 
     /// How many members can be skipped without missing an acknowledged write.
-    fn spare(&self, view: View<'_>) -> usize {
-        if (self.page.rest.r == Some(1) && !self.page.needs_majority) || self.page.form.is_legacy() {
+    fn skippable(&self, view: View<'_>) -> usize {
+        if (self.page.rest.r == Some(1) && !self.page.needs_majority) || self.page.kind.is_legacy() {
             return usize::MAX;
         }
         let all = self.quorums.iter().flat_map(|quorums| view.state().factors().map(|n| quorums.at(n)));
-        let spare = all.map(|quorum| (quorum.w() - 1).max(quorum.n() - self.r_of(quorum)));
-        spare.min().map_or(0, usize::from)
+        let skippable = all.map(|quorum| (quorum.w() - 1).max(quorum.n() - self.r_of(quorum)));
+        skippable.min().map_or(0, usize::from)
     }
 
     fn take_hints(&mut self, view: View<'_>) {
@@ -273,7 +278,7 @@ impl Scan {
             match self.round.replies.remove(&node) {
                 Some(Reply::Batch(batch)) if batch.entries.is_empty() => {}
                 Some(Reply::Batch(batch)) => self.hints.push((node, batch.entries)),
-                Some(_) => _ = self.unheard.insert(node),
+                Some(_) => _ = self.skipped.insert(node),
                 None => {}
             }
         }
@@ -282,9 +287,9 @@ impl Scan {
     /// Adds the round's results to the page. An error names the partition at which it stopped.
     fn take_objects(&mut self, cx: &Context<'_>, view: View<'_>) -> Result<(), (PartitionId, Failure)> {
         let until = self.round.covered().last;
-        let has_all_hints = self.unheard.is_empty() && !legacy::is_any_needed(cx, view);
+        let has_all_hints = self.skipped.is_empty() && !compat::is_any_needed(cx, view);
         for &(partition, _) in &self.round.window {
-            if self.page.ahead.front() != Some(&partition) {
+            if self.page.remaining.front() != Some(&partition) {
                 continue;
             }
             let whole = self.page.range_of(partition);
@@ -296,7 +301,7 @@ impl Scan {
             let mut merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
             let needed =
                 self.quorum(view, &merged, partition, owners).map_err(|failure| (partition, failure))?;
-            if self.page.form == Form::Digests {
+            if self.page.kind == RequestKind::Digests {
                 if has_all_hints && range == view.arc(partition) {
                     self.page.digests.extend(merged.digest(&self.round, owners, partition));
                 }
@@ -310,7 +315,7 @@ impl Scan {
                     // No other owner can repair the row. List it so that the scan can continue; reading the
                     // key reports the corruption.
                     Err(_) if owners.len() == 1 => true,
-                    Err(_) if needed == 1 && cx.config.flaws.lists_corrupt_rows => true,
+                    Err(_) if needed == 1 && flaw!(cx.config, lists_corrupt_rows) => true,
                     Err(node) => {
                         let reason = format!(
                             "its copy of key {} is corrupt, and too few other replicas have one",
@@ -319,14 +324,14 @@ impl Scan {
                         return Err((partition, store_failed(view, node, reason)));
                     }
                 };
-                if is_live && self.page.form == Form::Records {
+                if is_live && self.page.kind == RequestKind::Records {
                     let record = versions.with_values().filter(|_| verdict.is_ok());
                     if record.is_none() && !self.wants_all_values {
                         self.wants_all_values = true;
                         return Ok(());
                     }
-                    let got =
-                        record.and_then(|record| got_of(cx, view, row, &record, self.reader, replicas).ok());
+                    let got = record
+                        .and_then(|record| get_response(cx, view, row, &record, self.reader, replicas).ok());
                     self.page.pass_record(row, got);
                 } else {
                     self.page.pass_row(row, is_live);
@@ -366,7 +371,7 @@ impl Scan {
         if reached >= needed {
             return Ok(usize::from(needed));
         }
-        if self.page.form.is_legacy() {
+        if self.page.kind.is_legacy() {
             // Clients before protocol 3 cannot ask for R=1, and rely on a caught-up owner listing alone.
             let is_compared = merged.counted.contains(&view.members.me);
             return if is_compared {
@@ -384,7 +389,7 @@ impl Scan {
 
     fn timed_out(&self, view: View<'_>) -> Failure {
         let count = |nodes: usize| u8::try_from(nodes).unwrap_or(u8::MAX);
-        if let Some(&partition) = self.page.ahead.front().filter(|_| !self.round.window.is_empty()) {
+        if let Some(&partition) = self.page.remaining.front().filter(|_| !self.round.window.is_empty()) {
             let (owners, range) = (view.state().placed(partition).readers(), self.page.range_of(partition));
             let Merged { counted, uncompared, .. } =
                 Merged::of(&self.round, &self.hints, false, owners, (partition, range));
@@ -396,7 +401,7 @@ impl Scan {
         // The scan was waiting for members that may hold what the others lack.
         let reached = self.round.replies.len();
         Failure::DeadlinePassed {
-            needed: count(reached + self.silent(view).count()),
+            needed: count(reached + self.unresponsive(view).count()),
             reached: count(reached),
             uncompared: 0,
         }

@@ -28,7 +28,7 @@ const VERSION_BYTES: usize = 64;
 /// The request type. `Keys` and `Listing` come from clients before protocol 3, which resume after a key
 /// instead of at a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum RequestKind {
     Scan,
     Keys,
     Listing,
@@ -36,7 +36,7 @@ pub(super) enum Form {
     Digests,
 }
 
-impl Form {
+impl RequestKind {
     /// Whether the client speaks a protocol before 3.
     pub(super) fn is_legacy(self) -> bool {
         matches!(self, Self::Keys | Self::Listing)
@@ -55,14 +55,14 @@ impl Form {
 /// A page under construction.
 #[derive(Debug)]
 pub(super) struct Page {
-    pub(super) form: Form,
+    pub(super) kind: RequestKind,
     pub(super) filter: ScanFilter,
     /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
     pub(super) rest: Scan,
     /// Whether R is raised to a majority of each partition's owners.
     pub(super) needs_majority: bool,
     /// The partitions that this page may still cover.
-    pub(super) ahead: VecDeque<PartitionId>,
+    pub(super) remaining: VecDeque<PartitionId>,
     partitions: Partitions,
     rows: Vec<Row>,
     records: Vec<ScannedRecord>,
@@ -76,40 +76,41 @@ impl Page {
     /// An empty page for a listing request of any protocol.
     pub(super) fn new(partitions: Partitions, verb: Verb) -> Result<Self, Failure> {
         let filter = match &verb {
-            Verb::Records(asked) | Verb::Digests(asked) => {
-                let mut buckets = asked.buckets.clone();
+            Verb::Records(request) | Verb::Digests(request) => {
+                let mut buckets = request.buckets.clone();
                 buckets.sort_unstable();
                 buckets.dedup();
-                Some(ScanFilter { buckets, prefix: asked.prefix.clone() })
+                Some(ScanFilter { buckets, prefix: request.prefix.clone() })
             }
             _ => None,
         };
-        let needs_majority = matches!(&verb, Verb::Records(asked) | Verb::Digests(asked) if asked.majority);
-        let (form, (mut rest, mut ahead)) = match verb {
-            Verb::Scan(scan) => (Form::Scan, of_range(partitions, scan)),
-            Verb::Records(asked) => (Form::Records, of_range(partitions, range_of(&asked)?)),
-            Verb::Digests(asked) => (Form::Digests, of_range(partitions, range_of(&asked)?)),
-            Verb::Keys(asked) => (
-                Form::Keys,
-                of_list(partitions, asked.bucket, vec![asked.partition], asked.after, asked.limit)?,
+        let needs_majority =
+            matches!(&verb, Verb::Records(request) | Verb::Digests(request) if request.majority);
+        let (kind, (mut rest, mut remaining)) = match verb {
+            Verb::Scan(scan) => (RequestKind::Scan, of_range(partitions, scan)),
+            Verb::Records(request) => (RequestKind::Records, of_range(partitions, range_of(&request)?)),
+            Verb::Digests(request) => (RequestKind::Digests, of_range(partitions, range_of(&request)?)),
+            Verb::Keys(request) => (
+                RequestKind::Keys,
+                of_list(partitions, request.bucket, vec![request.partition], request.after, request.limit)?,
             ),
-            Verb::Listing(asked) => (
-                Form::Listing,
-                of_list(partitions, asked.bucket, asked.partitions, asked.after, asked.limit)?,
+            Verb::Listing(request) => (
+                RequestKind::Listing,
+                of_list(partitions, request.bucket, request.partitions, request.after, request.limit)?,
             ),
             _ => return Err(Failure::Malformed { reason: "not a listing request".to_owned() }),
         };
         rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
-        ahead.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
-        let is_at_end = ahead.is_empty();
+        remaining.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
+        let is_at_end = remaining.is_empty();
         let filter = filter.unwrap_or_else(|| ScanFilter { buckets: vec![rest.bucket], prefix: Vec::new() });
         let (rows, records, digests) = Default::default();
         Ok(Self {
-            form,
+            kind,
             filter,
             rest,
             needs_majority,
-            ahead,
+            remaining,
             partitions,
             rows,
             records,
@@ -154,24 +155,24 @@ impl Page {
 
     /// Records that the listing is complete up to and including a token.
     pub(super) fn pass(&mut self, token: Token) {
-        while self.ahead.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
-            self.ahead.pop_front();
+        while self.remaining.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
+            self.remaining.pop_front();
             self.has_progress = true;
         }
-        self.has_progress |= !self.form.is_legacy();
+        self.has_progress |= !self.kind.is_legacy();
         self.is_at_end = token >= self.rest.last;
         self.rest.first = Token(token.0.saturating_add(1));
     }
 
     /// Whether nothing more can be added.
     pub(super) fn is_full(&self) -> bool {
-        let bytes_max = if self.form == Form::Records { RECORDS_BYTES_MAX } else { BYTES_MAX };
-        self.ahead.is_empty() || self.rest.limit == 0 || self.bytes >= bytes_max
+        let bytes_max = if self.kind == RequestKind::Records { RECORDS_BYTES_MAX } else { BYTES_MAX };
+        self.remaining.is_empty() || self.rest.limit == 0 || self.bytes >= bytes_max
     }
 
     /// Whether the page should be sent instead of starting another round.
     pub(super) fn is_enough(&self) -> bool {
-        self.is_full() || (self.form == Form::Records && self.bytes >= RECORDS_BYTES_ENOUGH)
+        self.is_full() || (self.kind == RequestKind::Records && self.bytes >= RECORDS_BYTES_ENOUGH)
     }
 
     /// Whether the client's next request would start further on.
@@ -183,19 +184,19 @@ impl Page {
     pub(super) fn take_answer(&mut self) -> Answer {
         let keys = |rows: &[Row]| rows.iter().map(|row| row.key().clone()).collect::<Vec<_>>();
         let partition_of = |row: &Row| self.partitions.of(row.token());
-        let next = self.ahead.front().map(|&partition| {
+        let next = self.remaining.front().map(|&partition| {
             let is_within = |key: &Key| self.partitions.of(Token::of(self.rest.bucket, key)) == partition;
             (partition, self.rest.seek.clone().filter(is_within))
         });
         let token = (!self.is_at_end).then_some(self.rest.first);
-        match self.form {
-            Form::Scan => Answer::Scanned(ScanPage::new(keys(&self.rows), token)),
-            Form::Records => Answer::Records(RecordPage::new(take(&mut self.records), token)),
-            Form::Digests => Answer::Digests(DigestPage::new(take(&mut self.digests), token)),
-            Form::Keys => {
+        match self.kind {
+            RequestKind::Scan => Answer::Scanned(ScanPage::new(keys(&self.rows), token)),
+            RequestKind::Records => Answer::Records(RecordPage::new(take(&mut self.records), token)),
+            RequestKind::Digests => Answer::Digests(DigestPage::new(take(&mut self.digests), token)),
+            RequestKind::Keys => {
                 Answer::Keys(KeysPage { keys: keys(&self.rows), next: next.and_then(|(_, key)| key) })
             }
-            Form::Listing => {
+            RequestKind::Listing => {
                 let groups = self.rows.chunk_by(|left, right| partition_of(left) == partition_of(right));
                 let keys =
                     groups.filter_map(|rows| Some((partition_of(rows.first()?), keys(rows)))).collect();
@@ -211,12 +212,12 @@ fn of_range(partitions: Partitions, scan: Scan) -> (Scan, VecDeque<PartitionId>)
 }
 
 /// The range, limit and R of a request. The page's filter has its buckets.
-fn range_of(asked: &RecordScan) -> Result<Scan, Failure> {
-    let Some(&bucket) = asked.buckets.first() else {
+fn range_of(request: &RecordScan) -> Result<Scan, Failure> {
+    let Some(&bucket) = request.buckets.first() else {
         return Err(Failure::Malformed { reason: "a scan needs at least one bucket".to_owned() });
     };
     let mut scan = Scan::new(bucket);
-    (scan.first, scan.last, scan.limit, scan.r) = (asked.first, asked.last, asked.limit, asked.r);
+    (scan.first, scan.last, scan.limit, scan.r) = (request.first, request.last, request.limit, request.r);
     Ok(scan)
 }
 

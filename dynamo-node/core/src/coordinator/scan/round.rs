@@ -8,7 +8,7 @@ use shared::token::{PartitionId, Token};
 use shared::wire::rpc::Response;
 use shared::wire::scan::Scan;
 
-use super::legacy::{self, LegacyRead};
+use super::compat::{self, LegacyRead};
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, ScanBatch, ScanDetail, ScanFilter, ScanRead, ScanSource};
@@ -27,7 +27,7 @@ pub(super) enum Reply {
         until: Token,
     },
     /// From an owner before protocol 3 that has not caught up.
-    Uncompared,
+    CatchingUp,
     Failed(Failure),
 }
 
@@ -68,7 +68,7 @@ impl Round {
 
     /// Plans to ask every member for its hints. Members before protocol 3 cannot list theirs.
     pub(super) fn want_hints(&mut self, cx: &Context<'_>, view: View<'_>) {
-        for &node in view.state().members.keys().filter(|&&node| !legacy::is_needed(cx, view, node)) {
+        for &node in view.state().members.keys().filter(|&&node| !compat::is_needed(cx, view, node)) {
             self.awaited.insert(node, Awaited { source: ScanSource::Hints, legacy: None });
         }
     }
@@ -118,7 +118,7 @@ impl Round {
         let (op, &Scan { first, last, limit, .. }) = (self.op, &self.scan);
         for (&node, awaited) in self.awaited.iter_mut().filter(|(node, _)| view.members.is_not_down(**node)) {
             let body = match awaited.source.partitions().first() {
-                Some(&(partition, _)) if legacy::is_needed(cx, view, node) => {
+                Some(&(partition, _)) if compat::is_needed(cx, view, node) => {
                     let read =
                         awaited.legacy.get_or_insert_with(|| LegacyRead::new(view, &self.scan, partition));
                     read.request(op, self.reads_at)
@@ -134,21 +134,21 @@ impl Round {
     }
 
     /// Records a member's response, ignoring duplicates.
-    pub(super) fn hear(&mut self, from: NodeId, reply: Reply) {
+    pub(super) fn on_response(&mut self, from: NodeId, reply: Reply) {
         if self.awaited.remove(&from).is_some() {
             self.replies.insert(from, reply);
         }
     }
 
     /// Handles a page from a member before protocol 3.
-    pub(super) fn hear_legacy(&mut self, cx: &mut Context<'_>, from: NodeId, response: Response) {
+    pub(super) fn on_legacy_response(&mut self, cx: &mut Context<'_>, from: NodeId, response: Response) {
         let Some(read) = self.awaited.get_mut(&from).and_then(|awaited| awaited.legacy.as_mut()) else {
             return;
         };
-        match read.hear(response) {
-            legacy::Heard::Reply(reply) => self.hear(from, reply),
-            legacy::Heard::Seeking => cx.send(from, read.request(self.op, self.reads_at)),
-            legacy::Heard::Duplicate => {}
+        match read.on_response(response) {
+            compat::PageResult::Reply(reply) => self.on_response(from, reply),
+            compat::PageResult::Seeking => cx.send(from, read.request(self.op, self.reads_at)),
+            compat::PageResult::Duplicate => {}
         }
     }
 
@@ -159,8 +159,8 @@ impl Round {
 
     /// The round-trip time to the farthest member that may still respond.
     pub(super) fn round_trip_ms(&self, view: View<'_>) -> u64 {
-        let silent = self.awaited().filter(|&node| view.members.is_not_down(node));
-        silent.map(|node| view.members.round_trip_ms(node)).max().unwrap_or(0)
+        let unresponsive = self.awaited().filter(|&node| view.members.is_not_down(node));
+        unresponsive.map(|node| view.members.round_trip_ms(node)).max().unwrap_or(0)
     }
 
     /// The range that every answer covers.
@@ -168,7 +168,7 @@ impl Round {
         let ends = self.replies.values().filter_map(|reply| match reply {
             Reply::Batch(batch) => Some(batch.until),
             Reply::Keys { until, .. } => Some(*until),
-            Reply::Uncompared | Reply::Failed(_) => None,
+            Reply::CatchingUp | Reply::Failed(_) => None,
         });
         TokenRange { first: self.scan.first, last: ends.fold(self.scan.last, Token::min) }
     }

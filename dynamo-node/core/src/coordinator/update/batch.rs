@@ -13,7 +13,7 @@ use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
 use super::{needed, unknown};
 use crate::context::Context;
-use crate::coordinator::reading::{Reader, got_of, siblings_of};
+use crate::coordinator::reading::{Reader, get_response, siblings_of};
 use crate::record::{Author, Ballot, Content, Encoded, History, Proposal, Record, Write};
 use crate::row::Row;
 use crate::time::Timestamp;
@@ -27,7 +27,7 @@ pub(super) struct Draft<'a> {
     row: Row,
     record: Record,
     history: History,
-    stamped: u64,
+    purge_epoch: u64,
     /// Expiry uses the majority's earliest clock, and TTLs start at its latest, so that no lease ends early.
     earliest: Timestamp,
     latest: Timestamp,
@@ -41,17 +41,17 @@ impl<'a> Draft<'a> {
         view: View<'a>,
         row: &Row,
         found: &Findings,
-        stamped: u64,
+        purge_epoch: u64,
     ) -> Result<Self, Failure> {
         let mut record = found.record.as_deref().cloned().unwrap_or_default();
         let votes = Arc::unwrap_or_clone(record.votes.take().unwrap_or_default());
-        if let Some(pending) = votes.pending.filter(|_| !cx.config.flaws.ignores_pending) {
+        if let Some(pending) = votes.pending.filter(|_| !flaw!(cx.config, ignores_pending)) {
             let pending = pending
                 .decode()
                 .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
             record.merge(&Record { votes: None, ..pending });
         }
-        let clocks = found.clocks.filter(|_| !cx.config.flaws.single_clock_expiry);
+        let clocks = found.clocks.filter(|_| !flaw!(cx.config, single_clock_expiry));
         let (earliest, latest) = clocks.unwrap_or((cx.now.wall, cx.now.wall));
         let is_changed = record.remove_expired(earliest);
         Ok(Self {
@@ -59,7 +59,7 @@ impl<'a> Draft<'a> {
             row: row.clone(),
             record,
             history: votes.history,
-            stamped,
+            purge_epoch,
             earliest,
             latest,
             is_changed,
@@ -78,14 +78,14 @@ impl<'a> Draft<'a> {
             return evaluated.clone();
         }
         let may_be_purged =
-            waiter.attempts.iter().any(|(ballot, _)| self.stamped.saturating_sub(ballot.epoch) >= 2);
+            waiter.attempts.iter().any(|(ballot, _)| self.purge_epoch.saturating_sub(ballot.epoch) >= 2);
         let done = match &waiter.task {
             _ if waiter.may_have_written() && (may_be_purged || self.history.may_omit(cx.me.node)) => {
                 Err(unknown(self.view))
             }
             Task::Get => {
                 let reader = Reader { wall: self.earliest, reads_collections: waiter.reads_collections };
-                got_of(cx, self.view, &self.row, &self.record, reader, needed(self.view))
+                get_response(cx, self.view, &self.row, &self.record, reader, needed(self.view))
                     .map(|got| (Answer::Got(got), false))
             }
             Task::Put(write) => self.put(cx, waiter, write),
@@ -119,12 +119,12 @@ impl<'a> Draft<'a> {
     }
 
     fn put(&mut self, cx: &Context<'_>, waiter: &Waiter, write: &Write) -> Result<(Answer, bool), Failure> {
-        let sent = Timestamp(waiter.named.sent_ms);
+        let sent = Timestamp(waiter.identity.sent_ms);
         let is_duplicate =
             self.history.has_put(write.request, sent, self.earliest).ok_or_else(|| unknown(self.view))?;
         // It may have run as a plain write, before the bucket was made linearizable.
         let ran_before =
-            self.record.knows(write.request) && !matches!(waiter.named.stamping, Stamping::Above(_));
+            self.record.knows(write.request) && !matches!(waiter.identity.stamping, Stamping::Above(_));
         if !is_duplicate && !ran_before {
             self.put_once(cx, waiter, write)?;
         }
@@ -155,7 +155,7 @@ impl<'a> Draft<'a> {
                           keeps no siblings; nothing was written";
             return Err(Failure::Conflict { reason: reason.to_owned() });
         }
-        self.history.add_put(write.request, Timestamp(waiter.named.sent_ms), self.earliest);
+        self.history.add_put(write.request, Timestamp(waiter.identity.sent_ms), self.earliest);
         self.is_changed = true;
         if !is_stale {
             let expires = waiter.ttl_ms().map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
@@ -184,18 +184,19 @@ impl<'a> Draft<'a> {
     }
 
     fn author(&self, cx: &Context<'_>, waiter: &Waiter) -> Author {
-        let flaws = cx.config.flaws;
-        let is_borrowed = |actor: &Actor| flaws.partition_actor && actor.tag() == Actor::tag_of(cx.me.node);
+        let is_borrowed =
+            |actor: &Actor| flaw!(cx.config, partition_actor) && actor.tag() == Actor::tag_of(cx.me.node);
         let actor =
             self.record.clock.iter().map(|dot| dot.actor).find(is_borrowed).unwrap_or(Actor::CONSENSUS);
         // Without plain writes, dots order all versions and wall clocks play no part.
         let is_linearizable = self.view.state().is_linearizable(self.row.bucket());
         Author {
-            dot: self.record.next_dot(actor, self.stamped),
-            request: waiter.named.id,
+            dot: self.record.next_dot(actor, self.purge_epoch),
+            request: waiter.identity.id,
             wall: waiter.backdated_ms().map_or(self.latest, Timestamp),
             policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
-            flaws,
+            #[cfg(feature = "flaws")]
+            flaws: cx.config.flaws,
         }
     }
 
@@ -205,7 +206,7 @@ impl<'a> Draft<'a> {
     }
 
     fn context(&self) -> Option<shared::context::Context> {
-        context::seal(&self.view.declared.secret, self.row.token(), self.record.past()).ok()
+        context::seal(&self.view.metadata.secret, self.row.token(), self.record.past()).ok()
     }
 }
 

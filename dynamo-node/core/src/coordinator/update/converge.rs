@@ -19,7 +19,7 @@ use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::record::{Read, UpdateBatch};
 use crate::row::Row;
-use crate::store::{Effected, Outcome, StoreFailure};
+use crate::store::{Outcome, StoreFailure, WriteResult};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -134,7 +134,7 @@ impl Converge {
             }
             Phase::Write(mut put) => {
                 match &mut event {
-                    Event::Applied(Outcome::Lane(Effected { updated, record, .. })) => {
+                    Event::Applied(Outcome::Lane(WriteResult { updated, record, .. })) => {
                         self.applied(std::mem::take(updated));
                         if record.is_none() {
                             // The key does not exist, and the updates have not created it.
@@ -154,7 +154,7 @@ impl Converge {
     fn read(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         self.batch.iter_mut().for_each(|waiter| waiter.slot = None);
         self.phase = Phase::Idle;
-        if cx.config.flaws.skips_read || self.batch.is_empty() {
+        if flaw!(cx.config, skips_read) || self.batch.is_empty() {
             return self.write(cx, view, None, None);
         }
         // Additions proceed without the read, so it must leave them time.
@@ -218,8 +218,9 @@ impl Converge {
             updates: self.batch.iter().filter_map(Waiter::update).cloned().collect(),
             read,
             read_failure,
-            request: first.named.id,
+            request: first.identity.id,
             environment: first.environment(view, &self.row, cx.cluster_time),
+            #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };
         let (target, deadline) = ((&self.row, self.settings), self.latest_deadline());

@@ -83,21 +83,21 @@ impl Delegate {
                 if self.is_convergent || matches!(reply.vote, KeyVote::Granted { .. }) {
                     self.send(cx, view, op, from)
                 } else {
-                    self.ask_next(cx, view, op, false)
+                    self.try_next(cx, view, op, false)
                 }
             }
             (Event::Unreachable { node }, None) if self.probed.contains(&node) => {
                 self.probed.retain(|&probed| probed != node);
-                self.ask_next(cx, view, op, false)
+                self.try_next(cx, view, op, false)
             }
-            (Event::Woken, None) if !self.untried.is_empty() => self.ask_next(cx, view, op, false),
-            (Event::Woken, _) => self.give_up(cx, view),
+            (Event::Timer, None) if !self.untried.is_empty() => self.try_next(cx, view, op, false),
+            (Event::Timer, _) => self.give_up(cx, view),
             _ => Step::Wait(self.wake),
         }
     }
 
     /// Tries the next owner, without a probe if it is known to be alive.
-    pub(super) fn ask_next(
+    pub(super) fn try_next(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -108,7 +108,8 @@ impl Delegate {
             Some(owner) if is_alive => return self.send(cx, view, op, owner),
             Some(owner) => {
                 let (row, question) = (self.row.clone(), Question::Probe);
-                let probe = VoteRequest { op, serial: 0, row, epoch: 0, stamped: 0, known: None, question };
+                let probe =
+                    VoteRequest { op, serial: 0, row, epoch: 0, purge_epoch: 0, known: None, question };
                 cx.send(owner, Body::AskVote(Box::new(probe)));
                 self.probed.push(owner);
             }
@@ -144,7 +145,7 @@ impl Delegate {
         // A second proposer would only add to an overload.
         let is_final = matches!(failure, Failure::Busy { .. }) || cx.now.monotonic >= self.deadline;
         (self.proposer, self.last_failure) = (None, Some(failure));
-        if is_final { self.give_up(cx, view) } else { self.ask_next(cx, view, op, false) }
+        if is_final { self.give_up(cx, view) } else { self.try_next(cx, view, op, false) }
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {

@@ -15,12 +15,14 @@ pub(super) struct Duplicates(BTreeMap<(u64, u64), (BTreeSet<u64>, Instant)>);
 
 impl Duplicates {
     pub(super) fn is_first(&mut self, cx: &Context<'_>, op: OpId) -> bool {
-        let (sender, now) = ((op.life, op.giver()), cx.now.monotonic);
+        let (sender, now) = ((op.incarnation, op.issuer()), cx.now.monotonic);
         if !self.0.contains_key(&sender) {
-            self.0.retain(|_, (_, heard)| now.since_ms(*heard) / 10 < cx.config.request_timeout_max_ms);
+            self.0.retain(|_, (_, last_active)| {
+                now.since_ms(*last_active) / 10 < cx.config.request_timeout_max_ms
+            });
         }
-        let (seen, heard) = self.0.entry(sender).or_default();
-        *heard = now;
+        let (seen, last_active) = self.0.entry(sender).or_default();
+        *last_active = now;
         seen.insert(op.sequence) && (seen.len() <= WINDOW || seen.pop_first() != Some(op.sequence))
     }
 }

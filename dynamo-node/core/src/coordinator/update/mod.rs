@@ -89,7 +89,7 @@ impl Updates {
 
 /// The row of a request that takes turns. A read that repairs a corrupt row does not.
 pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row> {
-    let (bucket, key) = key_of(verb).filter(|_| caller != Caller::Nobody)?;
+    let (bucket, key) = key_of(verb).filter(|_| caller != Caller::Internal)?;
     (is_update(verb) || view.state().is_linearizable(bucket)).then(|| Row::new(bucket, key.clone()))
 }
 
@@ -145,7 +145,7 @@ impl Coordinator {
 
     /// Completes an abandoned proposal, which would keep its row from being purged.
     pub(crate) fn finish_round(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
-        if let Ok(waiter) = Waiter::for_nobody(cx, view, &row) {
+        if let Ok(waiter) = Waiter::internal_read(cx, view, &row) {
             self.enqueue(cx, view, row, [waiter].into());
         }
     }
@@ -161,7 +161,7 @@ impl Coordinator {
         while let Some(op) = self.updates.turn_of(&row)
             && let Some(waiter) = waiters.pop_front()
         {
-            self.happen(cx, view, op, Event::Submitted(Box::new(waiter)));
+            self.deliver(cx, view, op, Event::Submitted(Box::new(waiter)));
         }
         self.begin_turn(cx, view, row, waiters);
     }
@@ -180,7 +180,7 @@ impl Coordinator {
         let mut entry = Entry::new(op, operation);
         entry.rounds.begin(cx);
         self.operations.insert(op.number(), entry);
-        self.happen(cx, view, op, Event::Woken);
+        self.deliver(cx, view, op, Event::Timer);
     }
 
     /// Passes a finished operation's turn, if it had one, to the queued requests.
@@ -207,11 +207,11 @@ impl Coordinator {
         owners: Vec<NodeId>,
     ) {
         let (op, deadline) = (cx.ids.operation(), deadline_of(cx, &request));
-        let (step, operation) = if is_update(&request.verb) && !cx.config.flaws.resends_after_silence {
+        let (step, operation) = if is_update(&request.verb) && !flaw!(cx.config, resends_after_silence) {
             let responded = owners.first().and_then(|first| self.updates.responded.get(first));
             let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);
             let mut delegate = Box::new(Delegate::new(view, caller, row, request, owners, deadline));
-            (delegate.ask_next(cx, view, op, is_alive), Operation::Delegate(delegate))
+            (delegate.try_next(cx, view, op, is_alive), Operation::Delegate(delegate))
         } else {
             let mut forward = Box::new(Forward::new(cx, caller, &request, owners, deadline));
             (forward.start(cx, view, op), Operation::Forward(forward))

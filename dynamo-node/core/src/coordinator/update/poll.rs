@@ -22,7 +22,7 @@ use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
 /// The time for gossip to settle a ring version mismatch.
-const MISPLACED_AGAIN_MS: u64 = 25;
+const PLACEMENT_RETRY_MS: u64 = 25;
 
 /// The state of one acceptor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,13 +77,13 @@ pub(super) struct Poll {
 
 impl Poll {
     pub(super) fn new(cx: &Context<'_>, view: View<'_>, request: VoteRequest) -> Self {
-        let (flaws, list) = (cx.config.flaws, view.preference_list(&request.row));
+        let list = view.preference_list(&request.row);
         let (mut lists, mut holders) = (list.lists.clone(), list.holders.clone());
-        if flaws.old_list_quorum {
+        if flaw!(cx.config, old_list_quorum) {
             lists.truncate(1);
             holders.retain(|node| *node == cx.me.node || lists.iter().any(|list| list.contains(node)));
         }
-        if flaws.fallback_votes {
+        if flaw!(cx.config, fallback_votes) {
             let targets = list.sloppy_targets(
                 &list.holders,
                 &view.state().ring,
@@ -93,7 +93,7 @@ impl Poll {
             for node in lists.iter_mut().flatten().chain(&mut holders) {
                 *node = targets
                     .iter()
-                    .find(|target| target.stands_in_for == Some(*node))
+                    .find(|target| target.fallback_for == Some(*node))
                     .map_or(*node, |target| target.node);
             }
         }
@@ -101,7 +101,7 @@ impl Poll {
         let voters = holders.into_iter().map(|node| (node, status(node))).collect();
         let is_released = match request.question {
             Question::Vote(Motion::Commit(..)) => true,
-            Question::Vote(_) => flaws.sends_before_sync,
+            Question::Vote(_) => flaw!(cx.config, sends_before_sync),
             Question::Probe | Question::Read => false,
         };
         let (began, have_proposal, found) = (cx.now.monotonic, Nodes::new(), Findings::default());
@@ -129,7 +129,7 @@ impl Poll {
         for (node, status) in &mut self.voters {
             let is_due = match *status {
                 Status::Unasked => *node == me || (self.is_released && (asks_all || old.contains(node))),
-                Status::Asked(again_at) => now >= again_at,
+                Status::Asked(retry_at) => now >= retry_at,
                 _ => false,
             };
             if is_due {
@@ -148,9 +148,9 @@ impl Poll {
 
     /// The next resend time.
     pub(super) fn wake(&self) -> Option<Instant> {
-        let again_at =
+        let retry_at =
             |&(_, status): &(NodeId, Status)| if let Status::Asked(at) = status { Some(at) } else { None };
-        self.voters.iter().filter_map(again_at).min()
+        self.voters.iter().filter_map(retry_at).min()
     }
 
     pub(super) fn awaits(&self, node: NodeId) -> bool {
@@ -161,8 +161,8 @@ impl Poll {
         self.voters.iter_mut().filter(|voter| voter.0 == node).for_each(|voter| voter.1 = status);
     }
 
-    pub(super) fn ask_again_soon(&mut self, cx: &Context<'_>, node: NodeId) {
-        self.set(node, Status::Asked(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS)));
+    pub(super) fn retry_soon(&mut self, cx: &Context<'_>, node: NodeId) {
+        self.set(node, Status::Asked(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS)));
     }
 
     /// The acceptors whose status matches.
@@ -177,7 +177,7 @@ impl Poll {
     /// The proposer's own vote is required: others were asked before its sync.
     pub(super) fn is_won(&self, cx: &Context<'_>) -> bool {
         self.lists.iter().all(|list| self.is_majority(list, |status| status == Status::Granted))
-            && (cx.config.flaws.sends_before_sync || self.granted().any(|node| node == cx.me.node))
+            && (flaw!(cx.config, sends_before_sync) || self.granted().any(|node| node == cx.me.node))
     }
 
     pub(super) fn is_lost(&self) -> bool {

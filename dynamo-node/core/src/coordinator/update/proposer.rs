@@ -60,7 +60,7 @@ pub(in crate::coordinator) struct Proposer {
     serial: u64,
     /// The highest ballot and purge epoch seen.
     highest: Ballot,
-    stamped: u64,
+    purge_epoch: u64,
     /// The placement version and the count of local data losses that the round depends on.
     basis: (u64, u64),
     /// Rounds since the last decision that were preempted, and that found no majority.
@@ -83,7 +83,7 @@ impl Proposer {
             deadline,
             serial: 0,
             highest: Ballot::default(),
-            stamped: 0,
+            purge_epoch: 0,
             basis: (0, 0),
             preemptions: 0,
             stalls: 0,
@@ -203,9 +203,9 @@ impl Proposer {
 
     fn poll(&mut self, cx: &Context<'_>, view: View<'_>, question: Question) -> Box<Poll> {
         self.serial += 1;
-        let Self { op, serial, stamped, basis: (epoch, _), .. } = *self;
+        let Self { op, serial, purge_epoch, basis: (epoch, _), .. } = *self;
         let request =
-            VoteRequest { op, serial, row: self.row.clone(), epoch, stamped, known: None, question };
+            VoteRequest { op, serial, row: self.row.clone(), epoch, purge_epoch, known: None, question };
         let poll = Box::new(Poll::new(cx, view, request));
         for node in poll.with(|status| status == Status::Failed) {
             trace::note(cx, &mut self.batch, node, poll.phase(), || {
@@ -236,13 +236,13 @@ impl Proposer {
                 (poll.is_released, poll.request.known) = (true, hash);
             }
             KeyVote::Applied(_) => {}
-            KeyVote::Granted { record, stamped } => {
+            KeyVote::Granted { record, purge_epoch } => {
                 self.highest =
                     record.as_ref().map_or(self.highest, |record| record.promised().max(self.highest));
                 poll.set(from, Status::Granted);
                 poll.found.add(record, reply.wall);
                 if phase == RoundPhase::Read {
-                    return self.read(cx, view, poll, stamped);
+                    return self.read(cx, view, poll, purge_epoch);
                 }
             }
             KeyVote::Preempted(ballot) => {
@@ -250,14 +250,14 @@ impl Proposer {
                 return self.back_off(cx, phase);
             }
             KeyVote::Outdated(raised)
-                if phase == RoundPhase::Accept && poll.is_released && cx.config.flaws.restamps_accept =>
+                if phase == RoundPhase::Accept && poll.is_released && flaw!(cx.config, restamps_accept) =>
             {
-                (self.stamped, poll.request.stamped) = (raised, raised);
+                (self.purge_epoch, poll.request.purge_epoch) = (raised, raised);
                 poll.set(from, Status::Unasked);
             }
             // Promises of an earlier epoch may have been purged.
             KeyVote::Outdated(raised) => {
-                self.stamped = self.stamped.max(raised);
+                self.purge_epoch = self.purge_epoch.max(raised);
                 return self.prepare(cx, view);
             }
             KeyVote::Failed(failure) if is_own => return self.stall(cx, view, &poll, &failure),
@@ -266,7 +266,7 @@ impl Proposer {
                 poll.have_proposal.retain(|node| *node != from);
                 poll.set(from, Status::Unasked);
             }
-            KeyVote::Misplaced => poll.ask_again_soon(cx, from),
+            KeyVote::WrongPlacement => poll.retry_soon(cx, from),
             KeyVote::Abstains => poll.set(from, Status::Abstains),
             KeyVote::Failed(_) => poll.set(from, Status::Failed),
         }
@@ -275,9 +275,10 @@ impl Proposer {
 
     /// Handles a record read in the given purge epoch. The local one comes first, and decides whether to read
     /// the others.
-    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, mut poll: Box<Poll>, stamped: u64) -> State {
-        let is_same_epoch = if poll.is_released { stamped == self.stamped } else { stamped >= self.stamped };
-        self.stamped = self.stamped.max(stamped);
+    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, mut poll: Box<Poll>, purge_epoch: u64) -> State {
+        let is_same_epoch =
+            if poll.is_released { purge_epoch == self.purge_epoch } else { purge_epoch >= self.purge_epoch };
+        self.purge_epoch = self.purge_epoch.max(purge_epoch);
         let record = poll.found.record.clone().unwrap_or_default();
         if !record.is_settled() && record.promised().node != cx.me.node && self.preemptions == 0 {
             // Another proposer may be about to finish.
@@ -299,12 +300,13 @@ impl Proposer {
     fn still_leads(&self, cx: &Context<'_>, settled: &Record) -> bool {
         let last = settled.accepted();
         last == self.highest
-            && (last.node, last.op.life, last.epoch) == (cx.me.node, cx.ids.life(), self.stamped)
+            && (last.node, last.op.incarnation, last.epoch)
+                == (cx.me.node, cx.ids.incarnation(), self.purge_epoch)
     }
 
     fn prepare(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
-        self.stamped = self.stamped.max(self.highest.epoch);
-        let epoch = if cx.config.flaws.ballot_without_epoch { 0 } else { self.stamped };
+        self.purge_epoch = self.purge_epoch.max(self.highest.epoch);
+        let epoch = if flaw!(cx.config, ballot_without_epoch) { 0 } else { self.purge_epoch };
         let round = self.highest.round.saturating_add(1);
         self.highest = Ballot { epoch, round, node: cx.me.node, op: cx.ids.operation() };
         State::Polling(self.poll(cx, view, Question::Vote(Motion::Prepare(self.highest))))
@@ -325,7 +327,7 @@ impl Proposer {
                 State::Polling(commit)
             }
             Question::Vote(Motion::Commit(..)) => {
-                self.keep_hints(cx, view, &poll);
+                self.store_hints(cx, view, &poll);
                 let last = self.batch.iter_mut().filter_map(|waiter| waiter.attempts.pop());
                 let results = last.map(|(_, evaluated)| evaluated).collect();
                 self.answer(cx, view, results)
@@ -342,7 +344,7 @@ impl Proposer {
         poll: &Poll,
         promised: Option<Ballot>,
     ) -> State {
-        let mut draft = match Draft::new(cx, view, &self.row, &poll.found, self.stamped) {
+        let mut draft = match Draft::new(cx, view, &self.row, &poll.found, self.purge_epoch) {
             Ok(draft) => draft,
             Err(failure) => return self.stall(cx, view, poll, &failure),
         };
@@ -402,12 +404,12 @@ impl Proposer {
     }
 
     /// Owners that miss the commit get the record by hinted handoff.
-    fn keep_hints(&self, cx: &mut Context<'_>, view: View<'_>, poll: &Poll) {
-        let silent =
+    fn store_hints(&self, cx: &mut Context<'_>, view: View<'_>, poll: &Poll) {
+        let unresponsive =
             poll.with(|status| matches!(status, Status::Asked(_))).filter(|&node| !view.members.is_up(node));
-        for owner in poll.with(|status| status == Status::Failed).chain(silent) {
-            let kind = OpKind::Keep { owner, body: HintBody::Mark, stamped: self.stamped };
-            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Kept));
+        for owner in poll.with(|status| status == Status::Failed).chain(unresponsive) {
+            let kind = OpKind::StoreHint { owner, body: HintBody::Mark, purge_epoch: self.purge_epoch };
+            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
             cx.counters.hints_kept += 1;
         }
     }

@@ -59,7 +59,7 @@ pub(super) fn step_of(view: View<'_>, vote: &KeyVote) -> RoundStep {
         }
         KeyVote::Missing => "no longer has the proposal; resending".to_owned(),
         KeyVote::Outdated(_) => "the round began before a tombstone collection".to_owned(),
-        KeyVote::Misplaced => "ring version mismatch; retrying".to_owned(),
+        KeyVote::WrongPlacement => "ring version mismatch; retrying".to_owned(),
         KeyVote::Abstains => "not voting until it has caught up".to_owned(),
         KeyVote::Failed(failure) => failure.to_string(),
     })

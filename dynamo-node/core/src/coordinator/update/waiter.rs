@@ -10,8 +10,8 @@ use shared::wire::update::{Operation, Update};
 
 use super::{convergent, trace};
 use crate::context::{Caller, Context};
-use crate::coordinator::intake::{Named, check_length, write_of};
-use crate::coordinator::settings::{Own, Settings};
+use crate::coordinator::intake::{RequestIdentity, check_length, write_of};
+use crate::coordinator::settings::{Overrides, Settings};
 use crate::coordinator::stopwatch::Stopwatch;
 use crate::measure::{Decision, Kind, Measure};
 use crate::record::{Ballot, Write};
@@ -21,7 +21,7 @@ use crate::update::{self, Environment};
 use crate::view::View;
 
 /// A request ends up to this much early, so that its client still learns that nothing was written.
-const WAY_BACK_MAX_MS: u64 = 100;
+const TRACE_RETURN_MAX_MS: u64 = 100;
 
 #[derive(Debug)]
 pub(super) enum Task {
@@ -41,7 +41,7 @@ pub(super) struct Evaluated {
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
     pub(in crate::coordinator) caller: Caller,
-    pub(super) named: Named,
+    pub(super) identity: RequestIdentity,
     pub(super) task: Task,
     pub(super) settings: Settings,
     pub(in crate::coordinator) deadline: Instant,
@@ -88,8 +88,10 @@ impl Waiter {
         let state = view.state();
         update::check_enabled(state)?;
         let quorums = convergent(view, &request.verb);
-        let mut settings = Settings::of(state, row.bucket(), quorums.map(Own::from).unwrap_or_default())?;
-        let named = Named { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
+        let mut settings =
+            Settings::of(state, row.bucket(), quorums.map(Overrides::from).unwrap_or_default())?;
+        let identity =
+            RequestIdentity { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
         let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);
         let (task, kind) = match request.verb {
             Verb::Update(update) | Verb::TraceUpdate(update) => {
@@ -102,7 +104,7 @@ impl Waiter {
                     put.value.as_ref().map_or(0, shared::key::Value::len),
                     settings.value_bytes_max,
                 )?;
-                let write = write_of(cx, view, row, view.placed(row).readers(), named, &put, settings)?;
+                let write = write_of(cx, view, row, view.placed(row).readers(), identity, &put, settings)?;
                 settings.time_to_live_ms = put.time_to_live_ms.or(settings.time_to_live_ms);
                 (Task::Put(Box::new(write)), Kind::Put)
             }
@@ -113,11 +115,11 @@ impl Waiter {
             Kind::Put => cx.counters.puts += 1,
         }
         let timeout_ms = u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms);
-        let deadline = cx.now.monotonic.plus_ms(timeout_ms - WAY_BACK_MAX_MS.min(timeout_ms / 10));
+        let deadline = cx.now.monotonic.plus_ms(timeout_ms - TRACE_RETURN_MAX_MS.min(timeout_ms / 10));
         let (attempts, stopwatch) = (Vec::new(), Stopwatch::start(cx, kind));
         Ok(Self {
             caller,
-            named,
+            identity,
             task,
             settings,
             deadline,
@@ -134,15 +136,15 @@ impl Waiter {
     }
 
     /// A read whose only purpose is to complete an unfinished round.
-    pub(super) fn for_nobody(cx: &mut Context<'_>, view: View<'_>, row: &Row) -> Result<Self, Failure> {
+    pub(super) fn internal_read(cx: &mut Context<'_>, view: View<'_>, row: &Row) -> Result<Self, Failure> {
         let get = Get { bucket: row.bucket(), key: row.key().clone(), r: None, strict: None };
         let request = Request::new(RequestId(0), cx.cluster_time.0, 5_000, Verb::Get(get));
-        Self::new(cx, view, Caller::Nobody, row, request)
+        Self::new(cx, view, Caller::Internal, row, request)
     }
 
     /// The original time of a version that a restore or a TTL change writes again.
     pub(super) fn backdated_ms(&self) -> Option<u64> {
-        if let Stamping::Backdated(origin) = self.named.stamping { Some(origin.wall_ms) } else { None }
+        if let Stamping::Backdated(origin) = self.identity.stamping { Some(origin.wall_ms) } else { None }
     }
 
     /// Whether it is an untraced update with a precondition.
@@ -200,7 +202,7 @@ impl Waiter {
     }
 
     pub(super) fn answer(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, evaluated: Evaluated) {
-        if self.caller == Caller::Nobody {
+        if self.caller == Caller::Internal {
             return;
         }
         self.measure(cx, row, &evaluated);

@@ -16,9 +16,9 @@ use crate::version::actor::Minter;
 #[derive(Debug, Clone)]
 pub(super) enum Step {
     /// A client reads at a replica, and keeps the context.
-    Look { at: usize },
+    Read { at: usize },
     /// A client writes at a replica, with one of the contexts that were read, or none.
-    Write { at: usize, seen: Option<usize>, what: What },
+    Write { at: usize, seen: Option<usize>, spec: WriteSpec },
     /// A client resends one of its writes.
     Retry { at: usize, write: usize },
     /// A replica gets another's record.
@@ -32,37 +32,37 @@ pub(super) enum Step {
 
 /// The parameters of a generated write.
 #[derive(Debug, Clone)]
-pub(super) struct What {
+pub(super) struct WriteSpec {
     pub(super) value: Option<u8>,
     pub(super) lww: bool,
     pub(super) wall: u64,
     pub(super) expires: Option<u64>,
     pub(super) circumstances: Circumstances,
     /// Whether the write is never retried, and the coordinator that replaces it knows this.
-    pub(super) is_twinless: bool,
+    pub(super) is_never_retried: bool,
 }
 
-pub(super) fn what(may_be_lww: bool) -> impl Strategy<Value = What> {
+pub(super) fn spec(may_be_lww: bool) -> impl Strategy<Value = WriteSpec> {
     let circumstances = (any::<bool>(), any::<bool>());
     let value = option::weighted(0.7, 0..6_u8);
     let expires = option::weighted(0.3, 0..6_u64);
     (value, any::<bool>(), 0..6_u64, expires, circumstances, any::<bool>()).prop_map(
-        move |(value, lww, wall, expires, (blind, apart), is_twinless)| What {
+        move |(value, lww, wall, expires, (blind, apart), is_never_retried)| WriteSpec {
             value,
             lww: lww && may_be_lww,
             wall,
             expires,
             circumstances: Circumstances { blind, apart, truncated: false },
-            is_twinless,
+            is_never_retried,
         },
     )
 }
 
 pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = Vec<Step>> {
-    let write = (0..3_usize, option::weighted(0.8, 0..4_usize), what(may_be_lww));
+    let write = (0..3_usize, option::weighted(0.8, 0..4_usize), spec(may_be_lww));
     let step = prop_oneof![
-        3 => (0..3_usize).prop_map(|at| Step::Look { at }),
-        6 => write.prop_map(|(at, seen, what)| Step::Write { at, seen, what }),
+        3 => (0..3_usize).prop_map(|at| Step::Read { at }),
+        6 => write.prop_map(|(at, seen, spec)| Step::Write { at, seen, spec }),
         1 => (0..3_usize, 0..4_usize).prop_map(|(at, write)| Step::Retry { at, write }),
         3 => (0..3_usize, 0..3_usize).prop_map(|(from, to)| Step::Sync { from, to }),
         2 => (0..3_usize).prop_map(|at| Step::Restart { at }),
@@ -73,10 +73,10 @@ pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = V
 
 /// A write and its transitive causal ancestors.
 #[derive(Debug, Clone)]
-pub(super) struct Known {
+pub(super) struct TrackedWrite {
     pub(super) write: Write,
     pub(super) ancestors: BTreeSet<u128>,
-    is_twinless: bool,
+    is_never_retried: bool,
 }
 
 /// The replicas of one key, and the ground truth about its writes.
@@ -86,9 +86,9 @@ pub(super) struct World {
     minters: [Minter; 3],
     actors: u64,
     pub(super) bounds: Bounds,
-    contexts: Vec<(Past, BTreeSet<u128>)>,
+    contexts: Vec<(CausalContext, BTreeSet<u128>)>,
     /// Indexed by request id.
-    pub(super) writes: Vec<Known>,
+    pub(super) writes: Vec<TrackedWrite>,
     /// Earlier requests are not retried, because the record with their ids was purged.
     retried_from: usize,
     /// Deletes that were purged or replaced by a blind write, and their ancestors.
@@ -116,35 +116,42 @@ impl World {
 
     pub(super) fn take(&mut self, step: &Step) {
         match *step {
-            Step::Look { at } => {
+            Step::Read { at } => {
                 let record = &self.replicas[at];
                 self.contexts.push((record.past(), self.seen_by_a_reader_of(record)));
             }
-            Step::Write { at, seen, ref what } => {
+            Step::Write { at, seen, ref spec } => {
                 let seen = seen.and_then(|back| self.contexts.iter().rev().nth(back).cloned());
                 let (past, ancestors) = seen.unwrap_or_default();
-                let all =
-                    self.writes.iter().filter(|known| known.is_twinless).map(|known| known.write.request);
-                let twinless = all.filter(|request| past.requests.contains(request)).collect();
+                let all = self
+                    .writes
+                    .iter()
+                    .filter(|known| known.is_never_retried)
+                    .map(|known| known.write.request);
+                let never_retried = all.filter(|request| past.requests.contains(request)).collect();
                 let write = Write {
                     request: RequestId(self.writes.len() as u128),
                     past,
-                    twinless,
+                    never_retried,
                     stamp: None,
-                    content: what.value.map_or(Content::Tombstone, |value| {
+                    content: spec.value.map_or(Content::Tombstone, |value| {
                         Content::Value(Value::from("v".repeat(value.into()).into_bytes()))
                     }),
-                    policy: if what.lww { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
-                    expires: what.expires.map(Timestamp),
-                    wall: Timestamp(what.wall),
-                    circumstances: what.circumstances,
+                    policy: if spec.lww { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
+                    expires: spec.expires.map(Timestamp),
+                    wall: Timestamp(spec.wall),
+                    circumstances: spec.circumstances,
                 };
-                self.writes.push(Known { write: write.clone(), ancestors, is_twinless: what.is_twinless });
+                self.writes.push(TrackedWrite {
+                    write: write.clone(),
+                    ancestors,
+                    is_never_retried: spec.is_never_retried,
+                });
                 self.mint(at, write);
             }
             Step::Retry { at, write } => {
                 let recent = self.writes.iter().skip(self.retried_from).rev();
-                let recent = recent.filter(|known| !known.is_twinless).nth(write);
+                let recent = recent.filter(|known| !known.is_never_retried).nth(write);
                 if let Some(write) = recent.map(|known| known.write.clone()) {
                     self.mint(at, write);
                 }
@@ -167,8 +174,8 @@ impl World {
         let past = write.past.clone();
         let minted = self.replicas[at].mint(write, &mut self.minters[at], Actor(u64::MAX), &self.bounds);
         if let Ok(Minted::Fresh { dot, losses }) = minted {
-            check_cut(&before, &past, &self.replicas[at], dot, losses);
-            if past == Past::default() && before.is_deleted() {
+            check_truncation(&before, &past, &self.replicas[at], dot, losses);
+            if past == CausalContext::default() && before.is_deleted() {
                 self.gone.extend(self.seen_by_a_reader_of(&before));
             }
         }
@@ -232,7 +239,7 @@ pub(super) fn merged(left: &Record, right: &Record) -> Record {
 }
 
 /// Checks that a write truncates only what rule P6 allows, and records it.
-fn check_cut(before: &Record, past: &Past, after: &Record, dot: Dot, losses: Losses) {
+fn check_truncation(before: &Record, past: &CausalContext, after: &Record, dot: Dot, losses: Losses) {
     let mut whole = before.clock.clone();
     whole.merge(&past.clock);
     whole.insert(dot, Timestamp(0));
@@ -246,11 +253,12 @@ fn check_cut(before: &Record, past: &Past, after: &Record, dot: Dot, losses: Los
         assert_eq!(written.circumstances.truncated, !cut.is_empty(), "and told");
     }
     let earlier = || after.siblings.values().flat_map(|sibling| sibling.cut.iter());
-    let is_told = |entry: &Dot| earlier().any(|cut| cut.actor == entry.actor && cut.counter >= entry.counter);
-    assert!(gone.iter().all(is_told), "nothing goes unsaid: {gone:?}");
+    let is_recorded =
+        |entry: &Dot| earlier().any(|cut| cut.actor == entry.actor && cut.counter >= entry.counter);
+    assert!(gone.iter().all(is_recorded), "nothing goes unsaid: {gone:?}");
     assert!(after.siblings.keys().all(|live| after.clock.contains(*live)), "what lives is in the clock");
 }
 
 /// Truncates clocks of more than two entries.
-pub(super) const CUTTING: Bounds =
+pub(super) const TRUNCATING: Bounds =
     Bounds { entries_max: 2, entries_until: Timestamp(u64::MAX), ..Bounds::NONE };

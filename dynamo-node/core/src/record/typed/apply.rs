@@ -11,7 +11,6 @@ use shared::wire::update::Contents;
 
 use super::super::{Content, Losses, Record, Sibling};
 use super::{Entry, Item, Ttl, Typed};
-use crate::flaws::Flaws;
 use crate::time::Timestamp;
 use crate::update::Change;
 use crate::version::{Actor, Dot, Stamp};
@@ -24,7 +23,8 @@ pub(crate) struct Author {
     pub(crate) wall: Timestamp,
     /// The policy of a new base.
     pub(crate) policy: ConflictPolicy,
-    pub(crate) flaws: Flaws,
+    #[cfg(feature = "flaws")]
+    pub(crate) flaws: crate::flaws::Flaws,
 }
 
 impl Author {
@@ -90,7 +90,7 @@ impl Record {
     /// This also clears the TTL that an emptied collection had.
     fn write_ttl(&mut self, change: &Change, author: Author, stamp: Stamp) {
         let expires = change.contents.expires_ms().map(Timestamp);
-        let is_kept = author.flaws.keeps_emptied_ttl && change.before.is_none() && expires.is_none();
+        let is_kept = flaw!(author, keeps_emptied_ttl) && change.before.is_none() && expires.is_none();
         if change.contents != Contents::Absent && expires != self.expires() && !is_kept {
             let ttl = Ttl { stamp, dot: author.dot, expires, overrides: self.reset_stamp() };
             Arc::make_mut(self.typed.get_or_insert_default()).ttl = Some(ttl);
@@ -104,7 +104,7 @@ impl Typed {
         match self.entries.iter_mut().find(|entry| entry.dot.actor == author.dot.actor) {
             Some(Entry { item: Item::Total(total), dot, stamp: first }) => {
                 (*total, *dot) = (total.saturating_add(by), author.dot);
-                if author.flaws.restamps_totals {
+                if flaw!(author, restamps_totals) {
                     *first = stamp;
                 }
             }

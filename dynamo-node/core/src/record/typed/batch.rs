@@ -10,7 +10,6 @@ use shared::wire::update::{Contents, Operation, Update, Updated};
 
 use super::super::{Content, Losses, Record};
 use super::Author;
-use crate::flaws::Flaws;
 use crate::time::Timestamp;
 use crate::update::{self, Change, Draft, Environment};
 use crate::version::actor::Minter;
@@ -33,7 +32,8 @@ pub struct UpdateBatch {
     /// The time and the bucket's settings.
     pub environment: Environment,
     /// Deliberate bugs, for the simulator only.
-    pub flaws: Flaws,
+    #[cfg(feature = "flaws")]
+    pub flaws: crate::flaws::Flaws,
 }
 
 /// What a batch did to a record.
@@ -48,15 +48,28 @@ pub struct Applied {
 }
 
 impl UpdateBatch {
+    /// An empty batch. Other crates cannot use a struct literal, because the fields depend on a feature.
+    pub fn new(request: RequestId, environment: Environment) -> Self {
+        Self {
+            updates: Vec::new(),
+            read: None,
+            read_failure: None,
+            request,
+            environment,
+            #[cfg(feature = "flaws")]
+            flaws: crate::flaws::Flaws::default(),
+        }
+    }
+
     /// Runs the updates on a record that already includes what was read.
     pub fn apply(&self, record: &mut Arc<Record>, minter: &mut Minter, fresh: Actor) -> Applied {
-        let (wall, flaws) = (Timestamp(self.environment.now_ms), self.flaws);
+        let wall = Timestamp(self.environment.now_ms);
         // An expiry is stored only together with a change.
         let mut current = Arc::clone(record);
         if current.expires().is_some_and(|at| at <= wall) {
             let expired = Arc::make_mut(&mut current);
             expired.expire(wall);
-            if let Some((_, dot)) = expired.lww_floor.filter(|_| flaws.resets_at_now) {
+            if let Some((_, dot)) = expired.lww_floor.filter(|_| flaw!(self, resets_at_now)) {
                 expired.reset_to((Stamp::at(wall), dot));
             }
         }
@@ -80,7 +93,14 @@ impl UpdateBatch {
             doubt.filter(|_| !change.is_reset).map(|_| (Arc::clone(record), change.names.clone()));
         *record = current;
         let dot = minter.next(record.clock.get(minter.actor), fresh);
-        let author = Author { dot, request: self.request, wall, policy: ConflictPolicy::Lww, flaws };
+        let author = Author {
+            dot,
+            request: self.request,
+            wall,
+            policy: ConflictPolicy::Lww,
+            #[cfg(feature = "flaws")]
+            flaws: self.flaws,
+        };
         let losses = self.write(Arc::make_mut(record), change, author);
         if let Some((before, names)) = unexpired {
             Arc::make_mut(record).undo_expiry(&before, &names);

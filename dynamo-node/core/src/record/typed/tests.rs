@@ -9,12 +9,11 @@ use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collecti
 use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition, Update};
 
 use super::*;
-use crate::flaws::Flaws;
 use crate::record::{Bounds, Content, Write};
 use crate::update::Environment;
 use crate::version::Actor;
 use crate::version::actor::Minter;
-use crate::version::context::{self, Past, Secret};
+use crate::version::context::{self, CausalContext, Secret};
 
 pub(super) const ENVIRONMENT: Environment =
     Environment { now_ms: 0, default_ttl_ms: None, value_bytes_max: 1 << 20, allows_collections: true };
@@ -47,11 +46,7 @@ impl Replica {
     ) -> Vec<Result<Output, OperationError>> {
         let batch = UpdateBatch {
             updates: vec![Update::new(BucketId(1), Key::new("key").unwrap(), operations)],
-            read: None,
-            read_failure: None,
-            request: self.request(),
-            environment: Environment { now_ms, ..ENVIRONMENT },
-            flaws: Flaws::default(),
+            ..UpdateBatch::new(self.request(), Environment { now_ms, ..ENVIRONMENT })
         };
         batch.apply(&mut self.record, &mut self.minter, Actor(0)).results.remove(0).unwrap().results
     }
@@ -69,12 +64,12 @@ impl Replica {
         reads: bool,
     ) {
         let (wall, request) = (Timestamp(now_ms), self.request());
-        let past = if reads { self.record.at(wall).past() } else { Past::default() };
+        let past = if reads { self.record.at(wall).past() } else { CausalContext::default() };
         let write = Write {
             request,
             stamp: Some(Stamp::at(wall).max(past.stamp.unwrap_or_default()).next_write(request)),
             past,
-            twinless: Vec::new(),
+            never_retried: Vec::new(),
             content: value.map_or(Content::Tombstone, |value| Content::Value(value.into())),
             policy: ConflictPolicy::Lww,
             expires: expires_ms.map(Timestamp),
@@ -233,7 +228,7 @@ fn increments_on_both_sides_after_an_expiry_all_count() {
 }
 
 #[test]
-fn what_a_fast_clock_adds_expires_with_the_key() {
+fn entries_from_a_fast_clock_expire_with_the_key() {
     let (mut a, mut b) = pair();
     a.run(1_000, add("early")).unwrap();
     a.run(1, expire_at(10)).unwrap();

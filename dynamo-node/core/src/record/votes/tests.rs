@@ -116,7 +116,7 @@ fn replicas_converge_after_data_loss_reused_a_dot() {
 }
 
 #[test]
-fn an_applied_put_never_passes_for_new_and_a_fast_clock_locks_nobody_out() {
+fn history_never_reapplies_a_put_and_tolerates_a_fast_clock() {
     let mut history = History::default();
     history.add_put(RequestId(0), Timestamp(u64::MAX), Timestamp(0));
     for ms in 1..1_000_u64 {

@@ -9,16 +9,16 @@ use super::quota::Quotas;
 
 /// Applies chains of at most `chain_max` moves, until none is left or `moves_max` replicas have moved in
 /// total.
-pub(super) fn pass_on(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize, chain_max: usize) {
+pub(super) fn apply_chains(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize, chain_max: usize) {
     loop {
         let budget = moves_max.saturating_sub(layout.moved());
         let members = 0..layout.members().len();
         let above: Vec<usize> = members.filter(|&member| layout.load(member) > quotas.of(member)).collect();
-        let is_short = |member| layout.load(member) < quotas.of(member);
-        let layers = Layers::new(layout, above.clone(), is_short, budget.min(chain_max));
+        let is_below_quota = |member| layout.load(member) < quotas.of(member);
+        let layers = Layers::new(layout, above.clone(), is_below_quota, budget.min(chain_max));
         let Some(layers) = layers else { return };
         let mut round = Round { layers, layout, quotas, left: Vec::new(), began: Vec::new() };
-        if !round.carry_out(above, moves_max) {
+        if !round.apply(above, moves_max) {
             return;
         }
     }
@@ -36,17 +36,17 @@ struct Round<'r, 'a> {
 
 impl Round<'_, '_> {
     /// Applies chains, starting from the fullest members. Returns whether there were any.
-    fn carry_out(&mut self, mut above: Vec<usize>, moves_max: usize) -> bool {
+    fn apply(&mut self, mut above: Vec<usize>, moves_max: usize) -> bool {
         self.left = vec![Vec::new(); self.layout.members().len()];
         self.began = vec![false; self.layout.members().len()];
         above.sort_by_key(|&member| {
             (std::cmp::Reverse(self.quotas.fullness(member, self.layout.load(member))), member)
         });
         let mut any = false;
-        for giver in above {
-            while self.layout.load(giver) > self.quotas.of(giver)
+        for donor in above {
+            while self.layout.load(donor) > self.quotas.of(donor)
                 && self.layout.moved() + self.layers.moves() <= moves_max
-                && self.give(giver)
+                && self.give(donor)
             {
                 any = true;
             }
@@ -56,16 +56,16 @@ impl Round<'_, '_> {
 
     /// Moves one slot to a member that is below quota, or that can pass on a slot itself. Returns whether it
     /// succeeded. Recurses once per layer.
-    fn give(&mut self, giver: usize) -> bool {
-        while let Some(place) = self.next_place(giver) {
-            let Some(taker) = self.taker(place, giver) else { continue };
-            self.layout.put(place, taker);
+    fn give(&mut self, donor: usize) -> bool {
+        while let Some(slot) = self.next_slot(donor) {
+            let Some(receiver) = self.receiver(slot, donor) else { continue };
+            self.layout.put(slot, receiver);
             return true;
         }
         false
     }
 
-    fn next_place(&mut self, member: usize) -> Option<usize> {
+    fn next_slot(&mut self, member: usize) -> Option<usize> {
         if let Some(began) = self.began.get_mut(member).filter(|began| !**began) {
             *began = true;
             if let Some(left) = self.left.get_mut(member) {
@@ -76,20 +76,20 @@ impl Round<'_, '_> {
     }
 
     /// Finds a member that can take a slot within its quota, if necessary by passing on another.
-    fn taker(&mut self, place: usize, giver: usize) -> Option<usize> {
+    fn receiver(&mut self, slot: usize, donor: usize) -> Option<usize> {
         loop {
-            let taker = self.layers.taker(self.layout, place, giver)?;
-            let has_room = if self.layers.is_last(taker) {
-                self.layout.load(taker) < self.quotas.of(taker)
+            let receiver = self.layers.receiver(self.layout, slot, donor)?;
+            let has_room = if self.layers.is_last(receiver) {
+                self.layout.load(receiver) < self.quotas.of(receiver)
             } else {
-                self.give(taker)
+                self.give(receiver)
             };
             // Chains of one round can conflict. The receiver then stays below quota until the next round.
-            if has_room && self.layout.gap(self.layout.partition(place), giver).takes(taker) {
-                return Some(taker);
+            if has_room && self.layout.vacancy(self.layout.partition(slot), donor).takes(receiver) {
+                return Some(receiver);
             }
             if !has_room {
-                self.layers.drop_member(taker, self.layout.members().zone(taker));
+                self.layers.drop_member(receiver, self.layout.members().zone(receiver));
             }
         }
     }

@@ -4,8 +4,8 @@
 //! hop that is both would save a move. It counts as free, because it only arises when zones change and does
 //! not justify negative distances.
 
-use super::layout::{Gap, Layout};
-use super::members::NOBODY;
+use super::layout::{Layout, Vacancy};
+use super::members::NO_MEMBER;
 use super::table::Table;
 
 /// The members at one distance.
@@ -21,7 +21,7 @@ struct Layer {
 #[derive(Debug)]
 pub(super) struct Layers {
     near_to_far: Vec<Layer>,
-    /// Each member's layer, or [`NOBODY`] if it is unreached or a dead end.
+    /// Each member's layer, or [`NO_MEMBER`] if it is unreached or a dead end.
     rank: Table<usize>,
     /// The index of the first layer at each number of moves.
     first: Vec<usize>,
@@ -33,32 +33,32 @@ impl Layers {
     pub(super) fn new(
         layout: &Layout<'_>,
         from: Vec<usize>,
-        is_short: impl Fn(usize) -> bool,
+        is_below_quota: impl Fn(usize) -> bool,
         moves_max: usize,
     ) -> Option<Self> {
         let mut search = Search::new(layout, &from);
         let mut layers = Self {
             near_to_far: Vec::new(),
-            rank: Table::filled(NOBODY, layout.members().len()),
+            rank: Table::filled(NO_MEMBER, layout.members().len()),
             first: vec![0],
         };
         let (mut newest, mut moves) = (from, 0);
         // Members that are `moves` moves away, layer by layer.
         let mut equals: Vec<usize> = Vec::new();
         loop {
-            let ends = newest.iter().any(|&member| is_short(member));
+            let ends = newest.iter().any(|&member| is_below_quota(member));
             if ends {
-                newest.retain(|&member| is_short(member));
+                newest.retain(|&member| is_below_quota(member));
             }
             layers.push(layout, &newest, moves);
             if ends {
                 return Some(layers);
             }
-            let next = search.for_nothing(layout, &newest);
+            let next = search.expand_free(layout, &newest);
             equals.append(&mut newest);
             newest = next;
             if newest.is_empty() && moves < moves_max {
-                newest = search.by_a_move(layout, &equals);
+                newest = search.expand_one_move(layout, &equals);
                 equals.clear();
                 moves += 1;
                 layers.first.push(layers.near_to_far.len());
@@ -92,18 +92,18 @@ impl Layers {
     }
 
     /// Finds a member of the next layer that may take this slot at that layer's cost.
-    pub(super) fn taker(&self, layout: &Layout<'_>, place: usize, giver: usize) -> Option<usize> {
-        let (partition, rank) = (layout.partition(place), self.rank.at(giver));
+    pub(super) fn receiver(&self, layout: &Layout<'_>, slot: usize, donor: usize) -> Option<usize> {
+        let (partition, rank) = (layout.partition(slot), self.rank.at(donor));
         let moves = self.near_to_far.get(rank)?.moves;
-        let gap = layout.gap(partition, giver);
+        let vacancy = layout.vacancy(partition, donor);
         let equal = self.near_to_far.get(rank + 1).filter(|layer| layer.moves == moves);
-        if !layout.is_original(partition, giver) {
-            return equal.and_then(|layer| layer.taker(&gap));
+        if !layout.is_original(partition, donor) {
+            return equal.and_then(|layer| layer.receiver(&vacancy));
         }
         let mut displaced = layout.displaced(partition).filter(|_| equal.is_some());
-        let back = displaced.find(|&member| self.rank.at(member) == rank + 1 && gap.takes(member));
+        let back = displaced.find(|&member| self.rank.at(member) == rank + 1 && vacancy.takes(member));
         let further = || self.first.get(moves + 1).and_then(|&rank| self.near_to_far.get(rank));
-        back.or_else(|| further()?.taker(&gap))
+        back.or_else(|| further()?.receiver(&vacancy))
     }
 
     /// Removes a dead end.
@@ -113,14 +113,14 @@ impl Layers {
         if let Some((_, members)) = members {
             members.retain(|&other| other != member);
         }
-        self.rank.set(member, NOBODY);
+        self.rank.set(member, NO_MEMBER);
     }
 }
 
 impl Layer {
-    fn taker(&self, gap: &Gap<'_>) -> Option<usize> {
-        let zones = self.zones.iter().filter(|(zone, _)| gap.takes_zone(*zone));
-        zones.flat_map(|(_, members)| members).copied().find(|&member| gap.lacks(member))
+    fn receiver(&self, vacancy: &Vacancy<'_>) -> Option<usize> {
+        let zones = self.zones.iter().filter(|(zone, _)| vacancy.takes_zone(*zone));
+        zones.flat_map(|(_, members)| members).copied().find(|&member| vacancy.lacks(member))
     }
 }
 
@@ -141,17 +141,17 @@ impl Search {
 
     /// Visits the members reachable at no cost: they take a slot that is moving anyway, or take back their
     /// own.
-    fn for_nothing(&mut self, layout: &Layout<'_>, givers: &[usize]) -> Vec<usize> {
+    fn expand_free(&mut self, layout: &Layout<'_>, donors: &[usize]) -> Vec<usize> {
         let mut reached = Vec::new();
-        for &giver in givers {
-            for &place in layout.held(giver) {
-                let partition = layout.partition(place);
-                let gap = layout.gap(partition, giver);
-                if layout.is_original(partition, giver) {
+        for &donor in donors {
+            for &slot in layout.held(donor) {
+                let partition = layout.partition(slot);
+                let vacancy = layout.vacancy(partition, donor);
+                if layout.is_original(partition, donor) {
                     let displaced = layout.displaced(partition);
-                    displaced.for_each(|member| self.reach_one(layout, &gap, member, &mut reached));
+                    displaced.for_each(|member| self.reach_one(layout, &vacancy, member, &mut reached));
                 } else {
-                    self.reach(&gap, &mut reached);
+                    self.reach(&vacancy, &mut reached);
                 }
             }
         }
@@ -159,30 +159,36 @@ impl Search {
     }
 
     /// Visits the members reachable with one move.
-    fn by_a_move(&mut self, layout: &Layout<'_>, givers: &[usize]) -> Vec<usize> {
+    fn expand_one_move(&mut self, layout: &Layout<'_>, donors: &[usize]) -> Vec<usize> {
         let mut reached = Vec::new();
-        for &giver in givers {
-            for &place in layout.held(giver) {
-                self.reach(&layout.gap(layout.partition(place), giver), &mut reached);
+        for &donor in donors {
+            for &slot in layout.held(donor) {
+                self.reach(&layout.vacancy(layout.partition(slot), donor), &mut reached);
             }
         }
         reached
     }
 
-    fn reach(&mut self, gap: &Gap<'_>, reached: &mut Vec<usize>) {
+    fn reach(&mut self, vacancy: &Vacancy<'_>, reached: &mut Vec<usize>) {
         self.unreached.retain_mut(|(zone, members)| {
-            if gap.takes_zone(*zone) {
-                reached.extend(members.iter().filter(|&&member| gap.lacks(member)));
-                members.retain(|&member| !gap.lacks(member));
+            if vacancy.takes_zone(*zone) {
+                reached.extend(members.iter().filter(|&&member| vacancy.lacks(member)));
+                members.retain(|&member| !vacancy.lacks(member));
             }
             !members.is_empty()
         });
     }
 
-    fn reach_one(&mut self, layout: &Layout<'_>, gap: &Gap<'_>, member: usize, reached: &mut Vec<usize>) {
+    fn reach_one(
+        &mut self,
+        layout: &Layout<'_>,
+        vacancy: &Vacancy<'_>,
+        member: usize,
+        reached: &mut Vec<usize>,
+    ) {
         let zone = layout.members().zone(member);
         let members = self.unreached.iter_mut().find(|(other, _)| *other == zone);
-        let Some((_, members)) = members.filter(|_| gap.takes(member)) else { return };
+        let Some((_, members)) = members.filter(|_| vacancy.takes(member)) else { return };
         if let Ok(at) = members.binary_search(&member) {
             members.remove(at);
             reached.push(member);

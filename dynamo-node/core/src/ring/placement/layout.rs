@@ -6,7 +6,7 @@
 use shared::id::NodeId;
 
 use super::super::Ring;
-use super::members::{Members, NOBODY};
+use super::members::{Members, NO_MEMBER};
 use super::quota::Quotas;
 use super::table::Table;
 
@@ -17,10 +17,10 @@ pub(super) struct Layout<'a> {
     before: &'a [Vec<NodeId>],
     n: usize,
     /// How many slots of a list may repeat a zone.
-    doubles_max: usize,
+    repeated_zones_max: usize,
     /// The maximum number of a list's slots in one zone.
     zone_max: usize,
-    places: Table<usize>,
+    slots: Table<usize>,
     /// The slots that each member holds.
     held: Vec<Vec<usize>>,
     /// Each slot's index in its member's `held` list.
@@ -28,13 +28,13 @@ pub(super) struct Layout<'a> {
     /// The number of replicas assigned to a new node.
     moved: usize,
     /// For each partition, whether a member was displaced from it. Returning costs that member no move.
-    disturbed: Table<bool>,
+    has_displaced: Table<bool>,
 }
 
 impl<'a> Layout<'a> {
     /// Starts from the previous ring without its former members. A list that violates a constraint or is
     /// longer than N loses as few members as possible, fullest first.
-    pub(super) fn keeping(
+    pub(super) fn from_previous(
         members: &'a Members,
         before: &'a Ring,
         n: usize,
@@ -46,13 +46,13 @@ impl<'a> Layout<'a> {
             members,
             before,
             n,
-            doubles_max: n - n.min(members.by_zone().len()),
+            repeated_zones_max: n - n.min(members.by_zone().len()),
             zone_max: members.zone_replicas_max(n),
-            places: Table::filled(NOBODY, before.len() * n),
+            slots: Table::filled(NO_MEMBER, before.len() * n),
             held: vec![Vec::new(); members.len()],
             rank: Table::filled(0, before.len() * n),
             moved: 0,
-            disturbed: Table::filled(false, before.len()),
+            has_displaced: Table::filled(false, before.len()),
         };
         let mut held = held.clone();
         for (partition, list) in before.iter().enumerate() {
@@ -64,7 +64,7 @@ impl<'a> Layout<'a> {
         layout
     }
 
-    /// The valid part of a list as N slots, with [`NOBODY`] in the empty ones.
+    /// The valid part of a list as N slots, with [`NO_MEMBER`] in the empty ones.
     fn keep(
         &mut self,
         partition: usize,
@@ -75,38 +75,38 @@ impl<'a> Layout<'a> {
         let mut kept: Vec<usize> = Vec::with_capacity(list.len().max(self.n));
         for &node in list {
             let member = self.members.number(node);
-            kept.push(if kept.contains(&member) { NOBODY } else { member });
+            kept.push(if kept.contains(&member) { NO_MEMBER } else { member });
         }
         while let Some(position) = self.worst(&kept, held, quotas) {
             let Some(member) = kept.get_mut(position) else { break };
             held.set(*member, held.at(*member).saturating_sub(1));
-            *member = NOBODY;
-            self.disturbed.set(partition, true);
+            *member = NO_MEMBER;
+            self.has_displaced.set(partition, true);
         }
         while kept.len() > self.n {
-            let Some(empty) = kept.iter().rposition(|&member| member == NOBODY) else { break };
+            let Some(empty) = kept.iter().rposition(|&member| member == NO_MEMBER) else { break };
             kept.remove(empty);
         }
-        kept.resize(self.n, NOBODY);
+        kept.resize(self.n, NO_MEMBER);
         kept
     }
 
     /// The position to vacate if a list violates a constraint: that of the offending member furthest above
     /// its quota.
     fn worst(&self, list: &[usize], held: &Table<usize>, quotas: &Quotas) -> Option<usize> {
-        let too_many = list.iter().filter(|&&member| member != NOBODY).count() > self.n;
-        let of_zone = |member: usize| in_zone(self.members, list, NOBODY, self.members.zone(member));
+        let too_many = list.iter().filter(|&&member| member != NO_MEMBER).count() > self.n;
+        let of_zone = |member: usize| in_zone(self.members, list, NO_MEMBER, self.members.zone(member));
         // The offenders are the members of zones with more than this many slots.
-        let zone_max = if present(list, NOBODY).any(|member| of_zone(member) > self.zone_max) {
+        let zone_max = if present(list, NO_MEMBER).any(|member| of_zone(member) > self.zone_max) {
             self.zone_max
-        } else if doubles(self.members, list, NOBODY) > self.doubles_max {
+        } else if repeated_zones(self.members, list, NO_MEMBER) > self.repeated_zones_max {
             1
         } else if too_many {
             0
         } else {
             return None;
         };
-        let present = list.iter().copied().enumerate().filter(|&(_, member)| member != NOBODY);
+        let present = list.iter().copied().enumerate().filter(|&(_, member)| member != NO_MEMBER);
         let breaking = present.filter(|&(_, member)| of_zone(member) > zone_max);
         breaking
             .max_by_key(|&(position, member)| (quotas.fullness(member, held.at(member)), position))
@@ -132,13 +132,13 @@ impl<'a> Layout<'a> {
         self.moved
     }
 
-    /// A partition's list, with [`NOBODY`] in empty slots.
+    /// A partition's list, with [`NO_MEMBER`] in empty slots.
     pub(super) fn list(&self, partition: usize) -> &[usize] {
-        self.places.run(partition * self.n, self.n)
+        self.slots.run(partition * self.n, self.n)
     }
 
-    pub(super) fn partition(&self, place: usize) -> usize {
-        place / self.n.max(1)
+    pub(super) fn partition(&self, slot: usize) -> usize {
+        slot / self.n.max(1)
     }
 
     /// The slots that a member holds.
@@ -147,8 +147,8 @@ impl<'a> Layout<'a> {
     }
 
     /// A slot's member, and its index in that member's `held` list.
-    pub(super) fn standing(&self, place: usize) -> (usize, usize) {
-        (self.places.at(place), self.rank.at(place))
+    pub(super) fn locate(&self, slot: usize) -> (usize, usize) {
+        (self.slots.at(slot), self.rank.at(slot))
     }
 
     /// How many replicas a member holds.
@@ -164,33 +164,39 @@ impl<'a> Layout<'a> {
 
     /// Members that held a partition before and do not now.
     pub(super) fn displaced(&self, partition: usize) -> impl Iterator<Item = usize> + '_ {
-        let before = if self.disturbed.at(partition) { self.before.get(partition) } else { None };
+        let before = if self.has_displaced.at(partition) { self.before.get(partition) } else { None };
         let numbers = before.into_iter().flatten().map(|&node| self.members.number(node));
-        numbers.filter(move |member| *member != NOBODY && !self.list(partition).contains(member))
+        numbers.filter(move |member| *member != NO_MEMBER && !self.list(partition).contains(member))
     }
 
     /// Whether a member holds an adjacent partition, so that a clockwise walk would find it twice.
-    pub(super) fn is_near(&self, partition: usize, member: usize) -> bool {
+    pub(super) fn holds_adjacent(&self, partition: usize, member: usize) -> bool {
         let count = self.partitions();
         let neighbours = [(partition + 1) % count, (partition + count - 1) % count];
         neighbours.iter().any(|&neighbour| self.list(neighbour).contains(&member))
     }
 
-    /// The vacancy that `leaving` would create in a list. With [`NOBODY`], an existing empty slot.
-    pub(super) fn gap(&self, partition: usize, leaving: usize) -> Gap<'_> {
+    /// The vacancy that `leaving` would create in a list. With [`NO_MEMBER`], an existing empty slot.
+    pub(super) fn vacancy(&self, partition: usize, leaving: usize) -> Vacancy<'_> {
         let list = self.list(partition);
-        let may_double = self.doubles_max > 0 && doubles(self.members, list, leaving) < self.doubles_max;
-        Gap { members: self.members, list, leaving, zone_max: if may_double { self.zone_max } else { 1 } }
+        let may_repeat_zone = self.repeated_zones_max > 0
+            && repeated_zones(self.members, list, leaving) < self.repeated_zones_max;
+        Vacancy {
+            members: self.members,
+            list,
+            leaving,
+            zone_max: if may_repeat_zone { self.zone_max } else { 1 },
+        }
     }
 
     /// Assigns a slot to a member, displacing its current holder.
-    pub(super) fn put(&mut self, place: usize, member: usize) {
-        self.vacate(place);
+    pub(super) fn put(&mut self, slot: usize, member: usize) {
+        self.vacate(slot);
         let Some(held) = self.held.get_mut(member) else { return };
-        self.rank.set(place, held.len());
-        held.push(place);
-        self.places.set(place, member);
-        if !self.is_original(self.partition(place), member) {
+        self.rank.set(slot, held.len());
+        held.push(slot);
+        self.slots.set(slot, member);
+        if !self.is_original(self.partition(slot), member) {
             self.moved += 1;
         }
     }
@@ -200,9 +206,9 @@ impl<'a> Layout<'a> {
         for partition in 0..self.partitions() {
             let restored = self.restored(partition);
             if restored != self.list(partition) {
-                let places = partition * self.n..;
-                places.clone().take(self.n).for_each(|place| self.vacate(place));
-                places.zip(restored).for_each(|(place, member)| self.put(place, member));
+                let slots = partition * self.n..;
+                slots.clone().take(self.n).for_each(|slot| self.vacate(slot));
+                slots.zip(restored).for_each(|(slot, member)| self.put(slot, member));
             }
         }
     }
@@ -210,9 +216,9 @@ impl<'a> Layout<'a> {
     fn restored(&self, partition: usize) -> Vec<usize> {
         let mut list = self.list(partition).to_vec();
         let stays = |member: &usize| self.is_original(partition, *member);
-        let places = self.before.get(partition).filter(|_| self.disturbed.at(partition));
+        let slots = self.before.get(partition).filter(|_| self.has_displaced.at(partition));
         let mut in_order = Vec::with_capacity(self.n);
-        for member in places.into_iter().flatten().map(|&node| self.members.number(node)) {
+        for member in slots.into_iter().flatten().map(|&node| self.members.number(node)) {
             if list.contains(&member) && !in_order.contains(&member) {
                 in_order.push(member);
             }
@@ -221,24 +227,24 @@ impl<'a> Layout<'a> {
             list.iter_mut()
                 .filter(|member| stays(member))
                 .zip(in_order)
-                .for_each(|(place, member)| *place = member);
+                .for_each(|(slot, member)| *slot = member);
         }
         list
     }
 
-    fn vacate(&mut self, place: usize) {
-        let member = self.places.at(place);
+    fn vacate(&mut self, slot: usize) {
+        let member = self.slots.at(slot);
         let Some(held) = self.held.get_mut(member) else { return };
-        let rank = self.rank.at(place);
+        let rank = self.rank.at(slot);
         if rank < held.len() {
             held.swap_remove(rank);
         }
         if let Some(&last) = held.get(rank) {
             self.rank.set(last, rank);
         }
-        self.places.set(place, NOBODY);
-        if self.is_original(self.partition(place), member) {
-            self.disturbed.set(self.partition(place), true);
+        self.slots.set(slot, NO_MEMBER);
+        if self.is_original(self.partition(slot), member) {
+            self.has_displaced.set(self.partition(slot), true);
         } else {
             self.moved -= 1;
         }
@@ -247,7 +253,7 @@ impl<'a> Layout<'a> {
 
 /// A free slot in a list, for checking which members may take it.
 #[derive(Debug)]
-pub(super) struct Gap<'a> {
+pub(super) struct Vacancy<'a> {
     members: &'a Members,
     list: &'a [usize],
     leaving: usize,
@@ -255,7 +261,7 @@ pub(super) struct Gap<'a> {
     zone_max: usize,
 }
 
-impl Gap<'_> {
+impl Vacancy<'_> {
     /// Whether a member of this zone may take the slot.
     pub(super) fn takes_zone(&self, zone: usize) -> bool {
         in_zone(self.members, self.list, self.leaving, zone) < self.zone_max
@@ -273,15 +279,15 @@ impl Gap<'_> {
 }
 
 /// Counts the slots of a list that repeat an earlier slot's zone.
-fn doubles(members: &Members, list: &[usize], leaving: usize) -> usize {
-    let is_double = |&(position, member): &(usize, usize)| {
+fn repeated_zones(members: &Members, list: &[usize], leaving: usize) -> usize {
+    let is_repeat = |&(position, member): &(usize, usize)| {
         let zone = members.zone(member);
         let earlier = list.get(..position).unwrap_or_default();
         present(earlier, leaving).any(|other| members.zone(other) == zone)
     };
     let present =
-        list.iter().copied().enumerate().filter(|&(_, member)| member != NOBODY && member != leaving);
-    present.filter(is_double).count()
+        list.iter().copied().enumerate().filter(|&(_, member)| member != NO_MEMBER && member != leaving);
+    present.filter(is_repeat).count()
 }
 
 /// Counts the slots of a list in one zone.
@@ -291,5 +297,5 @@ fn in_zone(members: &Members, list: &[usize], leaving: usize, zone: usize) -> us
 
 /// The members of a list, except `leaving`.
 fn present(list: &[usize], leaving: usize) -> impl Iterator<Item = usize> + '_ {
-    list.iter().copied().filter(move |&member| member != NOBODY && member != leaving)
+    list.iter().copied().filter(move |&member| member != NO_MEMBER && member != leaving)
 }

@@ -7,16 +7,16 @@
 use std::collections::VecDeque;
 
 use super::layout::Layout;
-use super::members::NOBODY;
+use super::members::NO_MEMBER;
 use super::table::Table;
 
-/// Chooses each partition's primary, changing few of them. An empty list gets [`NOBODY`].
+/// Chooses each partition's primary, changing few of them. An empty list gets [`NO_MEMBER`].
 pub(super) fn balanced(layout: &Layout<'_>) -> Table<usize> {
     let mut leaders = Leadership::new(layout);
     for member in 0..layout.members().len() {
-        for way in [Way::Giving, Way::Taking] {
-            leaders.exchange(member, way);
-            while leaders.is_beyond(member, way) && leaders.spread(member, way) {}
+        for direction in [Direction::Giving, Direction::Taking] {
+            leaders.exchange(member, direction);
+            while leaders.is_unbalanced(member, direction) && leaders.spread(member, direction) {}
         }
     }
     leaders.leaders
@@ -24,7 +24,7 @@ pub(super) fn balanced(layout: &Layout<'_>) -> Table<usize> {
 
 /// The direction of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     /// From a member with too many primaries.
     Giving,
     /// From a member with too few primaries.
@@ -54,10 +54,10 @@ struct Leadership<'a> {
 impl<'a> Leadership<'a> {
     fn new(layout: &'a Layout<'a>) -> Self {
         let members = layout.members().len();
-        let first = |partition| layout.list(partition).first().copied().unwrap_or(NOBODY);
+        let first = |partition| layout.list(partition).first().copied().unwrap_or(NO_MEMBER);
         let leaders: Table<usize> = (0..layout.partitions()).map(first).collect();
         let mut counts = Table::filled(0, members);
-        for head in leaders.iter().filter(|&head| head != NOBODY) {
+        for head in leaders.iter().filter(|&head| head != NO_MEMBER) {
             counts.set(head, counts.at(head) + 1);
         }
         Self { layout, leaders, counts, links: Table::filled(Link::default(), members), searches: 0 }
@@ -75,11 +75,11 @@ impl<'a> Leadership<'a> {
         self.layout.load(member).div_ceil(self.layout.n().max(1))
     }
 
-    /// Whether a member has too many or too few primaries, depending on `way`.
-    fn is_beyond(&self, member: usize, way: Way) -> bool {
-        match way {
-            Way::Giving => self.count(member) > self.most(member),
-            Way::Taking => self.count(member) < self.least(member),
+    /// Whether a member has too many or too few primaries, depending on `direction`.
+    fn is_unbalanced(&self, member: usize, direction: Direction) -> bool {
+        match direction {
+            Direction::Giving => self.count(member) > self.most(member),
+            Direction::Taking => self.count(member) < self.least(member),
         }
     }
 
@@ -87,22 +87,24 @@ impl<'a> Leadership<'a> {
     ///
     /// One pass finds them all, because no member gains slack meanwhile. A search per path would scan the
     /// partitions thousands of times.
-    fn exchange(&mut self, member: usize, way: Way) {
+    fn exchange(&mut self, member: usize, direction: Direction) {
         let layout = self.layout;
-        for &place in layout.held(member) {
-            if !self.is_beyond(member, way) {
+        for &slot in layout.held(member) {
+            if !self.is_unbalanced(member, direction) {
                 return;
             }
-            let partition = layout.partition(place);
+            let partition = layout.partition(slot);
             let head = self.leaders.at(partition);
-            match way {
-                Way::Giving if head == member => {
+            match direction {
+                Direction::Giving if head == member => {
                     let mut others = layout.list(partition).iter().filter(|&&other| other != member);
-                    if let Some(&other) = others.find(|&&other| self.makes_up(other, way)) {
+                    if let Some(&other) = others.find(|&&other| self.has_slack(other, direction)) {
                         self.lead(partition, other);
                     }
                 }
-                Way::Taking if head != member && self.makes_up(head, way) => self.lead(partition, member),
+                Direction::Taking if head != member && self.has_slack(head, direction) => {
+                    self.lead(partition, member);
+                }
                 _ => {}
             }
         }
@@ -110,19 +112,19 @@ impl<'a> Leadership<'a> {
 
     /// Moves one primary from or to `start`, along a shortest path to a member with slack. Returns whether
     /// there was one.
-    fn spread(&mut self, start: usize, way: Way) -> bool {
+    fn spread(&mut self, start: usize, direction: Direction) -> bool {
         self.searches += 1;
-        self.links.set(start, Link { from: NOBODY, partition: 0, search: self.searches });
+        self.links.set(start, Link { from: NO_MEMBER, partition: 0, search: self.searches });
         let mut line = VecDeque::from([start]);
         while let Some(from) = line.pop_front() {
-            for &place in self.layout.held(from) {
-                let partition = self.layout.partition(place);
+            for &slot in self.layout.held(from) {
+                let partition = self.layout.partition(slot);
                 let head = self.leaders.at(partition);
                 // When giving, visit the owners of the partitions that this member leads. When taking, visit
                 // the primaries of those that it holds.
-                let others = match way {
-                    Way::Giving if head == from => self.layout.list(partition),
-                    Way::Taking if head != from => std::slice::from_ref(&head),
+                let others = match direction {
+                    Direction::Giving if head == from => self.layout.list(partition),
+                    Direction::Taking if head != from => std::slice::from_ref(&head),
                     _ => continue,
                 };
                 for &other in others {
@@ -130,8 +132,8 @@ impl<'a> Leadership<'a> {
                         continue;
                     }
                     self.links.set(other, Link { from, partition, search: self.searches });
-                    if self.makes_up(other, way) {
-                        self.carry_out(other, way);
+                    if self.has_slack(other, direction) {
+                        self.apply(other, direction);
                         return true;
                     }
                     line.push_back(other);
@@ -141,21 +143,21 @@ impl<'a> Leadership<'a> {
         false
     }
 
-    fn makes_up(&self, member: usize, way: Way) -> bool {
-        match way {
-            Way::Giving => self.count(member) < self.most(member),
-            Way::Taking => self.count(member) > self.least(member),
+    fn has_slack(&self, member: usize, direction: Direction) -> bool {
+        match direction {
+            Direction::Giving => self.count(member) < self.most(member),
+            Direction::Taking => self.count(member) > self.least(member),
         }
     }
 
-    fn carry_out(&mut self, last: usize, way: Way) {
+    fn apply(&mut self, last: usize, direction: Direction) {
         let mut member = last;
         loop {
             let link = self.links.at(member);
-            if link.from == NOBODY {
+            if link.from == NO_MEMBER {
                 return;
             }
-            self.lead(link.partition, if way == Way::Giving { member } else { link.from });
+            self.lead(link.partition, if direction == Direction::Giving { member } else { link.from });
             member = link.from;
         }
     }

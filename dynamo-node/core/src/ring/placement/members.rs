@@ -8,7 +8,7 @@ use super::table::Table;
 use super::{Candidate, NoPlacement};
 
 /// The member index for an empty slot or a failed lookup.
-pub(super) const NOBODY: usize = usize::MAX;
+pub(super) const NO_MEMBER: usize = usize::MAX;
 
 /// The candidates, addressed by dense indices.
 #[derive(Debug)]
@@ -72,17 +72,17 @@ impl Members {
     /// survives the loss of any.
     pub(super) fn zone_replicas_max(&self, n: usize) -> usize {
         let minority = n.saturating_sub(1) / 2;
-        let places: usize = self.by_zone.iter().map(|zone| zone.len().min(minority)).sum();
-        if places >= n { minority } else { n }
+        let slots: usize = self.by_zone.iter().map(|zone| zone.len().min(minority)).sum();
+        if slots >= n { minority } else { n }
     }
 
     pub(super) fn zone(&self, member: usize) -> usize {
         self.zones.at(member)
     }
 
-    /// A node's index, or [`NOBODY`] if it is not a member.
+    /// A node's index, or [`NO_MEMBER`] if it is not a member.
     pub(super) fn number(&self, node: NodeId) -> usize {
-        self.nodes.binary_search(&node).unwrap_or(NOBODY)
+        self.nodes.binary_search(&node).unwrap_or(NO_MEMBER)
     }
 
     pub(super) fn node(&self, member: usize) -> Option<NodeId> {

@@ -69,8 +69,8 @@ fn bounds(replicas_max: usize, zones: usize, n: usize, cap: u128) -> Bounds {
         return Bounds { least: 0, most: cap };
     }
     // Every list spans all zones, so each other zone takes at least one slot.
-    let places = replicas_max.min(n - zones + 1);
-    Bounds { least: cap, most: places as u128 * cap }
+    let slots = replicas_max.min(n - zones + 1);
+    Bounds { least: cap, most: slots as u128 * cap }
 }
 
 /// Computes each zone's level by water-filling. All zones share one level, except those that it would push

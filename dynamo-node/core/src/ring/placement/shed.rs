@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::layout::Layout;
 use super::queue::Queue;
 use super::quota::Quotas;
-use super::table::scatter;
+use super::table::jitter_hash;
 
 /// How many of the emptiest members are searched for one without an adjacent partition.
 const LOOK_AHEAD: usize = 4;
@@ -19,7 +19,7 @@ const OFFERS: usize = 32;
 pub(super) fn shed(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize) {
     let members = layout.members();
     let mut below = Queue::new(members.len(), members.by_zone().len());
-    let mut open = Open::all(layout);
+    let mut open = MovableSlots::all(layout);
     let mut above = BTreeSet::new();
     for member in 0..members.len() {
         queue_below(&mut below, layout, quotas, member);
@@ -27,16 +27,16 @@ pub(super) fn shed(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize) {
             above.insert((quotas.fullness(member, layout.load(member)), member));
         }
     }
-    while let Some((_, giver)) = above.pop_last() {
+    while let Some((_, donor)) = above.pop_last() {
         // A member without a direct move is left to `chain`.
-        let Some(offer) = best_offer(layout, &below, &mut open, giver) else { continue };
+        let Some(offer) = best_offer(layout, &below, &mut open, donor) else { continue };
         if layout.moved() + offer.moves > moves_max {
             continue;
         }
-        open.hand_over(layout, offer.place, offer.taker);
-        queue_below(&mut below, layout, quotas, offer.taker);
-        if layout.load(giver) > quotas.of(giver) {
-            above.insert((quotas.fullness(giver, layout.load(giver)), giver));
+        open.hand_over(layout, offer.slot, offer.receiver);
+        queue_below(&mut below, layout, quotas, offer.receiver);
+        if layout.load(donor) > quotas.of(donor) {
+            above.insert((quotas.fullness(donor, layout.load(donor)), donor));
         }
     }
 }
@@ -51,47 +51,47 @@ fn queue_below(below: &mut Queue, layout: &Layout<'_>, quotas: &Quotas, member: 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     fullness: u64,
-    is_near: bool,
+    holds_adjacent: bool,
     /// 0 if the slot is moving anyway, otherwise 1.
     moves: usize,
-    place: usize,
-    taker: usize,
+    slot: usize,
+    receiver: usize,
 }
 
-/// The best of a few candidate moves from `giver`. The search starts at a pseudorandom slot, to spread moves
+/// The best of a few candidate moves from `donor`. The search starts at a pseudorandom slot, to spread moves
 /// over the ring, and stops early at an optimal one.
-fn best_offer(layout: &Layout<'_>, below: &Queue, open: &mut Open, giver: usize) -> Option<Offer> {
+fn best_offer(layout: &Layout<'_>, below: &Queue, open: &mut MovableSlots, donor: usize) -> Option<Offer> {
     let (emptiest, _) = below.zones().next()?;
-    let held = layout.held(giver);
-    let from = usize::try_from(scatter(giver, held.len()) % (held.len() as u64).max(1)).unwrap_or(0);
-    let (mut best, mut offers, mut hopeless): (Option<Offer>, _, _) = (None, 0, Vec::new());
-    for rank in open.ranks_from(giver, from) {
-        let Some(offer) = held.get(rank).and_then(|&place| offer(layout, below, giver, place)) else {
-            hopeless.push(rank);
+    let held = layout.held(donor);
+    let from = usize::try_from(jitter_hash(donor, held.len()) % (held.len() as u64).max(1)).unwrap_or(0);
+    let (mut best, mut offers, mut unmovable): (Option<Offer>, _, _) = (None, 0, Vec::new());
+    for rank in open.ranks_from(donor, from) {
+        let Some(offer) = held.get(rank).and_then(|&slot| offer(layout, below, donor, slot)) else {
+            unmovable.push(rank);
             continue;
         };
         best = Some(best.map_or(offer, |best| best.min(offer)));
         offers += 1;
-        if offers == OFFERS || offer.fullness == emptiest && !offer.is_near {
+        if offers == OFFERS || offer.fullness == emptiest && !offer.holds_adjacent {
             break;
         }
     }
-    open.close(giver, &hopeless);
+    open.close(donor, &unmovable);
     best
 }
 
 /// The move of a slot to the emptiest eligible member.
-fn offer(layout: &Layout<'_>, below: &Queue, giver: usize, place: usize) -> Option<Offer> {
-    let partition = layout.partition(place);
-    let gap = layout.gap(partition, giver);
-    let moves = usize::from(layout.is_original(partition, giver));
-    below.zones().filter(|&(_, zone)| gap.takes_zone(zone)).find_map(|(_, zone)| {
-        let line = below.of_zone(zone).filter(|&(_, member)| gap.lacks(member)).take(LOOK_AHEAD);
-        line.map(|(fullness, taker)| {
-            let is_near = layout.is_near(partition, taker);
-            Offer { fullness, is_near, moves, place, taker }
+fn offer(layout: &Layout<'_>, below: &Queue, donor: usize, slot: usize) -> Option<Offer> {
+    let partition = layout.partition(slot);
+    let vacancy = layout.vacancy(partition, donor);
+    let moves = usize::from(layout.is_original(partition, donor));
+    below.zones().filter(|&(_, zone)| vacancy.takes_zone(zone)).find_map(|(_, zone)| {
+        let line = below.of_zone(zone).filter(|&(_, member)| vacancy.lacks(member)).take(LOOK_AHEAD);
+        line.map(|(fullness, receiver)| {
+            let holds_adjacent = layout.holds_adjacent(partition, receiver);
+            Offer { fullness, holds_adjacent, moves, slot, receiver }
         })
-        .min_by_key(|offer| (offer.fullness, offer.is_near))
+        .min_by_key(|offer| (offer.fullness, offer.holds_adjacent))
     })
 }
 
@@ -100,9 +100,9 @@ fn offer(layout: &Layout<'_>, below: &Queue, giver: usize, place: usize) -> Opti
 /// An unmovable slot stays so until its list changes, because the set of members below quota only shrinks. In
 /// a large ring nearly all slots end up unmovable, and rescanning them for each move would dominate the run
 /// time.
-struct Open(Vec<BTreeSet<usize>>);
+struct MovableSlots(Vec<BTreeSet<usize>>);
 
-impl Open {
+impl MovableSlots {
     fn all(layout: &Layout<'_>) -> Self {
         Self((0..layout.members().len()).map(|member| (0..layout.load(member)).collect()).collect())
     }
@@ -113,17 +113,17 @@ impl Open {
         ranks.flat_map(move |ranks| ranks.range(from..).chain(ranks.range(..from)).copied())
     }
 
-    fn close(&mut self, member: usize, hopeless: &[usize]) {
+    fn close(&mut self, member: usize, unmovable: &[usize]) {
         if let Some(ranks) = self.0.get_mut(member) {
-            hopeless.iter().for_each(|rank| _ = ranks.remove(rank));
+            unmovable.iter().for_each(|rank| _ = ranks.remove(rank));
         }
     }
 
     /// Moves a slot, and reopens all slots of its list.
-    fn hand_over(&mut self, layout: &mut Layout<'_>, place: usize, taker: usize) {
-        let (giver, rank) = layout.standing(place);
-        let last = layout.load(giver).saturating_sub(1);
-        if let Some(ranks) = self.0.get_mut(giver) {
+    fn hand_over(&mut self, layout: &mut Layout<'_>, slot: usize, receiver: usize) {
+        let (donor, rank) = layout.locate(slot);
+        let last = layout.load(donor).saturating_sub(1);
+        if let Some(ranks) = self.0.get_mut(donor) {
             // Mirror the layout's `swap_remove`.
             let is_last_open = ranks.remove(&last);
             ranks.remove(&rank);
@@ -131,10 +131,10 @@ impl Open {
                 ranks.insert(rank);
             }
         }
-        layout.put(place, taker);
-        let first = layout.partition(place) * layout.n();
-        for place in first..first + layout.n() {
-            let (holder, rank) = layout.standing(place);
+        layout.put(slot, receiver);
+        let first = layout.partition(slot) * layout.n();
+        for slot in first..first + layout.n() {
+            let (holder, rank) = layout.locate(slot);
             if let Some(ranks) = self.0.get_mut(holder) {
                 ranks.insert(rank);
             }

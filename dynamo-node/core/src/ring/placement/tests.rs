@@ -33,7 +33,7 @@ fn too_few_nodes_are_refused() {
 }
 
 #[test]
-fn a_weight_of_nothing_is_refused() {
+fn zero_weight_is_rejected() {
     let idle = [candidate(1, 1, 1), candidate(2, 2, 0), candidate(3, 3, 1)];
     assert_eq!(place(&idle, partitions(8), 2), Err(NoPlacement::NoWeight(NodeId(2))));
 }
@@ -53,7 +53,7 @@ fn a_zone_holds_one_replica_of_each_partition_however_heavy_it_is() {
 }
 
 #[test]
-fn where_zones_are_few_each_holds_one_replica_of_each_partition_at_least() {
+fn with_few_zones_each_holds_every_partition() {
     let members = [candidate(1, 1, 1), candidate(2, 2, 4), candidate(3, 2, 4), candidate(4, 2, 8)];
     let placement = rearrange(&Ring::new(vec![Vec::new(); 1000]), &members, 3).unwrap();
     let ideal: Vec<u64> = placement.ideal_millireplicas.values().copied().collect();
@@ -61,7 +61,7 @@ fn where_zones_are_few_each_holds_one_replica_of_each_partition_at_least() {
 }
 
 #[test]
-fn a_newcomer_takes_a_little_from_everybody() {
+fn joiners_take_evenly_from_all_members() {
     let before = place(&equal_nodes(9, 3), partitions(1024), 3).unwrap();
     let placement = rearrange(&before, &equal_nodes(12, 3), 3).unwrap();
     assert_eq!((placement.replicas_moved, placement.replicas_moved_least), (768, 768));
@@ -71,7 +71,7 @@ fn a_newcomer_takes_a_little_from_everybody() {
 }
 
 #[test]
-fn a_replacement_takes_exactly_the_places_of_the_one_it_replaces() {
+fn a_replacement_takes_over_the_same_slots() {
     let members = equal_nodes(7, 3);
     let before = place(&members, partitions(256), 3).unwrap();
     let mut replaced = members.clone();
@@ -84,7 +84,7 @@ fn a_replacement_takes_exactly_the_places_of_the_one_it_replaces() {
 }
 
 #[test]
-fn a_limit_is_spent_on_the_emptiest() {
+fn limited_moves_go_to_the_emptiest_node() {
     let before = place(&equal_nodes(9, 9), partitions(256), 3).unwrap();
     let placement = rearrange_at_most(&before, &equal_nodes(10, 10), 3, 25).unwrap();
     assert_eq!(placement.replicas_moved, 25);
@@ -94,16 +94,16 @@ fn a_limit_is_spent_on_the_emptiest() {
 }
 
 #[test]
-fn what_must_move_does_so_beyond_any_limit() {
+fn mandatory_moves_ignore_the_limit() {
     let members = equal_nodes(9, 3);
     let before = place(&members, partitions(256), 3).unwrap();
     let placement = rearrange_at_most(&before, &members[1..], 3, 0).unwrap();
     assert_eq!(placement.replicas_moved, loads(&before)[&NodeId(1)]);
-    check::keeps_the_rules(&placement.ring, &members[1..], 3).unwrap();
+    check::check_constraints(&placement.ring, &members[1..], 3).unwrap();
 }
 
 #[test]
-fn neighbouring_partitions_lie_elsewhere_and_every_node_meets_many() {
+fn adjacent_partitions_have_different_owners() {
     let ring = place(&equal_nodes(12, 3), partitions(1024), 3).unwrap();
     let next = ring.lists().iter().skip(1).chain(ring.lists().first());
     let alike =
@@ -116,7 +116,7 @@ fn neighbouring_partitions_lie_elsewhere_and_every_node_meets_many() {
 }
 
 #[test]
-fn nothing_and_nobody_are_no_trouble() {
+fn empty_inputs_are_accepted() {
     assert_eq!(place(&[], partitions(8), 0), Ok(Ring::new(vec![Vec::new(); 8])));
     let placement = rearrange(&Ring::default(), &equal_nodes(4, 2), 3).unwrap();
     assert_eq!((placement.ring, placement.replicas_moved), (Ring::default(), 0));

@@ -1,27 +1,26 @@
 //! Last-writer-wins by a hybrid logical clock with bounded skew (rule P5).
 
 use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketPatch;
 
 use super::use_bucket;
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
 const YEAR_MS: i64 = 365 * 86_400_000;
 
-pub(super) fn of_clicks(nodes: u64) -> Fixture {
+pub(super) fn lww_cluster(nodes: u64) -> Fixture {
     let mut fixture = Fixture::of(nodes);
-    let lww = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
+    let lww = patch!(conflict_policy: Some(ConflictPolicy::Lww));
     use_bucket(&mut fixture, "clicks", lww);
     fixture
 }
 
 fn wall_ms(fixture: &mut Fixture, key: &str) -> u64 {
-    fixture.get_with(1, key, &How::default()).unwrap().siblings[0].wall_ms
+    fixture.get_with(1, key, &RequestOptions::default()).unwrap().siblings[0].wall_ms
 }
 
 #[test]
-fn a_clients_clock_is_taken_as_far_as_it_is_near_the_coordinators() {
-    let mut fixture = of_clicks(3);
+fn client_time_is_clamped_to_the_maximum_skew() {
+    let mut fixture = lww_cluster(3);
     let skew_max_ms = fixture.config.skew_max_ms;
     let cases = [(0, 0), (1_500, 1_500), (-1_500, -1_500)];
     let far = [(YEAR_MS, skew_max_ms.cast_signed()), (-YEAR_MS, -skew_max_ms.cast_signed())];
@@ -38,7 +37,7 @@ fn a_clients_clock_is_taken_as_far_as_it_is_near_the_coordinators() {
 /// These clients do not know of second rounds, so the coordinator runs them.
 #[test]
 fn a_later_write_of_an_old_client_beats_one_from_a_clock_ahead() {
-    let mut fixture = of_clicks(3);
+    let mut fixture = lww_cluster(3);
     fixture.client_skew_ms = YEAR_MS;
     fixture.put(1, "page", "ahead");
     fixture.client_skew_ms = 0;
@@ -52,30 +51,35 @@ fn a_later_write_of_an_old_client_beats_one_from_a_clock_ahead() {
 #[test]
 fn one_wrong_clock_neither_hides_values_nor_keeps_them_alive() {
     for skew_ms in [YEAR_MS, -YEAR_MS] {
-        let mut fixture = of_clicks(3);
+        let mut fixture = lww_cluster(3);
         fixture.skews_ms.extend([(1, YEAR_MS), (2, YEAR_MS + skew_ms), (3, YEAR_MS)]);
-        fixture.pass(2_000);
+        fixture.run_for(2_000);
         fixture.client_skew_ms = YEAR_MS;
         fixture
-            .put_with(1, "page", Some("x"), &How { time_to_live_ms: Some(5_000), ..How::default() })
+            .put_with(
+                1,
+                "page",
+                Some("x"),
+                &RequestOptions { time_to_live_ms: Some(5_000), ..RequestOptions::default() },
+            )
             .unwrap();
         fixture.client_skew_ms = 2 * YEAR_MS;
         assert_eq!(fixture.get(2, "page"), ["x"]);
-        fixture.pass(6_000);
+        fixture.run_for(6_000);
         assert_eq!(fixture.get(2, "page"), [""; 0]);
     }
 }
 
 /// A write that saw another replaces it, whatever the clocks say.
 #[test]
-fn a_successor_wins_over_what_it_saw_from_a_clock_ahead() {
-    let mut fixture = of_clicks(3);
+fn a_causal_successor_beats_a_future_timestamp() {
+    let mut fixture = lww_cluster(3);
     // One clock alone would be outvoted.
     fixture.skews_ms.extend([(1, YEAR_MS), (2, YEAR_MS)]);
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     fixture.put(1, "page", "from the future");
     fixture.skews_ms.clear();
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     let future_ms = wall_ms(&mut fixture, "page");
     assert!(future_ms > fixture.now_ms + YEAR_MS.cast_unsigned() / 2);
     for node in [2, 3, 2] {
@@ -92,18 +96,18 @@ fn a_successor_wins_over_what_it_saw_from_a_clock_ahead() {
 
 #[test]
 fn replicas_agree_on_the_winner_whatever_order_writes_come_in() {
-    let mut fixture = of_clicks(3);
+    let mut fixture = lww_cluster(3);
     fixture.split(1, 2);
     fixture.split(1, 3);
-    let blind = How { w: Some(1), ..How::default() };
+    let blind = RequestOptions { w: Some(1), ..RequestOptions::default() };
     fixture.put_with(1, "page", Some("on this side"), &blind).unwrap();
     fixture.put_with(2, "page", Some("on the other"), &blind).unwrap();
     fixture.heal();
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     let records: Vec<_> = (1..=3).map(|node| fixture.object(node, "page").unwrap()).collect();
     let reads: Vec<_> = (1..=3).map(|node| fixture.get(node, "page")).collect();
     assert!(reads.iter().all(|read| *read == reads[0] && read.len() == 1), "{reads:?}");
-    fixture.pass(2_000);
+    fixture.run_for(2_000);
     let records_after: Vec<_> = (1..=3).map(|node| fixture.object(node, "page").unwrap().hash()).collect();
     assert!(records_after.iter().all(|hash| *hash == records_after[0]), "{records:?}");
 }

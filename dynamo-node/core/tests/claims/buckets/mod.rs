@@ -2,15 +2,17 @@
 //! requests.
 
 mod clocks;
+mod creating;
 mod deleting;
-mod making;
 mod order;
 mod settings;
 mod stale;
 
 use shared::error::Failure;
 use shared::id::{BucketId, Name};
-use shared::wire::admin::{Admin, AdminResult, BucketExpects, BucketPatch, Done};
+use shared::wire::admin::{AdminResult, BucketExpects, Done};
+use shared::wire::control::Command;
+use shared::wire::settings::BucketConfigPatch;
 
 use crate::fixture::Fixture;
 
@@ -19,28 +21,33 @@ fn name(text: &str) -> Name {
 }
 
 /// Builds the request that creates or updates a bucket.
-fn wish(bucket: &str, expects: BucketExpects, patch: BucketPatch) -> Admin {
-    Admin::SetBucket { name: name(bucket), expects, patch: Box::new(patch) }
+fn set_bucket_request(bucket: &str, expects: BucketExpects, patch: BucketConfigPatch) -> Command {
+    Command::ConfigureBucket { name: name(bucket), expects, patch: Box::new(patch) }
 }
 
-fn set(fixture: &mut Fixture, node: u64, bucket: &str, patch: BucketPatch) -> Result<BucketId, Failure> {
-    match fixture.admin(node, wish(bucket, BucketExpects::Either, patch))? {
+fn set(
+    fixture: &mut Fixture,
+    node: u64,
+    bucket: &str,
+    patch: BucketConfigPatch,
+) -> Result<BucketId, Failure> {
+    match fixture.admin(node, set_bucket_request(bucket, BucketExpects::Either, patch))? {
         Done::BucketSet { id, .. } => Ok(id),
         other => panic!("{other:?}"),
     }
 }
 
 /// Creates or updates a bucket, and directs further requests to it.
-fn use_bucket(fixture: &mut Fixture, bucket: &str, patch: BucketPatch) -> BucketId {
+fn use_bucket(fixture: &mut Fixture, bucket: &str, patch: BucketConfigPatch) -> BucketId {
     let id = set(fixture, 1, bucket, patch).unwrap();
     // Let the change reach every node.
-    fixture.pass(500);
-    fixture.used = Some(id);
+    fixture.run_for(500);
+    fixture.current_bucket = Some(id);
     id
 }
 
 fn delete(fixture: &mut Fixture, node: u64, bucket: BucketId) -> AdminResult {
-    fixture.admin(node, Admin::DeleteBucket { bucket })
+    fixture.admin(node, Command::DeleteBucket { bucket })
 }
 
 /// Counts a bucket's objects and hints on a node.

@@ -7,8 +7,8 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::{Got, Put};
 use shared::wire::rpc::{Request, Verb};
 
-use super::clocks::of_clicks;
-use crate::fixture::{Fixture, How};
+use super::clocks::lww_cluster;
+use crate::fixture::{Fixture, RequestOptions};
 
 const HOUR_MS: u64 = 3_600_000;
 const EXPIRE: Command = Command::Expire(Expiry::After(HOUR_MS), Condition::Always);
@@ -18,7 +18,7 @@ fn set(value: &'static str) -> Command {
 }
 
 fn read(fixture: &mut Fixture) -> Got {
-    fixture.get_with(1, "page", &How::default()).unwrap()
+    fixture.get_with(1, "page", &RequestOptions::default()).unwrap()
 }
 
 /// Builds a command's write, from a gateway whose clock is `ahead_ms` fast.
@@ -54,10 +54,10 @@ fn run(fixture: &mut Fixture, node: u64, command: Command, ahead_ms: u64) -> Vec
 #[test]
 fn a_later_write_wins_through_an_owner_that_missed_the_earlier_one() {
     for (ahead_ms, rounds) in [(0, 1), (20, 2), (14_000, 2), (HOUR_MS, 2)] {
-        let mut fixture = of_clicks(3);
+        let mut fixture = lww_cluster(3);
         fixture.split(1, 3);
         // Otherwise the first write waits for the failover, which outlasts the smallest skew.
-        fixture.pass(1_000);
+        fixture.run_for(1_000);
         run(&mut fixture, 1, set("old"), ahead_ms);
         assert!(fixture.object(3, "page").is_none());
         assert_eq!(run(&mut fixture, 3, set("new"), 0).len(), rounds);
@@ -67,12 +67,12 @@ fn a_later_write_wins_through_an_owner_that_missed_the_earlier_one() {
 
 #[test]
 fn late_duplicates_of_both_rounds_lose() {
-    let mut fixture = of_clicks(4);
+    let mut fixture = lww_cluster(4);
     run(&mut fixture, 1, set("first"), HOUR_MS);
     let duplicates = run(&mut fixture, 2, set("second"), 0);
     run(&mut fixture, 3, set("third"), 0);
     assert_eq!(duplicates.len(), 2);
-    fixture.pass(20_000);
+    fixture.run_for(20_000);
     for node in 1..=4 {
         duplicates.iter().for_each(|duplicate| _ = fixture.send(node, duplicate.clone()).unwrap());
         assert_eq!(fixture.get(node, "page"), ["third"]);
@@ -82,18 +82,18 @@ fn late_duplicates_of_both_rounds_lose() {
 #[test]
 fn ttl_changes_do_not_revert_a_write_across_a_partition() {
     for ahead_ms in [0, HOUR_MS] {
-        let mut fixture = of_clicks(3);
+        let mut fixture = lww_cluster(3);
         run(&mut fixture, 1, set("old"), ahead_ms);
         fixture.split(1, 3);
         fixture.split(2, 3);
         let new = request(&mut fixture, set("new"), 0, 1);
         complete(&mut fixture, 3, new);
         for _ in 0..5 {
-            fixture.pass(5_000);
+            fixture.run_for(5_000);
             run(&mut fixture, 1, EXPIRE, 0);
         }
         fixture.heal();
-        fixture.pass(10_000);
+        fixture.run_for(10_000);
         assert_eq!(fixture.get(1, "page"), ["new"]);
     }
 }
@@ -101,7 +101,7 @@ fn ttl_changes_do_not_revert_a_write_across_a_partition() {
 #[test]
 fn a_ttl_change_does_not_revive_a_key_that_was_deleted_after_its_read() {
     for deletion in [Command::TAKE, Command::Delete, Command::Expire(Expiry::After(0), Condition::Always)] {
-        let mut fixture = of_clicks(3);
+        let mut fixture = lww_cluster(3);
         run(&mut fixture, 1, set("old"), 3_000);
         let expire = request(&mut fixture, EXPIRE, 4_000, 2);
         run(&mut fixture, 2, deletion, 0);
@@ -112,11 +112,11 @@ fn a_ttl_change_does_not_revive_a_key_that_was_deleted_after_its_read() {
 
 #[test]
 fn a_tombstone_from_a_fast_clock_is_kept_until_its_time_has_passed() {
-    let mut fixture = of_clicks(3);
+    let mut fixture = lww_cluster(3);
     run(&mut fixture, 1, Command::Delete, 300_000);
-    fixture.pass(fixture.config.reap_after_ms + 200_000);
+    fixture.run_for(fixture.config.reap_after_ms + 200_000);
     assert!(fixture.object(1, "page").is_some());
-    fixture.pass(300_000);
+    fixture.run_for(300_000);
     assert!(fixture.object(1, "page").is_none());
 }
 

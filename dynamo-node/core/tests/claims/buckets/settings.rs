@@ -2,42 +2,39 @@
 
 use shared::error::Failure;
 use shared::map::ConflictPolicy;
-use shared::wire::admin::BucketPatch;
+use shared::wire::control::{Query, Report};
+use shared::wire::settings::BucketConfigPatch;
 
 use super::use_bucket;
 use crate::fixture::requests::texts;
-use crate::fixture::{Fixture, How};
+use crate::fixture::{Fixture, RequestOptions};
 
-fn patch() -> BucketPatch {
-    BucketPatch::default()
+fn patch() -> BucketConfigPatch {
+    BucketConfigPatch::default()
 }
 
 /// Rule P5: each sibling records the policy that it was written under, and merging never reads settings.
 #[test]
-fn a_changed_policy_never_judges_anew_what_was_written_before() {
+fn a_policy_change_is_not_retroactive() {
     let mut fixture = Fixture::of(3);
     use_bucket(&mut fixture, "carts", patch());
     fixture.put(1, "cart", "milk");
     fixture.put(2, "cart", "eggs");
     let before = fixture.object(1, "cart").unwrap();
-    use_bucket(&mut fixture, "carts", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(conflict_policy: Some(ConflictPolicy::Lww)));
     // Neither a restart, anti-entropy nor read repair applies the new policy.
     fixture.stop(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.start(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     assert_eq!(fixture.get(3, "cart"), ["eggs", "milk"]);
     assert_eq!(fixture.object(3, "cart").unwrap(), before);
     // New writes use the new policy, so only one of them survives.
     fixture.put(1, "cart", "bread");
-    fixture.pass(50);
+    fixture.run_for(50);
     fixture.put(2, "cart", "salt");
     assert_eq!(fixture.get(3, "cart"), ["eggs", "milk", "salt"]);
-    use_bucket(
-        &mut fixture,
-        "carts",
-        BucketPatch { conflict_policy: Some(ConflictPolicy::Siblings), ..patch() },
-    );
+    use_bucket(&mut fixture, "carts", patch!(conflict_policy: Some(ConflictPolicy::Siblings)));
     assert_eq!(fixture.get(3, "cart"), ["eggs", "milk", "salt"], "nor does changing it back");
     fixture.update(1, "cart", "all");
     assert_eq!(fixture.get(3, "cart"), ["all"]);
@@ -46,9 +43,9 @@ fn a_changed_policy_never_judges_anew_what_was_written_before() {
 #[test]
 fn a_bucket_of_last_writer_wins_keeps_one_value_and_counts_the_others() {
     let mut fixture = Fixture::of(3);
-    use_bucket(&mut fixture, "clicks", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
+    use_bucket(&mut fixture, "clicks", patch!(conflict_policy: Some(ConflictPolicy::Lww)));
     fixture.put(1, "page", "one");
-    fixture.pass(100);
+    fixture.run_for(100);
     fixture.put(2, "page", "two");
     assert_eq!(fixture.get(3, "page"), ["two"]);
     let lost: u64 = (1..=3).map(|node| fixture.counters(node).lww_losses).sum();
@@ -56,26 +53,26 @@ fn a_bucket_of_last_writer_wins_keeps_one_value_and_counts_the_others() {
 }
 
 #[test]
-fn values_hide_after_the_buckets_time_to_live_unless_the_request_says_otherwise() {
+fn the_bucket_ttl_applies_unless_overridden() {
     let mut fixture = Fixture::of(3);
-    let ttl = |ms: Option<u64>| BucketPatch { time_to_live_ms: Some(ms), ..patch() };
+    let ttl = |ms: Option<u64>| patch!(time_to_live_ms: Some(ms));
     use_bucket(&mut fixture, "sessions", ttl(Some(10_000)));
     fixture.put(1, "by-bucket", "x");
-    let how = |ms| How { time_to_live_ms: Some(ms), ..How::default() };
-    fixture.put_with(2, "for-ever", Some("x"), &how(0)).unwrap();
-    fixture.put_with(3, "longer", Some("x"), &how(60_000)).unwrap();
+    let options = |ms| RequestOptions { time_to_live_ms: Some(ms), ..RequestOptions::default() };
+    fixture.put_with(2, "for-ever", Some("x"), &options(0)).unwrap();
+    fixture.put_with(3, "longer", Some("x"), &options(60_000)).unwrap();
     // The change applies only to later writes.
     use_bucket(&mut fixture, "sessions", ttl(None));
     fixture.put(1, "since", "x");
     for key in ["by-bucket", "for-ever", "longer", "since"] {
         assert_eq!(fixture.get(2, key), ["x"], "{key}");
     }
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     for node in 1..=3 {
         assert!(fixture.get(node, "by-bucket").is_empty(), "it hides through node {node}");
         assert_eq!(fixture.get(node, "longer"), ["x"]);
     }
-    fixture.pass(60_000);
+    fixture.run_for(60_000);
     for node in 1..=3 {
         assert!(fixture.get(node, "longer").is_empty());
         assert_eq!(fixture.get(node, "for-ever"), ["x"]);
@@ -86,48 +83,48 @@ fn values_hide_after_the_buckets_time_to_live_unless_the_request_says_otherwise(
 /// The expiry time is part of the record. Replicas that derived it from their own clocks would never
 /// converge, as in riak_kv #981.
 #[test]
-fn the_same_expiry_is_stamped_at_every_replica_whatever_its_clock_says() {
+fn all_replicas_store_the_same_expiry() {
     let mut fixture = Fixture::of(3);
     fixture.skews_ms = [(1, 0), (2, 90_000), (3, -90_000)].into();
-    use_bucket(&mut fixture, "sessions", BucketPatch { time_to_live_ms: Some(Some(10_000)), ..patch() });
+    use_bucket(&mut fixture, "sessions", patch!(time_to_live_ms: Some(Some(10_000))));
     fixture.put(1, "session", "x");
     let written_ms = fixture.now_ms;
     let records: Vec<_> = (1..=3).map(|node| fixture.object(node, "session").unwrap()).collect();
     assert!(records.iter().all(|record| record.hash() == records[0].hash()));
     let expires: Vec<_> = records[0].siblings.values().map(|sibling| sibling.expires.unwrap().0).collect();
     assert_eq!(expires, [written_ms + 10_000], "by the clock of whoever coordinated it");
-    let read = fixture.get_with(1, "session", &How::default()).unwrap();
+    let read = fixture.get_with(1, "session", &RequestOptions::default()).unwrap();
     assert_eq!(read.siblings[0].expires_ms, Some(written_ms + 10_000));
-    fixture.pass(5_000);
+    fixture.run_for(5_000);
     (1..=3).for_each(|node| assert_eq!(fixture.object(node, "session").unwrap().hash(), records[0].hash()));
 }
 
 #[test]
 fn a_bucket_may_have_shorter_values_than_the_cluster() {
     let mut fixture = Fixture::of(3);
-    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(value_bytes_max: Some(Some(4))));
     fixture.put(1, "cart", "milk");
-    let refused = fixture.put_with(2, "cart", Some("bread"), &How::default());
+    let refused = fixture.put_with(2, "cart", Some("bread"), &RequestOptions::default());
     assert_eq!(refused, Err(Failure::ValueTooLong { bytes: 5, max: 4 }));
-    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(None), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(value_bytes_max: Some(None)));
     fixture.update(2, "cart", "bread");
-    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(value_bytes_max: Some(Some(4))));
     assert_eq!(fixture.get(3, "cart"), ["bread"], "what is longer and there stays");
 }
 
 #[test]
-fn a_write_that_would_add_a_sibling_too_many_is_refused_and_one_that_replaces_some_is_taken() {
+fn the_sibling_limit_rejects_only_writes_that_add_one() {
     let mut fixture = Fixture::of(3);
-    use_bucket(&mut fixture, "carts", BucketPatch { siblings_max: Some(Some(2)), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(siblings_max: Some(Some(2))));
     fixture.put(1, "cart", "milk");
     let seen = fixture.context(1, "cart");
     let written = fixture.put(2, "cart", "eggs");
     assert_eq!((written.siblings, written.siblings_max), (2, 2));
-    let refused = fixture.put_with(3, "cart", Some("salt"), &How::default());
+    let refused = fixture.put_with(3, "cart", Some("salt"), &RequestOptions::default());
     assert_eq!(refused, Err(Failure::TooManySiblings { siblings: 2, max: 2 }));
     assert_eq!(fixture.get(1, "cart"), ["eggs", "milk"], "nothing was written");
-    let how = How { context: Some(seen), ..How::default() };
-    fixture.put_with(3, "cart", Some("oat milk"), &how).unwrap();
+    let options = RequestOptions { context: Some(seen), ..RequestOptions::default() };
+    fixture.put_with(3, "cart", Some("oat milk"), &options).unwrap();
     assert_eq!(fixture.get(1, "cart"), ["eggs", "oat milk"]);
     fixture.update(1, "cart", "all of it");
     assert_eq!(fixture.put(2, "cart", "salt").siblings, 2, "there is room again");
@@ -137,72 +134,75 @@ fn a_write_that_would_add_a_sibling_too_many_is_refused_and_one_that_replaces_so
 
 /// The limit applies only to client writes, never to replication (compare riak_kv #1156).
 #[test]
-fn a_smaller_limit_keeps_no_siblings_from_being_repaired() {
+fn the_sibling_limit_does_not_block_repair() {
     let mut fixture = Fixture::of(3);
     use_bucket(&mut fixture, "carts", patch());
     fixture.stop(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     ["milk", "eggs", "salt"].into_iter().for_each(|value| drop(fixture.put(1, "cart", value)));
-    use_bucket(&mut fixture, "carts", BucketPatch { siblings_max: Some(Some(1)), ..patch() });
+    use_bucket(&mut fixture, "carts", patch!(siblings_max: Some(Some(1))));
     fixture.start(3);
-    fixture.pass(10_000);
+    fixture.run_for(10_000);
     assert_eq!(fixture.object(3, "cart").map(|record| record.siblings.len()), Some(3));
 }
 
 #[test]
-fn siblings_whose_bytes_would_not_travel_any_more_are_refused() {
+fn the_total_size_of_siblings_is_limited() {
     let mut fixture = Fixture::of(3);
     use_bucket(&mut fixture, "videos", patch());
     let large = "x".repeat(14 << 20);
     fixture.put(1, "film", &large);
-    let how = How { context: Some(fixture.context(1, "film")), ..How::default() };
+    let options = RequestOptions { context: Some(fixture.context(1, "film")), ..RequestOptions::default() };
     fixture.put(1, "film", &large);
-    let refused = fixture.put_with(1, "film", Some(&large), &How::default());
+    let refused = fixture.put_with(1, "film", Some(&large), &RequestOptions::default());
     assert_eq!(refused, Err(Failure::SiblingsTooLarge { bytes: 28 << 20, max: 32 << 20 }));
-    fixture.put_with(1, "film", Some(&large), &how).unwrap();
+    fixture.put_with(1, "film", Some(&large), &options).unwrap();
     fixture.update(1, "film", "short");
     assert_eq!(fixture.get(2, "film"), ["short"]);
 }
 
 #[test]
-fn a_bucket_goes_by_its_own_r_and_w_and_may_be_looser_than_the_cluster() {
+fn a_bucket_overrides_r_and_w() {
     let mut fixture = Fixture::of(3);
-    let one = BucketPatch { r: Some(Some(1)), w: Some(Some(1)), ..patch() };
+    let one = patch!(r: Some(Some(1)), w: Some(Some(1)));
     use_bucket(&mut fixture, "loose", one);
     let written = fixture.put(1, "cart", "milk");
     assert_eq!(written.replicas, 1);
     fixture.stop(2);
     fixture.stop(3);
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     fixture.put(1, "alone", "eggs");
-    let got = fixture.get_with(1, "alone", &How::default()).unwrap();
+    let got = fixture.get_with(1, "alone", &RequestOptions::default()).unwrap();
     assert_eq!((texts(&got), got.replicas), (vec!["eggs".to_owned()], 1));
-    let strict = fixture.put_with(1, "alone", Some("salt"), &How { w: Some(3), ..How::default() });
+    let strict = fixture.put_with(
+        1,
+        "alone",
+        Some("salt"),
+        &RequestOptions { w: Some(3), ..RequestOptions::default() },
+    );
     assert!(
         matches!(strict, Err(Failure::QuorumNotMet { .. } | Failure::OutcomeUnknown { .. })),
         "{strict:?}"
     );
-    fixture.used = None;
-    let refused = fixture.put_with(1, "cart", Some("milk"), &How::default());
+    fixture.current_bucket = None;
+    let refused = fixture.put_with(1, "cart", Some("milk"), &RequestOptions::default());
     assert!(refused.is_err(), "the cluster's W is two");
 }
 
 /// Rule P7: with W=1 a write may be on only one other owner, so a restarted node must repair from both.
 #[test]
-fn a_restarted_node_is_compared_with_as_many_as_the_loosest_bucket_wants() {
+fn catch_up_uses_the_smallest_w_of_any_bucket() {
     let compared = |loose: bool| {
         let mut fixture = Fixture::of(3);
         if loose {
-            use_bucket(&mut fixture, "loose", BucketPatch { w: Some(Some(1)), ..patch() });
+            use_bucket(&mut fixture, "loose", patch!(w: Some(Some(1))));
         }
         fixture.stop(2);
         fixture.stop(3);
         fixture.start(3);
-        fixture.pass(10_000);
-        match fixture.look(3, shared::wire::look::Look::Status) {
-            Ok(shared::wire::look::Seen::Status(status)) => {
-                (status.partitions_compared, status.partitions_owned)
-            }
+        fixture.run_for(10_000);
+        match fixture.query(3, Query::Status) {
+            Ok(Report::Status(status)) => (status.partitions_compared, status.partitions_owned),
             other => panic!("{other:?}"),
         }
     };

@@ -3,8 +3,8 @@
 use dynamo_core::message::Body;
 use shared::error::Failure;
 use shared::id::RequestId;
-use shared::wire::admin::BucketPatch;
 use shared::wire::rpc::{Answer, Request, Verb};
+use shared::wire::settings::BucketConfigPatch;
 
 use super::{name, set};
 use crate::fixture::Fixture;
@@ -22,11 +22,11 @@ fn a_node_that_missed_a_new_bucket_fails_until_it_can_learn_of_it() {
     fixture.split(1, 3);
     assert_eq!(knows_carts(&mut fixture, 3), Ok(false), "two of three suffice");
     fixture.split(2, 3);
-    set(&mut fixture, 1, "carts", BucketPatch::default()).unwrap();
+    set(&mut fixture, 1, "carts", BucketConfigPatch::default()).unwrap();
     assert!(knows_carts(&mut fixture, 3).unwrap_err().is_worth_retrying());
     fixture.is_lost = |body| matches!(body, Body::Delta(_));
     fixture.heal();
-    fixture.pass(1_000);
+    fixture.run_for(1_000);
     assert!(knows_carts(&mut fixture, 3).unwrap_err().is_worth_retrying());
     fixture.is_lost = |_| false;
     assert_eq!(knows_carts(&mut fixture, 3), Ok(true));

@@ -24,7 +24,7 @@ fn gets_and_puts_do_not_wait_for_a_lost_zone() {
             let (got, get_ms) = timed(fixture, pair[1], get(fixture, &key, 2));
             assert!(values(&got) == ["milk"] && put_ms.max(get_ms) <= round_trip_ms, "{put_ms} {get_ms}");
             keys.push(key);
-            fixture.pass(50);
+            fixture.run_for(50);
         }
         fixture.heal();
         fixture.time_until(|fixture| {
@@ -41,7 +41,7 @@ fn updates_succeed_from_the_moment_that_their_coordinators_zone_is_lost() {
         use_bucket(fixture, ConflictPolicy::Lww, linearizable);
         let verbs = [Verb::Update(increment(fixture).or_convergent()), Verb::Update(increment(fixture))];
         timed(fixture, 1, verbs[1].clone());
-        fixture.pass(500);
+        fixture.run_for(500);
         let others = cut_off(fixture, fixture.zone_of(fixture.owners(KEY)[0]));
         for _ in 0..5 {
             let calls: Vec<CallId> = others
@@ -65,7 +65,7 @@ fn a_node_whose_near_owner_has_died_uses_the_far_ones() {
     let call = fixture.submit(5_000, node, None, put(fixture, KEY, "salt", 2));
     assert_eq!(values(&timed(fixture, node, get(fixture, KEY, 2)).0)[0], "milk");
     finish(fixture, call).0.unwrap();
-    fixture.pass(6_000);
+    fixture.run_for(6_000);
     crossings(fixture);
     let (got, took_ms) = timed(fixture, node, get(fixture, KEY, 2));
     assert_eq!((values(&got).len(), took_ms, crossings(fixture)), (2, RTT_MS, 1));
@@ -75,7 +75,7 @@ fn a_node_whose_near_owner_has_died_uses_the_far_ones() {
 fn a_link_slower_than_the_failure_detectors_timeout_is_not_suspected() {
     let fixture = &mut sites(1_400);
     for _ in 0..100 {
-        fixture.pass(100);
+        fixture.run_for(100);
         assert!(status(fixture, 1).peers.iter().all(|peer| peer.liveness == Liveness::Up));
     }
 }

@@ -1,14 +1,14 @@
 //! Where a get takes its value from, and what it repairs.
 
 use super::*;
-use crate::fixture::laying::record_of;
+use crate::fixture::records::record_of;
 
 /// Four zones, so that one has no replica of the key. Returns a node there, and the owners with the nearest first.
 fn without_a_near_owner() -> (Fixture, u64, [u64; 3]) {
     let mut fixture = Fixture::spread(16, 4, 4, RTT_MS);
     let owners: [u64; 3] = fixture.owners(KEY).try_into().unwrap();
     let node = (1..=4).find(|node| !owners.contains(node)).unwrap();
-    fixture.tell(node, Input::RoundTrip(NodeId(owners[2]), 79_000));
+    fixture.enqueue(node, Input::RoundTrip(NodeId(owners[2]), 79_000));
     fixture.put(owners[0], KEY, "milk");
     crossings(&mut fixture);
     (fixture, node, [owners[2], owners[0], owners[1]])
@@ -19,8 +19,10 @@ fn without_a_near_replica_only_the_nearest_sends_the_value() {
     let (mut fixture, node, [nearest, ..]) = without_a_near_owner();
     let fixture = &mut fixture;
     let (got, took_ms) = timed(fixture, node, get(fixture, KEY, 3));
-    let sender =
-        fixture.heard.iter().find(|said| matches!(said.body, Body::Holding { held: Held::Record(_), .. }));
+    let sender = fixture
+        .delivered
+        .iter()
+        .find(|message| matches!(message.body, Body::ReadReply { held: Held::Record(_), .. }));
     assert_eq!(sender.unwrap().from.0, nearest);
     assert_eq!((values(&got), took_ms, crossings(fixture)), (vec!["milk".to_owned()], RTT_MS, 1));
 }
@@ -29,7 +31,7 @@ fn without_a_near_replica_only_the_nearest_sends_the_value() {
 fn a_digest_that_differs_counts_only_with_its_record() {
     let (mut fixture, node, [nearest, second, third]) = without_a_near_owner();
     let fixture = &mut fixture;
-    [second, third].into_iter().for_each(|owner| fixture.lay(owner, KEY, &record_of(7)));
+    [second, third].into_iter().for_each(|owner| fixture.insert_record(owner, KEY, &record_of(7)));
     let (got, took_ms) = timed(fixture, node, get(fixture, KEY, 2));
     assert_eq!((values(&got).len(), took_ms), (2, 2 * RTT_MS));
     assert_eq!(crossings(fixture), 3, "the stale record, the newer one once, and the repair");
@@ -60,11 +62,14 @@ fn a_slow_local_read_is_hedged_with_digests() {
     crossings(fixture);
     let call = fixture.submit(5_000, owner, None, get(fixture, KEY, 2));
     // The tick comes before the store's response.
-    fixture.tell(owner, Input::Tick);
+    fixture.enqueue(owner, Input::Tick);
     fixture.step();
     fixture.now_ms += 20;
     let (got, took_ms) = finish(fixture, call);
-    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Holding { held: Held::Digest(_), .. })), 2);
+    assert_eq!(
+        fixture.count_delivered(|body| matches!(body, Body::ReadReply { held: Held::Digest(_), .. })),
+        2
+    );
     assert_eq!((values(&got.unwrap()), took_ms, crossings(fixture)), (vec!["milk".to_owned()], RTT_MS, 0));
 }
 
@@ -73,10 +78,10 @@ fn a_write_in_flight_is_not_repaired_but_a_missed_one_is() {
     let fixture = &mut sites(RTT_MS);
     let [reader, writer, third] = fixture.owners(KEY).try_into().unwrap();
     fixture.begin(5_000, reader, None, get(fixture, KEY, 2));
-    fixture.pass_finely(RTT_MS / 4);
+    fixture.run_for_precisely(RTT_MS / 4);
     timed(fixture, writer, put(fixture, KEY, "milk", 2));
     assert_eq!(crossings(fixture), 3, "two for the put, and the writer's response to the get");
-    [reader, writer].into_iter().for_each(|owner| fixture.lay(owner, KEY, &record_of(7)));
+    [reader, writer].into_iter().for_each(|owner| fixture.insert_record(owner, KEY, &record_of(7)));
     fixture.get(reader, KEY);
     assert_eq!((crossings(fixture), fixture.object(third, KEY)), (2, fixture.object(reader, KEY)));
 }
@@ -87,13 +92,13 @@ fn a_busy_node_asks_one_replica_and_a_near_one_if_there_is_one() {
         let fixture = &mut Fixture::spread(16, 3, zones, RTT_MS);
         fixture.put(1, KEY, "milk");
         let load = |fixture: &mut Fixture| {
-            fixture.heard.clear();
+            fixture.delivered.clear();
             for _ in 0..800 {
                 (0..3).for_each(|_| _ = fixture.submit(5_000, 1, None, get(fixture, KEY, 2)));
-                fixture.pass_finely(1);
+                fixture.run_for_precisely(1);
             }
-            let reads = fixture.heard.iter().filter(|said| matches!(said.body, Body::Read { .. }));
-            reads.filter(|said| fixture.zone_of(said.to.0) != fixture.zone_of(1)).count()
+            let reads = fixture.delivered.iter().filter(|message| matches!(message.body, Body::Read { .. }));
+            reads.filter(|message| fixture.zone_of(message.to.0) != fixture.zone_of(1)).count()
         };
         load(fixture);
         // One get in sixteen queries all owners.

@@ -7,23 +7,23 @@ use shared::wire::update::{Expiry, Operation, Version};
 
 use super::model::{Call, Model};
 use super::{Check, Finding, Limits, until};
-use crate::sometimes::Sometimes;
+use crate::coverage::Coverage;
 use crate::typed::{Command, Entry, Response};
 
 /// Requests that do not overlap give Redis's results, given overlapping quorums and correct clocks.
-pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Finding {
+pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
     // A write with an unknown outcome is concurrent with all later requests.
     let unknown_us =
         entries.iter().find(|entry| entry.is_unknown_write()).map_or(u64::MAX, |one| one.began_us);
     // Clocks matter only once there is a TTL.
     let ttl_us = entries.iter().find(|entry| sets_ttl(entry)).map_or(u64::MAX, |entry| entry.began_us);
     let entries = until(entries, unknown_us.min(limits.data_lost_us).min(ttl_us.max(limits.clock_jumped_us)));
-    sometimes.add("typed request checked against the reference model", answered(&entries));
+    coverage.add("typed request checked against the reference model", answered(&entries));
     search(&entries, limits.clock_jumped_us, 0, Check::Reference)
 }
 
-pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Finding {
-    sometimes.add("typed request checked for linearizability", answered(entries));
+pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
+    coverage.add("typed request checked for linearizability", answered(entries));
     search(entries, limits.clock_jumped_us, 0, Check::Linearizable)
 }
 

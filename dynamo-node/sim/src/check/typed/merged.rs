@@ -5,17 +5,17 @@
 
 use super::step::Step;
 use super::{Check, Deadline, Finding, Limits};
-use crate::sometimes::Sometimes;
+use crate::coverage::Coverage;
 use crate::typed::Entry;
 
-pub(super) fn check(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Vec<Finding> {
+pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Vec<Finding> {
     let steps = entries.iter().enumerate().map(|(position, entry)| Step::of(position, entry, entries));
     let history = History { steps: steps.collect(), limits };
     let reads = || history.steps.iter().filter(|step| step.found.is_some());
     vec![
         reads().find_map(|read| history.miscounted(read)),
-        reads().find_map(|read| history.lost(read, sometimes)),
-        reads().find_map(|read| history.returned(read, sometimes)),
+        reads().find_map(|read| history.lost(read, coverage)),
+        reads().find_map(|read| history.returned(read, coverage)),
     ]
 }
 
@@ -52,16 +52,16 @@ impl History<'_> {
         let is_explained = read.view.as_ref().is_some_and(|view| {
             view.iter().all(|(&name, &writer)| self.writers(read, name, writer).next().is_some())
         });
-        let what =
+        let message =
             || format!("no set of additions gives what request {} found: {:?}", read.marker, read.found);
-        (!is_explained).then(|| (Check::AppliedOnce, read.entry.ended_us, what()))
+        (!is_explained).then(|| (Check::AppliedOnce, read.entry.ended_us, message()))
     }
 
     /// An acknowledged addition that a read lacks, although nothing can have removed it.
-    fn lost(&self, read: &Step<'_>, sometimes: &mut Sometimes) -> Finding {
+    fn lost(&self, read: &Step<'_>, coverage: &mut Coverage) -> Finding {
         let view = read.view.as_ref()?;
-        let owed = self.before(read).filter(|add| self.limits.is_owed(add.entry, read.entry));
-        let mut elements = owed.flat_map(|add| add.added.iter().map(move |&name| (add, name)));
+        let required = self.before(read).filter(|add| self.limits.must_be_visible(add.entry, read.entry));
+        let mut elements = required.flat_map(|add| add.added.iter().map(move |&name| (add, name)));
         elements.find_map(|(add, name)| {
             if self.may_be_gone(add, name, read) {
                 return None;
@@ -70,12 +70,13 @@ impl History<'_> {
             let is_concurrent = |remove: &Step<'_>| {
                 remove.removed.contains(&name) && remove.entry.ended_us > add.entry.began_us
             };
-            sometimes.count("addition checked for survival");
-            sometimes.add("addition after an expiry checked for survival", is_after_expiry.into());
-            sometimes.add("addition beat a concurrent removal", self.before(read).any(is_concurrent).into());
+            coverage.count("addition checked for survival");
+            coverage.add("addition after an expiry checked for survival", is_after_expiry.into());
+            coverage.add("addition beat a concurrent removal", self.before(read).any(is_concurrent).into());
             let check = if is_after_expiry { Check::AfterExpiry } else { Check::AdditionSurvives };
-            let what = || format!("request {} lacks {name} of request {}: {view:?}", read.marker, add.marker);
-            (!view.contains_key(&name)).then(|| (check, read.entry.ended_us, what()))
+            let message =
+                || format!("request {} lacks {name} of request {}: {view:?}", read.marker, add.marker);
+            (!view.contains_key(&name)).then(|| (check, read.entry.ended_us, message()))
         })
     }
 
@@ -118,15 +119,15 @@ impl History<'_> {
     }
 
     /// An element that a read found, although every addition of it was seen and removed.
-    fn returned(&self, read: &Step<'_>, sometimes: &mut Sometimes) -> Finding {
+    fn returned(&self, read: &Step<'_>, coverage: &mut Coverage) -> Finding {
         for add in self.before(read) {
             for &name in &add.added {
                 match self.remover(add, name, read) {
                     Some(step) if step.resets => {
-                        sometimes.count("element checked to stay away after a reset");
+                        coverage.count("element checked to stay away after a reset");
                     }
-                    Some(step) if step.changes_ttl => sometimes.count("element checked to stay expired"),
-                    Some(_) => sometimes.count("element checked to stay removed"),
+                    Some(step) if step.changes_ttl => coverage.count("element checked to stay expired"),
+                    Some(_) => coverage.count("element checked to stay removed"),
                     None => {}
                 }
             }
@@ -135,14 +136,15 @@ impl History<'_> {
             let removers =
                 self.writers(read, name, writer).map(|add| Some(self.remover(add, name, read)?.marker));
             let removers = removers.collect::<Option<Vec<_>>>().filter(|removers| !removers.is_empty())?;
-            let what = format!("request {} found {name}, which requests {removers:?} removed", read.marker);
-            Some((Check::StaysRemoved, read.entry.ended_us, what))
+            let message =
+                format!("request {} found {name}, which requests {removers:?} removed", read.marker);
+            Some((Check::StaysRemoved, read.entry.ended_us, message))
         })
     }
 
     /// A request that has removed an addition, and that the read must reflect.
     fn remover(&self, add: &Step<'_>, name: usize, read: &Step<'_>) -> Option<&Step<'_>> {
-        self.before(read).filter(|other| self.limits.is_owed(other.entry, read.entry)).find(|other| {
+        self.before(read).filter(|other| self.limits.must_be_visible(other.entry, read.entry)).find(|other| {
             let replaces = other.resets || other.removed.contains(&name) || other.added.contains(&name);
             let is_earlier = |at: Deadline| !at.may_have_passed(add.entry.ended_us);
             let lives_under_ttl = other.marker == add.marker

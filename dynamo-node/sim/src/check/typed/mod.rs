@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 
 use shared::wire::update::{Contents, Version};
 
-use super::{Check, Circumstances, Violation};
+use super::{Check, RunConditions, Violation};
 use crate::clock::EPOCH_MS;
-use crate::sometimes::Sometimes;
+use crate::coverage::Coverage;
 use crate::typed::element::backup;
 use crate::typed::{Command, Entry, KeyHistory, Response, Usage};
 
@@ -21,7 +21,7 @@ pub(crate) use races::check_races;
 /// The events of a run that limit the guarantees. Times are in microseconds.
 #[derive(Debug)]
 pub(crate) struct Limits {
-    pub(crate) circumstances: Circumstances,
+    pub(crate) conditions: RunConditions,
     /// When a disk first lost data. After that, the owner that two quorums share may have forgotten a write.
     pub(crate) data_lost_us: u64,
     /// When the guarantees of consensus ended.
@@ -36,11 +36,11 @@ type Finding = Option<(Check, u64, String)>;
 impl Limits {
     /// Whether a request must have seen an earlier write, because their quorums share an owner.
     fn precedes(&self, write: &Entry, later: &Entry) -> bool {
-        let Circumstances { n, quorum_least, .. } = self.circumstances;
+        let RunConditions { n, quorum_min, .. } = self.conditions;
         // A put learns of what its replicas hold when they acknowledge it (rule P5).
         let asked =
             if matches!(later.command, Command::Put { .. }) { later.quorums.w } else { later.quorums.r };
-        let least = quorum_least.min(n / 2 + 1);
+        let least = quorum_min.min(n / 2 + 1);
         write.ended_us < later.began_us
             && later.ended_us <= self.data_lost_us
             && write.quorums.is_strict
@@ -51,8 +51,8 @@ impl Limits {
 
     /// Whether a read must see a write: their quorums overlap, or the read is final and more disks had the
     /// write than lost data.
-    fn is_owed(&self, write: &Entry, read: &Entry) -> bool {
-        let Circumstances { wiped, disks_wiped, .. } = self.circumstances;
+    fn must_be_visible(&self, write: &Entry, read: &Entry) -> bool {
+        let RunConditions { wiped, disks_wiped, .. } = self.conditions;
         let lost = if write.quorums.is_strict { wiped } else { disks_wiped };
         let lasts = write.ended_us < read.began_us && write.quorums.w > lost;
         (read.is_final && lasts) || self.precedes(write, read)
@@ -85,24 +85,24 @@ fn wall_ms(at_us: u64) -> u64 {
     EPOCH_MS + at_us / 1_000
 }
 
-pub(crate) fn check(history: &KeyHistory, limits: &Limits, sometimes: &mut Sometimes) -> Vec<Violation> {
+pub(crate) fn check(history: &KeyHistory, limits: &Limits, coverage: &mut Coverage) -> Vec<Violation> {
     let KeyHistory { row, usage, shape, entries } = history;
     let uses_consensus = *usage == Usage::Linearizable || entries.iter().any(Entry::is_conditional);
     let entries = until(entries, if uses_consensus { limits.void_us } else { u64::MAX });
-    entries.iter().for_each(|entry| sometimes.count(coverage(entry)));
+    entries.iter().for_each(|entry| coverage.count(coverage_label(entry)));
     let mut findings = match usage {
         Usage::Edits | Usage::Resets | Usage::Cart | Usage::Window => {
-            merged::check(&entries, limits, sometimes)
+            merged::check(&entries, limits, coverage)
         }
-        Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, sometimes)],
-        Usage::Sequential => vec![exact::check_sequential(&entries, limits, sometimes)],
-        Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, sometimes)],
+        Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, coverage)],
+        Usage::Sequential => vec![exact::check_sequential(&entries, limits, coverage)],
+        Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, coverage)],
     };
     findings.push(repeated_version(&entries));
-    let violation = |(check, at_us, what)| Violation {
+    let violation = |(check, at_us, message)| Violation {
         check,
         at_us,
-        what: format!("{} ({usage:?}, {shape:?}): {what}", row.key()),
+        message: format!("{} ({usage:?}, {shape:?}): {message}", row.key()),
     };
     findings.into_iter().flatten().map(violation).collect()
 }
@@ -116,7 +116,7 @@ fn until(entries: &[Entry], end_us: u64) -> Vec<Entry> {
     entries
 }
 
-fn coverage(entry: &Entry) -> &'static str {
+fn coverage_label(entry: &Entry) -> &'static str {
     match (&entry.command, &entry.response) {
         (Command::Get, _) => "typed key read",
         (Command::Put { .. }, _) => "typed key reset by a plain write",
@@ -134,8 +134,8 @@ fn repeated_version(entries: &[Entry]) -> Finding {
         let got = entry.got()?;
         let contents = Contents::of(&got.siblings);
         let first = known.entry(Version::of(got).to_string()).or_insert_with(|| contents.clone());
-        let what = || format!("one version names {first:?} and {contents:?}");
-        (*first != contents).then(|| (Check::UniqueVersions, entry.ended_us, what()))
+        let message = || format!("one version names {first:?} and {contents:?}");
+        (*first != contents).then(|| (Check::UniqueVersions, entry.ended_us, message()))
     })
 }
 
@@ -144,18 +144,18 @@ fn differs_from_backup(
     entries: &[Entry],
     saved: &Contents,
     limits: &Limits,
-    sometimes: &mut Sometimes,
+    coverage: &mut Coverage,
 ) -> Finding {
     let (first, rest) = entries.split_first()?;
     let is_restore = |entry: &&Entry| matches!(entry.response, Response::Written | Response::Updated(_));
     let restores: Vec<&Entry> =
         rest.iter().filter(is_restore).filter(|one| limits.precedes(first, one)).collect();
-    sometimes.add("typed key restored twice", (restores.len() > 1).into());
+    coverage.add("typed key restored twice", (restores.len() > 1).into());
     rest.iter().enumerate().find_map(|(position, read)| {
         let found = Contents::of(&read.got()?.siblings);
-        restores.iter().find(|restore| limits.is_owed(restore, read))?;
-        sometimes.count("restored key compared with its backup");
-        let what = || format!("request {} found {found:?} after a restore of {saved:?}", position + 1);
-        (found != *saved).then(|| (Check::Restore, read.ended_us, what()))
+        restores.iter().find(|restore| limits.must_be_visible(restore, read))?;
+        coverage.count("restored key compared with its backup");
+        let message = || format!("request {} found {found:?} after a restore of {saved:?}", position + 1);
+        (found != *saved).then(|| (Check::Restore, read.ended_us, message()))
     })
 }

@@ -4,8 +4,8 @@ use shared::wire::update::Contents;
 
 use super::exact::{answered, search};
 use crate::check::{Check, Violation};
+use crate::coverage::Coverage;
 use crate::races::RacedKey;
-use crate::sometimes::Sometimes;
 use crate::typed::{Command, Entry, Response};
 
 /// Cluster time is estimated from messages, which adds to the skew of the clocks that it corrects.
@@ -15,7 +15,7 @@ const CORRECTION_ERROR_MS: u64 = 1_000;
 const SHOWN_MAX: usize = 14;
 
 /// Each wall clock is off by `skew_ms` at most.
-pub(crate) fn check_races(key: &RacedKey, skew_ms: u64, sometimes: &mut Sometimes) -> Option<Violation> {
+pub(crate) fn check_races(key: &RacedKey, skew_ms: u64, coverage: &mut Coverage) -> Option<Violation> {
     let is_get = |entry: &Entry| matches!(entry.command, Command::Get);
     let mut entries = key.entries.clone();
     for get in entries.iter_mut().filter(|entry| is_get(entry)) {
@@ -25,18 +25,18 @@ pub(crate) fn check_races(key: &RacedKey, skew_ms: u64, sometimes: &mut Sometime
             get.response = Response::Unknown;
         }
     }
-    sometimes.add("raced request checked for one order", answered(&entries));
+    coverage.add("raced request checked for one order", answered(&entries));
     let skew_ms = if skew_ms == 0 { 0 } else { skew_ms + CORRECTION_ERROR_MS };
     let (check, at_us, _) = search(&entries, u64::MAX, skew_ms, Check::OneOrder)?;
     let begun = entries.partition_point(|entry| entry.began_us <= at_us);
     let shown = key.entries.iter().enumerate().take(begun).skip(begun.saturating_sub(SHOWN_MAX));
     let lines: Vec<String> = shown.map(describe).collect();
-    let what = format!(
+    let message = format!(
         "{}: no serial order explains the response at {at_us} us\n{}",
         key.row.key(),
         lines.join("\n")
     );
-    Some(Violation { check, at_us, what })
+    Some(Violation { check, at_us, message })
 }
 
 fn describe((position, entry): (usize, &Entry)) -> String {

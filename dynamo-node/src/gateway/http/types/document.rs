@@ -11,7 +11,7 @@ use shared::wire::update::{Contents, OperationError};
 
 use super::{Kind, rejected};
 use crate::gateway::http::Call;
-use crate::gateway::http::form::{self, Page, Problem, of_bytes, page};
+use crate::gateway::http::render::{self, HttpResponse, Problem, bytes_json, response};
 
 /// The JSON of a typed key.
 #[derive(Debug, Serialize)]
@@ -40,8 +40,8 @@ enum Content {
 }
 
 impl Document {
-    pub(in crate::gateway::http) fn page(&self) -> Page {
-        page("application/json", serde_json::to_string(self).expect("all names are strings") + "\n")
+    pub(in crate::gateway::http) fn response(&self) -> HttpResponse {
+        response("application/json", serde_json::to_string(self).expect("all names are strings") + "\n")
     }
 
     fn of(kind: Kind, contents: Contents) -> Result<Self, OperationError> {
@@ -52,7 +52,7 @@ impl Document {
             (Kind::Counter, Contents::Siblings(count)) => return Err(OperationError::Siblings(count)),
             (Kind::Set, Contents::Absent) => Content::Set { members: Vec::new() },
             (Kind::Set, Contents::Collection(Collection::Set(members), _)) => {
-                Content::Set { members: members.iter().map(|member| of_bytes(member.as_bytes())).collect() }
+                Content::Set { members: members.iter().map(|member| bytes_json(member.as_bytes())).collect() }
             }
             (Kind::Map, Contents::Absent) => map(&BTreeMap::new()),
             (Kind::Map, Contents::Collection(Collection::Map(fields), _)) => map(&fields),
@@ -80,14 +80,14 @@ pub(in crate::gateway::http) fn document(
 
 /// A key of any type in a bulk read. A collection is an error unless the client asked for it, and so expects it.
 pub(in crate::gateway::http) fn line(call: &Call, got: &Got) -> Result<Value, Problem> {
-    let kind = DataType::of(got).and_then(Kind::of_collection).filter(|_| call.query.collections);
+    let kind = DataType::of(got).and_then(Kind::from_collection).filter(|_| call.query.collections);
     let document = document(call, kind, got).map_err(|mut problem| {
         problem.detail += ", or add ?collections";
         problem
     })?;
     Ok(document.map_or_else(
-        || form::of_got(got),
-        |document| form::merged(json!({ "context": got.context.to_string() }), json!(document)),
+        || render::siblings_json(got),
+        |document| render::merged(json!({ "context": got.context.to_string() }), json!(document)),
     ))
 }
 
@@ -102,7 +102,7 @@ fn sum(value: &key::Value) -> Result<i128, OperationError> {
 fn map(all: &BTreeMap<key::Value, key::Value>) -> Content {
     let (mut fields, mut binary_fields) = (Map::new(), Vec::new());
     for (field, value) in all {
-        match [field, value].map(|bytes| of_bytes(bytes.as_bytes())) {
+        match [field, value].map(|bytes| bytes_json(bytes.as_bytes())) {
             [Value::String(field), value] => drop(fields.insert(field, value)),
             pair => binary_fields.push(pair),
         }

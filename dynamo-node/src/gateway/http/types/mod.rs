@@ -5,6 +5,7 @@ mod request;
 
 use hyper::{HeaderMap, StatusCode};
 use serde_json::{Map, Value};
+use shared::error::ErrorCode;
 use shared::key::Key;
 use shared::wire::types::DataType;
 use shared::wire::update::{
@@ -13,7 +14,7 @@ use shared::wire::update::{
 
 pub(super) use self::document::{document, line};
 use super::etag::with_etag;
-use super::form::{Page, Problem, json_page};
+use super::render::{HttpResponse, Problem, json_response};
 use super::upload::Upload;
 use super::{Call, conditional, key};
 
@@ -26,11 +27,11 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) fn of_segment(segment: &str) -> Option<Self> {
+    pub(super) fn from_segment(segment: &str) -> Option<Self> {
         [Self::Counter, Self::Set, Self::Map].into_iter().find(|kind| kind.segment() == segment)
     }
 
-    fn of_collection(held: DataType) -> Option<Self> {
+    fn from_collection(held: DataType) -> Option<Self> {
         match held {
             DataType::Set => Some(Self::Set),
             DataType::Map => Some(Self::Map),
@@ -54,7 +55,7 @@ pub(super) async fn update(
     kind: Kind,
     headers: &HeaderMap,
     body: Upload,
-) -> Result<Page, Problem> {
+) -> Result<HttpResponse, Problem> {
     let preconditions = conditional::preconditions(call, headers)?;
     let (text, _charge) = body.value(request::BODY_BYTES_MAX).await?;
     let mut operations = request::parse(kind, text.as_bytes()).map_err(Problem::malformed)?;
@@ -68,9 +69,12 @@ pub(super) async fn update(
     let mut update = Update::new(call.bucket.id, key, operations);
     (update.preconditions, update.convergent, update.is_all_or_nothing) =
         (preconditions, Some(quorums), true);
-    let updated = conditional::send(call, update).await?;
+    let updated = conditional::send(call, update).await.map_err(|problem| match problem.code {
+        ErrorCode::ValueTooLong => Problem { code: ErrorCode::CollectionTooLarge, ..problem },
+        _ => problem,
+    })?;
     if !updated.is_applied {
-        return Ok(conditional::not_met(updated.version));
+        return Ok(conditional::condition_failed(updated.version));
     }
 
     let mut counts = Map::new();
@@ -84,7 +88,7 @@ pub(super) async fn update(
         }
     }
     let version = Some(updated.version).filter(|version| *version != Version::unknown());
-    Ok(version.into_iter().fold(json_page(&Value::Object(counts)), with_etag))
+    Ok(version.into_iter().fold(json_response(&Value::Object(counts)), with_etag))
 }
 
 fn result_name(operation: &Operation) -> &'static str {
@@ -97,7 +101,12 @@ fn result_name(operation: &Operation) -> &'static str {
 }
 
 /// Deletes the key, unless a read finds another type.
-pub(super) async fn delete(call: &Call, key: Key, kind: Kind, headers: &HeaderMap) -> Result<Page, Problem> {
+pub(super) async fn delete(
+    call: &Call,
+    key: Key,
+    kind: Kind,
+    headers: &HeaderMap,
+) -> Result<HttpResponse, Problem> {
     document(call, Some(kind), &call.read(key.clone()).await?)?;
     key::put(call, key, headers, None).await
 }
@@ -107,7 +116,7 @@ fn rejected(call: &Call, error: OperationError) -> Problem {
     let bucket = &call.name;
     let route = |segment| format!("use /v1/buckets/{bucket}/{segment}/KEY");
     let advice = match error {
-        OperationError::WrongType(held) => route(Kind::of_collection(held).map_or("keys", Kind::segment)),
+        OperationError::WrongType(held) => route(Kind::from_collection(held).map_or("keys", Kind::segment)),
         OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
             "remove entries first, or split the collection over several keys".to_owned()
         }
@@ -117,5 +126,5 @@ fn rejected(call: &Call, error: OperationError) -> Problem {
         OperationError::Overflow => "a counter is a signed 64-bit integer".to_owned(),
         _ => route("keys"),
     };
-    Problem::new(StatusCode::CONFLICT, error.code(), format!("{error}; nothing was changed: {advice}"))
+    Problem::new(StatusCode::CONFLICT, error.kind(), format!("{error}; nothing was changed: {advice}"))
 }

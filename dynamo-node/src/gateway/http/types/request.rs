@@ -10,7 +10,7 @@ use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX};
 use shared::wire::update::Operation;
 
 use super::Kind;
-use crate::gateway::http::form::{JsonBytes, of_bytes};
+use crate::gateway::http::render::{JsonBytes, bytes_json};
 
 /// Fits a full collection, even though JSON escaping expands a byte to up to six.
 pub(super) const BODY_BYTES_MAX: u64 = 8 * COLLECTION_BYTES_MAX;
@@ -97,7 +97,7 @@ fn either<T>(
     let removed = removed.map(|names| names.0).filter(|names| !names.is_empty());
     let names: BTreeSet<&Value> = removed.iter().flatten().collect();
     if let Some(both) = added.iter().flatten().map(name).find(|name| names.contains(name)) {
-        return Err(format!("{} is both written and removed", of_bytes(both.as_bytes())));
+        return Err(format!("{} is both written and removed", bytes_json(both.as_bytes())));
     }
     Ok((added.filter(|added| !added.is_empty()), removed))
 }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     fn json(value: &Value) -> serde_json::Value {
-        of_bytes(value.as_bytes())
+        bytes_json(value.as_bytes())
     }
 
     #[test]
@@ -229,7 +229,7 @@ mod tests {
         }
 
         #[test]
-        fn a_cut_or_extended_body_changes_nothing(cut in 0..100_usize, more in "[!-~]{1,4}") {
+        fn rejects_truncated_body_and_trailing_bytes(cut in 0..100_usize, more in "[!-~]{1,4}") {
             for (kind, body) in [
                 (Kind::Counter, r#"{"increment":12}"#),
                 (Kind::Set, r#"{"add":["a",{"base64":"/w=="}],"remove":["b"]}"#),

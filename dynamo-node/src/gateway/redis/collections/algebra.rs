@@ -1,15 +1,14 @@
 //! SUNION, SINTER, SINTERCARD and SDIFF. Each key is read separately, so the sets are not one snapshot.
 
 use std::collections::BTreeSet;
-use std::slice;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 
 use super::sets;
-use crate::gateway::redis::AT_ONCE;
+use crate::gateway::redis::CONCURRENCY_MAX;
 use crate::gateway::redis::codec::{self, BYTES_MAX, Error, Outcome, Reply, integer, keyword};
-use crate::gateway::redis::database::{Database, key_of};
+use crate::gateway::redis::database::{Database, parse_keys};
 
 /// How several sets become one reply.
 #[derive(Debug, Clone, Copy)]
@@ -44,11 +43,11 @@ impl Algebra {
         }
     }
 
-    async fn read(self, database: &Database, words: &[Bytes]) -> Outcome {
-        let keys = words.iter().map(|word| key_of(slice::from_ref(word))).collect::<Result<Vec<_>, _>>()?;
+    async fn read(self, database: &Database, args: &[Bytes]) -> Outcome {
+        let keys: Vec<_> = parse_keys(args)?;
         let (call, held, mut replies) =
             (sets::members(), database.backend.memory.buffers.charge(), Vec::new());
-        for keys in keys.chunks(AT_ONCE) {
+        for keys in keys.chunks(CONCURRENCY_MAX) {
             let reads = keys.iter().map(|key| async {
                 let outcome = database.call(key, &call).await;
                 let bytes = codec::size(&outcome);
@@ -64,27 +63,27 @@ impl Algebra {
     }
 }
 
-pub(in crate::gateway::redis) async fn union(database: &Database, words: &[Bytes]) -> Outcome {
-    Algebra::Union.read(database, words).await
+pub(in crate::gateway::redis) async fn union(database: &Database, args: &[Bytes]) -> Outcome {
+    Algebra::Union.read(database, args).await
 }
 
-pub(in crate::gateway::redis) async fn intersection(database: &Database, words: &[Bytes]) -> Outcome {
-    Algebra::Intersection.read(database, words).await
+pub(in crate::gateway::redis) async fn intersection(database: &Database, args: &[Bytes]) -> Outcome {
+    Algebra::Intersection.read(database, args).await
 }
 
-pub(in crate::gateway::redis) async fn difference(database: &Database, words: &[Bytes]) -> Outcome {
-    Algebra::Difference.read(database, words).await
+pub(in crate::gateway::redis) async fn difference(database: &Database, args: &[Bytes]) -> Outcome {
+    Algebra::Difference.read(database, args).await
 }
 
-pub(in crate::gateway::redis) async fn intersection_size(database: &Database, words: &[Bytes]) -> Outcome {
-    let (keys, algebra) = counted_keys(words)?;
+pub(in crate::gateway::redis) async fn intersection_size(database: &Database, args: &[Bytes]) -> Outcome {
+    let (keys, algebra) = counted_keys(args)?;
     algebra.read(database, keys).await
 }
 
 /// The arguments of SINTERCARD: `numkeys key [key ...] [LIMIT limit]`.
-pub(in crate::gateway::redis) fn counted_keys(words: &[Bytes]) -> Result<(&[Bytes], Algebra), Error> {
-    let size = |word: &Bytes| usize::try_from(integer(word).ok()?).ok();
-    let (count, rest) = words.split_first().ok_or_else(Error::syntax)?;
+pub(in crate::gateway::redis) fn counted_keys(args: &[Bytes]) -> Result<(&[Bytes], Algebra), Error> {
+    let size = |arg: &Bytes| usize::try_from(integer(arg).ok()?).ok();
+    let (count, rest) = args.split_first().ok_or_else(Error::syntax)?;
     let count = size(count)
         .filter(|count| *count > 0)
         .ok_or_else(|| Error::new("numkeys should be greater than 0"))?;

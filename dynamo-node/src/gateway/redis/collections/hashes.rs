@@ -9,8 +9,8 @@ use crate::gateway::redis::call::Call;
 use crate::gateway::redis::codec::{Error, integer, keyword};
 
 /// HSET and HMSET.
-pub(in crate::gateway::redis) fn set(words: &[Bytes], command: &str) -> Result<Operation, Error> {
-    let (pairs, []) = words.get(1..).unwrap_or_default().as_chunks() else {
+pub(in crate::gateway::redis) fn set(args: &[Bytes], command: &str) -> Result<Operation, Error> {
+    let (pairs, []) = args.get(1..).unwrap_or_default().as_chunks() else {
         return Err(Error::arity(command));
     };
     Ok(Operation::SetFields(
@@ -19,20 +19,20 @@ pub(in crate::gateway::redis) fn set(words: &[Bytes], command: &str) -> Result<O
 }
 
 pub(in crate::gateway::redis) fn with_value(
-    words: &[Bytes],
+    args: &[Bytes],
     operation: fn(Value, Value) -> Operation,
 ) -> Result<Call, Error> {
-    let [_, field, value] = words else { return Err(Error::syntax()) };
+    let [_, field, value] = args else { return Err(Error::syntax()) };
     Ok(operation(Value(field.clone()), Value(value.clone())).into())
 }
 
-pub(in crate::gateway::redis) fn increment(words: &[Bytes]) -> Result<Call, Error> {
-    let [_, field, by] = words else { return Err(Error::syntax()) };
+pub(in crate::gateway::redis) fn increment(args: &[Bytes]) -> Result<Call, Error> {
+    let [_, field, by] = args else { return Err(Error::syntax()) };
     Ok(Operation::IncrementField(Value(field.clone()), integer(by)?).into())
 }
 
-pub(in crate::gateway::redis) fn random(words: &[Bytes]) -> Result<Call, Error> {
-    let view = match words {
+pub(in crate::gateway::redis) fn random(args: &[Bytes]) -> Result<Call, Error> {
+    let view = match args {
         [_] => View::Random,
         [_, count] => View::Sample { count: integer(count)?, with_values: false },
         [_, count, option] if keyword(option) == "WITHVALUES" => {

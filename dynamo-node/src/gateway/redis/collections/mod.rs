@@ -16,13 +16,13 @@ use super::codec::Error;
 use super::keyspace::parse_scan;
 
 /// An operation on the members or fields that follow the key.
-pub(super) fn with_names(words: &[Bytes], operation: fn(Vec<Value>) -> Operation) -> Operation {
-    operation(words.iter().skip(1).cloned().map(Value).collect())
+pub(super) fn with_names(args: &[Bytes], operation: fn(Vec<Value>) -> Operation) -> Operation {
+    operation(args.iter().skip(1).cloned().map(Value).collect())
 }
 
 /// SSCAN and HSCAN. Every page would read the whole collection, so there is only one, as for small collections in Redis.
-pub(super) fn scan(words: &[Bytes], operation: Operation) -> Result<Call, Error> {
-    let arguments = parse_scan(words.get(1..).unwrap_or_default())?;
+pub(super) fn scan(args: &[Bytes], operation: Operation) -> Result<Call, Error> {
+    let arguments = parse_scan(args.get(1..).unwrap_or_default())?;
     if arguments.type_name.is_some() {
         return Err(Error::syntax());
     }

@@ -11,8 +11,8 @@ pub(in crate::gateway::redis) fn members() -> Call {
     View::Set.of(Operation::Members)
 }
 
-pub(in crate::gateway::redis) fn pop(words: &[Bytes]) -> Result<Call, Error> {
-    let (view, count) = match words {
+pub(in crate::gateway::redis) fn pop(args: &[Bytes]) -> Result<Call, Error> {
+    let (view, count) = match args {
         [_] => (View::First, 1),
         [_, count] => {
             let count = integer(count).ok().and_then(|count| u64::try_from(count).ok());
@@ -23,8 +23,8 @@ pub(in crate::gateway::redis) fn pop(words: &[Bytes]) -> Result<Call, Error> {
     Ok(view.of(Operation::PopMembers { count, seed: getrandom::u64().unwrap_or(0) }))
 }
 
-pub(in crate::gateway::redis) fn random(words: &[Bytes]) -> Result<Call, Error> {
-    let view = match words {
+pub(in crate::gateway::redis) fn random(args: &[Bytes]) -> Result<Call, Error> {
+    let view = match args {
         [_] => View::Random,
         [_, count] => View::Sample { count: integer(count)?, with_values: false },
         _ => return Err(Error::syntax()),

@@ -14,15 +14,15 @@ pub(super) fn line(bytes: &[u8]) -> String {
 }
 
 /// The arguments of `redis.call`; `None` if one is neither a string nor a number.
-pub(super) fn words(
+pub(super) fn args(
     lua: &Lua,
     table: &Table,
     count: usize,
     budget: &Budget,
 ) -> mlua::Result<Option<Vec<Bytes>>> {
-    let (mut words, mut copied) = (Vec::new(), Copied(lua.used_memory(), budget));
+    let (mut args, mut copied) = (Vec::new(), Copied(lua.used_memory(), budget));
     for index in 1..=count {
-        words.push(match table.raw_get(index)? {
+        args.push(match table.raw_get(index)? {
             Value::String(text) => copied.bytes(&text.as_bytes())?,
             other => match digits(&other) {
                 Some(digits) => digits.into(),
@@ -30,7 +30,7 @@ pub(super) fn words(
             },
         });
     }
-    Ok(Some(words))
+    Ok(Some(args))
 }
 
 pub(super) fn to_lua(lua: &Lua, reply: Reply, budget: &Budget) -> mlua::Result<Value> {
@@ -38,8 +38,8 @@ pub(super) fn to_lua(lua: &Lua, reply: Reply, budget: &Budget) -> mlua::Result<V
     match reply {
         Reply::Integer(number) => number.into_lua(lua),
         Reply::Bulk(bytes) => lua.create_string(bytes).map(Value::String),
-        Reply::Status(word) => lua.create_table_from([("ok", word)]).map(Value::Table),
-        Reply::Error(Error(text)) => lua.create_table_from([("err", text)]).map(Value::Table),
+        Reply::Status(status) => lua.create_table_from([("ok", status)]).map(Value::Table),
+        Reply::Error(error) => lua.create_table_from([("err", error.to_string())]).map(Value::Table),
         Reply::Array(replies) => sequence(lua, replies, budget),
         // Scripts see the replies of RESP2.
         Reply::Set(members) => sequence(lua, members.into_iter().map(Reply::Bulk), budget),
@@ -95,7 +95,7 @@ impl Copied<'_> {
         self.1.check()?;
         let mut all = Vec::new();
         Ok(if let Some(text) = self.field(table, "err")? {
-            Reply::Error(Error(line(&text)))
+            Reply::Error(Error::decode(&line(&text)))
         } else if let Some(text) = self.field(table, "ok")? {
             Reply::Line(line(&text))
         } else if let Some(digits) = digits(&table.raw_get("double")?) {

@@ -8,6 +8,7 @@ mod pattern;
 #[cfg(test)]
 mod tests;
 
+use std::cell::Cell;
 use std::fmt::Write;
 use std::rc::Rc;
 use std::sync::OnceLock;
@@ -17,6 +18,7 @@ use mlua::chunk::ChunkMode;
 use mlua::state::{GcIncParams, GcMode};
 use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, VmState};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+use shared::error::ErrorCode;
 
 use self::budget::Budget;
 use super::codec::{Error, Outcome, Reply};
@@ -57,9 +59,8 @@ pub(super) fn sha1_hex(bytes: &[u8]) -> String {
 
 pub(super) fn check_size(source: &[u8]) -> Result<(), Error> {
     if source.len() > SOURCE_BYTES_MAX {
-        return Err(Error::new(format_args!(
-            "scripts are limited to {SOURCE_BYTES_MAX} bytes; pass data in ARGV"
-        )));
+        let message = format!("scripts are limited to {SOURCE_BYTES_MAX} bytes; pass data in ARGV");
+        return Err(Error::new(message).with_code(ErrorCode::ScriptLimit));
     }
     Ok(())
 }
@@ -71,20 +72,26 @@ pub(super) fn check_syntax(source: &[u8]) -> Result<(), Error> {
 /// An error reply that the script returns is `Ok`: only a script that fails is rolled back.
 pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut Host<'_>) -> Outcome {
     let (lua, script) = compile(source, StdLib::STRING | StdLib::TABLE | StdLib::MATH)?;
-    let budget = Rc::new(Budget::new());
-    let result = lua.scope(|scope| {
-        for (name, words) in [("KEYS", keys), ("ARGV", arguments)] {
-            lua.globals().raw_set(name, lua.create_sequence_from(words.iter().map(LuaString::wrap))?)?;
+    let (budget, last_error) = (Rc::new(Budget::new()), Cell::new(None));
+    let mut result = lua.scope(|scope| {
+        for (name, args) in [("KEYS", keys), ("ARGV", arguments)] {
+            lua.globals().raw_set(name, lua.create_sequence_from(args.iter().map(LuaString::wrap))?)?;
         }
         let natives = natives(&lua, &budget)?;
-        let call = scope.create_function_mut(|lua, (words, count): (Table, usize)| {
-            let outcome = match convert::words(lua, &words, count, &budget)? {
-                Some(words) => call_host(lua, &budget, host, &words).map_err(|error| budget.stop(error))?,
+        let call = scope.create_function_mut(|lua, (args, count): (Table, usize)| {
+            let outcome = match convert::args(lua, &args, count, &budget)? {
+                Some(args) => call_host(lua, &budget, host, &args).map_err(|error| budget.stop(error))?,
                 None => Err(Error::new("Lua redis lib command arguments must be strings or integers")),
             };
+            let outcome = outcome.inspect_err(|error| last_error.set(Some(error.clone())));
             convert::to_lua(lua, outcome.unwrap_or_else(Reply::Error), &budget)
         })?;
         natives.raw_set("call", call)?;
+        let unsupported = scope.create_function(|_, message: String| {
+            last_error.set(Some(Error::unsupported(&message)));
+            Ok(message)
+        })?;
+        natives.raw_set("unsupported", unsupported)?;
         let start: Function = prelude(&lua)?.call(natives)?;
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().pause(GC_PAUSE).step_multiplier(0)));
         let hooked = Rc::clone(&budget);
@@ -99,12 +106,18 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
             _ => Err(failed("unknown error")),
         })
     });
+    // Scripts see an error as a string. One that they pass on, even with additions, gets its code back.
+    if let (Ok(Err(error) | Ok(Reply::Error(error))), Some(cause)) = (&mut result, last_error.take())
+        && error.message.contains(&cause.message)
+    {
+        error.code = cause.code;
+    }
     budget.stopped().map_or_else(|| result.unwrap_or_else(|error| Err(failed(&message(&error)))), Err)
 }
 
-fn call_host(lua: &Lua, budget: &Budget, host: &mut Host<'_>, words: &[Bytes]) -> Result<Outcome, Error> {
-    let mut used = lua.used_memory() + words.iter().map(Bytes::len).sum::<usize>();
-    host(words, &mut |bytes| {
+fn call_host(lua: &Lua, budget: &Budget, host: &mut Host<'_>, args: &[Bytes]) -> Result<Outcome, Error> {
+    let mut used = lua.used_memory() + args.iter().map(Bytes::len).sum::<usize>();
+    host(args, &mut |bytes| {
         used += bytes;
         if used > MEMORY_BYTES_MAX { Err(out_of_memory()) } else { budget.interruption().map_or(Ok(()), Err) }
     })
@@ -198,7 +211,6 @@ fn out_of_memory() -> Error {
 }
 
 fn exceeded(limit: &str) -> Error {
-    Error::new(format_args!(
-        "{limit} exceeded; the script wrote nothing: do less in one script [script-limit]"
-    ))
+    Error::new(format_args!("{limit} exceeded; the script wrote nothing: do less in one script"))
+        .tagged(ErrorCode::ScriptLimit)
 }

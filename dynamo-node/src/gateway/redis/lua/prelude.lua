@@ -200,7 +200,7 @@ function redis.replicate_commands() return true end
 function redis.log() end
 
 function redis.setresp(version)
-  if version ~= 2 then error("redis.setresp(3) is not supported", 2) end
+  if version ~= 2 then error(native.unsupported("redis.setresp(3) is not supported"), 2) end
 end
 
 setmetatable(_G, {

@@ -12,7 +12,7 @@ fn eval(source: &str) -> Outcome {
 #[track_caller]
 fn assert_fails(source: &str, expected: &str) {
     let outcome = eval(source);
-    assert!(matches!(&outcome, Err(Error(why)) if why.contains(expected)), "{source}: {outcome:?}");
+    assert!(matches!(&outcome, Err(error) if error.to_string().contains(expected)), "{source}: {outcome:?}");
 }
 
 #[test]
@@ -26,7 +26,7 @@ fn only_harmless_globals_exist() {
 }
 
 #[test]
-fn nothing_survives_a_script() {
+fn scripts_share_no_state() {
     eval("rawset(_G, 'left', 1) string.left = 1 getmetatable('').left = 1").unwrap();
     assert_eq!(eval("return rawget(_G, 'left') or string.left or getmetatable('').left"), Ok(Reply::Null));
 }

@@ -9,7 +9,7 @@ pub struct Bucket {
 }
 
 /// Latencies are clamped to this, because the logarithm of zero is undefined.
-const SHORTEST_US: f64 = 1.0;
+const LATENCY_MIN_US: f64 = 1.0;
 
 /// Candidate row heights, in powers of two. The smallest that covers the range is used.
 const STEPS: [f64; 13] =
@@ -91,7 +91,7 @@ impl Rows {
 }
 
 fn log(duration_us: f64) -> f64 {
-    if duration_us.is_finite() { duration_us.max(SHORTEST_US).log2() } else { SHORTEST_US.log2() }
+    if duration_us.is_finite() { duration_us.max(LATENCY_MIN_US).log2() } else { LATENCY_MIN_US.log2() }
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a row's number, at most 65535")]
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_stand_at_powers_of_two() {
+    fn rows_align_to_powers_of_two() {
         let rows = Rows::over(Some((1_100.0, 14_000.0)), 4);
         let lows: Vec<f64> = (0..4).map(|row| rows.bounds(row).0).collect();
         assert_eq!(lows, [1024.0, 2048.0, 4096.0, 8192.0]);
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_goes_to_every_row_that_it_overlaps() {
+    fn splits_buckets_across_rows() {
         let rows = Rows::over(Some((1024.0, 4096.0)), 2);
         assert_eq!(rows.spread(&[bucket(1024.0, 4096.0, 10.0)]), [5.0, 5.0]);
         assert_eq!(rows.spread(&[bucket(1024.0, 2048.0, 3.0), bucket(2048.0, 4096.0, 4.0)]), [3.0, 4.0]);
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_was_counted_is_lost() {
+    fn preserves_total_count() {
         let rows = Rows::over(Some((1024.0, 16_384.0)), 5);
         let buckets =
             [bucket(0.0, 3.0, 1.0), bucket(900.0, 5000.0, 2.5), bucket(1e9, 2e9, 4.0), bucket(1e9, 1e9, 1.0)];
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn no_row_and_no_sense_do_no_harm() {
+    fn handles_zero_rows_and_non_finite_bounds() {
         assert!(Rows::over(None, 0).spread(&[bucket(1.0, 2.0, 3.0)]).is_empty());
         let rows = Rows::over(Some((f64::NAN, f64::INFINITY)), 3);
         assert!(rows.spread(&[bucket(f64::NAN, f64::INFINITY, 1.0)]).iter().sum::<f64>() > 0.99);

@@ -6,26 +6,26 @@ pub struct Column {
     pub title: &'static str,
     pub width_min: u16,
     pub width_max: u16,
-    pub is_right: bool,
+    pub is_right_aligned: bool,
     /// Higher values are dropped first; 0 stays longest.
     pub drop_order: u8,
 }
 
 impl Column {
     /// A left-aligned text column, which is dropped last.
-    pub const fn words(title: &'static str, width_min: u16, width_max: u16) -> Self {
-        Self { title, width_min, width_max, is_right: false, drop_order: 0 }
+    pub const fn text(title: &'static str, width_min: u16, width_max: u16) -> Self {
+        Self { title, width_min, width_max, is_right_aligned: false, drop_order: 0 }
     }
 
     /// A right-aligned numeric column of fixed width.
-    pub const fn numbers(title: &'static str, width: u16) -> Self {
-        Self { title, width_min: width, width_max: width, is_right: true, drop_order: 1 }
+    pub const fn numeric(title: &'static str, width: u16) -> Self {
+        Self { title, width_min: width, width_max: width, is_right_aligned: true, drop_order: 1 }
     }
 
     /// Sets the drop order. Higher values are dropped first.
     #[must_use]
-    pub const fn drop_order(mut self, turn: u8) -> Self {
-        self.drop_order = turn;
+    pub const fn drop_order(mut self, drop_order: u8) -> Self {
+        self.drop_order = drop_order;
         self
     }
 }
@@ -40,41 +40,42 @@ pub(super) struct ColumnLayout {
 }
 
 /// Lays out the columns that fit in `width`, separated by one space.
-pub(super) fn lay(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
+pub(super) fn lay_out(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
     let mut kept: Vec<usize> = (0..columns.len()).collect();
-    let least = |kept: &[usize]| -> usize {
+    let min_width = |kept: &[usize]| -> usize {
         let widths = kept.iter().filter_map(|index| columns.get(*index));
         widths.map(|column| usize::from(column.width_min) + 1).sum::<usize>().saturating_sub(1)
     };
-    while least(&kept) > usize::from(width) && kept.len() > 1 {
-        let turn = |index: &usize| columns.get(*index).map(|column| column.drop_order);
+    while min_width(&kept) > usize::from(width) && kept.len() > 1 {
+        let drop_order = |index: &usize| columns.get(*index).map(|column| column.drop_order);
         // On a tie, drop the rightmost column.
-        let Some(place) = (0..kept.len()).max_by_key(|place| (kept.get(*place).and_then(turn), *place))
+        let Some(position) =
+            (0..kept.len()).max_by_key(|position| (kept.get(*position).and_then(drop_order), *position))
         else {
             break;
         };
-        kept.remove(place);
+        kept.remove(position);
     }
-    let spare = usize::from(width).saturating_sub(least(&kept));
+    let spare = usize::from(width).saturating_sub(min_width(&kept));
     placed(columns, &kept, spare, width)
 }
 
 fn placed(columns: &[Column], kept: &[usize], spare: usize, width: u16) -> Vec<ColumnLayout> {
     let mut spare = u16::try_from(spare).unwrap_or(u16::MAX);
     let mut x = 0u16;
-    let mut laid = Vec::new();
-    for (place, index) in kept.iter().enumerate() {
+    let mut placement = Vec::new();
+    for (position, index) in kept.iter().enumerate() {
         let Some(column) = columns.get(*index) else { continue };
-        let wishes = kept.iter().skip(place).filter_map(|index| columns.get(*index));
-        let growing = wishes.filter(|column| column.width_max > column.width_min).count();
+        let remaining = kept.iter().skip(position).filter_map(|index| columns.get(*index));
+        let growing = remaining.filter(|column| column.width_max > column.width_min).count();
         let share = spare.checked_div(u16::try_from(growing).unwrap_or(u16::MAX)).unwrap_or(0);
         let more = share.min(column.width_max.saturating_sub(column.width_min));
         spare -= more;
-        let wide = (column.width_min + more).min(width.saturating_sub(x));
-        laid.push(ColumnLayout { column: *index, x, width: wide });
-        x = x.saturating_add(wide).saturating_add(1);
+        let columns_wide = (column.width_min + more).min(width.saturating_sub(x));
+        placement.push(ColumnLayout { column: *index, x, width: columns_wide });
+        x = x.saturating_add(columns_wide).saturating_add(1);
     }
-    laid
+    placement
 }
 
 #[cfg(test)]
@@ -82,18 +83,18 @@ mod tests {
     use super::*;
 
     const COLUMNS: [Column; 4] = [
-        Column::words("NAME", 4, 10),
-        Column::numbers("A", 3),
-        Column::numbers("B", 3).drop_order(5),
-        Column::words("BAR", 4, 20).drop_order(3),
+        Column::text("NAME", 4, 10),
+        Column::numeric("A", 3),
+        Column::numeric("B", 3).drop_order(5),
+        Column::text("BAR", 4, 20).drop_order(3),
     ];
 
     fn shown(width: u16) -> Vec<(usize, u16)> {
-        lay(&COLUMNS, width).iter().map(|laid| (laid.column, laid.width)).collect()
+        lay_out(&COLUMNS, width).iter().map(|placement| (placement.column, placement.width)).collect()
     }
 
     #[test]
-    fn what_matters_less_gives_way() {
+    fn drops_low_priority_columns_first() {
         assert_eq!(shown(17), [(0, 4), (1, 3), (2, 3), (3, 4)]);
         assert_eq!(shown(16), [(0, 5), (1, 3), (3, 6)]);
         assert_eq!(shown(12), [(0, 8), (1, 3)]);
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn room_is_shared_up_to_what_can_be_used() {
+    fn columns_grow_up_to_their_maximum() {
         assert_eq!(shown(100), [(0, 10), (1, 3), (2, 3), (3, 20)]);
     }
 }

@@ -8,7 +8,7 @@ use super::{Cell, Content};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sort {
     pub column: usize,
-    pub descends: bool,
+    pub descending: bool,
 }
 
 impl Sort {
@@ -16,9 +16,9 @@ impl Sort {
     #[must_use]
     pub fn by(self, column: usize) -> Self {
         if self.column == column {
-            return Self { column, descends: !self.descends };
+            return Self { column, descending: !self.descending };
         }
-        Self { column, descends: true }
+        Self { column, descending: true }
     }
 }
 
@@ -26,22 +26,22 @@ impl Sort {
 pub fn order(rows: &[Vec<Cell>], sort: Sort) -> Vec<usize> {
     let mut order: Vec<usize> = (0..rows.len()).collect();
     let cell = |index: &usize| rows.get(*index).and_then(|row| row.get(sort.column));
-    order.sort_by(|one, other| compare(cell(one), cell(other), sort.descends));
+    order.sort_by(|one, other| compare(cell(one), cell(other), sort.descending));
     order
 }
 
-fn compare(one: Option<&Cell>, other: Option<&Cell>, descends: bool) -> Ordering {
-    let turned = |ordering: Ordering| if descends { ordering.reverse() } else { ordering };
+fn compare(one: Option<&Cell>, other: Option<&Cell>, descending: bool) -> Ordering {
+    let directed = |ordering: Ordering| if descending { ordering.reverse() } else { ordering };
     let key = |cell: Option<&Cell>| cell.and_then(|cell| cell.key);
     match (key(one), key(other)) {
-        (Some(one), Some(other)) => turned(one.total_cmp(&other)),
+        (Some(one), Some(other)) => directed(one.total_cmp(&other)),
         (Some(_), None) => Ordering::Less,
         (None, Some(_)) => Ordering::Greater,
-        (None, None) => turned(natural(words(one), words(other))),
+        (None, None) => directed(natural(text_of(one), text_of(other))),
     }
 }
 
-fn words(cell: Option<&Cell>) -> &str {
+fn text_of(cell: Option<&Cell>) -> &str {
     match cell.map(|cell| &cell.content) {
         Some(Content::Text(text)) => text,
         _ => "",
@@ -82,25 +82,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_in_names_count() {
+    fn sorts_digits_numerically() {
         let mut names = ["node-10", "node-9", "b", "node-010x", "", "node-9a"];
         names.sort_by(|one, other| natural(one, other));
         assert_eq!(names, ["", "b", "node-9", "node-9a", "node-10", "node-010x"]);
     }
 
     #[test]
-    fn what_nobody_says_comes_last_both_ways() {
+    fn unknown_values_always_sort_last() {
         let rows: Vec<Vec<Cell>> =
             [Some(2.0), None, Some(7.0), Some(2.0)].map(|key| vec![Cell::number("x", key)]).into();
-        assert_eq!(order(&rows, Sort { column: 0, descends: true }), [2, 0, 3, 1]);
-        assert_eq!(order(&rows, Sort { column: 0, descends: false }), [0, 3, 2, 1]);
-        assert_eq!(order(&rows, Sort { column: 9, descends: false }), [0, 1, 2, 3]);
+        assert_eq!(order(&rows, Sort { column: 0, descending: true }), [2, 0, 3, 1]);
+        assert_eq!(order(&rows, Sort { column: 0, descending: false }), [0, 3, 2, 1]);
+        assert_eq!(order(&rows, Sort { column: 9, descending: false }), [0, 1, 2, 3]);
     }
 
     #[test]
-    fn the_same_column_again_turns_the_order() {
-        let sort = Sort { column: 1, descends: true };
-        assert_eq!(sort.by(1), Sort { column: 1, descends: false });
-        assert_eq!(sort.by(0), Sort { column: 0, descends: true });
+    fn sorting_by_the_same_column_reverses() {
+        let sort = Sort { column: 1, descending: true };
+        assert_eq!(sort.by(1), Sort { column: 1, descending: false });
+        assert_eq!(sort.by(0), Sort { column: 0, descending: true });
     }
 }

@@ -1,8 +1,8 @@
 //! Tests of the conditions that block a commit.
 
 use shared::id::OperationId;
-use shared::wire::look::Liveness;
 use shared::wire::plan::{Blocker, Change};
+use shared::wire::status::Liveness;
 
 use super::fixture::*;
 
@@ -11,7 +11,7 @@ fn blocker(fixture: &Fixture, changes: &[Change], code: &str) -> Option<Blocker>
 }
 
 #[test]
-fn an_operation_under_way_blocks_and_nobody_may_insist() {
+fn a_running_operation_blocks_and_cannot_be_forced() {
     let mut fixture = Fixture::of(4, 16, (3, 2, 2));
     fixture.moving = Some(OperationId(0xabc));
     let blocker = blocker(&fixture, &[leave(1)], "transfer").unwrap();
@@ -20,25 +20,25 @@ fn an_operation_under_way_blocks_and_nobody_may_insist() {
 }
 
 #[test]
-fn a_joiner_that_is_not_there_blocks_for_good_and_others_may_be_waited_for() {
-    let fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5");
+fn unreachable_nodes_block_and_only_members_can_be_forced() {
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5");
     let gone = fixture.clone().seen(5, Liveness::Suspect);
     let joiner = blocker(&gone, &[join(5)], "unreachable").unwrap();
-    assert_eq!((joiner.node, joiner.may_insist), (Some(called(5)), false));
+    assert_eq!((joiner.node, joiner.may_insist), (Some(node_name(5)), false));
     let leaver = blocker(&fixture.clone().down(1), &[leave(1)], "unreachable").unwrap();
-    assert_eq!((leaver.node, leaver.may_insist), (Some(called(1)), true));
+    assert_eq!((leaver.node, leaver.may_insist), (Some(node_name(1)), true));
     assert!(!leaver.partitions.is_empty() && leaver.reason.contains("drop a dead node"), "{}", leaver.reason);
     assert_eq!(blocker(&fixture.down(4), &[remove(4)], "unreachable"), None, "the dead take no part");
 }
 
 #[test]
-fn a_member_that_nobody_has_heard_yet_is_not_taken_for_present() {
-    let mut fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5");
+fn an_unobserved_member_counts_as_unreachable() {
+    let mut fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5");
     fixture.observed.clear();
     let plan = fixture.plan(&[join(5)]);
     assert!(plan.blockers.iter().all(|blocker| blocker.code == "unreachable" && blocker.may_insist));
     assert!(
-        plan.blockers.iter().all(|blocker| blocker.node != Some(called(5))),
+        plan.blockers.iter().all(|blocker| blocker.node != Some(node_name(5))),
         "who waits was heard of lately"
     );
     assert!(plan.blockers[0].reason.contains("has not responded"), "{:?}", plan.blockers);
@@ -46,28 +46,28 @@ fn a_member_that_nobody_has_heard_yet_is_not_taken_for_present() {
 
 #[test]
 fn a_disk_that_is_too_small_blocks() {
-    let fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5").down(4);
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").down(4);
     let fixture = (1..=3).fold(fixture, |fixture, node| fixture.reports(node, 12_000, 1_000_000));
     let small = blocker(&fixture.clone().reports(5, 0, 13_000), &[replace(4, 5)], "disk").unwrap();
-    assert_eq!((small.node, small.may_insist), (Some(called(5)), true));
+    assert_eq!((small.node, small.may_insist), (Some(node_name(5)), true));
     assert!(small.reason.contains("12000") && small.reason.contains("11700"), "{}", small.reason);
     assert_eq!(small.partitions.len(), 5);
     assert_eq!(blocker(&fixture.reports(5, 0, 14_000), &[replace(4, 5)], "disk"), None);
 }
 
 #[test]
-fn fewer_members_than_n_want_insistence_once() {
+fn shrinking_below_n_must_be_forced_once() {
     let fixture = Fixture::of(3, 16, (3, 2, 2));
     let fewer = blocker(&fixture, &[leave(3)], "replicas").unwrap();
     assert!(fewer.node.is_none() && fewer.may_insist);
     let target = fixture.target(&[leave(3)]);
     let two = Fixture { ring: target.ring, members: target.members, ..fixture };
-    assert_eq!(blocker(&two, &[weigh(1, 2)], "replicas"), None, "that was insisted on before");
-    assert!(two.plan(&[weigh(1, 2)]).warnings.iter().any(|warning| warning.contains("2 of 3 replicas")));
+    assert_eq!(blocker(&two, &[set_weight(1, 2)], "replicas"), None, "that was insisted on before");
+    assert!(two.plan(&[set_weight(1, 2)]).warnings.iter().any(|warning| warning.contains("2 of 3 replicas")));
 }
 
 #[test]
-fn writes_that_only_the_lost_acknowledged_are_named() {
+fn too_few_source_replicas_block() {
     let fixture = Fixture::of(5, 16, (3, 2, 2)).down(4);
     assert_eq!(blocker(&fixture, &[remove(4)], "sources"), None, "any two of three meet every write");
     let two_down = fixture.down(5);
@@ -81,16 +81,16 @@ fn writes_that_only_the_lost_acknowledged_are_named() {
 }
 
 #[test]
-fn who_was_given_up_for_lost_and_is_back_is_not_forgotten() {
+fn removing_a_live_node_blocks() {
     let fixture = Fixture::of(4, 16, (3, 2, 2));
     let back = blocker(&fixture, &[remove(4)], "alive").unwrap();
-    assert_eq!((back.node, back.may_insist), (Some(called(4)), true));
+    assert_eq!((back.node, back.may_insist), (Some(node_name(4)), true));
     assert!(back.reason.contains("node leave n4"), "{}", back.reason);
     assert_eq!(blocker(&fixture.down(4), &[remove(4)], "alive"), None);
 }
 
 #[test]
-fn too_few_zones_are_a_warning_and_no_blocker() {
+fn too_few_zones_only_warn() {
     let fixture = Fixture::of(4, 16, (3, 2, 2)).in_zone(4, "z3");
     let plan = fixture.plan(&[leave(1)]);
     assert!(

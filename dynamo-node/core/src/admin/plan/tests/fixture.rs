@@ -7,10 +7,10 @@ use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
 use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::wire::cluster::TransferLimits;
-use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Plan, Share};
+use shared::wire::status::Liveness;
 
-use super::super::{Ground, ListRules, Newcomer, Observed, Target, make};
+use super::super::{ListRules, Observed, PlannerInput, Target, WaitingNode, make};
 use crate::load::Load;
 use crate::ring::Ring;
 use crate::state::{Member, Status};
@@ -23,7 +23,7 @@ pub(super) struct Fixture {
     pub(super) ring: Ring,
     pub(super) members: BTreeMap<NodeId, Member>,
     pub(super) left: BTreeMap<NodeId, Name>,
-    pub(super) waiting: BTreeMap<NodeId, Newcomer>,
+    pub(super) waiting: BTreeMap<NodeId, WaitingNode>,
     pub(super) observed: BTreeMap<NodeId, Observed>,
     pub(super) limits: TransferLimits,
     pub(super) moving: Option<OperationId>,
@@ -39,7 +39,7 @@ impl Fixture {
             (
                 NodeId(node),
                 Member {
-                    name: called(node),
+                    name: node_name(node),
                     address: address(node),
                     zone,
                     weight: 1,
@@ -63,15 +63,17 @@ impl Fixture {
     }
 
     /// Adds a waiting node that is configured for `zone`.
-    pub(super) fn waits(mut self, node: u64, zone: &str) -> Self {
-        self.waiting
-            .insert(NodeId(node), Newcomer { name: called(node), address: address(node), zone: name(zone) });
+    pub(super) fn with_waiting(mut self, node: u64, zone: &str) -> Self {
+        self.waiting.insert(
+            NodeId(node),
+            WaitingNode { name: node_name(node), address: address(node), zone: name(zone) },
+        );
         self
     }
 
     /// Adds a former member.
     pub(super) fn has_left(mut self, node: u64) -> Self {
-        self.left.insert(NodeId(node), called(node));
+        self.left.insert(NodeId(node), node_name(node));
         self
     }
 
@@ -96,14 +98,14 @@ impl Fixture {
         self
     }
 
-    pub(super) fn weighs(mut self, node: u64, weight: u32) -> Self {
+    pub(super) fn with_weight(mut self, node: u64, weight: u32) -> Self {
         self.members.get_mut(&NodeId(node)).unwrap().weight = weight;
         self
     }
 
-    pub(super) fn ground(&self) -> Ground<'_> {
-        let rules = ListRules { n: self.quorum.n(), quorum_least: self.quorum.r().min(self.quorum.w()) };
-        Ground {
+    pub(super) fn input(&self) -> PlannerInput<'_> {
+        let rules = ListRules { n: self.quorum.n(), min_quorum: self.quorum.r().min(self.quorum.w()) };
+        PlannerInput {
             cluster: ClusterId(7),
             ring_version: 3,
             quorum: self.quorum,
@@ -121,7 +123,7 @@ impl Fixture {
     }
 
     pub(super) fn target(&self, changes: &[Change]) -> Target {
-        make(&self.ground(), changes).unwrap()
+        make(&self.input(), changes).unwrap()
     }
 
     pub(super) fn plan(&self, changes: &[Change]) -> Plan {
@@ -137,7 +139,7 @@ pub(super) fn name(text: &str) -> Name {
     text.parse().unwrap()
 }
 
-pub(super) fn called(node: u64) -> Name {
+pub(super) fn node_name(node: u64) -> Name {
     name(&format!("n{node}"))
 }
 
@@ -146,25 +148,25 @@ fn address(node: u64) -> SocketAddr {
 }
 
 pub(super) fn join(node: u64) -> Change {
-    Change::Join { node: called(node), weight: 1, zone: None }
+    Change::Join { node: node_name(node), weight: 1, zone: None }
 }
 
 pub(super) fn leave(node: u64) -> Change {
-    Change::Leave { node: called(node) }
+    Change::Leave { node: node_name(node) }
 }
 
 pub(super) fn replace(node: u64, by: u64) -> Change {
-    Change::Replace { node: called(node), by: called(by) }
+    Change::Replace { node: node_name(node), by: node_name(by) }
 }
 
 pub(super) fn remove(node: u64) -> Change {
-    Change::Remove { node: called(node) }
+    Change::Remove { node: node_name(node) }
 }
 
-pub(super) fn weigh(node: u64, weight: u32) -> Change {
-    Change::Weight { node: called(node), weight }
+pub(super) fn set_weight(node: u64, weight: u32) -> Change {
+    Change::Weight { node: node_name(node), weight }
 }
 
 pub(super) fn rezone(node: u64, zone: &str, is_new: bool) -> Change {
-    Change::Zone { node: called(node), zone: name(zone), is_new }
+    Change::Zone { node: node_name(node), zone: name(zone), is_new }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use shared::id::{NodeId, OperationId};
-use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Objective};
+use shared::wire::status::Liveness;
 
 use super::super::{check::check, make, propose};
 use super::fixture::*;
@@ -16,10 +16,10 @@ fn fixture() -> impl Strategy<Value = Fixture> {
     parts.prop_map(|(nodes, q, n, traits)| {
         let mut fixture = Fixture::of(nodes, 1 << q, (n, n / 2 + 1, n / 2 + 1));
         for (node, (weight, zone)) in (1..=nodes).zip(traits) {
-            fixture = fixture.weighs(node, weight).in_zone(node, &format!("z{zone}"));
+            fixture = fixture.with_weight(node, weight).in_zone(node, &format!("z{zone}"));
         }
         let ring = fixture.target(&[]).ring;
-        Fixture { ring, ..fixture }.waits(11, "z0").waits(12, "z1").waits(13, "z9")
+        Fixture { ring, ..fixture }.with_waiting(11, "z0").with_waiting(12, "z1").with_waiting(13, "z9")
     })
 }
 
@@ -27,14 +27,14 @@ fn change() -> impl Strategy<Value = Change> {
     let (member, newcomer) = (1..6_u64, 11..14_u64);
     prop_oneof![
         (newcomer.clone(), 1..5_u32).prop_map(|(node, weight)| Change::Join {
-            node: called(node),
+            node: node_name(node),
             weight,
             zone: None
         }),
         member.clone().prop_map(leave),
         (member.clone(), newcomer).prop_map(|(node, by)| replace(node, by)),
         member.clone().prop_map(remove),
-        (member.clone(), 1..9_u32).prop_map(|(node, weight)| weigh(node, weight)),
+        (member.clone(), 1..9_u32).prop_map(|(node, weight)| set_weight(node, weight)),
         (member, 0..4_u8, any::<bool>()).prop_map(|(node, zone, is_new)| rezone(
             node,
             &format!("z{zone}"),
@@ -44,11 +44,11 @@ fn change() -> impl Strategy<Value = Change> {
 }
 
 /// Keeps the changes that are valid when staged in order.
-fn fitting(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
+fn valid_changes(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
     let mut staged = Vec::new();
     for change in changes {
         staged.push(change);
-        if make(&fixture.ground(), &staged).is_err() {
+        if make(&fixture.input(), &staged).is_err() {
             staged.pop();
         }
     }
@@ -56,7 +56,7 @@ fn fitting(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
 }
 
 /// The same cluster with different observations, different transfer limits and an operation in progress.
-fn seen_otherwise(fixture: &Fixture, seed: &[(u8, u64, bool)]) -> Fixture {
+fn with_other_observations(fixture: &Fixture, seed: &[(u8, u64, bool)]) -> Fixture {
     let mut other = fixture.clone();
     let nodes: Vec<u64> = fixture.members.keys().chain(fixture.waiting.keys()).map(|node| node.0).collect();
     for (node, &(liveness, bytes, reports)) in nodes.into_iter().zip(seed.iter().cycle()) {
@@ -74,13 +74,13 @@ fn seen_otherwise(fixture: &Fixture, seed: &[(u8, u64, bool)]) -> Fixture {
 
 proptest! {
     #[test]
-    fn every_node_names_and_lays_out_the_same_plan_whatever_it_observes(
+    fn plans_are_independent_of_local_observations(
         fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..5),
         seed in proptest::collection::vec((any::<u8>(), any::<u64>(), any::<bool>()), 1..9),
     ) {
-        let staged = fitting(&fixture, changes);
-        let other = seen_otherwise(&fixture, &seed);
+        let staged = valid_changes(&fixture, changes);
+        let other = with_other_observations(&fixture, &seed);
         let (mine, theirs) = (fixture.target(&staged), other.target(&staged));
         prop_assert_eq!(mine.plan.id, theirs.plan.id);
         prop_assert_eq!(mine.ring, theirs.ring);
@@ -94,7 +94,7 @@ proptest! {
         changes in proptest::collection::vec(change(), 0..6),
         turn in 0..6_usize,
     ) {
-        let staged = fitting(&fixture, changes);
+        let staged = valid_changes(&fixture, changes);
         let mut turned = staged.clone();
         turned.rotate_left(turn % staged.len().max(1));
         turned.reverse();
@@ -111,8 +111,8 @@ proptest! {
         changes in proptest::collection::vec(change(), 0..5),
         seed in proptest::collection::vec((any::<u8>(), any::<u64>(), any::<bool>()), 1..9),
     ) {
-        let staged = fitting(&fixture, changes);
-        let target = seen_otherwise(&fixture, &seed).target(&staged);
+        let staged = valid_changes(&fixture, changes);
+        let target = with_other_observations(&fixture, &seed).target(&staged);
         let n = usize::from(fixture.quorum.n()).min(target.members.len());
         for list in target.ring.lists() {
             let distinct: BTreeSet<_> = list.iter().filter(|node| target.members.contains_key(node)).collect();
@@ -137,37 +137,37 @@ proptest! {
     }
 
     #[test]
-    fn what_is_refused_changes_nothing_and_what_is_staged_can_be_planned(
+    fn valid_changes_can_be_planned_and_duplicates_are_rejected(
         fixture in fixture(),
         staged in proptest::collection::vec(change(), 0..4),
         new in proptest::collection::vec(change(), 1..4),
     ) {
-        let staged = fitting(&fixture, staged);
+        let staged = valid_changes(&fixture, staged);
         let all: Vec<Change> = staged.iter().chain(&new).cloned().collect();
-        if check(&fixture.ground(), &staged, &new).is_ok() {
-            prop_assert!(make(&fixture.ground(), &all).is_ok());
+        if check(&fixture.input(), &staged, &new).is_ok() {
+            prop_assert!(make(&fixture.input(), &all).is_ok());
             prop_assert!(new.iter().all(|change| !matches!(change, Change::Remove { .. } | Change::Replace { .. })), "all are up");
         }
         for (at, _) in new.iter().enumerate() {
             let one_too_many: Vec<Change> = new.iter().chain(&new[at..=at]).cloned().collect();
-            prop_assert!(check(&fixture.ground(), &staged, &one_too_many).is_err(), "the same twice");
+            prop_assert!(check(&fixture.input(), &staged, &one_too_many).is_err(), "the same twice");
         }
     }
 
     #[test]
-    fn proposals_are_what_they_say(
+    fn suggestions_match_their_plans(
         fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..3),
         seed in proptest::collection::vec((0..1_u8, 1..1_000_000_u64, Just(true)), 1..9),
         moves_max in proptest::option::of(0..60_u32),
     ) {
-        let staged = fitting(&fixture, changes);
-        let mut seen = seen_otherwise(&fixture, &seed);
+        let staged = valid_changes(&fixture, changes);
+        let mut seen = with_other_observations(&fixture, &seed);
         for node in fixture.members.keys().copied().collect::<Vec<NodeId>>() {
             seen = seen.reports(node.0, seed[0].1 * node.0, 1_000_000);
         }
         for objective in [Objective::Load, Objective::Bytes, Objective::Moves] {
-            let Ok(found) = propose(&seen.ground(), &staged, objective, moves_max) else {
+            let Ok(found) = propose(&seen.input(), &staged, objective, moves_max) else {
                 prop_assert!(moves_max.is_some());
                 continue;
             };

@@ -7,13 +7,13 @@ use shared::wire::plan::{Change, Plan};
 
 use super::fixture::*;
 
-fn takers(plan: &Plan) -> BTreeSet<u64> {
+fn receivers(plan: &Plan) -> BTreeSet<u64> {
     plan.shares.iter().filter(|share| share.replicas_in > 0).map(|share| share.node.0).collect()
 }
 
 #[test]
-fn a_joiner_takes_its_share_from_everybody() {
-    let fixture = Fixture::of(4, 64, (3, 2, 2)).waits(5, "z5");
+fn a_joiner_receives_its_share() {
+    let fixture = Fixture::of(4, 64, (3, 2, 2)).with_waiting(5, "z5");
     let target = fixture.target(&[join(5)]);
     let plan = &target.plan;
     assert_eq!((target.joining, target.members.len()), ([NodeId(5)].into(), 5));
@@ -30,14 +30,14 @@ fn a_joiner_takes_its_share_from_everybody() {
 
 #[test]
 fn a_joiner_takes_the_zone_that_it_is_given() {
-    let fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5");
-    let join = Change::Join { node: called(5), weight: 2, zone: Some(name("z1")) };
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5");
+    let join = Change::Join { node: node_name(5), weight: 2, zone: Some(name("z1")) };
     let member = fixture.target(&[join]).members[&NodeId(5)].clone();
     assert_eq!((member.zone, member.weight), (name("z1"), 2));
 }
 
 #[test]
-fn who_leaves_gives_up_everything_and_sends_it_itself() {
+fn a_leaving_node_streams_its_replicas() {
     let fixture = Fixture::of(5, 64, (3, 2, 2));
     let target = fixture.target(&[leave(2)]);
     let plan = &target.plan;
@@ -52,18 +52,18 @@ fn who_leaves_gives_up_everything_and_sends_it_itself() {
 }
 
 #[test]
-fn a_successor_gets_every_place_of_whom_it_replaces_with_its_weight_and_zone() {
-    let fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "other").down(4);
+fn a_replacement_inherits_partitions_weight_and_zone() {
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "other").down(4);
     let target = fixture.target(&[replace(4, 5)]);
-    let heir = |node: &NodeId| if *node == NodeId(4) { NodeId(5) } else { *node };
+    let replacement = |node: &NodeId| if *node == NodeId(4) { NodeId(5) } else { *node };
     let expected: Vec<Vec<NodeId>> =
-        fixture.ring.lists().iter().map(|list| list.iter().map(heir).collect()).collect();
+        fixture.ring.lists().iter().map(|list| list.iter().map(replacement).collect()).collect();
     assert_eq!(target.ring.lists(), expected, "in the same places, and nothing else moves");
     assert_eq!((target.lost, target.joining), ([NodeId(4)].into(), [NodeId(5)].into()));
     let member = &target.members[&NodeId(5)];
     assert_eq!((member.weight, &member.zone), (1, &name("z4")));
     let plan = &target.plan;
-    assert_eq!((plan.replicas_moved, plan.replicas_moved_least, takers(plan)), (12, 12, [5].into()));
+    assert_eq!((plan.replicas_moved, plan.replicas_moved_least, receivers(plan)), (12, 12, [5].into()));
     assert!(
         plan.pairs.iter().all(|pair| pair.source != NodeId(4)),
         "the dead send nothing: {:?}",
@@ -78,7 +78,7 @@ fn a_successor_gets_every_place_of_whom_it_replaces_with_its_weight_and_zone() {
 }
 
 #[test]
-fn what_a_removed_node_held_is_made_anew_from_the_living() {
+fn removed_replicas_are_rebuilt_from_live_nodes() {
     let fixture = Fixture::of(5, 64, (3, 2, 2)).down(2);
     let target = fixture.target(&[remove(2)]);
     let plan = &target.plan;
@@ -94,14 +94,14 @@ fn what_a_removed_node_held_is_made_anew_from_the_living() {
 
 #[test]
 fn a_heavier_member_gets_more() {
-    let plan = Fixture::of(6, 64, (3, 2, 2)).plan(&[weigh(1, 2)]);
+    let plan = Fixture::of(6, 64, (3, 2, 2)).plan(&[set_weight(1, 2)]);
     let heavy = share(&plan, 1);
     assert_eq!((heavy.weight_before, heavy.weight_after), (1, 2));
     assert!(heavy.replicas_after > heavy.replicas_before + 15, "64 * 3 * 2 / 7 = 54.9: {heavy:?}");
 }
 
 #[test]
-fn zones_that_come_apart_part_the_replicas() {
+fn changing_zones_spreads_replicas() {
     let fixture = Fixture::of(4, 16, (2, 1, 1)).in_zone(2, "z1").in_zone(4, "z3");
     let plan = fixture.plan(&[rezone(2, "z3", false), rezone(4, "z1", false)]);
     assert!(plan.zoned_before < 16);
@@ -111,15 +111,15 @@ fn zones_that_come_apart_part_the_replicas() {
 
 #[test]
 fn bytes_disks_and_time_follow_from_reports() {
-    let mut fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5").down(4).reports(5, 0, 5_000_000);
+    let mut fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").down(4).reports(5, 0, 5_000_000);
     for node in 1..=3 {
         fixture = fixture.reports(node, 12_000, 1_000_000);
     }
     fixture.limits.bytes_per_second = 1_000;
     let plan = fixture.plan(&[replace(4, 5)]);
-    let heir = share(&plan, 5);
+    let replacement = share(&plan, 5);
     assert_eq!(
-        (heir.bytes_in, heir.disk_peak_bytes, heir.disk_free_bytes),
+        (replacement.bytes_in, replacement.disk_peak_bytes, replacement.disk_free_bytes),
         (12_000, Some(12_000), Some(5_000_000))
     );
     assert_eq!(plan.pairs.iter().map(|pair| pair.bytes).sum::<u64>(), 12_000);
@@ -131,8 +131,8 @@ fn bytes_disks_and_time_follow_from_reports() {
 }
 
 #[test]
-fn with_too_few_members_for_n_every_list_is_all_of_them() {
-    let fixture = Fixture::of(3, 16, (3, 2, 2)).waits(5, "z5");
+fn below_n_members_every_node_holds_every_partition() {
+    let fixture = Fixture::of(3, 16, (3, 2, 2)).with_waiting(5, "z5");
     let target = fixture.target(&[leave(3)]);
     let all: BTreeSet<NodeId> = target.members.keys().copied().collect();
     assert!(
@@ -152,28 +152,28 @@ fn nothing_staged_on_an_even_ring_moves_nothing() {
 }
 
 #[test]
-fn the_id_names_cluster_base_changes_and_result() {
-    let fixture = Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5").waits(6, "z6");
-    let id = |ground, changes: &[Change]| -> PlanId { super::super::make(&ground, changes).unwrap().plan.id };
-    let first = id(fixture.ground(), &[join(5)]);
-    let mut later = fixture.ground();
+fn the_plan_id_covers_cluster_version_and_changes() {
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").with_waiting(6, "z6");
+    let id = |input, changes: &[Change]| -> PlanId { super::super::make(&input, changes).unwrap().plan.id };
+    let first = id(fixture.input(), &[join(5)]);
+    let mut later = fixture.input();
     later.ring_version += 1;
-    let mut elsewhere = fixture.ground();
+    let mut elsewhere = fixture.input();
     elsewhere.cluster.0 += 1;
     let others = [
         id(later, &[join(5)]),
         id(elsewhere, &[join(5)]),
-        id(fixture.ground(), &[join(6)]),
-        id(fixture.ground(), &[join(5), weigh(1, 2)]),
+        id(fixture.input(), &[join(6)]),
+        id(fixture.input(), &[join(5), set_weight(1, 2)]),
     ];
     assert!(others.iter().all(|other| *other != first));
     assert_eq!(others.iter().collect::<BTreeSet<_>>().len(), others.len());
 }
 
 #[test]
-fn a_change_that_moves_nothing_makes_another_plan_all_the_same() {
+fn changes_without_moves_still_affect_the_plan_id() {
     let fixture = Fixture::of(3, 16, (3, 2, 2));
-    let (heavier, heaviest) = (fixture.plan(&[weigh(1, 2)]), fixture.plan(&[weigh(1, 3)]));
+    let (heavier, heaviest) = (fixture.plan(&[set_weight(1, 2)]), fixture.plan(&[set_weight(1, 3)]));
     assert_eq!(heavier.replicas_moved, 0, "of three nodes each holds everything");
     assert_ne!(heavier.id, heaviest.id);
 }

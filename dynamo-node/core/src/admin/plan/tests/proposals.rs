@@ -12,10 +12,10 @@ fn proposals(
     objective: Objective,
     moves_max: Option<u32>,
 ) -> Vec<Proposal> {
-    let proposals = propose(&fixture.ground(), staged, objective, moves_max).unwrap();
+    let proposals = propose(&fixture.input(), staged, objective, moves_max).unwrap();
     for Proposal { title, why, plan } in &proposals {
         assert_eq!(fixture.plan(&plan.changes), *plan, "{title}: staging its changes gives its plan");
-        assert_eq!(check(&fixture.ground(), &[], &plan.changes), Ok(()), "{title}");
+        assert_eq!(check(&fixture.input(), &[], &plan.changes), Ok(()), "{title}");
         assert!(moves_max.is_none_or(|most| plan.replicas_moved <= most), "{title}");
         let extends = staged.iter().all(|change| plan.changes.contains(change));
         assert_eq!(extends, !why.contains("clear them first"), "{title}: {why}");
@@ -35,19 +35,19 @@ fn find<'a>(proposals: &'a [Proposal], title: &str) -> &'a Proposal {
 }
 
 #[test]
-fn there_are_always_two() {
+fn there_are_at_least_two_suggestions() {
     let even = Fixture::of(4, 16, (3, 2, 2));
     for objective in [Objective::Load, Objective::Bytes, Objective::Moves] {
         assert_eq!(titles(&proposals(&even, &[], objective, None)), ["as it is", "finer weights"]);
-        assert!(proposals(&even.clone().waits(5, "z5"), &[join(5)], objective, None).len() >= 2);
+        assert!(proposals(&even.clone().with_waiting(5, "z5"), &[join(5)], objective, None).len() >= 2);
         assert!(proposals(&even, &[leave(1)], objective, None).len() >= 2);
-        assert!(proposals(&even, &[weigh(1, 2)], objective, None).len() >= 2);
+        assert!(proposals(&even, &[set_weight(1, 2)], objective, None).len() >= 2);
     }
 }
 
 #[test]
-fn the_best_comes_first() {
-    let fixture = Fixture::of(4, 64, (3, 2, 2)).waits(5, "z5");
+fn suggestions_are_sorted_by_objective() {
+    let fixture = Fixture::of(4, 64, (3, 2, 2)).with_waiting(5, "z5");
     let fewest = proposals(&fixture, &[join(5)], Objective::Moves, None);
     assert!(fewest.is_sorted_by_key(|proposal| proposal.plan.replicas_moved), "{:?}", titles(&fewest));
     assert_eq!(titles(&fewest)[0], "part of the way");
@@ -55,33 +55,33 @@ fn the_best_comes_first() {
 }
 
 #[test]
-fn a_part_of_the_way_moves_less() {
+fn a_partial_step_moves_less() {
     let fixture = Fixture::of(6, 64, (3, 2, 2));
-    let found = proposals(&fixture, &[weigh(1, 3)], Objective::Moves, None);
+    let found = proposals(&fixture, &[set_weight(1, 3)], Objective::Moves, None);
     let (whole, part) = (find(&found, "as staged"), find(&found, "part of the way"));
     assert!(part.plan.replicas_moved < whole.plan.replicas_moved);
-    assert_eq!(part.plan.changes, [weigh(1, 2)], "half way from 1 to 3");
+    assert_eq!(part.plan.changes, [set_weight(1, 2)], "half way from 1 to 3");
 }
 
 #[test]
-fn a_bound_on_moves_is_kept() {
+fn the_move_limit_is_respected() {
     let fixture = Fixture::of(6, 64, (3, 2, 2));
-    let whole = fixture.plan(&[weigh(1, 3)]).replicas_moved;
-    let bounded = proposals(&fixture, &[weigh(1, 3)], Objective::Load, Some(whole / 2));
+    let whole = fixture.plan(&[set_weight(1, 3)]).replicas_moved;
+    let bounded = proposals(&fixture, &[set_weight(1, 3)], Objective::Load, Some(whole / 2));
     let part = find(&bounded, "part of the way");
     assert!(part.plan.replicas_moved > 0, "and it is made use of");
     assert!(!titles(&bounded).contains(&"as staged"));
 }
 
 #[test]
-fn a_bound_that_nothing_keeps_is_said() {
+fn an_unachievable_move_limit_is_an_error() {
     let fixture = Fixture::of(5, 64, (3, 2, 2));
-    let reason = propose(&fixture.ground(), &[leave(1)], Objective::Moves, Some(3)).unwrap_err().to_string();
+    let reason = propose(&fixture.input(), &[leave(1)], Objective::Moves, Some(3)).unwrap_err().to_string();
     assert!(reason.contains("nothing was proposed") && reason.contains("limit of 3"), "{reason}");
 }
 
 #[test]
-fn weights_make_up_for_loads_that_differ() {
+fn weights_compensate_for_uneven_load() {
     let fixture =
         (1..=5).fold(Fixture::of(6, 64, (3, 2, 2)), |fixture, node| fixture.reports(node, 32_000, 1_000_000));
     let heavy = fixture.clone().reports(6, 64_000, 968_000);
@@ -108,9 +108,9 @@ fn weights_follow_the_disks_where_all_report() {
 
 #[test]
 fn members_that_hold_uneven_shares_may_keep_them() {
-    let settled = Fixture::of(6, 64, (3, 2, 2)).weighs(1, 4).weighs(2, 3);
+    let settled = Fixture::of(6, 64, (3, 2, 2)).with_weight(1, 4).with_weight(2, 3);
     let ring = settled.target(&[]).ring;
-    let fixture = Fixture { ring, ..Fixture::of(6, 64, (3, 2, 2)) }.waits(7, "z7");
+    let fixture = Fixture { ring, ..Fixture::of(6, 64, (3, 2, 2)) }.with_waiting(7, "z7");
     let found = proposals(&fixture, &[join(7)], Objective::Moves, None);
     let (as_staged, fewest) = (find(&found, "as staged"), find(&found, "fewest moves"));
     assert!(fewest.plan.replicas_moved < as_staged.plan.replicas_moved);
@@ -118,15 +118,15 @@ fn members_that_hold_uneven_shares_may_keep_them() {
 }
 
 #[test]
-fn who_waits_is_proposed_to_join() {
-    let fixture = Fixture::of(4, 64, (3, 2, 2)).waits(5, "z5").waits(6, "z6");
+fn waiting_nodes_are_suggested_for_joining() {
+    let fixture = Fixture::of(4, 64, (3, 2, 2)).with_waiting(5, "z5").with_waiting(6, "z6");
     let found = proposals(&fixture, &[], Objective::Load, None);
     assert_eq!(find(&found, "with who waits").plan.changes, [join(5), join(6)]);
 }
 
 #[test]
-fn a_successor_keeps_the_weight_that_it_inherits() {
-    let mut fixture = Fixture::of(5, 64, (3, 2, 2)).waits(6, "z6").down(5).reports(6, 0, 9_000_000);
+fn a_replacement_keeps_its_inherited_weight() {
+    let mut fixture = Fixture::of(5, 64, (3, 2, 2)).with_waiting(6, "z6").down(5).reports(6, 0, 9_000_000);
     for node in 1..=5 {
         fixture = fixture.reports(node, 1_000 * node, 1_000_000 * node);
     }
@@ -137,6 +137,6 @@ fn a_successor_keeps_the_weight_that_it_inherits() {
 }
 
 #[test]
-fn what_does_not_fit_is_not_balanced_either() {
-    assert!(propose(&Fixture::of(4, 16, (3, 2, 2)).ground(), &[join(9)], Objective::Load, None).is_err());
+fn invalid_changes_get_no_suggestions() {
+    assert!(propose(&Fixture::of(4, 16, (3, 2, 2)).input(), &[join(9)], Objective::Load, None).is_err());
 }

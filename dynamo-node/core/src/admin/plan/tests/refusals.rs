@@ -2,22 +2,22 @@
 
 use shared::error::Failure;
 use shared::id::NodeId;
-use shared::wire::look::Liveness;
 use shared::wire::plan::Change;
+use shared::wire::status::Liveness;
 
 use super::super::{check::check, make};
 use super::fixture::*;
 
 /// Four members. n5 is waiting, and n9 has left.
 fn fixture() -> Fixture {
-    Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5").has_left(9)
+    Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").has_left(9)
 }
 
 /// Asserts that staging fails with a conflict whose reason contains all of `words`.
 #[track_caller]
 fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
-    match check(&fixture.ground(), staged, new) {
-        Err(Failure::Conflict { reason }) => says(&reason, words),
+    match check(&fixture.input(), staged, new) {
+        Err(Failure::Conflict { reason }) => assert_mentions(&reason, words),
         other => panic!("{new:?} on {staged:?}: {other:?}"),
     }
 }
@@ -25,38 +25,39 @@ fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str
 /// Asserts that staging is refused with a reason that contains all of `words`.
 #[track_caller]
 fn refused(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
-    match check(&fixture.ground(), staged, new) {
-        Err(Failure::Refused { reason }) => says(&reason, words),
+    match check(&fixture.input(), staged, new) {
+        Err(Failure::Refused { reason }) => assert_mentions(&reason, words),
         other => panic!("{new:?} on {staged:?}: {other:?}"),
     }
 }
 
 #[track_caller]
-fn says(reason: &str, words: &[&str]) {
+fn assert_mentions(reason: &str, words: &[&str]) {
     for word in words.iter().chain(&["nothing was staged"]) {
         assert!(reason.contains(word), "`{word}` is missing: {reason}");
     }
 }
 
 /// Fragments of the explanation of leave, replace and remove.
-const ALL_THREE: [&str; 3] = ["decommission a live node", "partitions to a new node", "drop a dead node"];
+const REMOVAL_HELP_PARTS: [&str; 3] =
+    ["decommission a live node", "partitions to a new node", "drop a dead node"];
 
 #[test]
-fn what_fits_is_taken() {
+fn valid_changes_are_accepted() {
     let fixture = fixture().down(4);
     for new in [
         vec![join(5)],
         vec![leave(1)],
         vec![replace(4, 5)],
         vec![remove(4)],
-        vec![weigh(2, 1000)],
+        vec![set_weight(2, 1000)],
         vec![rezone(2, "z3", false)],
         vec![rezone(2, "elsewhere", true)],
-        vec![weigh(2, 3), rezone(2, "z3", false)],
+        vec![set_weight(2, 3), rezone(2, "z3", false)],
         vec![rezone(2, "elsewhere", true), rezone(3, "elsewhere", false)],
         vec![],
     ] {
-        assert_eq!(check(&fixture.ground(), &[], &new), Ok(()), "{new:?}");
+        assert_eq!(check(&fixture.input(), &[], &new), Ok(()), "{new:?}");
     }
 }
 
@@ -66,24 +67,24 @@ fn a_member_cannot_join() {
 }
 
 #[test]
-fn a_name_that_another_member_has_is_taken() {
+fn a_duplicate_name_is_rejected() {
     let mut fixture = fixture();
-    fixture.waiting.values_mut().for_each(|newcomer| newcomer.name = called(1));
+    fixture.waiting.values_mut().for_each(|newcomer| newcomer.name = node_name(1));
     conflicts(&fixture, &[], &[join(1)], &["the name n1 is taken", "another name"]);
 }
 
 #[test]
-fn neither_the_name_nor_the_id_of_a_former_member_comes_back() {
+fn former_names_and_ids_cannot_be_reused() {
     conflicts(&fixture(), &[], &[join(9)], &["n9 has left the cluster", "cannot be reused"]);
     conflicts(&fixture().down(4), &[], &[replace(4, 9)], &["n9 has left the cluster"]);
-    let mut renamed = fixture().waits(9, "z9");
-    renamed.left.values_mut().for_each(|former| *former = called(8));
+    let mut renamed = fixture().with_waiting(9, "z9");
+    renamed.left.values_mut().for_each(|former| *former = node_name(8));
     conflicts(&renamed, &[], &[join(9)], &["n9 has the id of", "cannot be reused"]);
     conflicts(&fixture(), &[], &[leave(9)], &["n9 has left"]);
 }
 
 #[test]
-fn a_node_that_nobody_heard_of_or_that_is_of_another_cluster_cannot_join() {
+fn an_unknown_node_cannot_join() {
     let words = [
         "no waiting node named n6",
         "certificate of this cluster (00000000000000000000000000000007)",
@@ -94,13 +95,13 @@ fn a_node_that_nobody_heard_of_or_that_is_of_another_cluster_cannot_join() {
 }
 
 #[test]
-fn two_nodes_that_wait_under_one_name_are_told_apart_first() {
-    let mut fixture = fixture().waits(6, "z6");
-    fixture.waiting.values_mut().for_each(|newcomer| newcomer.name = called(5));
+fn waiting_nodes_with_one_name_need_an_id() {
+    let mut fixture = fixture().with_waiting(6, "z6");
+    fixture.waiting.values_mut().for_each(|newcomer| newcomer.name = node_name(5));
     conflicts(&fixture, &[], &[join(5)], &["2 waiting nodes are named n5", "by its id"]);
     let by_id =
         |id: u64| Change::Join { node: NodeId(id).to_string().parse().unwrap(), weight: 1, zone: None };
-    assert_eq!(check(&fixture.ground(), &[], &[by_id(6)]), Ok(()));
+    assert_eq!(check(&fixture.input(), &[], &[by_id(6)]), Ok(()));
     conflicts(&fixture, &[by_id(6)], &[by_id(5)], &["another node is staged to join as n5"]);
 }
 
@@ -111,8 +112,8 @@ fn a_node_that_cannot_be_reached_cannot_join() {
 }
 
 #[test]
-fn who_is_no_member_can_neither_leave_nor_change() {
-    for change in [leave(6), remove(6), replace(6, 5), weigh(6, 2), rezone(6, "z1", false)] {
+fn changes_to_non_members_are_rejected() {
+    for change in [leave(6), remove(6), replace(6, 5), set_weight(6, 2), rezone(6, "z1", false)] {
         conflicts(&fixture(), &[], &[change], &["no member is named n6", "node list"]);
     }
     conflicts(&fixture(), &[], &[leave(5)], &["n5 is waiting to join and is not a member", "node join n5"]);
@@ -123,37 +124,37 @@ fn weights_lie_between_one_and_a_thousand() {
     refused(
         &fixture(),
         &[],
-        &[weigh(1, 0)],
+        &[set_weight(1, 0)],
         &["invalid weight 0 for n1", "between 1 and 1000", "node leave"],
     );
-    refused(&fixture(), &[], &[weigh(1, 1001)], &["invalid weight 1001 for n1", "between 1 and 1000"]);
+    refused(&fixture(), &[], &[set_weight(1, 1001)], &["invalid weight 1001 for n1", "between 1 and 1000"]);
     for weight in [0, 1001] {
-        let join = Change::Join { node: called(5), weight, zone: None };
+        let join = Change::Join { node: node_name(5), weight, zone: None };
         refused(&fixture(), &[], &[join], &["for n5", "between 1 and 1000"]);
     }
-    conflicts(&fixture(), &[], &[weigh(1, 1)], &["n1 already has weight 1"]);
+    conflicts(&fixture(), &[], &[set_weight(1, 1)], &["n1 already has weight 1"]);
 }
 
 #[test]
-fn a_mistyped_zone_does_not_pass_for_a_new_one() {
+fn new_zones_must_be_explicit() {
     refused(&fixture(), &[], &[rezone(1, "z44", false)], &["no member is in zone z44", "n1", "--new"]);
     refused(&fixture(), &[], &[rezone(1, "z4", true)], &["create zone z4", "n4 is already in it"]);
     conflicts(&fixture(), &[], &[rezone(1, "z1", false)], &["n1 is already in zone z1"]);
-    let into = |zone| Change::Join { node: called(5), weight: 1, zone: Some(name(zone)) };
+    let into = |zone| Change::Join { node: node_name(5), weight: 1, zone: Some(name(zone)) };
     refused(&fixture(), &[], &[into("z44")], &["no member is in zone z44", "n5", "configured for zone z5"]);
     for zone in ["z5", "z1"] {
-        assert_eq!(check(&fixture().ground(), &[], &[into(zone)]), Ok(()), "its own, or a member's");
+        assert_eq!(check(&fixture().input(), &[], &[into(zone)]), Ok(()), "its own, or a member's");
     }
 }
 
 #[test]
-fn nothing_is_staged_twice_nor_against_what_is_staged() {
-    let fixture = fixture().waits(6, "z6").down(4);
+fn duplicate_and_conflicting_changes_are_rejected() {
+    let fixture = fixture().with_waiting(6, "z6").down(4);
     conflicts(&fixture, &[join(5)], &[join(5)], &["`join n5 (weight 1)` is already staged", "plan clear"]);
     let against: [(&[Change], Change); 9] = [
-        (&[leave(1)], weigh(1, 2)),
-        (&[weigh(1, 2)], leave(1)),
-        (&[weigh(1, 2)], weigh(1, 3)),
+        (&[leave(1)], set_weight(1, 2)),
+        (&[set_weight(1, 2)], leave(1)),
+        (&[set_weight(1, 2)], set_weight(1, 3)),
         (&[remove(4)], replace(4, 5)),
         (&[replace(4, 5)], remove(4)),
         (&[replace(4, 5)], join(5)),
@@ -163,38 +164,38 @@ fn nothing_is_staged_twice_nor_against_what_is_staged() {
     ];
     for (staged, new) in against {
         conflicts(&fixture, staged, &[new], &["conflicts with", "already staged", "plan clear"]);
-        assert_eq!(check(&fixture.ground(), &[], staged), Ok(()), "alone it is fine");
+        assert_eq!(check(&fixture.input(), &[], staged), Ok(()), "alone it is fine");
     }
 }
 
 #[test]
-fn one_bad_change_spoils_the_good_ones_given_with_it() {
-    conflicts(&fixture(), &[], &[weigh(1, 2), join(5), leave(6)], &["no member is named n6"]);
+fn staging_is_all_or_nothing() {
+    conflicts(&fixture(), &[], &[set_weight(1, 2), join(5), leave(6)], &["no member is named n6"]);
 }
 
 #[test]
-fn fewer_members_than_a_quorum_are_refused_and_joins_along_with_it_help() {
-    let fixture = Fixture::of(3, 16, (3, 2, 2)).waits(5, "z5");
+fn shrinking_below_a_quorum_is_rejected() {
+    let fixture = Fixture::of(3, 16, (3, 2, 2)).with_waiting(5, "z5");
     refused(
         &fixture,
         &[leave(1)],
         &[leave(2)],
         &["without n1, n2", "1 member left", "needs 2", "stage joins"],
     );
-    assert_eq!(check(&fixture.ground(), &[], &[leave(1)]), Ok(()), "two can serve; the plan has a blocker");
-    assert_eq!(check(&fixture.ground(), &[leave(1)], &[leave(2), join(5)]), Ok(()));
-    assert!(make(&fixture.ground(), &[leave(1), leave(2)]).is_err());
+    assert_eq!(check(&fixture.input(), &[], &[leave(1)]), Ok(()), "two can serve; the plan has a blocker");
+    assert_eq!(check(&fixture.input(), &[leave(1)], &[leave(2), join(5)]), Ok(()));
+    assert!(make(&fixture.input(), &[leave(1), leave(2)]).is_err());
 }
 
 #[test]
-fn what_is_dead_cannot_leave_and_the_reason_says_what_is_meant() {
+fn a_down_node_cannot_leave() {
     let fixture = fixture().down(4);
     refused(&fixture, &[], &[leave(4)], &["n4 is down", "node replace n4", "node remove n4"]);
-    refused(&fixture, &[], &[leave(4)], &ALL_THREE);
+    refused(&fixture, &[], &[leave(4)], &REMOVAL_HELP_PARTS);
 }
 
 #[test]
-fn what_is_alive_is_not_given_up_for_lost() {
+fn a_live_node_cannot_be_removed_or_replaced() {
     for change in [remove(4), replace(4, 5)] {
         refused(
             &fixture(),
@@ -202,16 +203,21 @@ fn what_is_alive_is_not_given_up_for_lost() {
             std::slice::from_ref(&change),
             &["n4 is up", "treat its data as lost", "node leave n4"],
         );
-        refused(&fixture(), &[], std::slice::from_ref(&change), &ALL_THREE);
+        refused(&fixture(), &[], std::slice::from_ref(&change), &REMOVAL_HELP_PARTS);
         let suspect = fixture().seen(4, Liveness::Suspect);
         refused(&suspect, &[], &[change], &["n4 is suspect", "try again"]);
     }
 }
 
 #[test]
-fn a_member_in_the_middle_of_a_plan_that_has_lost_its_ground_is_named() {
+fn an_outdated_staged_change_is_reported() {
     let fixture = fixture();
-    let reason = make(&fixture.ground(), &[join(6)]).unwrap_err().to_string();
+    let reason = make(&fixture.input(), &[join(6)]).unwrap_err().to_string();
     assert!(reason.contains("nothing was planned") && reason.contains("n6"), "{reason}");
-    conflicts(&fixture, &[join(6)], &[weigh(1, 2)], &["an earlier staged change is no longer valid", "n6"]);
+    conflicts(
+        &fixture,
+        &[join(6)],
+        &[set_weight(1, 2)],
+        &["an earlier staged change is no longer valid", "n6"],
+    );
 }

@@ -43,7 +43,7 @@ pub(super) fn zone_max(members: &[Candidate], n: u8) -> u8 {
 }
 
 /// Checks that every list has N distinct members in as many zones as possible, within the limit per zone.
-pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Result<(), TestCaseError> {
+pub(super) fn check_constraints(ring: &Ring, members: &[Candidate], n: u8) -> Result<(), TestCaseError> {
     let zone_of: BTreeMap<NodeId, &Name> = members.iter().map(|member| (member.node, &member.zone)).collect();
     for list in ring.lists() {
         prop_assert!(list.iter().all(|node| zone_of.contains_key(node)), "strangers on {list:?}");
@@ -59,7 +59,7 @@ pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Resu
 }
 
 /// Checks that each node is the primary of 1/N of its partitions, up to rounding.
-pub(super) fn balances_first_positions(ring: &Ring, n: u8) -> Result<(), TestCaseError> {
+pub(super) fn check_primaries(ring: &Ring, n: u8) -> Result<(), TestCaseError> {
     let firsts = ring.lists().iter().filter_map(|list| list.first());
     for (node, load) in loads(ring) {
         let first = u32::try_from(firsts.clone().filter(|&&first| first == node).count()).unwrap();
@@ -76,7 +76,7 @@ pub(super) fn balances_first_positions(ring: &Ring, n: u8) -> Result<(), TestCas
 }
 
 /// Checks that the nodes that stay on a list keep their order, except for a new primary.
-pub(super) fn keeps_orders(before: &Ring, after: &Ring) -> Result<(), TestCaseError> {
+pub(super) fn check_order(before: &Ring, after: &Ring) -> Result<(), TestCaseError> {
     for (before, after) in before.lists().iter().zip(after.lists()) {
         let stayed = |list: &[NodeId], other: &[NodeId]| -> Vec<NodeId> {
             list.iter().filter(|node| other.contains(node)).copied().collect()

@@ -23,7 +23,7 @@ pub(super) enum Step {
 pub(super) struct History {
     pub(super) n: u8,
     pub(super) partitions: Partitions,
-    pub(super) founders: Vec<Candidate>,
+    pub(super) initial_members: Vec<Candidate>,
     pub(super) steps: Vec<Step>,
 }
 
@@ -57,29 +57,31 @@ pub(super) fn histories(
         1 => (any::<usize>(), 0..zones).prop_map(|(member, zone)| Step::Zone(member, zone)),
         1 => any::<usize>().prop_map(Step::ZoneLost),
     ];
-    let founders = proptest::collection::vec((0..zones, 1..5_u32), 4..10);
+    let initial_members = proptest::collection::vec((0..zones, 1..5_u32), 4..10);
     let steps = proptest::collection::vec(step, 1..8);
-    (1..5_u8, log_partitions, founders, steps).prop_map(|(n, log_partitions, founders, steps)| History {
-        n,
-        partitions: Partitions::new(1 << log_partitions).unwrap(),
-        founders: founders
-            .iter()
-            .zip(1..)
-            .map(|(&(zone, weight), node)| candidate(node, zone, weight))
-            .collect(),
-        steps,
-    })
+    (1..5_u8, log_partitions, initial_members, steps).prop_map(
+        |(n, log_partitions, initial_members, steps)| History {
+            n,
+            partitions: Partitions::new(1 << log_partitions).unwrap(),
+            initial_members: initial_members
+                .iter()
+                .zip(1..)
+                .map(|(&(zone, weight), node)| candidate(node, zone, weight))
+                .collect(),
+            steps,
+        },
+    )
 }
 
 impl History {
-    pub(super) fn founded(&self) -> Ring {
-        place(&self.founders, self.partitions, self.n).unwrap()
+    pub(super) fn initial_ring(&self) -> Ring {
+        place(&self.initial_members, self.partitions, self.n).unwrap()
     }
 
     /// Applies the steps, skipping any that would leave fewer than N members.
     pub(super) fn changes(&self) -> Vec<Change> {
-        let mut members_before = self.founders.clone();
-        let mut before = self.founded();
+        let mut members_before = self.initial_members.clone();
+        let mut before = self.initial_ring();
         let mut changes = Vec::new();
         for (step, number) in self.steps.iter().zip(100..) {
             let members = after(&members_before, step, number);

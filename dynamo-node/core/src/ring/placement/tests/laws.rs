@@ -6,9 +6,7 @@ use proptest::prelude::*;
 use shared::id::NodeId;
 
 use super::super::{Candidate, Placement, place, rearrange, rearrange_at_most};
-use super::check::{
-    balances_first_positions, count, ideal, keeps_orders, keeps_the_rules, loads, moves, zones,
-};
+use super::check::{check_constraints, check_order, check_primaries, count, ideal, loads, moves, zones};
 use super::history::{Change, candidate, histories};
 use super::optimum::fewest_moves;
 use crate::ring::Ring;
@@ -23,8 +21,14 @@ fn is_balanced(after: &Placement, members: &[Candidate], n: u8) -> Result<(), Te
     let ideal = ideal(members, after.ring.lists().len(), n);
     for (node, &quota) in &after.quotas {
         prop_assert_eq!(loads.get(node).copied().unwrap_or(0), quota, "{}", node);
-        let said = f64::from(u32::try_from(after.ideal_millireplicas[node]).unwrap()) / 1000.0;
-        prop_assert!((said - ideal[node]).abs() < 0.002, "{} of {} should be {}", node, said, ideal[node]);
+        let reported = f64::from(u32::try_from(after.ideal_millireplicas[node]).unwrap()) / 1000.0;
+        prop_assert!(
+            (reported - ideal[node]).abs() < 0.002,
+            "{} of {} should be {}",
+            node,
+            reported,
+            ideal[node]
+        );
         prop_assert!((f64::from(quota) - ideal[node]).abs() < 1.0, "{} of {}", quota, ideal[node]);
     }
     prop_assert_eq!(after.quotas.len(), members.len());
@@ -69,16 +73,16 @@ proptest! {
     #![proptest_config(config(150))]
 
     #[test]
-    fn every_step_keeps_the_rules_balances_and_moves_little(history in histories(5, 3..=5)) {
+    fn every_step_is_valid_balanced_and_near_minimal(history in histories(5, 3..=5)) {
         let n = history.n;
-        keeps_the_rules(&history.founded(), &history.founders, n)?;
-        balances_first_positions(&history.founded(), n)?;
+        check_constraints(&history.initial_ring(), &history.initial_members, n)?;
+        check_primaries(&history.initial_ring(), n)?;
         for change in history.changes() {
             let (before, after, members) = (&change.before, &change.after, &change.members);
-            keeps_the_rules(&after.ring, members, n)?;
+            check_constraints(&after.ring, members, n)?;
             is_balanced(after, members, n)?;
-            balances_first_positions(&after.ring, n)?;
-            keeps_orders(before, &after.ring)?;
+            check_primaries(&after.ring, n)?;
+            check_order(before, &after.ring)?;
             let (moved, least) = moves(before, &after.ring);
             prop_assert_eq!((after.replicas_moved, after.replicas_moved_least), (moved, least));
             let fewest = fewest_moves(before, members, n, &after.quotas);
@@ -104,7 +108,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_in_order_stays_as_it_is(history in histories(4, 3..=6)) {
+    fn rearranging_is_idempotent(history in histories(4, 3..=6)) {
         for change in history.changes() {
             let again = rearrange(&change.after.ring, &change.members, history.n).unwrap();
             prop_assert_eq!((again.replicas_moved, &again.ring), (0, &change.after.ring));
@@ -112,13 +116,13 @@ proptest! {
     }
 
     #[test]
-    fn a_limit_is_kept_but_for_what_must_move(history in histories(4, 3..=6), percent in 0..100_u32) {
+    fn only_mandatory_moves_exceed_the_limit(history in histories(4, 3..=6), percent in 0..100_u32) {
         for change in history.changes() {
             let (before, members, n) = (&change.before, &change.members, history.n);
             let limit = change.after.replicas_moved * percent / 100;
             let limited = rearrange_at_most(before, members, n, limit).unwrap();
-            keeps_the_rules(&limited.ring, members, n)?;
-            balances_first_positions(&limited.ring, n)?;
+            check_constraints(&limited.ring, members, n)?;
+            check_primaries(&limited.ring, n)?;
             prop_assert!(limited.replicas_moved <= limit.max(must_move(before, members, n)));
             let unmoved = rearrange_at_most(before, members, n, 0).unwrap();
             prop_assert_eq!(unmoved.replicas_moved, must_move(before, members, n));
@@ -127,7 +131,7 @@ proptest! {
     }
 
     #[test]
-    fn any_ring_is_mended(
+    fn any_invalid_ring_is_repaired(
         lists in proptest::collection::vec(proptest::collection::vec(0..12_u64, 0..6), 1..40),
         members in proptest::collection::vec((0..4_u8, 1..5_u32), 4..10),
         n in 1..5_u8,
@@ -136,19 +140,19 @@ proptest! {
         let members: Vec<Candidate> =
             members.iter().zip(1..).map(|(&(zone, weight), node)| candidate(node, zone, weight)).collect();
         let after = rearrange(&before, &members, n).unwrap();
-        keeps_the_rules(&after.ring, &members, n)?;
+        check_constraints(&after.ring, &members, n)?;
         is_balanced(&after, &members, n)?;
-        balances_first_positions(&after.ring, n)?;
+        check_primaries(&after.ring, n)?;
         prop_assert_eq!((after.replicas_moved, after.replicas_moved_least), moves(&before, &after.ring));
     }
 
     #[test]
-    fn another_n_adds_or_drops_replicas_and_moves_no_others(history in histories(6, 4..=6), n in 1..5_u8) {
-        let before = history.founded();
-        let after = rearrange(&before, &history.founders, n).unwrap();
-        keeps_the_rules(&after.ring, &history.founders, n)?;
-        is_balanced(&after, &history.founders, n)?;
-        let fewest = fewest_moves(&before, &history.founders, n, &after.quotas).unwrap_or(0);
+    fn changing_n_moves_the_minimum(history in histories(6, 4..=6), n in 1..5_u8) {
+        let before = history.initial_ring();
+        let after = rearrange(&before, &history.initial_members, n).unwrap();
+        check_constraints(&after.ring, &history.initial_members, n)?;
+        is_balanced(&after, &history.initial_members, n)?;
+        let fewest = fewest_moves(&before, &history.initial_members, n, &after.quotas).unwrap_or(0);
         prop_assert_eq!(after.replicas_moved, fewest);
     }
 }
@@ -168,7 +172,7 @@ proptest! {
         let mut ring = place(&anywhere, shared::token::Partitions::new(16).unwrap(), 5).unwrap();
         for n in factors {
             let after = rearrange(&ring, &members, n).unwrap();
-            keeps_the_rules(&after.ring, &members, n)?;
+            check_constraints(&after.ring, &members, n)?;
             is_balanced(&after, &members, n)?;
             let fewest = fewest_moves(&ring, &members, n, &after.quotas).unwrap();
             prop_assert!(after.replicas_moved <= fewest + 4, "{} moved, {} would do", after.replicas_moved, fewest);

@@ -1,0 +1,33 @@
+//! The settings in a manifest, which stores them as releases 0.2 and 0.3 divided them.
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use shared::compat::settings::{BucketOptions, ClusterSettings};
+use shared::map::Bucket;
+use shared::wire::settings::{BucketConfig, ClusterConfig};
+
+#[derive(Serialize, Deserialize)]
+struct StoredBucket {
+    settings: Bucket,
+    #[serde(default)]
+    options: BucketOptions,
+}
+
+pub(super) fn write_bucket<S: Serializer>(bucket: &BucketConfig, to: S) -> Result<S::Ok, S::Error> {
+    let (settings, options) = bucket.clone().into_parts();
+    StoredBucket { settings, options }.serialize(to)
+}
+
+pub(super) fn read_bucket<'de, D: Deserializer<'de>>(from: D) -> Result<BucketConfig, D::Error> {
+    StoredBucket::deserialize(from).map(|stored| BucketConfig::from_parts(stored.settings, stored.options))
+}
+
+pub(super) fn write_cluster<S: Serializer>(config: &ClusterConfig, to: S) -> Result<S::Ok, S::Error> {
+    let ClusterConfig { r, w, strict, durability, value_bytes_max, siblings_max, .. } = *config;
+    ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max }.serialize(to)
+}
+
+/// Completes an entry of the routing map, which may be newer than the report of the bucket.
+pub(super) fn bucket_config(entry: &Bucket, reported: Option<&BucketConfig>) -> BucketConfig {
+    let options = reported.map(|config| config.clone().into_parts().1);
+    BucketConfig::from_parts(entry.clone(), options.unwrap_or_default())
+}

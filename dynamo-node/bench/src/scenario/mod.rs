@@ -1,0 +1,54 @@
+//! Benchmarks that drive a cluster with `dynamo-ctl`, as an operator would. Each public module is a subcommand, and
+//! `shared/docs/performance.md` describes its method.
+
+pub(crate) mod anti_entropy;
+mod background;
+pub(crate) mod catch_up;
+pub(crate) mod cores;
+pub(crate) mod expiry;
+pub(crate) mod growth;
+pub(crate) mod recovery;
+
+use std::time::{Duration, Instant};
+
+use crate::BoxError;
+use crate::cost::peak_memory_bytes;
+use crate::system::dev::DevCluster;
+
+/// The file that is imported, in the cluster's home directory.
+const DOCUMENTS: &str = "documents.jsonl";
+
+async fn timed<T>(work: impl Future<Output = Result<T, BoxError>>) -> Result<Duration, BoxError> {
+    let began = Instant::now();
+    work.await?;
+    Ok(began.elapsed())
+}
+
+/// Pairs each total number of keys with its increase over the previous one.
+fn steps(totals: &[u32]) -> Result<Vec<(u32, u32)>, BoxError> {
+    if !totals.is_sorted_by(|earlier, later| earlier < later) {
+        return Err("each number in --keys must be larger than the previous one".into());
+    }
+    let previous = std::iter::once(&0).chain(totals);
+    Ok(totals.iter().zip(previous).map(|(&total, previous)| (total, total - previous)).collect())
+}
+
+/// The highest peak among the first three nodes.
+fn peak_memory(cluster: &DevCluster) -> Result<String, BoxError> {
+    let mut peak = 0;
+    for node in 1..=3 {
+        peak = peak_memory_bytes(cluster.pid(node)?)?.max(peak);
+    }
+    Ok(format!("peak memory {} MiB", peak >> 20))
+}
+
+/// The disk space of the first node.
+fn disk_usage(cluster: &DevCluster) -> Result<String, BoxError> {
+    let mib = |path| -> Result<u64, BoxError> {
+        // The exit status is ignored, because compaction may delete a file while `du` runs.
+        let output = std::process::Command::new("du").arg("-sm").arg(cluster.path(1, path)).output()?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        Ok(text.split_whitespace().next().ok_or_else(|| format!("du cannot measure {path}"))?.parse()?)
+    };
+    Ok(format!("{} MiB on disk, {} MiB of it in tables", mib("data/db")?, mib("data/db/keyspaces")?))
+}

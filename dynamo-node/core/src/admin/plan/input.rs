@@ -1,0 +1,110 @@
+//! The inputs of planning: the cluster metadata and this node's observations.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
+use shared::map::Bucket;
+use shared::quorum::Quorum;
+use shared::wire::cluster::TransferLimits;
+use shared::wire::status::Liveness;
+
+use crate::load::Load;
+use crate::ring::Ring;
+use crate::state::Member;
+
+/// The cluster metadata and local observations from which a plan is computed.
+#[derive(Debug, Clone)]
+pub(crate) struct PlannerInput<'a> {
+    pub(crate) cluster: ClusterId,
+    /// The version in which the ring last changed.
+    pub(crate) ring_version: u64,
+    pub(crate) quorum: Quorum,
+    /// The staged replication factor.
+    pub(crate) replicas: Option<u8>,
+    /// The quorums for each length of replica list in the ring.
+    pub(crate) lists: BTreeMap<usize, ListRules>,
+    pub(crate) buckets: &'a BTreeMap<BucketId, Bucket>,
+    pub(crate) ring: &'a Ring,
+    pub(crate) members: &'a BTreeMap<NodeId, Member>,
+    /// Former members, whose ids and names are never reused.
+    pub(crate) left: &'a BTreeMap<NodeId, Name>,
+    /// Recently seen nodes that have an empty store and are waiting to join.
+    pub(crate) waiting: &'a BTreeMap<NodeId, WaitingNode>,
+    /// This node's observations of all nodes. It counts itself as up.
+    pub(crate) observed: &'a BTreeMap<NodeId, Observed>,
+    pub(crate) limits: TransferLimits,
+    /// The ring change in progress.
+    pub(crate) moving: Option<OperationId>,
+}
+
+/// The quorums of replica lists of one length.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ListRules {
+    /// Their replication factor.
+    pub(crate) n: u8,
+    /// The smallest R or W of any bucket that carries a consistency guarantee.
+    pub(crate) min_quorum: u8,
+}
+
+/// A node that is waiting to join, as it describes itself.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct WaitingNode {
+    /// From its certificate.
+    pub(crate) name: Name,
+    pub(crate) address: SocketAddr,
+    /// From its configuration.
+    pub(crate) zone: Name,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Observed {
+    pub(crate) liveness: Liveness,
+    /// The last reported storage usage.
+    pub(crate) load: Option<Load>,
+}
+
+impl PlannerInput<'_> {
+    /// The quorums of one of the ring's lists.
+    pub(super) fn rules(&self, list: &[NodeId]) -> ListRules {
+        self.lists.get(&list.len()).copied().unwrap_or(ListRules { n: self.quorum.n(), min_quorum: 1 })
+    }
+
+    /// Without a local observation, a member is suspect. A waiting node is up, since some member has seen it
+    /// recently.
+    pub(super) fn liveness(&self, node: NodeId) -> Liveness {
+        let default_liveness =
+            if self.waiting.contains_key(&node) { Liveness::Up } else { Liveness::Suspect };
+        self.observed.get(&node).map_or(default_liveness, |observed| observed.liveness)
+    }
+
+    pub(super) fn is_not_down(&self, node: NodeId) -> bool {
+        self.liveness(node) != Liveness::Down
+    }
+
+    /// A node's last reported storage usage.
+    pub(super) fn load(&self, node: NodeId) -> Option<Load> {
+        self.observed.get(&node).and_then(|observed| observed.load)
+    }
+
+    pub(super) fn member(&self, name: &Name) -> Option<(NodeId, &Member)> {
+        self.members.iter().find(|(_, member)| member.name == *name).map(|(&node, member)| (node, member))
+    }
+
+    /// The waiting nodes with this name. A node id is also accepted, to disambiguate them.
+    pub(super) fn waiting_named(&self, name: &Name) -> Vec<(NodeId, &WaitingNode)> {
+        let waiting = || self.waiting.iter().map(|(&node, newcomer)| (node, newcomer));
+        let named: Vec<_> = waiting().filter(|(_, newcomer)| newcomer.name == *name).collect();
+        if named.is_empty() {
+            return waiting().filter(|(node, _)| node.to_string() == name.as_str()).collect();
+        }
+        named
+    }
+
+    /// A node's name, or its id if the name is unknown.
+    pub(super) fn name_of(&self, node: NodeId) -> String {
+        let waiting = || self.waiting.get(&node).map(|newcomer| &newcomer.name);
+        let name = self.members.get(&node).map(|member| &member.name).or_else(waiting);
+        name.map_or_else(|| node.to_string(), Name::to_string)
+    }
+}

@@ -1,0 +1,213 @@
+//! Stages, clears and commits ring changes in the next metadata version.
+
+use std::collections::BTreeMap;
+
+use shared::error::Failure;
+use shared::id::{NodeId, OperationId};
+use shared::wire::admin::Commit;
+use shared::wire::plan::{Author, Blocker, Change, Staged};
+use shared::wire::replication::StagedReplicas;
+use shared::wire::status::Liveness;
+
+use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
+use super::upgrade;
+use crate::context::Context;
+use crate::state::transition::PlannedChange;
+use crate::state::{ClusterState, VersionId};
+use crate::time::Now;
+use crate::view::View;
+
+/// The maximum number of staged changes.
+const STAGED_MAX: usize = 1_024;
+
+/// Stages changes of members and of the replication factor, all or none. Returns their numbers.
+pub(super) fn stage(
+    cx: &Context<'_>,
+    view: View<'_>,
+    next: &mut ClusterState,
+    author: &Author,
+    changes: &[Change],
+    replicas: Option<u8>,
+) -> Result<Vec<u64>, Failure> {
+    if (changes.is_empty() && replicas.is_none()) || next.staged.len() + changes.len() > STAGED_MAX {
+        let reason = format!("between 1 and {STAGED_MAX} changes may be staged; nothing was staged");
+        return Err(Failure::Refused { reason });
+    }
+    let observations = Observations::of(view, cx.me.node, cx.now);
+    let staged: Vec<Change> = next.staged.iter().map(|staged| staged.change.clone()).collect();
+    plan::check_with(&mut observations.planner_input(view.state()), &staged, changes, replicas)?;
+    upgrade::check_joiners(view, cx, changes)?;
+    let mut numbers = Vec::new();
+    for change in changes {
+        next.staged_total += 1;
+        numbers.push(next.staged_total);
+        next.staged.push(Staged {
+            number: next.staged_total,
+            change: change.clone(),
+            author: author.clone(),
+            staged_ms: cx.now.wall.0,
+        });
+    }
+    if let Some(replicas) = replicas {
+        next.staged_total += 1;
+        numbers.push(next.staged_total);
+        next.replication.staged =
+            Some(StagedReplicas::new(next.staged_total, replicas, author.clone(), cx.now.wall.0));
+    }
+    Ok(numbers)
+}
+
+/// Whether this author's changes are staged under these numbers.
+pub(super) fn are_staged(
+    state: &ClusterState,
+    author: &Author,
+    numbers: &[u64],
+    changes: &[Change],
+    replicas: Option<u8>,
+) -> bool {
+    let has_replicas = |replicas| {
+        state.replication.staged.as_ref().is_some_and(|staged| {
+            (Some(&staged.number), staged.replicas, &staged.author) == (numbers.last(), replicas, author)
+        })
+    };
+    replicas.is_none_or(has_replicas)
+        && numbers.iter().zip(changes).all(|(number, change)| {
+            state
+                .staged
+                .iter()
+                .any(|staged| (&staged.number, &staged.change, &staged.author) == (number, change, author))
+        })
+}
+
+pub(super) fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> {
+    let of_replicas = next.replication.staged.iter().map(|staged| staged.number);
+    let mut cleared: Vec<u64> = next.staged.iter().map(|staged| staged.number).chain(of_replicas).collect();
+    if let Some(missing) = numbers.iter().find(|number| !cleared.contains(number)) {
+        let reason = format!("there is no staged change number {missing}; nothing was cleared");
+        return Err(Failure::Conflict { reason });
+    }
+    cleared.retain(|number| numbers.is_empty() || numbers.contains(number));
+    cleared.sort_unstable();
+    next.staged.retain(|staged| !cleared.contains(&staged.number));
+    next.replication.staged.take_if(|staged| cleared.contains(&staged.number));
+    Ok(cleared)
+}
+
+pub(super) fn commit(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    next: &mut ClusterState,
+    author: &Author,
+    commit: &Commit,
+) -> Result<OperationId, Failure> {
+    let state = view.state();
+    if let Some(transition) = &state.transition {
+        let reason = format!(
+            "operation {} is in progress, and only one can run at a time; nothing was committed: wait \
+             for it or cancel it",
+            transition.operation
+        );
+        return Err(Failure::Conflict { reason });
+    }
+    let observations = Observations::of(view, cx.me.node, cx.now);
+    let input = observations.planner_input(state);
+    let staged: Vec<Change> = state.staged.iter().map(|staged| staged.change.clone()).collect();
+    let changes = commit.without_majority.clone().unwrap_or(staged);
+    let Target { members, lost, ring, plan, .. } = plan::make(&input, &changes)?;
+    if plan.id != commit.plan {
+        let reason = format!(
+            "plan {} is stale: the staged changes or the ring have changed (the current plan is {}, \
+             for ring version {}); nothing was committed: review the plan again",
+            commit.plan, plan.id, plan.base_ring_version
+        );
+        return Err(Failure::Conflict { reason });
+    }
+    refuse_blockers(&plan.blockers, commit.insist)?;
+    if plan.moves.is_empty() && changes.is_empty() && input.replicas.is_none() {
+        let reason = "nothing is staged, and the ring is balanced: there is nothing to commit".to_owned();
+        return Err(Failure::Refused { reason });
+    }
+    if commit.without_majority.is_some() {
+        next.ancestors.push(VersionId { lineage: state.lineage, version: state.version });
+        next.lineage = cx.entropy.draw_u64();
+    }
+    let operation = OperationId(cx.entropy.draw_u64());
+    next.begin(PlannedChange {
+        operation,
+        plan: plan.id,
+        changes,
+        author: author.clone(),
+        wall_ms: cx.now.wall.0,
+        target: members,
+        ring,
+        replicas: input.replicas.unwrap_or(state.quorum.n()),
+        replicas_moved: plan.replicas_moved,
+        accepts_loss: commit.insist,
+        lost,
+    });
+    Ok(operation)
+}
+
+fn refuse_blockers(blockers: &[Blocker], is_forced: bool) -> Result<(), Failure> {
+    let reasons: Vec<String> = blockers
+        .iter()
+        .filter(|blocker| !(is_forced && blocker.may_insist))
+        .map(|blocker| match &blocker.node {
+            Some(node) => format!("{node}: {}", blocker.reason),
+            None => blocker.reason.clone(),
+        })
+        .collect();
+    if reasons.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Blocked { reasons })
+}
+
+/// A snapshot of this node's observations, in the form that the planner needs.
+pub(crate) struct Observations {
+    waiting: BTreeMap<NodeId, WaitingNode>,
+    observed: BTreeMap<NodeId, Observed>,
+}
+
+impl Observations {
+    pub(crate) fn of(view: View<'_>, me: NodeId, now: Now) -> Self {
+        let members = view.members;
+        let load = |node| members.loads.get(&node).copied();
+        let mut observed: BTreeMap<NodeId, Observed> = members
+            .liveness
+            .iter()
+            .map(|peer| (peer.node, Observed { liveness: peer.liveness, load: load(peer.node) }))
+            .collect();
+        observed.insert(me, Observed { liveness: Liveness::Up, load: load(me) });
+        let mut waiting = BTreeMap::new();
+        for (node, newcomer, _) in members.waiting.iter(now.monotonic) {
+            observed.insert(node, Observed { liveness: Liveness::Up, load: newcomer.load });
+            let (name, address, zone) = (newcomer.name.clone(), newcomer.address, newcomer.zone.clone());
+            waiting.insert(node, WaitingNode { name, address, zone });
+        }
+        Self { waiting, observed }
+    }
+
+    pub(crate) fn planner_input<'a>(&'a self, state: &'a ClusterState) -> PlannerInput<'a> {
+        let mut lists = BTreeMap::new();
+        for list in state.ring.lists() {
+            let rules = || ListRules { n: state.factor_of(list), min_quorum: state.min_quorum(list) };
+            lists.entry(list.len()).or_insert_with(rules);
+        }
+        PlannerInput {
+            cluster: state.cluster,
+            ring_version: state.ring_version,
+            quorum: state.quorum,
+            replicas: state.replication.staged.as_ref().map(|staged| staged.replicas),
+            lists,
+            buckets: &state.buckets,
+            ring: &state.ring,
+            members: &state.members,
+            left: &state.left,
+            waiting: &self.waiting,
+            observed: &self.observed,
+            limits: state.limits,
+            moving: state.transition.as_ref().map(|transition| transition.operation),
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Routes queries and commands, and samples the progress that operators see.
+
+use shared::error::Failure;
+use shared::wire::admin::Done;
+use shared::wire::background::BackgroundStatus;
+use shared::wire::control::{Command, Query};
+use shared::wire::node::NodeReport;
+use shared::wire::plan::Author;
+
+use super::{Node, cx, view};
+use crate::effect::{Effects, Notice, Reply};
+use crate::ids::CallId;
+use crate::message::Body;
+use crate::query::{self, background};
+use crate::store::Found;
+use crate::time::Now;
+
+impl Node {
+    /// A query that reads the store comes here a second time, with what was `found`.
+    pub(super) fn on_query(
+        &mut self,
+        now: Now,
+        call: CallId,
+        query: Query,
+        found: Option<Found>,
+        effects: &mut Effects,
+    ) {
+        let sources = query::Sources {
+            transfers: &self.transfers,
+            rebalance: &self.rebalance,
+            purger: &self.purger,
+            anti_entropy: &self.anti_entropy,
+            repairs: &self.repairs,
+            hints: &self.hints,
+            coordinating: self.shards.iter().map(|shard| shard.coordinator.running()).sum(),
+            started: self.started,
+            has_left: self.has_left,
+        };
+        query::handle(&mut cx!(self, now, effects), view!(self), &sources, call, query, found);
+    }
+
+    /// Runs a command that concerns only this node, and proposes any other as a change of the metadata.
+    pub(super) fn on_command(
+        &mut self,
+        now: Now,
+        call: CallId,
+        author: Author,
+        command: Command,
+        effects: &mut Effects,
+    ) {
+        let mut cx = cx!(self, now, effects);
+        let reply = |result: Result<(), Failure>| Reply::Command(result.map(|()| Done::Begun));
+        match (command, view!(self)) {
+            (Command::Init(init), _) => {
+                let belongs_to = self.metadata.as_ref().map(|metadata| &metadata.state.name);
+                self.bootstrap.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
+            }
+            (_, None) if self.metadata.is_none() => {
+                cx.reply(call, reply(Err(Failure::Waiting { node: cx.name() })));
+            }
+            (_, None) => cx.reply(call, reply(Err(Failure::Left { node: cx.name() }))),
+            (Command::Repair(scope), Some(view)) => {
+                cx.reply(call, reply(self.repairs.begin_repair(&cx, view, scope)));
+                self.advance_anti_entropy(now, effects);
+            }
+            (Command::Verify(scope), Some(view)) => {
+                cx.reply(call, reply(self.repairs.begin_verify(&cx, view, scope)));
+                self.advance_anti_entropy(now, effects);
+            }
+            (Command::DropQuarantined { keys }, _) => {
+                self.repairs.drop_quarantined(&mut cx, call, keys);
+                self.advance_anti_entropy(now, effects);
+            }
+            (Command::SendHints { owner }, _) => {
+                self.hints.send(&mut cx, owner);
+                cx.reply(call, reply(Ok(())));
+            }
+            (Command::DropHints { owner, accepts_loss }, Some(view)) => {
+                let result = self.hints.drop_hints(&mut cx, view, owner, accepts_loss);
+                cx.reply(call, reply(result));
+            }
+            (Command::Drain { drain }, _) => self.drain(now, call, drain, effects),
+            (command, _) => self.proposals.submit(&mut cx, call, author, command),
+        }
+        self.advance_proposals(now, effects);
+    }
+
+    /// Starts or stops draining, and notifies live peers immediately.
+    fn drain(&mut self, now: Now, call: CallId, drain: bool, effects: &mut Effects) {
+        let since = self.members.draining_since.unwrap_or(now.monotonic);
+        self.members.draining_since = drain.then_some(since);
+        let mut cx = cx!(self, now, effects);
+        self.members.liveness.up().for_each(|member| cx.send(member, Body::Pong));
+        self.hints.refresh_counts(&mut cx);
+        cx.publish(Notice::Draining { is_draining: drain });
+        cx.reply(call, Reply::Command(Ok(Done::Begun)));
+    }
+
+    /// Samples background work; `None` outside a cluster. Rates are measured between calls, so call it regularly with a fresh status.
+    pub fn sample_background(&mut self, now: Now, status: &NodeReport) -> Option<BackgroundStatus> {
+        let (view, now) = (view!(self)?, now.monotonic);
+        let readings = [
+            background::rebuild(view, status),
+            background::handoff(view, status),
+            background::transfer(view, status, &mut self.transfers, now),
+            background::repair(view, status, &self.repairs.tasks()),
+        ];
+        let jobs = self.meter.measure(now, readings.into_iter().flatten().collect());
+        Some(background::status(view, &self.me.name, self.admission.throttle(), jobs))
+    }
+}

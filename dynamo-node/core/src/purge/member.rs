@@ -1,0 +1,90 @@
+//! The stateless participant in tombstone collection: advances its epoch, reports its records and purges on
+//! request.
+
+use shared::id::NodeId;
+use shared::level::Durability;
+
+use crate::context::Context;
+use crate::message::{Body, PurgeMessage};
+use crate::pending::{Pending, PurgeStep};
+use crate::store::{OpKind, Purged, StoreOp, StoreQuery};
+use crate::view::View;
+
+/// Turns a leader's request into store operations. Returns the message if it is not a request.
+pub(super) fn ask(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    from: NodeId,
+    message: PurgeMessage,
+) -> Option<PurgeMessage> {
+    match message {
+        PurgeMessage::Raise { op, to } => {
+            for (partition, to) in to.into_iter().filter(|(partition, _)| is_known(view, *partition)) {
+                let step = PurgeStep::RaiseEpoch { to: from, op, partition, epoch: None };
+                cx.store(StoreOp::Raise(view.raise(partition, to)), Pending::Purge(step));
+            }
+        }
+        PurgeMessage::Agree { op, partition, placement, rows } => {
+            // Only an owner with the leader's placement version may agree, and never while the partition
+            // moves.
+            let placed = is_known(view, partition).then(|| view.state().placed(partition))?;
+            let is_owner = placed.next.is_none() && placed.readers().contains(&cx.me.node);
+            if is_owner && placed.epoch == placement {
+                let query = StoreQuery::Agreed { partition, rows, wall: cx.now.wall };
+                cx.query(query, Pending::Purge(PurgeStep::Agree { to: from, op, partition }));
+            }
+        }
+        PurgeMessage::Delete { op, partition, epoch, rows } => {
+            if is_known(view, partition) {
+                for (row, hash, what) in rows {
+                    if view.partition_of(&row) == partition {
+                        let (records, entries) = match &what {
+                            Purged::Record => (1, 0),
+                            Purged::Entries(actors) => (0, actors.len() as u64),
+                            Purged::Siblings(_) | Purged::Expiry(()) => (0, 0),
+                        };
+                        let kind = OpKind::Purge { hash, what, epoch };
+                        let step = PurgeStep::Delete { records, entries };
+                        cx.lane(view.lane(row, Durability::Synced, kind), Pending::Purge(step));
+                    }
+                }
+                let first = view.arc(partition).first;
+                let step = PurgeStep::Deleted { to: from, op, partition };
+                cx.store(StoreOp::Barrier { partition, first }, Pending::Purge(step));
+            }
+        }
+        answer => return Some(answer),
+    }
+    None
+}
+
+/// Issues a sync barrier, so that matching records are durable before they are reported to the leader.
+pub(super) fn agreed(cx: &mut Context<'_>, view: View<'_>, step: PurgeStep) {
+    if let PurgeStep::AgreeSynced { partition, .. } = step {
+        let first = view.arc(partition).first;
+        cx.store(StoreOp::Barrier { partition, first }, Pending::Purge(step));
+    }
+}
+
+/// Responds to the leader once a step is durable.
+pub(super) fn synced(cx: &mut Context<'_>, step: PurgeStep) {
+    let (to, answer) = match step {
+        PurgeStep::RaiseEpoch { to, op, partition, epoch } => {
+            let (epochs, behind) = match epoch {
+                Some(epoch) => (vec![(partition, epoch)], Vec::new()),
+                None => (Vec::new(), vec![partition]),
+            };
+            (to, PurgeMessage::RaiseReply { op, epochs, behind })
+        }
+        PurgeStep::AgreeSynced { to, op, partition, rows, epoch } => {
+            (to, PurgeMessage::Agreed { op, partition, rows, epoch })
+        }
+        PurgeStep::Deleted { to, op, partition } => (to, PurgeMessage::Deleted { op, partition }),
+        _ => return,
+    };
+    cx.send(to, Body::Purge(answer));
+}
+
+fn is_known(view: View<'_>, partition: shared::token::PartitionId) -> bool {
+    partition.0 < view.state().partitions.count()
+}

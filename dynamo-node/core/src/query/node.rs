@@ -1,0 +1,59 @@
+//! Reports this node's identity and status.
+
+use shared::id::NodeId;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::status::{DrainStatus, Whoami};
+
+use super::Sources;
+use crate::context::Context;
+use crate::view::View;
+
+/// `hints` has the store's count for each owner. The runtime adds the measurements and the store's status.
+pub(super) fn status(
+    cx: &Context<'_>,
+    view: View<'_>,
+    sources: &Sources<'_>,
+    hints: &[(NodeId, u64)],
+) -> Box<NodeReport> {
+    let (now, members) = (cx.now.monotonic, view.members);
+    let mut report = Box::<NodeReport>::default();
+    for peer in members.liveness.iter() {
+        let mut link = PeerLink::new(peer.node, view.state().name_of(peer.node));
+        (link.liveness, link.since_ms) = (peer.liveness, now.since_ms(peer.since));
+        link.hints = hints.iter().find(|(owner, _)| *owner == peer.node).map_or(0, |&(_, count)| count);
+        link.state_version = peer.version_id.map(|version_id| version_id.version);
+        link.machines = members.addresses.machines_of(peer.node, now);
+        link.purge_blocker = sources.purger.blocker(peer.node);
+        report.peers.push(link);
+    }
+    report.drain = members.draining_since.map(|since| DrainStatus {
+        since_ms: now.since_ms(since),
+        coordinating: sources.coordinating as u64,
+        hints: hints.iter().filter(|(owner, _)| members.is_up(*owner)).map(|(_, count)| count).sum(),
+    });
+    report.whoami = whoami(cx, Some(view));
+    report.uptime_ms = now.since_ms(sources.started);
+    report.partitions_owned = members.caught_up.owned();
+    report.partitions_compared = members.caught_up.compared();
+    report.lacking = members.caught_up.lacking().collect();
+    report.reaping = sources.purger.show(now);
+    report.counters = cx.counters.clone();
+    report.comparisons = sources.anti_entropy.running(now);
+    report.background_percent = Some(cx.background_percent());
+    report
+}
+
+pub(super) fn whoami(cx: &Context<'_>, view: Option<View<'_>>) -> Whoami {
+    Whoami {
+        cluster: cx.me.cluster,
+        node: cx.me.node,
+        name: cx.me.name.clone(),
+        address: cx.me.address,
+        zone: cx.me.zone.clone(),
+        boot: cx.boot,
+        state_version: view.map(|view| view.state().version),
+        program: cx.me.program.version.clone(),
+        serial: None,
+        speaks: cx.me.program.speaks,
+    }
+}

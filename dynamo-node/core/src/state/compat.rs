@@ -1,0 +1,64 @@
+//! Converts between the current settings and their stored form.
+//!
+//! The metadata is hashed, so its encoding cannot change: the settings that release 0.3 added stay in fields of
+//! their own.
+
+use std::collections::BTreeMap;
+
+use shared::compat::settings::{BucketOptions, Tuning};
+use shared::id::BucketId;
+use shared::wire::background::BackgroundSettings;
+use shared::wire::settings::{BucketConfig, ClusterConfig};
+
+use super::ClusterState;
+
+pub(super) type ClusterAdditions = Tuning;
+
+/// Has no entry for a bucket with the defaults, so that older protocols can encode the metadata.
+pub(super) type BucketAdditions = BTreeMap<BucketId, BucketOptions>;
+
+impl ClusterState {
+    /// The cluster-wide settings.
+    pub fn config(&self) -> ClusterConfig {
+        let mut config = ClusterConfig::default();
+        (config.r, config.w) = (self.quorum.r(), self.quorum.w());
+        (config.strict, config.durability) = (self.strict, self.durability);
+        (config.value_bytes_max, config.siblings_max) = (self.value_bytes_max, self.siblings_max);
+        config.background = Some(self.background());
+        config
+    }
+
+    /// The pacing of background work.
+    pub fn background(&self) -> BackgroundSettings {
+        self.tuning.background
+    }
+
+    pub(crate) fn set_background(&mut self, background: BackgroundSettings) {
+        self.tuning.background = background;
+    }
+
+    pub fn bucket_config(&self, id: BucketId) -> Option<BucketConfig> {
+        Some(BucketConfig::from_parts(self.buckets.get(&id)?.clone(), self.options_of(id)))
+    }
+
+    /// A bucket's quota and linearizability. Unlike [`Self::bucket_config`], it is cheap enough for every request.
+    pub fn options_of(&self, id: BucketId) -> BucketOptions {
+        self.bucket_options.get(&id).copied().unwrap_or_default()
+    }
+
+    /// Creates or replaces a bucket, without validation.
+    pub fn set_bucket(&mut self, id: BucketId, config: BucketConfig) {
+        let (bucket, options) = config.into_parts();
+        self.buckets.insert(id, bucket);
+        if options == BucketOptions::default() {
+            self.bucket_options.remove(&id);
+        } else {
+            self.bucket_options.insert(id, options);
+        }
+    }
+
+    pub(crate) fn remove_bucket(&mut self, id: BucketId) {
+        self.buckets.remove(&id);
+        self.bucket_options.remove(&id);
+    }
+}

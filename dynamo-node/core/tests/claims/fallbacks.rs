@@ -1,0 +1,101 @@
+//! How fallbacks are chosen and counted in sloppy quorums (Dynamo §4.6).
+
+use crate::fixture::{Fixture, RequestOptions};
+use dynamo_core::message::{Body, Envelope};
+use dynamo_core::store::HintBody;
+use shared::id::{Boot, NodeId};
+use shared::level::Durability;
+use shared::quorum::Quorum;
+use shared::wire::plan::Change;
+use shared::wire::rpc::{Answer, Verb};
+
+fn leave(node: u64) -> Change {
+    Change::Leave { node: format!("node-{node}").parse().unwrap() }
+}
+
+/// Counts the nodes that store a key as an object or a hint.
+fn copies(fixture: &Fixture, nodes: u64, key: &str) -> usize {
+    let row = fixture.row(key);
+    let is_kept = |node: &u64| {
+        let mut kept = fixture.store(*node).hints.values();
+        kept.any(|rows| matches!(rows.get(&row), Some(HintBody::Full(_))))
+    };
+    (1..=nodes).filter(|node| fixture.object(*node, key).is_some() || is_kept(node)).count()
+}
+
+/// The hint is deleted after delivery, so the two are one copy, whichever responds first.
+#[test]
+fn an_owner_and_its_fallback_count_once() {
+    let mut fixture = Fixture::with(4, Quorum::new(3, 1, 3).unwrap());
+    let owners = fixture.owners("cart");
+    let (coordinator, slow, dead) = (owners[0], owners[1], owners[2]);
+    fixture.stop(dead);
+    fixture.lose(slow, coordinator);
+    let put = fixture.put_of("cart", Some("milk"), &RequestOptions::default());
+    let call = fixture.begin(4_000, coordinator, None, Verb::Put(put));
+    fixture.run_for(500);
+    // Deliver the slow owner's acknowledgement.
+    let asked = fixture.delivered.iter().find_map(|envelope| match &envelope.body {
+        Body::ReplicateEncoded(asked) if envelope.to == NodeId(slow) => Some(asked.op),
+        _ => None,
+    });
+    fixture.heal();
+    let body = Body::Stored {
+        disk_us: 0,
+        op: asked.unwrap(),
+        fallback_for: None,
+        durability: Durability::Synced,
+        outranked_by: None,
+    };
+    let version_id = fixture.metadata(slow).map(|metadata| metadata.state.version_id());
+    let (from, to) = (NodeId(slow), NodeId(coordinator));
+    fixture.inject(Envelope { from, boot: Boot(1), to, version_id, is_draining: false, body });
+    fixture.run_for(4_000);
+    let Some(Ok(Answer::Written(written))) = fixture.take_result(call) else {
+        panic!("the fourth node can stand in for the dead one instead")
+    };
+    assert_eq!((written.replicas, written.fallbacks), (3, 1));
+    assert_eq!(copies(&fixture, 4, "cart"), 3);
+}
+
+/// One node is down and one is leaving, so only one fallback is eligible.
+#[test]
+fn a_fallback_that_refuses_is_replaced() {
+    let mut fixture = Fixture::with(5, Quorum::new(3, 1, 3).unwrap());
+    fixture.stop(5);
+    fixture.run_for(6_000);
+    fixture.change(1, &[leave(4)]);
+    fixture.run_for(60_000);
+    let keys: Vec<String> = (0..60).map(|key| format!("key-{key}")).collect();
+    let held: Vec<&String> = keys.iter().filter(|key| fixture.owners(key).contains(&5)).collect();
+    assert!(held.len() > 20, "the dead one owns {} of the keys", held.len());
+    for key in held {
+        let through = fixture.owners(key).into_iter().find(|owner| *owner < 4).unwrap();
+        fixture.put(through, key, "value");
+    }
+}
+
+/// All owners are down and the first fallback is leaving, so the second takes the write.
+#[test]
+fn a_leaving_node_is_skipped_as_a_fallback() {
+    let mut fixture = Fixture::of(7);
+    fixture.stop(7);
+    fixture.run_for(6_000);
+    fixture.change(1, &[leave(6)]);
+    fixture.run_for(30_000);
+    let metadata = fixture.metadata(1).unwrap();
+    let owners_of = |fixture: &Fixture, key: &String| {
+        let partition = metadata.state.partitions.of(fixture.row(key).token());
+        let holders = metadata.state.placed(partition).holders();
+        let next = metadata.state.ring.clockwise(partition).find(|node| !holders.contains(node));
+        (holders.len() == 3 && next == Some(NodeId(6))).then_some(holders)
+    };
+    let mut keys = (0..400).map(|key| format!("key-{key}"));
+    let (key, owners) =
+        keys.find_map(|key| Some((owners_of(&fixture, &key)?, key))).map(|(o, k)| (k, o)).unwrap();
+    owners.iter().filter(|owner| owner.0 != 7).for_each(|owner| fixture.stop(owner.0));
+    fixture.run_for(6_000);
+    for through in (1..=6).filter(|node| !owners.contains(&NodeId(*node))) {
+        fixture.put(through, &key, "value");
+    }
+}

@@ -1,0 +1,212 @@
+//! Coverage counters. A batch of seeds fails if one of these events never occurs.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use shared::wire::status::Counters;
+
+/// The events that every batch of default seeds must cover.
+pub const REQUIRED: &[&str] = &[
+    "absent answer did not count",
+    "acceptor state purged",
+    "addition after an expiry checked for survival",
+    "addition beat a concurrent removal",
+    "addition checked for survival",
+    "answered by a drained node",
+    "ballot preempted",
+    "change committed",
+    "change lost to another",
+    "change of N cancelled and undone",
+    "change of N cancelled, leaving mixed lists",
+    "change of the ring cancelled",
+    "client asked a node in another zone",
+    "clock cut short",
+    "clock entry of a typed record retired",
+    "clock entry retired",
+    "clock jumped",
+    "command checked against the sequential model",
+    "concurrent typed records merged",
+    "convergent update applied",
+    "convergent update applied with a member away",
+    "convergent update coordinated by a fallback",
+    "convergent update had an unknown outcome",
+    "convergent update refused",
+    "coordinated by a fallback",
+    "coordinated by an owner",
+    "crash lost unsynced writes",
+    "damaged row met",
+    "disk was restored from a copy",
+    "disk was wiped",
+    "element checked to stay away after a reset",
+    "element checked to stay expired",
+    "element checked to stay removed",
+    "expired sibling let go",
+    "expired value purged",
+    "expiry of a typed record stored by a purge",
+    "far replica sent a digest",
+    "forged context refused",
+    "forwarded update doubled",
+    "hint delivered and forgotten",
+    "hint kept whole",
+    "hint rerouted",
+    "join done",
+    "key written again after a purge",
+    "keys listed",
+    "keys listed while N changed",
+    "lease checked with skewed clocks",
+    "leave done",
+    "linearizable bucket created after an upgrade",
+    "linearizable put had a stale context",
+    "linearizable put resent",
+    "link lost",
+    "listing checked for a deleted key",
+    "listing checked for a live key",
+    "listing failed",
+    "lost machine came back",
+    "machine came back under another address",
+    "message doubled",
+    "message lost",
+    "message queued between zones",
+    "message sent to where a node is not",
+    "misplaced request refused",
+    "mixed lists made equal",
+    "N changed from 1 to 3",
+    "N changed from 3 to 5",
+    "N changed from 5 to 3",
+    "N changed with a join",
+    "N changed with a leave",
+    "never-retried write replaced",
+    "new owner wiped while a decided key moved",
+    "node frozen",
+    "old copy swept",
+    "older context used",
+    "outcome unknown",
+    "outdated record refused",
+    "partition set aside after a restore",
+    "plain request beside updates, last writer wins",
+    "plain request beside updates, with siblings",
+    "plain request in a linearizable bucket",
+    "prepare found a pending proposal",
+    "progress reported in a healthy cluster",
+    "proposal decided after a purge",
+    "proposal decided after an owner lost data",
+    "proposal decided among five owners",
+    "proposal decided during a handover",
+    "proposal decided in a move with a wiped node",
+    "proposal decided in the joint phase",
+    "proposal decided while N changed",
+    "proposer finished another's version",
+    "purge held up",
+    "purge met leftovers",
+    "put acknowledged with a fallback",
+    "put forwarded",
+    "put rerouted to a fallback",
+    "quorum read while N changed",
+    "quorum write while N changed",
+    "read checked against acknowledged writes",
+    "read held against what its client had seen",
+    "read repaired a replica",
+    "record streamed",
+    "record transferred",
+    "release exchanged",
+    "release with consensus exchanged",
+    "remove done",
+    "repaired by a scheduled comparison",
+    "replace done",
+    "request retried",
+    "restarted while another member was away",
+    "restored key compared with its backup",
+    "retry recognised",
+    "served with a member away",
+    "served with a zone cut off",
+    "sibling made",
+    "something waited for a busy node",
+    "stream took another page",
+    "streamed into a span that held records",
+    "tombstone purged",
+    "tombstone read",
+    "transfer resumed after a crash",
+    "typed key reset by a plain write",
+    "typed key restored twice",
+    "typed key updated by consensus",
+    "typed record kept as a hint",
+    "typed record purged",
+    "typed record written during a move",
+    "typed record written while N changed",
+    "typed request checked against the reference model",
+    "typed request checked for linearizability",
+    "update applied",
+    "update applied with an owner away",
+    "update failed with nothing written",
+    "update found its condition false",
+    "update had an unknown outcome",
+    "upgrade finished",
+    "weight done",
+    "write outranked",
+    "zone crashed",
+    "zone cut off",
+    "zone lost for good",
+    "zone wiped",
+    "zone with several members destroyed",
+];
+
+/// The events that its runs with races must cover.
+pub const REQUIRED_IN_RACES: &[&str] = &[
+    "raced request checked for one order",
+    "raced through a conversion",
+    "raced through a decommission",
+    "raced through a drain",
+    "raced through a join",
+    "raced through a restart",
+];
+
+/// Counts by name.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Coverage(BTreeMap<&'static str, u64>);
+
+impl Coverage {
+    pub fn count(&mut self, what: &'static str) {
+        self.add(what, 1);
+    }
+
+    pub fn add(&mut self, what: &'static str, times: u64) {
+        *self.0.entry(what).or_default() += times;
+    }
+
+    /// Adds the counters of one node incarnation.
+    pub fn add_counters(&mut self, counters: &Counters) {
+        self.add("read repaired a replica", counters.read_repairs);
+        self.add("absent answer did not count", counters.uncompared_answers);
+        self.add("damaged row met", counters.damaged_records);
+        self.add("value lost to last-writer-wins", counters.lww_losses);
+        self.add("record transferred", counters.transferred_records);
+        self.add("old copy swept", counters.swept_records);
+        self.add("hint rerouted", counters.hints_rerouted);
+        self.add("tombstone purged", counters.reaped_records);
+        self.add("clock entry retired", counters.retired_entries);
+        self.add("clock cut short", counters.truncated_entries);
+        self.add("outdated record refused", counters.outdated_records);
+        self.add("record set aside", counters.quarantined_records);
+        self.add("repaired by a scheduled comparison", counters.repaired_records);
+    }
+
+    /// Adds another run's counts.
+    pub fn merge(&mut self, other: &Self) {
+        other.0.iter().for_each(|(&what, &times)| self.add(what, times));
+    }
+
+    pub fn times(&self, what: &str) -> u64 {
+        self.0.get(what).copied().unwrap_or(0)
+    }
+
+    /// The required events that never occurred.
+    pub fn missing(&self) -> Vec<&'static str> {
+        REQUIRED.iter().chain(REQUIRED_IN_RACES).copied().filter(|what| self.times(what) == 0).collect()
+    }
+}
+
+impl fmt::Display for Coverage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|(what, times)| writeln!(f, "{times:>12}  {what}"))
+    }
+}

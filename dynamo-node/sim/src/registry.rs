@@ -1,0 +1,73 @@
+//! Records adopted metadata versions and acknowledged writes, for the checks in `world/ring_checks`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use dynamo_core::row::Row;
+use dynamo_core::state::{ClusterMetadata, VersionId};
+use dynamo_core::version::{Dot, VectorClock};
+use shared::id::{NodeId, OperationId};
+use shared::token::PartitionId;
+
+/// A version of the cluster metadata.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Version {
+    pub(crate) hash: u128,
+    /// The operation that is running in this version.
+    pub(crate) operation: Option<OperationId>,
+}
+
+/// A write that W owners have acknowledged as synced.
+#[derive(Debug, Clone)]
+pub(crate) struct Acknowledged {
+    pub(crate) row: Row,
+    /// The dots assigned to its request. Any of them identifies the write.
+    pub(crate) dots: Vec<Dot>,
+    /// The simulated time of the acknowledgement.
+    pub(crate) at_us: u64,
+}
+
+/// The simulator's record of metadata versions, acknowledgements and purges. Times are simulated
+/// microseconds.
+#[derive(Debug, Default)]
+pub struct Registry {
+    pub(crate) versions: BTreeMap<VersionId, Version>,
+    pub(crate) newest: Option<Arc<ClusterMetadata>>,
+    /// Every version in the order of its adoption, if the replication factor changes in this run.
+    pub(crate) states: Vec<Arc<ClusterMetadata>>,
+    /// Former members.
+    pub(crate) former: BTreeSet<NodeId>,
+    /// When each operation was first seen running.
+    pub(crate) begun: BTreeMap<OperationId, u64>,
+    /// Operations that were seen to have ended.
+    pub(crate) ended: BTreeSet<OperationId>,
+    /// When each moving partition entered the joint phase.
+    pub(crate) joint_since: BTreeMap<PartitionId, u64>,
+    /// When each node was last marked down.
+    pub(crate) marked_down_us: BTreeMap<NodeId, u64>,
+    /// The pairs of an observer and a node that it currently considers down.
+    pub(crate) down_pairs: BTreeSet<(NodeId, NodeId)>,
+    pub(crate) acknowledged: Vec<Acknowledged>,
+    /// The clock entries of each row that any node has purged, alone or with their record.
+    pub(crate) purged: BTreeMap<Row, VectorClock>,
+    /// The commits that were acknowledged to administrators, by version.
+    pub(crate) committed: BTreeMap<u64, OperationId>,
+}
+
+impl Registry {
+    /// Whether any node has purged this write.
+    pub(crate) fn was_purged(&self, row: &Row, dot: Dot) -> bool {
+        self.purged.get(row).is_some_and(|purged| purged.contains(dot))
+    }
+
+    /// Whether `ours` covers `theirs`, ignoring purged writes.
+    pub(crate) fn descends(&self, row: &Row, ours: &VectorClock, theirs: &VectorClock) -> bool {
+        theirs.iter().all(|dot| ours.contains(dot) || self.was_purged(row, dot))
+    }
+
+    /// The operation running in a version. `None` if there is none, or no node adopted the version.
+    pub(crate) fn operation_of(&self, version: u64) -> Option<OperationId> {
+        let known = self.versions.iter().find(|(version_id, _)| version_id.version == version);
+        known.and_then(|(_, version)| version.operation)
+    }
+}

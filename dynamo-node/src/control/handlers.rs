@@ -1,0 +1,113 @@
+//! Serves the requests that do not reach the core. Slow work moves to another task or thread.
+
+use std::sync::Arc;
+
+use dynamo_transport::Connection;
+use shared::error::Failure;
+use shared::wire::control::{Query, QueryResult, Report};
+use tokio::task::spawn_blocking;
+
+use super::{PendingCommand, Turn};
+use crate::audit::Caller;
+use crate::context::ServerContext;
+use crate::inbox::ReportTo;
+use crate::observe::process;
+
+/// Serves a query on the connection's task.
+pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
+    match query {
+        Query::Clients => to.send(Ok(Report::Clients(server.clients.report()))),
+        Query::SlowLog(query) => to.send(Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
+        &Query::Audit { after, limit } => {
+            let auditor = server.auditor.clone();
+            spawn_blocking(move || {
+                to.send(auditor.read(after, limit).map(Report::Audit).map_err(|error| {
+                    tracing::error!(%error, "cannot read the audit log");
+                    Failure::Refused { reason: format!("cannot read the audit log: {error}") }
+                }));
+            });
+        }
+        _ => to.send(Err(unsupported())),
+    }
+}
+
+/// Adds an event that a tool reports to the audit log.
+pub(super) async fn record(server: &ServerContext, from: &Connection, query: Query) -> QueryResult {
+    match query {
+        Query::BackupCompleted(record) => {
+            server.backups.record(record, &Caller::of(from), &server.auditor)?;
+        }
+        Query::DeletionStarting(deletion) => {
+            // Entries are limited per bucket, so made-up names would evade the limit.
+            let exists = server.metadata.borrow().as_ref().is_some_and(|metadata| {
+                metadata.state.buckets.values().any(|bucket| bucket.name == deletion.bucket)
+            });
+            if !exists {
+                return Err(Failure::NoSuchBucket { name: deletion.bucket.to_string() });
+            }
+            let written = server.auditor.deletion_starting(&Caller::of(from), &deletion).await;
+            written.map_err(|error| server.store_failed(&error))?;
+        }
+        _ => return Err(unsupported()),
+    }
+    Ok(Report::Recorded)
+}
+
+impl Turn<'_> {
+    pub(super) fn report(&self, query: Query, to: ReportTo) {
+        let (server, archiver) = (Arc::clone(self.server), self.archiver);
+        match query {
+            Query::Node => send_report(to, Ok(Report::Node(Box::new((self.measure)())))),
+            Query::Configuration => to.send(Ok(Report::Configuration(server.configuration.borrow().clone()))),
+            Query::Telemetry(since) => {
+                archiver
+                    .run(move |state| to.send(Ok(Report::Telemetry(Box::new(state.archive.page(since))))));
+            }
+            Query::Conditional => {
+                archiver.run(|state| to.send(Ok(Report::Conditional(state.conditional.report.clone()))));
+            }
+            Query::Background => archiver.run(move |state| {
+                to.send(state.background.clone().map(Report::Background).ok_or_else(|| waiting(&server)));
+            }),
+            query => drop(tokio::spawn(async move { to.send(usage(&server, query).await) })),
+        }
+    }
+
+    pub(super) fn acknowledge_loss(&self, pending: PendingCommand) {
+        let (acknowledge, server) = (self.store.acknowledge_loss(), Arc::clone(self.server));
+        spawn_blocking(move || {
+            pending.finish_local(&server, acknowledge().map_err(|reason| server.store_failed(&reason)));
+        });
+    }
+}
+
+async fn usage(server: &ServerContext, query: Query) -> QueryResult {
+    let (sources, metadata) = server.usage.sources().ok_or_else(|| waiting(server))?;
+    match query {
+        Query::BucketUsage => Ok(Report::BucketUsage(Arc::unwrap_or_clone(server.usage.report().await))),
+        Query::PartitionUsage(share) => sources.sum(&metadata.state, share).await.map(Report::PartitionUsage),
+        Query::LargestKeys(query) => sources.largest(&metadata.state, query).await.map(Report::LargestKeys),
+        _ => Err(unsupported()),
+    }
+}
+
+/// Sends a report. A node's report first gets the process's measurements, which can block.
+pub(crate) fn send_report(to: ReportTo, result: QueryResult) {
+    let (variant, mut report): (fn(_) -> _, _) = match result {
+        Ok(Report::Node(report)) => (Report::Node, report),
+        Ok(Report::Status(report)) => (Report::Status, report),
+        result => return to.send(result),
+    };
+    spawn_blocking(move || {
+        process::measure(&mut report);
+        to.send(Ok(variant(report)));
+    });
+}
+
+fn waiting(server: &ServerContext) -> Failure {
+    Failure::Waiting { node: server.name.to_string() }
+}
+
+fn unsupported() -> Failure {
+    Failure::Malformed { reason: "unsupported query".to_owned() }
+}

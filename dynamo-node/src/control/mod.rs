@@ -1,0 +1,168 @@
+//! Dispatches every query and command by the rules in `table`.
+//!
+//! ```text
+//! connection's task: decode, check the role, audit ─→ bounded queue ─→ node's task: `Turn::dispatch` ─→ core
+//! ```
+//!
+//! A request stops at the first stage that can serve it. `handlers` has those that do not reach the core.
+
+mod handlers;
+mod table;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use dynamo_core::effect::Reply;
+use dynamo_transport::{Connection, Responder};
+use shared::compat::{decode_command, decode_query};
+use shared::error::Failure;
+use shared::wire::Plane;
+use shared::wire::admin::{AdminResult, Done};
+use shared::wire::control::Command;
+use shared::wire::node::NodeReport;
+use shared::wire::plan::Author;
+use tokio::sync::mpsc::UnboundedSender;
+
+use crate::audit::{Caller, PendingEntry};
+use crate::context::ServerContext;
+use crate::inbox::{AuditedCommand, NodeRequest, ReplyTo, ReportTo, send_response};
+use crate::observe::archiver::Archiver;
+use crate::store::Store;
+pub(crate) use handlers::send_report;
+use table::{CommandHandler, QueryHandler};
+
+/// Serves a connection of the status or admin plane until it closes.
+pub(crate) async fn serve(connection: &Connection, server: &ServerContext, plane: Plane) {
+    let (mut received, mut is_open) = (Vec::new(), true);
+    while is_open && connection.take_incoming(&mut received).await {
+        for incoming in received.drain(..) {
+            let Some((payload, responder)) = server.expect_request(connection, incoming) else { return };
+            let call = Call { connection, server, responder };
+            let request =
+                if plane == Plane::Admin { call.command(&payload).await } else { call.query(&payload).await };
+            if let Some(request) = request {
+                is_open &= server.dispatcher.request_node(request).await.is_ok();
+            }
+        }
+    }
+}
+
+/// A request on its connection's task. The methods either respond, or return the request for the node's task.
+struct Call<'a> {
+    connection: &'a Connection,
+    server: &'a ServerContext,
+    responder: Responder,
+}
+
+impl Call<'_> {
+    async fn query(self, payload: &[u8]) -> Option<NodeRequest> {
+        let (query, format) = match self.server.admit(decode_query(self.connection.protocol(), payload)) {
+            Ok(decoded) => decoded,
+            Err(failure) => return self.reject("look", failure),
+        };
+        let (roles, handler) = table::query(&query);
+        if let Err(failure) = roles.check(self.connection.identity().role) {
+            return self.reject("look", failure);
+        }
+        let to = ReportTo(self.responder, format);
+        match handler {
+            QueryHandler::Connection => handlers::read(self.server, &query, to),
+            QueryHandler::Audited => to.send(handlers::record(self.server, self.connection, query).await),
+            _ => return Some(NodeRequest::Query(query, to)),
+        }
+        None
+    }
+
+    async fn command(self, payload: &[u8]) -> Option<NodeRequest> {
+        let Self { connection, server, .. } = self;
+        let audited = async {
+            let command = server.admit(decode_command(connection.protocol(), payload))?;
+            let (caller, remote) = (connection.identity(), connection.remote_addr());
+            tracing::info!(%caller, serial = caller.serial, %remote, admin = ?command, "admin request received");
+            let author = Author { name: caller.to_string(), serial: caller.serial.clone() };
+            audit(server, &Caller::of(connection), author, command).await
+        };
+        match audited.await {
+            Ok(command) => Some(NodeRequest::Command(command, ReplyTo::Link(self.responder))),
+            Err(failure) => self.reject("admin request", failure),
+        }
+    }
+
+    /// A failure has the same encoding in every kind of response.
+    fn reject(self, what: &str, failure: Failure) -> Option<NodeRequest> {
+        self.server.rejected(self.connection, what, &failure);
+        send_response(self.responder, &Err::<(), _>(failure));
+        None
+    }
+}
+
+/// Syncs a command's entry to the audit log. If that fails, the command cannot be queued.
+pub(crate) async fn audit(
+    server: &ServerContext,
+    caller: &Caller,
+    author: Author,
+    command: Command,
+) -> Result<Box<AuditedCommand>, Failure> {
+    let metadata = server.metadata.borrow().clone();
+    let state = metadata.as_ref().map(|metadata| &metadata.state);
+    let entry = server.auditor.log_request(caller, &command, server.state_version.load(Relaxed), state).await;
+    Ok(Box::new(AuditedCommand {
+        author,
+        command,
+        entry: entry.map_err(|error| server.store_failed(&error))?,
+    }))
+}
+
+/// A command that awaits its result.
+#[derive(Debug)]
+pub(crate) struct PendingCommand(pub(crate) PendingEntry, pub(crate) ReplyTo);
+
+impl PendingCommand {
+    /// Responds once the result is synced to the audit log.
+    pub(crate) fn finish(self, server: &ServerContext, result: &AdminResult) {
+        let (Self(entry, to), reply) = (self, Reply::Command(result.clone()));
+        server.auditor.log_result(entry, result, server.state_version.load(Relaxed), move || to.send(reply));
+    }
+
+    /// Like [`Self::finish`], for a command that left the cluster metadata unchanged.
+    pub(crate) fn finish_local(self, server: &ServerContext, result: Result<(), Failure>) {
+        self.finish(server, &result.map(|()| Done::Set { version: server.state_version.load(Relaxed) }));
+    }
+}
+
+/// What the runtime lends to the handlers on the node's task.
+pub(crate) struct Turn<'a> {
+    pub(crate) server: &'a Arc<ServerContext>,
+    pub(crate) store: &'a Store,
+    pub(crate) archiver: &'a Archiver,
+    pub(crate) reloads: &'a UnboundedSender<PendingCommand>,
+    pub(crate) measure: &'a dyn Fn() -> NodeReport,
+    pub(crate) has_left: bool,
+}
+
+impl Turn<'_> {
+    /// Serves a request, or returns it for the core.
+    pub(crate) fn dispatch(&self, request: NodeRequest) -> Option<NodeRequest> {
+        let node = self.server.name.to_string();
+        match request {
+            NodeRequest::Query(query, to) => match table::query(&query).1 {
+                QueryHandler::Core => return Some(NodeRequest::Query(query, to)),
+                QueryHandler::DaemonUntilLeft if self.has_left => to.send(Err(Failure::Left { node })),
+                _ => self.report(query, to),
+            },
+            NodeRequest::Command(audited, to) => match table::command(&audited.command) {
+                CommandHandler::Reload => _ = self.reloads.send(PendingCommand(audited.entry, to)),
+                CommandHandler::AcknowledgeLoss => self.acknowledge_loss(PendingCommand(audited.entry, to)),
+                // A node responds once it has stored the change, so this one never would. `Busy` makes tools try
+                // the next node.
+                CommandHandler::Metadata if self.store.integrity().missing_path.is_some() => {
+                    PendingCommand(audited.entry, to).finish(self.server, &Err(Failure::Busy { node }));
+                }
+                CommandHandler::Metadata | CommandHandler::Local => {
+                    return Some(NodeRequest::Command(audited, to));
+                }
+            },
+        }
+        None
+    }
+}

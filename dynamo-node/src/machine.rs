@@ -1,0 +1,58 @@
+//! Describes where and how this node runs, so that findings can name real commands and paths.
+
+use std::path::Path;
+use std::{env, fs};
+
+use dynamo_client::findings::viewpoint::{host_name, summary};
+use dynamo_transport::Identity;
+use shared::wire::vitals::Machine;
+
+use crate::config::Config;
+
+/// Describes this process and its files.
+pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
+    let program = env::current_exe().map_or_else(|_| "dynamo-node".to_owned(), |path| absolute(&path));
+    let mut start =
+        config.file.as_deref().map(|file| vec![program, "run".into(), "--config".into(), absolute(file)]);
+    if let (Some(start), Some(advertise), true) =
+        (&mut start, &config.advertise, config.is_advertise_overridden)
+    {
+        start.extend(["--advertise".into(), advertise.to_string()]);
+    }
+    // Children of other services have their cgroup too, such as a node that was started over SSH.
+    let is_service = env::var("SYSTEMD_EXEC_PID").is_ok_and(|pid| pid == std::process::id().to_string());
+    let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    Machine {
+        host: host_name(),
+        pid: std::process::id(),
+        unit: unit(&cgroups).filter(|_| is_service).map(str::to_owned),
+        start: start.unwrap_or_default(),
+        data_dir: absolute(&config.data_dir),
+        certificate_file: absolute(&config.tls.cert),
+        key_file: absolute(&config.tls.key),
+        certificate: summary(identity),
+        disk_free_bytes_min: config.store.disk_free_bytes_min,
+        ..Machine::default()
+    }
+}
+
+fn unit(cgroups: &str) -> Option<&str> {
+    let of_system = cgroups.lines().filter(|line| !line.contains("/user@"));
+    of_system.filter_map(|line| line.rsplit('/').next()).find_map(|name| name.strip_suffix(".service"))
+}
+
+fn absolute(path: &Path) -> String {
+    std::path::absolute(path).as_deref().unwrap_or(path).to_string_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unit;
+
+    #[test]
+    fn only_system_units_are_reported() {
+        assert_eq!(unit("0::/system.slice/system-dynamo.slice/dynamo@a.service\n"), Some("dynamo@a"));
+        assert_eq!(unit("0::/user.slice/user-1.slice/user@1.service/app.slice/dynamo.service\n"), None);
+        assert_eq!(unit("0::/\n"), None);
+    }
+}

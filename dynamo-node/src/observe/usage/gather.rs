@@ -1,0 +1,114 @@
+//! Sums the counters of exactly one replica of each partition, preferring the local one.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use dynamo_core::state::ClusterState;
+use futures_util::future::join_all;
+use shared::compat::encode_query;
+use shared::id::NodeId;
+use shared::token::PartitionId;
+use shared::wire::Plane;
+use shared::wire::control::{Query, QueryResult, Report};
+use shared::wire::protocol::decode_from;
+use shared::wire::usage::{BucketUsage, PartitionUsage, Usage, UsageReport};
+use tokio::time::Instant;
+
+use super::Sources;
+
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The quality of a node's answers, best first.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Quality {
+    #[default]
+    Exact,
+    Estimate,
+    Unavailable,
+}
+
+impl Sources {
+    pub(super) async fn gather(&self, state: &ClusterState) -> UsageReport {
+        let mut qualities: BTreeMap<_, _> =
+            self.health.borrow().down.iter().map(|&node| (node, Quality::Unavailable)).collect();
+        // Qualities only get worse, so the loop terminates.
+        loop {
+            let shares = self.assign(state, &qualities);
+            let requests: Vec<_> =
+                shares.iter().map(|(&node, share)| self.fetch_usage(state, node, share.clone())).collect();
+            let (answers, mut is_final) = (join_all(requests).await, true);
+            for (&node, answer) in shares.keys().zip(&answers) {
+                let quality = match answer {
+                    None => Quality::Unavailable,
+                    Some(usage) if usage.is_estimate => Quality::Estimate,
+                    Some(_) => Quality::Exact,
+                };
+                let known = qualities.entry(node).or_default();
+                is_final &= quality <= *known;
+                *known = quality.max(*known);
+            }
+            if is_final {
+                let covered = shares.values().map(|share| share.len() as u64).sum();
+                return total(state, &answers.into_iter().flatten().collect::<Vec<_>>(), covered);
+            }
+        }
+    }
+
+    /// Only replicas that serve reads are chosen, so the extra copies of a move do not count.
+    fn assign(
+        &self,
+        state: &ClusterState,
+        qualities: &BTreeMap<NodeId, Quality>,
+    ) -> BTreeMap<NodeId, Vec<PartitionId>> {
+        let rank =
+            |&node: &NodeId| (qualities.get(&node).copied().unwrap_or_default(), node != self.me, node);
+        let mut shares = BTreeMap::<_, Vec<_>>::new();
+        for partition in state.partitions.iter() {
+            let best = state.placed(partition).readers().iter().map(rank).min();
+            if let Some((Quality::Exact | Quality::Estimate, _, node)) = best {
+                shares.entry(node).or_default().push(partition);
+            }
+        }
+        shares
+    }
+
+    async fn fetch_usage(
+        &self,
+        state: &ClusterState,
+        node: NodeId,
+        share: Vec<PartitionId>,
+    ) -> Option<PartitionUsage> {
+        if node == self.me {
+            return self.sum(state, share).await.ok();
+        }
+        let deadline = Instant::now() + PEER_TIMEOUT;
+        let connection =
+            self.peers.connection(state.members.get(&node)?.address, Plane::Look, deadline).await.ok()?;
+        let query = encode_query(connection.protocol(), &Query::PartitionUsage(share)).ok()?;
+        // The peer may have restarted, and the next attempt should not wait for the idle timeout.
+        let answer =
+            connection.ask(query, deadline).await.inspect_err(|_| connection.close("no response")).ok()?;
+        match decode_from::<QueryResult>(connection.protocol(), "report", &answer) {
+            Ok(Ok(Report::PartitionUsage(usage))) => Some(usage),
+            _ => None,
+        }
+    }
+}
+
+/// Keys are spread evenly, so missing partitions are extrapolated from the `covered` ones.
+fn total(state: &ClusterState, parts: &[PartitionUsage], covered: u64) -> UsageReport {
+    let all = u64::from(state.partitions.count());
+    let scale = |sum: u64| {
+        u64::try_from(u128::from(sum) * u128::from(all) / u128::from(covered.max(1))).unwrap_or(u64::MAX)
+    };
+    let mut report = UsageReport::default();
+    report.is_estimate = covered < all || parts.iter().any(|part| part.is_estimate);
+    for (&id, bucket) in &state.buckets {
+        let mut sum = Usage::default();
+        parts.iter().filter_map(|part| part.buckets.get(&id)).for_each(|&usage| sum += usage);
+        let usage = Usage::new(scale(sum.keys), scale(sum.bytes), scale(sum.expiring));
+        report.buckets.push(BucketUsage::new(id, bucket.name.clone(), usage, state.options_of(id)));
+    }
+    report.buckets.sort_by(|left, right| left.name.cmp(&right.name));
+    report
+}

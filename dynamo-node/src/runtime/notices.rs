@@ -1,0 +1,75 @@
+//! Applies the core's notices to the node's readiness, and logs them.
+
+use dynamo_core::effect::Notice;
+use shared::wire::status::Liveness;
+
+use super::Runtime;
+
+impl Runtime {
+    pub(super) fn publish(&mut self, notice: &Notice) {
+        if matches!(notice, Notice::Adopted { .. }) {
+            self.apply_metadata();
+        }
+        match *notice {
+            Notice::Unrecovered(ref partitions) => {
+                self.store.record_loss(partitions, self.clocks.now().wall.0);
+            }
+            Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
+            Notice::Liveness { node, liveness } => {
+                let has_changed = self.server.lifecycle.set_peer_down(node, liveness == Liveness::Down);
+                if has_changed {
+                    self.update_readiness();
+                }
+            }
+            Notice::Draining { is_draining } => self.server.lifecycle.set_draining(is_draining),
+            _ => {}
+        }
+        self.log(notice);
+    }
+
+    pub(crate) fn update_readiness(&self) {
+        let cluster = self.node.metadata().map(|metadata| &metadata.state);
+        self.server.lifecycle.set_cluster(cluster, self.node.has_left());
+    }
+
+    pub(super) fn log(&self, notice: &Notice) {
+        match notice {
+            Notice::Adopted { version } => {
+                let transition = self.node.metadata().and_then(|metadata| metadata.state.transition.as_ref());
+                let operation = transition.map(|transition| tracing::field::display(transition.operation));
+                tracing::info!(version, operation, "cluster metadata applied");
+            }
+            Notice::Forked { node } => {
+                tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's");
+            }
+            Notice::Liveness { node, liveness } => {
+                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
+            }
+            Notice::CaughtUp => tracing::info!("all local partitions have caught up"),
+            Notice::Unrecovered(partitions) => tracing::error!(
+                partitions = partitions.len(),
+                "data may be permanently lost: no intact replica was left to rebuild from; run `dynamo-ctl doctor`"
+            ),
+            Notice::HandoffDone { node } => {
+                tracing::info!(peer = %self.name_of(*node), "hinted handoff complete");
+            }
+            Notice::Left => {
+                tracing::warn!("this node is no longer a cluster member and serves no requests; stop it");
+            }
+            Notice::Dismissed => {
+                tracing::info!("join cancelled; this node is waiting to join again");
+            }
+            Notice::Draining { is_draining: true } => {
+                tracing::info!(
+                    "draining: other nodes take over requests until the drain is cancelled or this node \
+                     restarts"
+                );
+            }
+            Notice::Draining { is_draining: false } => {
+                tracing::info!("drain cancelled; serving requests again");
+            }
+            Notice::Warning(message) => tracing::warn!("{message}"),
+            Notice::Bug(message) => tracing::error!("internal error, please report this bug: {message}"),
+        }
+    }
+}

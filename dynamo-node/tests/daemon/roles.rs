@@ -1,0 +1,109 @@
+//! Which roles may send each request, in its current form and in those of earlier releases.
+
+use dynamo_transport::{LinkError, Subject};
+use shared::compat::split_query;
+use shared::error::Failure;
+use shared::token::PartitionId;
+use shared::wire::admin::{Admin, AdminResult};
+use shared::wire::audit::MassDeletion;
+use shared::wire::conflict::ConflictsAsked;
+use shared::wire::control::{Command, Query};
+use shared::wire::look::LookResult;
+use shared::wire::node::BackupRecord;
+use shared::wire::plan::Objective;
+use shared::wire::replication::PlanQuery;
+use shared::wire::slowlog::SlowLogQuery;
+use shared::wire::telemetry::{Resolution, Since, Start};
+use shared::wire::usage::LargestKeysQuery;
+use shared::wire::{Plane, Protocol};
+
+use crate::fixture::{Fixture, name, node_subject};
+
+/// The permitted roles and the action, as a denial names them, with their queries.
+fn matrix() -> [(&'static str, &'static str, Vec<Query>); 7] {
+    let plan = |replicas| Query::Plan(PlanQuery::new(Vec::new(), replicas));
+    let open = vec![
+        Query::Whoami,
+        Query::Map,
+        Query::Cluster,
+        Query::Ring,
+        Query::Settings,
+        Query::Buckets,
+        Query::Replication,
+        plan(None),
+        Query::Propose { objective: Objective::Moves, moves_max: None },
+        Query::Transfers,
+        Query::Conflicts(ConflictsAsked::all()),
+        Query::Repair,
+        Query::Quarantine { after: None, limit: 1 },
+        Query::Hints,
+        Query::BucketUsage,
+        Query::PartitionUsage(Vec::new()),
+        Query::LargestKeys(LargestKeysQuery::new(PartitionId(0), 1)),
+    ];
+    let status = vec![
+        Query::Status,
+        Query::Node,
+        Query::Configuration,
+        Query::Background,
+        Query::Conditional,
+        Query::Clients,
+        Query::SlowLog(SlowLogQuery::default()),
+        plan(Some(1)),
+    ];
+    let since = Since { resolution: Resolution::Second, start: Start::Oldest };
+    let deletion = MassDeletion::new(name("default"), None, 1);
+    [
+        ("admin, operator, node or client", "", open),
+        ("admin, operator or node", "status", status),
+        ("admin, operator or node", "telemetry", vec![Query::Telemetry(since)]),
+        ("admin, operator or node", "listing tokens", vec![Query::Tokens]),
+        ("admin or operator", "the audit log", vec![Query::Audit { after: 0, limit: 1 }]),
+        ("admin or client", "recording a backup", vec![Query::BackupCompleted(BackupRecord::default())]),
+        ("admin or client", "deleting keys", vec![Query::DeletionStarting(deletion)]),
+    ]
+}
+
+/// A permitted request may still fail, but not for lack of a handler.
+fn denial<T>(result: Result<T, Failure>) -> Option<String> {
+    match result {
+        Err(Failure::NotAuthorised { reason } | Failure::Malformed { reason }) => Some(reason),
+        _ => None,
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_role_may_send_only_its_requests_in_old_and_current_form() {
+    let fixture = Fixture::new();
+    let _node = fixture.start_single_node().await;
+    for (role, subject) in [
+        ("admin", Subject::Admin(name("alice"))),
+        ("operator", Subject::Operator(name("olga"))),
+        ("node", node_subject(2)),
+        ("client", Subject::Client(name("carl"))),
+    ] {
+        let caller = fixture.caller(1, &subject, Plane::Look).await;
+        for (roles, action, queries) in matrix() {
+            let expected = (!roles.contains(role))
+                .then(|| format!("{action} requires the {roles} role; the certificate's role is {role}"));
+            for query in queries {
+                assert_eq!(denial(caller.query(&query).await), expected, "{role}: {query:?}");
+                let Some((look, rest)) = split_query(Protocol::numbered(3), &query) else { continue };
+                assert_eq!(denial(caller.ask::<_, LookResult>(&look).await), expected, "{role}: {look:?}");
+                if let Some(rest) = rest {
+                    assert_eq!(denial(caller.query(&rest).await), expected, "{role}: {rest:?}");
+                }
+            }
+        }
+        if role == "admin" {
+            let report = caller.status().await;
+            assert!(report.is_measured() && report.descriptors_limit.is_some(), "{report:?}");
+            let admin = fixture.caller(1, &subject, Plane::Admin).await;
+            admin.command(&Command::Pause { pause: true }).await.unwrap();
+            admin.ask::<_, AdminResult>(&Admin::Pause { pause: false }).await.unwrap();
+        } else {
+            let error = fixture.dialler(&subject).dial(fixture.address(1), Plane::Admin).await.unwrap_err();
+            assert!(matches!(error, LinkError::Refused { .. }), "{role}: {error}");
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Real clients of other languages against a real cluster.
+
+use std::fs;
+
+use dynamo_testkit::{Cluster, Lab};
+
+use crate::fixture::{REDIS_PY, script};
+
+const APPLICATIONS: &str = include_str!("../../../shared/docs/applications.md");
+
+const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
+    && python3 -c 'import redis, openapi_spec_validator' \
+    && node -e 'require(\"redis\"), require(\"ioredis\")'";
+
+const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, dogpile.cache, flask, flask_caching, \
+    flask_session, limits, redis' && node -e 'require(\"keyv\")'";
+
+/// Runs the three example programs of the man page.
+fn carts(lab: &Lab, cluster: &Cluster) {
+    let address = cluster.gateway(1, "http");
+    for (language, file, program) in
+        [("sh", "cart.sh", "bash -e"), ("python", "cart.py", "python3"), ("js", "cart.mjs", "node")]
+    {
+        let source =
+            APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
+        fs::write(lab.path().join(file), source.replace("127.0.0.1:7700", &address)).unwrap();
+        lab.shell(&format!("{program} {file}")).expect_code(0);
+    }
+    assert_eq!(lab.ctl(&["get", "cart:9"]).text(), r#"["bread","eggs","jam","milk","tea"]"#);
+}
+
+#[test]
+fn clients_of_other_languages_are_served() {
+    let lab = Lab::new();
+    if !lab.has(CLIENTS) {
+        return;
+    }
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    carts(&lab, &cluster);
+    script(&lab, &cluster, "over_http");
+    script(&lab, &cluster, "like_redis");
+
+    let file = cluster.node(4).join("node.toml");
+    let open = fs::read_to_string(&file).unwrap();
+    fs::write(&file, open.replace("http_listen = \"127.0.0.1", "http_listen = \"0.0.0.0")).unwrap();
+    let refused = lab.run("dynamo-node", &["check", "--config", file.to_str().unwrap()]).expect_code(2);
+    assert!(refused.stderr.contains("plain_text is true, but"), "{refused:?}");
+    let guarded =
+        open.replace("plain_text = true\nanonymous = true", "databases = [\"default\"]\nconnections_max = 8");
+    fs::write(&file, guarded).unwrap();
+    cluster.terminate(4);
+    cluster.restart(4);
+    lab.await_health();
+    script(&lab, &cluster, "guarded");
+    script(&lab, &cluster, "node_killed");
+}
+
+#[test]
+fn random_commands_get_the_replies_of_redis() {
+    let lab = Lab::new();
+    if lab.has("type python3 redis-cli redis-server") {
+        script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "like_redis_random");
+    }
+}
+
+#[test]
+fn redis_counters_sets_and_hashes_lose_no_update_and_need_no_majority() {
+    let lab = Lab::new();
+    if lab.has("type redis-cli && python3 -c 'import redis'") {
+        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+        script(&lab, &cluster, "typed_keys");
+        cluster.terminate(2);
+        cluster.terminate(3);
+        script(&lab, &cluster, "typed_keys_minority");
+    }
+}
+
+#[test]
+fn a_redis_cart_is_writable_on_both_sides_of_a_partition() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]), "typed_keys_split");
+    }
+}
+
+#[test]
+fn frameworks_run_unmodified_while_a_node_is_killed() {
+    let lab = Lab::new();
+    if lab.has(FRAMEWORKS) {
+        let cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+        for name in ["libraries", "libraries_node_killed", "libraries"] {
+            script(&lab, &cluster, name);
+        }
+    }
+}

@@ -1,0 +1,15 @@
+//! The HTTP and Redis ports of real clusters, tested with real clients. Most assertions are in `scripts/`.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
+
+mod applications;
+mod clients;
+mod fixture;
+mod http;
+mod limits;
+mod mass_deletion;
+mod one_order;
+mod pipelines;
+mod rolling_restart;
+mod transactions;
+mod write_order;

@@ -1,0 +1,159 @@
+//! Findings about certificate expiry.
+
+use crate::findings::format::{date, time};
+use crate::findings::{
+    CertificateFacts, Check, ClusterSnapshot, Diagnosis, Member, Risk, Severity, Step, remedy,
+};
+use crate::shell::quoted;
+
+pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let criteria = &snapshot.criteria;
+    let is_given_up = |certificate: &CertificateFacts| {
+        owner(snapshot, certificate).is_some_and(|node| snapshot.is_given_up(node.node))
+    };
+    for certificate in snapshot.certificates.iter().filter(|certificate| !is_given_up(certificate)) {
+        let left_ms = certificate.until_ms.map(|until_ms| until_ms.saturating_sub(snapshot.now_ms));
+        let (severity, when) = match left_ms {
+            None => (Severity::Critical, "has expired, or is not valid yet".to_owned()),
+            Some(0) => (
+                Severity::Critical,
+                format!("expired at {}", snapshot.clock_time(certificate.until_ms.unwrap_or(0))),
+            ),
+            Some(left) if left < criteria.certificate_urgent_ms => {
+                (Severity::Critical, format!("expires in {}", time(left)))
+            }
+            Some(left) if left < criteria.certificate_ends_ms => {
+                (Severity::Warning, format!("expires in {}", time(left)))
+            }
+            Some(_) => continue,
+        };
+        let advice = if certificate.node.is_some() {
+            "renew it on the CA host, install the new certificate and key on the node, and send SIGHUP"
+        } else {
+            "renew it on the CA host, and install both the new certificate and the new key"
+        };
+        let what = format!("the certificate of {} {when}", certificate.whose);
+        let shown = certificate.until_ms.map_or_else(
+            || "this host rejects it".to_owned(),
+            |until_ms| format!("valid until {}", date(until_ms)),
+        );
+        let finding = Diagnosis::new(severity, Check::CertificateEnds, what, renewal(snapshot, certificate))
+            .since(
+                certificate
+                    .is_expired(snapshot.now_ms)
+                    .then(|| certificate.until_ms.unwrap_or(snapshot.now_ms)),
+            )
+            .with_evidence(shown)
+            .advise(advice)
+            .with_fix(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
+        let mut finding = match owner(snapshot, certificate) {
+            Some(node) => with_install_steps(snapshot, node, certificate, finding.of(&node.name)),
+            None => finding,
+        };
+        if snapshot.viewpoint.authority_dir.is_none() {
+            finding.risk = None;
+        }
+        findings.push(finding);
+    }
+}
+
+fn owner<'a>(snapshot: &'a ClusterSnapshot, certificate: &CertificateFacts) -> Option<&'a Member> {
+    snapshot.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name))
+}
+
+/// Adds the steps that copy the new certificate and key to the node and reload them.
+fn with_install_steps(
+    snapshot: &ClusterSnapshot,
+    node: &Member,
+    certificate: &CertificateFacts,
+    mut finding: Diagnosis,
+) -> Diagnosis {
+    let Some(machine) = &node.background.machine else { return finding };
+    let is_elsewhere = certificate.file.as_os_str().is_empty();
+    let made = if is_elsewhere { format!("{0}/{0}.pem", node.name).into() } else { certificate.file.clone() };
+    let here = &snapshot.viewpoint.host;
+    for (from, to) in
+        [(made.clone(), &machine.certificate_file), (made.with_extension("key"), &machine.key_file)]
+    {
+        let from = from.to_string_lossy();
+        let (program, to) = if machine.host == *here {
+            ("cp", to.clone())
+        } else {
+            ("scp", format!("{}:{to}", machine.host))
+        };
+        if from != to {
+            finding.steps.push(Step::at(
+                &snapshot.viewpoint,
+                here,
+                &format!("{program} {} {}", quoted(&from), quoted(&to)),
+            ));
+        }
+    }
+    finding.with_host_command(snapshot, node, |machine| remedy::reload(machine, node.observed.is_ok()))
+}
+
+/// The command that renews a certificate.
+pub(super) fn renewal(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> String {
+    renewal_with_ca(snapshot, certificate, &snapshot.viewpoint.authority_word())
+}
+
+/// The command that renews a certificate with the CA in `dir`. Without a local copy, it issues a new
+/// certificate for the same node id.
+pub(super) fn renewal_with_ca(
+    snapshot: &ClusterSnapshot,
+    certificate: &CertificateFacts,
+    dir: &str,
+) -> String {
+    match owner(snapshot, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
+        Some(Member { name, node, .. }) => {
+            format!("cert issue --dir {dir} --role node --name {name} --node-id {node} --out {name}")
+        }
+        None => format!("cert renew {} --dir {dir}", quoted(&certificate.file.to_string_lossy())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::cluster::Status;
+
+    use super::*;
+    use crate::findings::sample::{NOON_MS, healthy, none, only};
+
+    const DAY_MS: u64 = 86_400_000;
+
+    #[test]
+    fn certificate_expiry_warns_then_becomes_critical() {
+        let mut snapshot = healthy();
+        let until = |days: u64| CertificateFacts {
+            whose: "node-1".into(),
+            node: Some("node-1".parse().unwrap()),
+            file: "node-1/node-1.pem".into(),
+            until_ms: Some(NOON_MS + days * DAY_MS),
+            authority: None,
+            revoked: None,
+        };
+        snapshot.certificates = vec![until(31)];
+        assert!(none(&snapshot, "certificate-ends"));
+        snapshot.certificates = vec![until(10)];
+        let soon = only(&snapshot, "certificate-ends");
+        assert_eq!(
+            (soon.severity, soon.what.as_str()),
+            (Severity::Warning, "the certificate of node-1 expires in 10d0h")
+        );
+        assert_eq!(soon.evidence, ["valid until 2026-12-02"]);
+        assert_eq!(soon.command, "cert renew node-1/node-1.pem --dir authority");
+        snapshot.certificates = vec![until(2)];
+        assert_eq!(only(&snapshot, "certificate-ends").severity, Severity::Critical);
+        snapshot.certificates = vec![CertificateFacts { until_ms: Some(5), ..until(0) }];
+        assert!(only(&snapshot, "certificate-ends").what.ends_with("expired at 1970-01-01 00:00:00"));
+        snapshot.certificates = vec![CertificateFacts { until_ms: None, ..until(0) }];
+        let refused = only(&snapshot, "certificate-ends");
+        assert_eq!(refused.severity, Severity::Critical);
+        snapshot.nodes[0].status = Status::Lost;
+        assert!(none(&snapshot, "certificate-ends"), "it never comes back");
+        assert!(
+            refused.what.contains("has expired") && refused.command.starts_with("cert renew "),
+            "{refused:?}"
+        );
+    }
+}

@@ -1,0 +1,406 @@
+//! Findings about data skew, hot spots, latency and disk space.
+
+use std::collections::BTreeMap;
+
+use shared::token::{Partitions, Token};
+use shared::wire::cluster::Status;
+use shared::wire::telemetry::{Histogram, HotKey, RANGES, range_of};
+use shared::wire::vitals::{EpisodeKind, Machine};
+
+use super::slow_replicas;
+use crate::findings::format::{abbreviate, key_argument, ms, size, time};
+use crate::findings::snapshot::PRESENT_SECONDS;
+use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity};
+use crate::shell::quoted;
+
+/// A healthy store has one or two journals, and a few more while flushes are behind.
+const JOURNALS_MAX: u32 = 7;
+
+pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    for (node, report) in snapshot.responding() {
+        findings.extend(disk(&snapshot.criteria, node, report).or_else(|| journals(node, report)));
+        findings.extend(slow_disk(snapshot, node, report));
+    }
+    skew(snapshot, findings);
+    hot_range(snapshot, findings);
+    hot_key(snapshot, findings);
+    slow_replicas::run_checks(snapshot, &snapshot.topology(), findings);
+    service(snapshot, findings);
+}
+
+fn journals(node: &Member, report: &Observed) -> Option<Diagnosis> {
+    let (name, store) = (&node.name, &report.store);
+    (store.compaction.journals > JOURNALS_MAX).then(|| {
+        let what = format!("{} journals have accumulated on {name}", store.compaction.journals);
+        Diagnosis::new(Severity::Warning, Check::Disk, what, "node list -o wide")
+            .of(name)
+            .with_evidence(format!(
+                "the store uses {} for {} of records",
+                size(store.disk_used_bytes),
+                size(store.stored_bytes)
+            ))
+            .advise("look for failed flushes in its log; restarting the node frees the journals")
+    })
+}
+
+fn disk(criteria: &Criteria, node: &Member, report: &Observed) -> Option<Diagnosis> {
+    let (used, free) = (report.store.disk_used_bytes, report.store.disk_free_bytes);
+    if used == 0 {
+        return None;
+    }
+    let trend = report.recent.disk.filter(|trend| trend.over_ms >= criteria.disk_trend_ms);
+    let trend = trend.filter(|trend| trend.lost_bytes > 0);
+    let runway_ms = trend.filter(|trend| trend.steady_bytes > 0).map(|trend| {
+        let runway =
+            u128::from(free) * u128::from(trend.over_ms) / u128::from(trend.steady_bytes.unsigned_abs());
+        u64::try_from(runway).unwrap_or(u64::MAX)
+    });
+    let is_low =
+        free.saturating_mul(1000) < used.saturating_add(free).saturating_mul(criteria.disk_free_permille);
+    let name = &node.name;
+    let (severity, what) = match runway_ms {
+        Some(left) if left < criteria.disk_urgent_ms => {
+            (Severity::Critical, format!("the disk of {name} will be full in {}", time(left)))
+        }
+        Some(left) if left < criteria.disk_runway_ms => {
+            (Severity::Warning, format!("the disk of {name} will be full in {}", time(left)))
+        }
+        _ if is_low => (Severity::Warning, format!("the disk of {name} has only {} free", size(free))),
+        _ => return None,
+    };
+    // Rebalancing helps only if the store itself is growing.
+    let is_own = trend.is_none_or(|trend| trend.own_bytes >= trend.lost_bytes / 2);
+    let (command, advice) = if is_own {
+        (
+            "plan propose --objective bytes",
+            "free disk space, add a node (`node join`), or lower this node's weight (`node weight`)",
+        )
+    } else {
+        (
+            "node list -o wide",
+            "files outside the store are filling the disk: find what writes them, or give the store its own disk",
+        )
+    };
+    let mut finding = Diagnosis::new(severity, Check::Disk, what, command)
+        .of(name)
+        .with_evidence(format!("{} free, {} used by the store", size(free), size(used)))
+        .advise(advice);
+    if let Some(trend) = trend {
+        let own = trend.own_bytes.clamp(0, trend.lost_bytes).unsigned_abs();
+        let (lost, over) = (size(trend.lost_bytes.unsigned_abs()), time(trend.over_ms));
+        finding = finding
+            .with_evidence(format!("usage grew by {lost} in {over}, {} of it by the store", size(own)));
+    }
+    Some(finding)
+}
+
+/// Reports the node that most exceeds its share of bytes. Its replica count shows whether the keys or the
+/// placement are the cause.
+fn skew(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    if snapshot.operation.as_ref().is_some_and(|operation| !operation.state.is_over()) {
+        return;
+    }
+    let holders: Vec<(&Member, &Observed)> = snapshot
+        .responding()
+        .filter(|(node, _)| node.status == Status::Active && node.ideal_millireplicas > 0)
+        .collect();
+    let all: u64 = holders.iter().map(|(_, report)| report.store.stored_bytes).sum();
+    let ideal: u64 = holders.iter().map(|(node, _)| node.ideal_millireplicas).sum();
+    if all < snapshot.criteria.skew_least_bytes || ideal == 0 {
+        return;
+    }
+    let permille = |(node, report): &(&Member, &Observed)| {
+        let share = u128::from(all) * u128::from(node.ideal_millireplicas) / u128::from(ideal);
+        let of_share = u128::from(report.store.stored_bytes) * 1000 / share.max(1);
+        u64::try_from(of_share).unwrap_or(u64::MAX)
+    };
+    let Some(most) = holders.iter().max_by_key(|holder| permille(holder)) else { return };
+    let (node, report) = *most;
+    let permille = permille(most);
+    if permille <= snapshot.criteria.skew_permille {
+        return;
+    }
+    let name = &node.name;
+    let what = format!("{name} holds {}.{} times its share", permille / 1000, permille % 1000 / 100);
+    findings.push(
+        Diagnosis::new(Severity::Warning, Check::Skew, what, "plan propose --objective bytes")
+            .of(name)
+            .with_evidence(format!("{} of {} in total", size(report.store.stored_bytes), size(all)))
+            .with_evidence(format!(
+                "{} replicas; its weight implies {}",
+                node.replicas,
+                node.ideal_millireplicas / 1000
+            )),
+    );
+}
+
+fn hot_range(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let seconds =
+        snapshot.responding().map(|(_, report)| u64::from(report.recent.sum.seconds)).max().unwrap_or(0);
+    let mut ranges = BTreeMap::<u8, u64>::new();
+    for range in snapshot.responding().flat_map(|(_, report)| &report.recent.sum.ranges) {
+        *ranges.entry(range.range).or_default() += range.gets + range.puts;
+    }
+    let Some((&range, &most)) = ranges.iter().max_by_key(|(_, operations)| **operations) else { return };
+    let mut busy: Vec<u64> = ranges.values().copied().collect();
+    busy.sort_unstable();
+    let median = busy.get(busy.len() / 2).copied().unwrap_or(0).max(1);
+    let criteria = &snapshot.criteria;
+    let is_fast = most.checked_div(seconds).is_some_and(|rate| rate >= criteria.hot_rate);
+    let is_outlier = most.saturating_mul(1000) >= median.saturating_mul(criteria.hot_range_permille);
+    // With few active ranges, the workload just uses few keys, and an imbalance is expected.
+    if (ranges.len() as u64) < criteria.hot_ranges_least || !is_fast || !is_outlier {
+        return;
+    }
+    let owners =
+        Partitions::new(u32::try_from(snapshot.ring.len()).unwrap_or(u32::MAX)).ok().and_then(|partitions| {
+            let first = Token(u128::from(range) << (u128::BITS - u8::BITS));
+            snapshot.ring.get(partitions.of(first).0 as usize).map(|partition| partition.owners.clone())
+        });
+    let owners: Vec<String> =
+        owners.unwrap_or_default().into_iter().map(|owner| snapshot.name_of(owner)).collect();
+    let what = format!("1/{RANGES} of the ring receives {} times the median load", most / median);
+    findings.push(
+        Diagnosis::new(Severity::Warning, Check::HotRange, what, "plan propose --objective load")
+            .with_evidence(format!("range {range}: {} ops/s", most / seconds))
+            .with_evidence(format!("replicas of its first partition: {}", abbreviate(&owners)))
+            .advise("check for a hot key; otherwise move partitions off these nodes"),
+    );
+}
+
+fn hot_key(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let samples = snapshot.responding().map(|(_, report)| &report.recent.sum);
+    let per_kilosecond: u64 = samples
+        .filter_map(|sum| ((sum.gets.count() + sum.puts.count()) * 1000).checked_div(sum.seconds.into()))
+        .sum();
+    let mut keys: BTreeMap<Token, (u64, &HotKey)> = BTreeMap::new();
+    for (_, report) in snapshot.responding() {
+        for hot in &report.recent.sum.hottest {
+            keys.entry(hot.token).or_insert((0, hot)).0 += hot.per_kilosecond;
+        }
+    }
+    let Some(&(average, hot)) = keys.values().max_by_key(|(rate, _)| *rate) else { return };
+    // The rate of a key is an average that lags by many seconds. The count of its range is exact, and bounds it.
+    let range = range_of(hot.token);
+    let in_range = |report: &Observed| {
+        let counted = report.recent.sum.ranges.iter().find(|counted| counted.range == range)?;
+        ((counted.gets + counted.puts) * 1000).checked_div(report.recent.sum.seconds.into())
+    };
+    let neighbours =
+        keys.values().filter(|(_, other)| other.token != hot.token && range_of(other.token) == range);
+    let of_range: u64 = snapshot.responding().filter_map(|(_, report)| in_range(report)).sum();
+    let rate = of_range.saturating_sub(neighbours.map(|(rate, _)| rate).sum()).min(average.saturating_mul(3));
+    let criteria = &snapshot.criteria;
+    if rate < criteria.hot_rate.saturating_mul(1000)
+        || rate.saturating_mul(1000) < per_kilosecond.saturating_mul(criteria.hot_key_permille)
+    {
+        return;
+    }
+    let Some(bucket) = snapshot.bucket(hot.bucket).map(|bucket| &bucket.name) else { return };
+    let key = String::from_utf8_lossy(&hot.key);
+    let percent = (rate * 100).checked_div(per_kilosecond).unwrap_or(100).min(100);
+    let what = format!("`{key}` in {bucket} receives {percent}% of all operations ({}/s)", rate / 1000);
+    let whole = key_argument(&hot.key).filter(|_| hot.key.len() == hot.key_bytes as usize);
+    let command =
+        whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
+    findings.push(
+        Diagnosis::new(Severity::Warning, Check::HotKey, what, command)
+            .with_evidence(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
+            .advise("rebalancing cannot fix a hot key: shard or cache it"),
+    );
+}
+
+/// Reports rejected requests and latency above the objective.
+fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let failing =
+        snapshot.responding().filter(|(_, report)| report.recent.failing_seconds >= PRESENT_SECONDS as usize);
+    // Refused writes have a finding of their own, and stay in the counts for a moment.
+    let failing = failing.filter(|(_, report)| {
+        report.began_ms(EpisodeKind::RefusedWrites).is_none()
+            && !report.ended_recently(EpisodeKind::RefusedWrites, snapshot.now_ms)
+    });
+    let names: Vec<_> = failing
+        .filter(|(_, report)| report.recent.sum.counters.sibling_refusals == 0)
+        .map(|(node, _)| &node.name)
+        .collect();
+    if !names.is_empty() {
+        let what =
+            format!("requests are being rejected by {}; clients retry on other nodes", abbreviate(&names));
+        let finding = Diagnosis::new(Severity::Warning, Check::Failures, what, "latency");
+        findings.push(finding.with_evidence(format!("in each of the last {PRESENT_SECONDS} seconds")));
+    }
+    let objective_ms = snapshot.criteria.objective_ms;
+    let (mut reads, mut writes) = (Histogram::default(), Histogram::default());
+    for (_, report) in snapshot.responding() {
+        reads.absorb(&report.recent.sum.gets.latencies);
+        writes.absorb(&report.recent.sum.puts.latencies);
+    }
+    for (kind, all) in [("writes", writes), ("reads", reads)] {
+        let p99_us = all.quantile_us(990_000).filter(|_| all.count() >= 100).unwrap_or(0);
+        if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
+            let what = format!("{kind} p99 {}, objective {objective_ms}ms", ms(p99_us));
+            let finding = Diagnosis::new(Severity::Warning, Check::Objective, what, "latency");
+            findings.push(
+                finding.with_evidence(format!("{} requests in the last {PRESENT_SECONDS}s", all.count())),
+            );
+        }
+    }
+}
+
+fn slow_disk(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
+    let since_ms = Some(report.began_ms(EpisodeKind::SlowDisk)?);
+    let sync_us =
+        |report: &Observed| u32::try_from(report.vitals.as_ref()?.sync_us).ok().filter(|us| *us > 0);
+    let (name, own_us) = (&node.name, sync_us(report)?);
+    let what = format!("the disk of {name} is slow{}: a sync takes {}", snapshot.since(since_ms), ms(own_us));
+    let finding = Diagnosis::new(Severity::Warning, Check::SlowReplica, what, "latency --by replica")
+        .with_evidence(format!("the fastest member takes {}", ms(snapshot.responding().filter_map(|(_, report)| sync_us(report)).min()?)))
+        .advise("clients are unaffected while the other replicas are healthy; check the device and what else writes to it");
+    let inspect =
+        |machine: &Machine| Some(format!("findmnt -T {}; cat /proc/pressure/io", quoted(&machine.data_dir)));
+    Some(finding.of(name).since(since_ms).with_host_command(snapshot, node, inspect))
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use shared::id::{BucketId, NodeId};
+    use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
+
+    use shared::wire::status::StoreStatus;
+    use shared::wire::telemetry::{Sample, StateSample};
+
+    use super::*;
+    use crate::findings::facts::DiskTrend;
+    use crate::findings::sample::{healthy, none, only, report_mut, summary_of};
+
+    #[test]
+    fn journals_that_pile_up_are_reported() {
+        let mut snapshot = healthy();
+        report_mut(&mut snapshot, 2).store.compaction.journals = 3;
+        assert!(none(&snapshot, "disk"));
+        report_mut(&mut snapshot, 2).store.compaction.journals = 9;
+        assert_eq!(only(&snapshot, "disk").what, "9 journals have accumulated on node-2");
+    }
+
+    #[test]
+    fn reports_disk_by_time_until_full_or_free_space() {
+        let mut snapshot = healthy();
+        let grown = |bytes: i64| {
+            Some(DiskTrend { over_ms: 3_600_000, lost_bytes: bytes, steady_bytes: bytes, own_bytes: bytes })
+        };
+        report_mut(&mut snapshot, 2).recent.disk = grown(1 << 30);
+        let urgent = only(&snapshot, "disk");
+        assert_eq!(
+            (urgent.severity, urgent.what.as_str()),
+            (Severity::Critical, "the disk of node-2 will be full in 9h0m")
+        );
+        assert_eq!(urgent.command, "plan propose --objective bytes");
+        report_mut(&mut snapshot, 2).recent.disk = grown(1 << 28);
+        assert_eq!(only(&snapshot, "disk").severity, Severity::Warning);
+        report_mut(&mut snapshot, 2).recent.disk = grown(-5);
+        assert!(none(&snapshot, "disk"));
+        report_mut(&mut snapshot, 2).store.disk_free_bytes = 10 << 20;
+        assert_eq!(only(&snapshot, "disk").what, "the disk of node-2 has only 10.0MiB free");
+    }
+
+    /// A sample for every ten seconds, with what is free and what the store takes, in megabytes.
+    fn filled(over_seconds: u64, of: impl Fn(u64) -> (u64, u64)) -> Option<DiskTrend> {
+        let sample = |second: u64| {
+            let (free, own) = of(second);
+            let store = StoreStatus {
+                disk_free_bytes: free << 20,
+                disk_used_bytes: own << 20,
+                ..StoreStatus::default()
+            };
+            let state = Some(StateSample { store, ..StateSample::default() });
+            Sample { wall_ms: second * 1000, seconds: 10, state, ..Sample::default() }
+        };
+        DiskTrend::of(&(0..=over_seconds / 10).map(|ten| sample(ten * 10)).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn disk_trend_ignores_bursts_and_separates_other_files() {
+        let mut snapshot = healthy();
+        let mut with = |trend: Option<DiskTrend>| {
+            report_mut(&mut snapshot, 2).recent.disk = trend;
+            snapshot.clone()
+        };
+        // 4 GiB came within a few minutes of 18.
+        let burst = filled(1_080, |second| (74_000 - second.clamp(300, 540) * 17, 64));
+        assert!(burst.is_some_and(|trend| trend.lost_bytes == 4_080 << 20));
+        assert!(none(&with(burst), "disk"));
+
+        let of_others = only(&with(filled(1_080, |second| (9_000 - second * 2, 64))), "disk");
+        assert_eq!(of_others.command, "node list -o wide");
+        assert!(
+            of_others.evidence.iter().any(|line| line.ends_with("0B of it by the store")),
+            "{of_others:?}"
+        );
+        let own = only(&with(filled(1_080, |second| (9_000 - second * 2, 64 + second * 2))), "disk");
+        assert_eq!(own.command, "plan propose --objective bytes");
+        assert_eq!(filled(0, |_| (1, 1)), None, "one moment says nothing");
+    }
+
+    #[test]
+    fn skew_is_relative_to_weight() {
+        let mut snapshot = healthy();
+        report_mut(&mut snapshot, 3).store.stored_bytes = 300 << 20;
+        let skew = only(&snapshot, "skew");
+        assert_eq!(
+            (skew.node.as_deref(), skew.what.as_str()),
+            (Some("node-3"), "node-3 holds 2.0 times its share")
+        );
+        snapshot.nodes[2].ideal_millireplicas = 18_000;
+        assert!(none(&snapshot, "skew"), "it is meant to hold three times as much");
+    }
+
+    #[test]
+    fn detects_hot_range_and_hot_key() {
+        let mut snapshot = healthy();
+        let range =
+            |range: u8, gets: u64| RangeSample { range, gets, puts: 0, read_bytes: 0, written_bytes: 0 };
+        let sum = &mut report_mut(&mut snapshot, 1).recent.sum;
+        sum.seconds = 10;
+        sum.ranges = (0..32).map(|number| range(number, 100)).collect();
+        sum.gets.done = 3200;
+        assert!(none(&snapshot, "hot-range"));
+        report_mut(&mut snapshot, 1).recent.sum.ranges[5].gets = 2000;
+        let hot = only(&snapshot, "hot-range");
+        assert!(hot.what.contains("20 times"), "{hot:?}");
+        assert_eq!(hot.evidence[0], "range 5: 200 ops/s");
+        report_mut(&mut snapshot, 1).recent.sum.hottest = vec![HotKey {
+            bucket: BucketId(1),
+            token: Token(5 << 120),
+            key: Bytes::from_static(b"cart:42"),
+            key_bytes: 7,
+            per_kilosecond: 160_000,
+            puts_per_kilosecond: 0,
+            bytes_per_second: 0,
+        }];
+        let key = only(&snapshot, "hot-key");
+        assert_eq!(key.what, "`cart:42` in default receives 62% of all operations (200/s)");
+        assert!(key.evidence[0].contains("`cart:42`"), "{key:?}");
+    }
+
+    #[test]
+    fn slow_replica_is_relative_to_peers() {
+        let mut snapshot = healthy();
+        let peer = |number: u64, us: u32| PeerSample {
+            node: NodeId(number),
+            gets: AnswerSample { latencies: Histogram::new(vec![(us, 500)]).unwrap(), decided: 0 },
+            puts: AnswerSample::default(),
+        };
+        let peers = |slow_us| vec![peer(1, 2_000), peer(2, 2_100), peer(3, slow_us), peer(4, 1_900)];
+        report_mut(&mut snapshot, 1).recent.sum.peers = peers(4_000);
+        assert!(none(&snapshot, "slow-replica"));
+        report_mut(&mut snapshot, 1).recent.sum.peers = peers(40_000);
+        let (severity, node, command) = summary_of(&snapshot, "slow-replica");
+        assert_eq!((severity, node.as_deref()), (Severity::Warning, Some("node-3")));
+        assert_eq!(command, "latency --by replica");
+        assert_eq!(
+            only(&snapshot, "slow-replica").evidence,
+            ["median 40.0ms, compared with 2.0ms on its peers"]
+        );
+    }
+}

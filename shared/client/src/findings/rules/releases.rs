@@ -1,0 +1,63 @@
+//! Findings about mixed releases and unfinished upgrades.
+
+use shared::wire::cluster::Program;
+
+use crate::findings::format::abbreviate;
+use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+
+pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let runs = |node: &Member| Some((node.name.clone(), node.observed.as_ref().ok()?.program.clone()?));
+    let programs: Vec<_> = snapshot.nodes.iter().filter_map(runs).collect();
+    let Some(newest) = programs.iter().map(|(_, program)| program.speaks).max() else { return };
+    let behind = |(_, program): &&(_, Program)| program.speaks < newest;
+    let old: Vec<String> = programs.iter().filter(behind).map(|(name, _)| name.to_string()).collect();
+    let runs = programs.iter().map(|(name, program)| format!("{name} runs release {}", program.version));
+    if !old.is_empty() {
+        let what = format!("upgrade in progress: {} an older release", runs_or_run(&old));
+        let mut finding = Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade show")
+            .advise("install the newest release on every node; until then the cluster uses only features that all nodes support");
+        finding.evidence.extend(runs);
+        findings.push(finding);
+    } else if snapshot.protocol < newest && programs.len() == snapshot.nodes.len() {
+        let what = "every node runs the new release, but the upgrade has not been finished";
+        findings.push(
+            Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade finish")
+                .with_evidence(format!(
+                    "the cluster uses protocol {}; its nodes support {newest}",
+                    snapshot.protocol
+                ))
+                .advise("finish the upgrade once you no longer need to roll back"),
+        );
+    }
+}
+
+fn runs_or_run(names: &[String]) -> String {
+    format!("{} {}", abbreviate(names), if names.len() == 1 { "runs" } else { "run" })
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::Protocol;
+
+    use super::*;
+    use crate::findings::sample::{healthy, only};
+
+    #[test]
+    fn partial_upgrade_names_the_old_nodes() {
+        let mut snapshot = healthy();
+        snapshot.protocol = Protocol::FIRST;
+        snapshot.nodes[2].observed.as_mut().unwrap().program = Some(Program::first());
+        let found = only(&snapshot, "upgrade");
+        assert_eq!(found.what, "upgrade in progress: node-3 runs an older release");
+        assert_eq!((found.evidence.len(), found.command.as_str()), (4, "upgrade show"));
+    }
+
+    #[test]
+    fn suggests_finishing_once_all_nodes_are_upgraded() {
+        let mut snapshot = healthy();
+        snapshot.protocol = Protocol::FIRST;
+        assert_eq!(only(&snapshot, "upgrade").command, "upgrade finish");
+        snapshot.nodes[0].observed = Err("no answer".into());
+        assert!(snapshot.diagnose().iter().all(|finding| finding.code != Check::Upgrade));
+    }
+}

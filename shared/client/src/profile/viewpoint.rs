@@ -1,0 +1,69 @@
+//! Reads the local certificates that a diagnosis considers.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use dynamo_transport::authority::AuthorityInfo;
+use dynamo_transport::{Identity, files};
+use shared::id::{Name, NodeId};
+use shared::wire::vitals::CertificateSummary;
+
+use super::{Pair, Profile};
+use crate::findings::viewpoint::{host_name, summary};
+use crate::findings::{AuthorityFacts, CertificateFacts, Viewpoint};
+
+/// Maximum number of entries in the working directory to search for node certificates.
+const ENTRIES_MAX: usize = 1_000;
+
+impl Viewpoint {
+    /// Reads a profile's certificates. Unreadable files are skipped, since the code that uses them reports
+    /// the error.
+    pub fn read(name: &Name, profile: &Profile, utc_offset_s: i32) -> Self {
+        let roles = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
+        let own = |(role, pair): (&str, &Option<Pair>)| {
+            let file = pair.as_ref()?.cert.clone();
+            let CertificateSummary { issuer, until_ms, .. } = summary(&identity(&file)?);
+            let whose = format!("the {role} in profile {name}");
+            Some(CertificateFacts {
+                whose,
+                node: None,
+                file,
+                until_ms: Some(until_ms),
+                authority: Some(issuer),
+                revoked: None,
+            })
+        };
+        let trusted = files::read_pem(&profile.ca).ok().and_then(|pem| AuthorityInfo::all_in(&pem).ok());
+        let authority = |authority: AuthorityInfo| AuthorityFacts {
+            name: authority.name,
+            file: profile.ca.clone(),
+            since_ms: authority.not_before.saturating_mul(1000),
+            until_ms: authority.not_after.saturating_mul(1000),
+        };
+        let mut folders = [Some(Path::new("authority")), profile.ca.parent()].into_iter().flatten();
+        Self {
+            host: host_name(),
+            utc_offset_s,
+            authority_dir: folders.find(|folder| folder.join("ca.key").exists()).map(Path::to_owned),
+            certificates: roles.into_iter().filter_map(own).collect(),
+            authorities: trusted.unwrap_or_default().into_iter().map(authority).collect(),
+            issued: issued(),
+            last_seen: Vec::new(),
+        }
+    }
+}
+
+fn identity(file: &Path) -> Option<Identity> {
+    Identity::from_pem(&files::read_pem(file).ok()?).ok()
+}
+
+fn issued() -> BTreeMap<NodeId, (PathBuf, CertificateSummary)> {
+    let entries = fs::read_dir(".").into_iter().flatten().flatten().take(ENTRIES_MAX);
+    let found = entries.filter_map(|entry| {
+        let file = PathBuf::from(format!("{0}/{0}.pem", entry.file_name().to_str()?));
+        let identity = identity(file.is_file().then_some(&file)?)?;
+        Some((identity.node?, (file, summary(&identity))))
+    });
+    found.collect()
+}

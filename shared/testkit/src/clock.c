@@ -1,0 +1,24 @@
+/* With this library in LD_PRELOAD, the wall clock is CLOCK_AHEAD_S seconds ahead, and each sync takes SYNC_MS longer.
+   The monotonic clock is unchanged. */
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t which, struct timespec *time) {
+    int failed = (int)syscall(SYS_clock_gettime, which, time);
+    const char *ahead = getenv("CLOCK_AHEAD_S");
+    if (!failed && ahead && (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE)) {
+        time->tv_sec += atol(ahead);
+    }
+    return failed;
+}
+
+int fdatasync(int file) {
+    const char *delay = getenv("SYNC_MS");
+    if (delay) {
+        usleep(atoi(delay) * 1000);
+    }
+    return (int)syscall(SYS_fdatasync, file);
+}
