@@ -9,7 +9,8 @@ from common import eventually, exchange, http, port, same, shell
 from observed import items, metrics
 
 CALL = "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
-RETHROW = "error(select(2, pcall(redis.call, ARGV[1], KEYS[1], unpack(ARGV, 2))))"
+# A quota is checked when the script commits, so that call succeeds.
+RETHROW = "local ok, why = pcall(redis.call, ARGV[1], KEYS[1], unpack(ARGV, 2)) if not ok then error(why) end"
 
 
 def redis(*commands):
