@@ -69,3 +69,4 @@ fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     }
     stderr::stamped("ERROR", &text)
 }
+

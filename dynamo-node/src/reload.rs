@@ -99,3 +99,4 @@ impl LiveConfig {
         self.server.configuration.send_replace(report);
     }
 }
+

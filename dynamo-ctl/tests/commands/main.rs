@@ -29,7 +29,6 @@ mod moving;
 mod node_info;
 mod packaging;
 mod readme;
-mod rebalance;
 mod repair;
 mod restore;
 mod restore_settings;

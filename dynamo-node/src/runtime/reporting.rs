@@ -9,7 +9,7 @@ use shared::wire::telemetry::StoredRange;
 
 use super::Runtime;
 use super::estimate::receive_ms;
-use crate::observe::process;
+use crate::observe::process::resident_bytes;
 use crate::observe::telemetry::Observed;
 use crate::server;
 use crate::store::RangeSize;
@@ -97,7 +97,6 @@ impl Runtime {
         let Some(mut status) = status else {
             let report = self.measurements();
             return self.archiver.run(move |state| {
-                process::sample();
                 (state.report, state.background) = (report, None);
                 state.archive.complete(now.monotonic, None);
             });
@@ -119,8 +118,7 @@ impl Runtime {
             stored: self.stored(),
         };
         self.archiver.run(move |state| {
-            process::sample();
-            observed.status.memory_bytes = process::resident_bytes();
+            observed.status.memory_bytes = resident_bytes();
             (state.report, state.background, state.usage) = (observed.status.clone(), background, usage);
             state.archive.complete(now.monotonic, Some(observed));
         });

@@ -61,3 +61,4 @@ async fn was_aborted(server: &ServerContext) -> bool {
     server.dispatcher.control.closed().await;
     !server.is_stopping.load(Relaxed)
 }
+

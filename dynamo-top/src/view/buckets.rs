@@ -57,7 +57,8 @@ pub fn listing(model: &Model) -> Listing {
 
 /// The bucket under the cursor.
 pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a BucketRow> {
-    model.buckets.as_ref()?.rows.get(listing(model).selected(ui)?)
+    let shown = listing(model).shown(ui);
+    model.buckets.as_ref()?.rows.get(*shown.get(ui.line).or(shown.last())?)
 }
 
 /// The result of the last scan.

@@ -1,15 +1,13 @@
 //! The subcommands of `dynamo-ctl plan`.
 
-pub(crate) mod apply;
-pub(crate) mod by_load;
+mod apply;
 mod clear;
 mod commit;
 pub(crate) mod diff;
 mod export;
 mod file;
-pub(crate) mod measurements;
 mod propose;
-pub(crate) mod report;
+mod report;
 mod show;
 pub(crate) mod staging;
 

@@ -303,3 +303,4 @@ impl WorkerSession {
 fn put(key: String, usage: KeyUsage) -> Operation {
     Operation::Put { key, usage }
 }
+

@@ -194,3 +194,4 @@ pub(crate) enum Origin {
     /// Gossip, or this node's own successful proposal.
     Decided,
 }
+

@@ -183,9 +183,14 @@ fn a_cancelled_operation_moves_back_what_was_handed_over() {
 fn a_stale_plan_is_not_committed() {
     let mut fixture = Fixture::of(3);
     fixture.add_node(4);
-    fixture.admin(1, Command::stage(vec![join(4)], None)).unwrap();
+    fixture.admin(1, Command::Stage { changes: vec![join(4)], replicas: None }).unwrap();
     let read = fixture.plan(1).id;
-    fixture.admin(2, Command::stage(vec![Change::Weight { node: name(1), weight: 2 }], None)).unwrap();
+    fixture
+        .admin(
+            2,
+            Command::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }], replicas: None },
+        )
+        .unwrap();
     let refused =
         fixture.admin(1, Command::Commit(Commit { plan: read, insist: false, without_majority: None }));
     assert!(matches!(refused, Err(Failure::Conflict { .. })), "{refused:?}");

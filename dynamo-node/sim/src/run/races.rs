@@ -12,7 +12,6 @@ use shared::wire::status::Liveness;
 
 use super::Run;
 use super::conditional::make_linearizable;
-use crate::administrators::rebalance;
 use crate::check::typed::check_races;
 use crate::check::{Check, Violation};
 use crate::races::{Clients, Maintenance, Profile};
@@ -78,20 +77,12 @@ impl Run {
                 "raced through a restart"
             }
             (Maintenance::Join, Some(spare)) => {
-                let join = Change::Join { node: spare.name.clone(), weight: 2, zone: None };
-                self.change_ring(&PlanQuery::new(vec![join], None))?;
+                self.change_ring(&Change::Join { node: spare.name.clone(), weight: 2, zone: None })?;
                 "raced through a join"
             }
             (Maintenance::Decommission, _) if state.members.len() > usize::from(state.quorum.n()) => {
-                let leave = Change::Leave { node: world.machine(target).me.name.clone() };
-                self.change_ring(&PlanQuery::new(vec![leave], None))?;
+                self.change_ring(&Change::Leave { node: world.machine(target).me.name.clone() })?;
                 "raced through a decommission"
-            }
-            (Maintenance::Rebalance, _) => {
-                let change =
-                    rebalance::draw(&mut self.world, &self.races.partitions()).expect("a valid ring");
-                self.change_ring(&PlanQuery::reassigning(change))?;
-                "raced through a rebalance"
             }
             (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
                 self.await_status("all members are up", target, |status| {
@@ -147,15 +138,15 @@ impl Run {
         Ok(())
     }
 
-    fn change_ring(&mut self, change: &PlanQuery) -> Result<(), Violation> {
+    fn change_ring(&mut self, change: &Change) -> Result<(), Violation> {
         let member = self.target();
         // A member that has just restarted learns of waiting nodes by gossip.
         self.await_that("the change is staged", |run| {
-            let stage = Command::Stage(change.clone());
+            let stage = Command::Stage { changes: vec![change.clone()], replicas: None };
             match run.call(member, TIMEOUT_US, |call| Input::Command(call, author(), stage))? {
                 Some(Reply::Command(Ok(_))) => Ok(true),
                 Some(Reply::Command(Err(Failure::Conflict { .. })))
-                    if matches!(change.changes.as_slice(), [Change::Join { .. }]) =>
+                    if matches!(change, Change::Join { .. }) =>
                 {
                     Ok(false)
                 }

@@ -4,7 +4,6 @@
 //! |---|---|
 //! | [`recorder`], `live` | collect the measurements of the current second |
 //! | `hottest` | the hot-key sketch |
-//! | `partitions` | the last minute's traffic by partition |
 //! | `state` | gauges and counter deltas |
 //! | [`archive`], `history` | build and retain samples |
 //! | `totals`, `exposition` | cumulative metrics in the Prometheus format |
@@ -18,7 +17,6 @@ mod exposition;
 mod history;
 mod hottest;
 mod live;
-pub(crate) mod partitions;
 pub mod recorder;
 mod state;
 mod totals;

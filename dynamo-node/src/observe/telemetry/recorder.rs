@@ -18,17 +18,13 @@
 use std::cmp::Reverse;
 
 use dynamo_core::measure::Measure;
-use dynamo_core::state::ClusterState;
 use dynamo_core::time::{Instant, Now};
-use shared::token::Token;
 use shared::wire::conditional::ConditionalStats;
-use shared::wire::rpc::Verb;
 use shared::wire::telemetry::Sample;
 
 use super::conditional::Counts;
 use super::hottest::{HotKeys, REPORTED_MAX};
 use super::live::Live;
-use super::partitions::{Active, ByPartition};
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -38,7 +34,6 @@ pub struct Recorder {
     live: Live,
     hottest: HotKeys,
     conditional: Counts,
-    partitions: ByPartition,
     /// The index of the current second, starting at 0.
     second: u64,
     /// The wall-clock start of the current second.
@@ -54,7 +49,6 @@ pub struct Second {
     /// The sample's timing and hot keys. The measurements are still in `live`.
     sample: Sample,
     pub(crate) conditional: ConditionalStats,
-    pub(crate) partitions: Active,
 }
 
 impl Recorder {
@@ -63,7 +57,6 @@ impl Recorder {
             live: Live::new(),
             hottest: HotKeys::new(),
             conditional: Counts::default(),
-            partitions: ByPartition::default(),
             second: second_of(now.monotonic),
             began_ms: began_ms(now),
             gap_seconds: 0,
@@ -76,27 +69,13 @@ impl Recorder {
             Measure::Conditional { decision, was_queued, retries, after_us } => {
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
-            Measure::Counted { kind, partition, node, rank, decided, after_us } => {
-                self.partitions.of(partition).responses += 1;
+            Measure::Counted { kind, node, rank, decided, after_us } => {
                 self.live.record_replica_response(kind, node, rank, decided, after_us);
             }
-            Measure::Answered { kind, ending, token, partition, ref row, bytes, after_us } => {
-                self.partitions.of(partition).requests += 1;
+            Measure::Answered { kind, ending, token, ref row, bytes, after_us } => {
                 self.live.record_reply(kind, ending, token, bytes, after_us);
                 self.hottest.count(kind, row, bytes);
             }
-        }
-    }
-
-    /// Counts a gateway's request if any owner may coordinate it, so that a change of primary would not move it.
-    pub(crate) fn count_pinned(&mut self, state: &ClusterState, verb: &Verb) {
-        let (bucket, key) = match verb {
-            Verb::Get(get) => (get.bucket, &get.key),
-            Verb::Put(put) if !state.is_ordered(put.bucket) => (put.bucket, &put.key),
-            _ => return,
-        };
-        if !state.is_linearizable(bucket) {
-            self.partitions.of(state.partitions.of(Token::of(bucket, key))).pinned += 1;
         }
     }
 
@@ -121,8 +100,7 @@ impl Recorder {
         (self.second..second).take(100).for_each(|_| self.hottest.decay());
         self.gap_seconds = second - self.second - 1;
         (self.second, self.began_ms) = (second, began_ms(now));
-        let conditional = std::mem::take(&mut self.conditional).into_stats();
-        Some(Second { live, sample, conditional, partitions: self.partitions.take() })
+        Some(Second { live, sample, conditional: std::mem::take(&mut self.conditional).into_stats() })
     }
 
     /// When the current second ends.
@@ -136,7 +114,6 @@ impl Second {
     pub(crate) fn add(&mut self, other: Self) {
         self.live.add(other.live);
         self.conditional.absorb(&other.conditional);
-        self.partitions.extend(other.partitions);
         let hottest = &mut self.sample.hottest;
         hottest.extend(other.sample.hottest);
         hottest.sort_by_key(|key| (Reverse(key.per_kilosecond), key.token));
@@ -166,7 +143,6 @@ pub(super) mod tests {
     use dynamo_core::time::Timestamp;
     use shared::id::{BucketId, NodeId};
     use shared::key::Key;
-    use shared::token::PartitionId;
 
     use super::*;
 
@@ -181,7 +157,7 @@ pub(super) mod tests {
     pub(in crate::observe::telemetry) fn answered(key: &str, after_us: u64) -> Measure {
         let row = Row::new(BucketId(1), Key::new(key.to_owned()).unwrap());
         let (kind, ending, token) = (Kind::Put, Ending::Done, row.token());
-        Measure::Answered { kind, ending, token, partition: PartitionId(0), row, bytes: 10, after_us }
+        Measure::Answered { kind, ending, token, row, bytes: 10, after_us }
     }
 
     #[test]
@@ -189,14 +165,7 @@ pub(super) mod tests {
         let mut recorder = Recorder::new(at_ms(0));
         recorder.measure(&answered("cart", 100));
         let (kind, node) = (Kind::Put, NodeId(7));
-        recorder.measure(&Measure::Counted {
-            kind,
-            partition: PartitionId(0),
-            node,
-            rank: 1,
-            decided: true,
-            after_us: 80,
-        });
+        recorder.measure(&Measure::Counted { kind, node, rank: 1, decided: true, after_us: 80 });
         assert!(recorder.roll(at_ms(999)).is_none());
         let first = recorder.roll(at_ms(1_002)).unwrap().into_sample();
         assert_eq!((first.sequence, first.wall_ms, first.seconds, first.late_us), (1, WALL_MS, 1, 2_000));
@@ -215,14 +184,8 @@ pub(super) mod tests {
         for number in 0..60_u8 {
             let part = if number % 3 == 0 { &mut one } else { &mut other };
             let (after_us, node) = (u64::from(number) * 50, NodeId((number % 4).into()));
-            let counted = Measure::Counted {
-                kind: Kind::Get,
-                partition: PartitionId(0),
-                node,
-                rank: number % 3,
-                decided: true,
-                after_us,
-            };
+            let counted =
+                Measure::Counted { kind: Kind::Get, node, rank: number % 3, decided: true, after_us };
             for measure in [answered(&format!("key {}", number % 9), after_us), counted] {
                 whole.measure(&measure);
                 part.measure(&measure);

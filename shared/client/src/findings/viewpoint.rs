@@ -64,3 +64,4 @@ pub fn summary(identity: &Identity) -> CertificateSummary {
         until_ms: identity.not_after.saturating_mul(1000),
     }
 }
+

@@ -4,33 +4,26 @@ use shared::error::Failure;
 use shared::id::Name;
 use shared::quorum::Quorum;
 use shared::wire::plan::Change;
-use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
-use super::arrange::assigned_lists;
 use super::draft::Draft;
 use super::input::PlannerInput;
 use super::rejection::{REMOVAL_HELP, Rejection};
 
 const NOTHING_STAGED: &str = "nothing was staged";
 
-/// [`check`] for all kinds of changes. Adds those that are not changes of members to `input`.
-pub(crate) fn check_with<'a>(
-    input: &mut PlannerInput<'a>,
+/// [`check`] with a new replication factor, which takes the place of the staged one in `input`.
+pub(crate) fn check_with(
+    input: &mut PlannerInput<'_>,
     staged: &[Change],
-    new: &'a PlanQuery,
+    new: &[Change],
+    replicas: Option<u8>,
 ) -> Result<(), Failure> {
-    if let Some(n) = new.replicas {
+    if let Some(n) = replicas {
         check_replicas(input, n).map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
-        input.replicas = new.replicas;
+        input.replicas = replicas;
     }
-    // The lists would undo whatever the operation does to the same partitions.
-    if let Some(operation) = input.moving.filter(|_| !new.reassignments.is_empty()) {
-        let what = format!("operation {operation} is still moving partitions");
-        return Err(Rejection::conflict(what, "wait for it with `op wait`").into_failure(NOTHING_STAGED));
-    }
-    input.reassignments.extend(&new.reassignments);
-    check(input, staged, &new.changes)
+    check(input, staged, new)
 }
 
 fn check_replicas(input: &PlannerInput<'_>, n: u8) -> Result<(), Rejection> {
@@ -64,7 +57,6 @@ pub(super) fn check(input: &PlannerInput<'_>, staged: &[Change], new: &[Change])
     })?;
     Draft::of(input, staged.iter().chain(new))
         .and_then(Draft::validated)
-        .and_then(|draft| assigned_lists(input, &draft))
         .map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
     new.iter()
         .try_for_each(|change| check_liveness(input, change))

@@ -5,5 +5,4 @@ mod fixture;
 mod laws;
 mod plans;
 mod proposals;
-mod reassignments;
 mod refusals;
