@@ -69,4 +69,3 @@ fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     }
     stderr::stamped("ERROR", &text)
 }
-

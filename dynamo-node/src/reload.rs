@@ -99,4 +99,3 @@ impl LiveConfig {
         self.server.configuration.send_replace(report);
     }
 }
-

@@ -178,4 +178,3 @@ fn a_linearizable_bucket_drops_no_unread_write() {
     assert_eq!(ctl(&lab, 0, "get k --all | sort"), "first\nimported");
     ctl(&lab, 3, "export -b default | dynamo-ctl import -b exact");
 }
-

@@ -61,4 +61,3 @@ async fn was_aborted(server: &ServerContext) -> bool {
     server.dispatcher.control.closed().await;
     !server.is_stopping.load(Relaxed)
 }
-

@@ -303,4 +303,3 @@ impl WorkerSession {
 fn put(key: String, usage: KeyUsage) -> Operation {
     Operation::Put { key, usage }
 }
-

@@ -218,4 +218,3 @@ fn jittered(cx: &mut Context<'_>) -> u64 {
     let spread = usize::try_from(interval_ms / 2).unwrap_or(usize::MAX);
     interval_ms - interval_ms / 4 + cx.entropy.draw_below(spread) as u64
 }
-

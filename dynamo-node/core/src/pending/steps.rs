@@ -194,4 +194,3 @@ pub(crate) enum Origin {
     /// Gossip, or this node's own successful proposal.
     Decided,
 }
-

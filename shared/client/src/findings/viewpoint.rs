@@ -64,4 +64,3 @@ pub fn summary(identity: &Identity) -> CertificateSummary {
         until_ms: identity.not_after.saturating_mul(1000),
     }
 }
-
