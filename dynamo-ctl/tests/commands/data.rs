@@ -115,8 +115,8 @@ fn deleted_key_is_not_found() {
 
     // A put without a context adds no sibling either, since there was no value to read.
     expect(&lab, 0, &["delete", "cart"]);
-    assert_eq!(expect(&lab, 0, &["put", "cart", "anew"]).stderr, "");
-    assert_eq!(stdout(&lab, &["get", "cart"]), "anew");
+    assert_eq!(expect(&lab, 0, &["put", "cart", "again"]).stderr, "");
+    assert_eq!(stdout(&lab, &["get", "cart"]), "again");
 }
 
 #[test]

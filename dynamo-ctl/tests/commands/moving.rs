@@ -175,7 +175,7 @@ fn reinstalled_node_rejoins_with_the_command_from_doctor() {
     fs::write(folder.join("node.toml"), format!("seeds = [\"{}\"]\n{config}", cluster.addresses()[0]))
         .unwrap();
     let reissue = |extra: &[&str]| {
-        let out = lab.path().join("anew");
+        let out = lab.path().join("reissued");
         let _ = fs::remove_dir_all(&out);
         let (dir, out) = (certificates.to_str().unwrap(), out.to_str().unwrap());
         let issue = ["cert", "issue", "--dir", dir, "--role", "node", "--name", "node-3", "--out", out];

@@ -69,7 +69,7 @@ fn deletes_survive_faults_and_purging_waits_for_all_members() {
     assert!(purged >= 3 * last.len() as u64, "{purged} records were reaped since node-4 was thawed");
 
     // No state is left of the purged keys that could conflict with new writes.
-    let rewritten = rewritten.rewritten("created anew");
+    let rewritten = rewritten.rewritten("recreated");
     fixture.runtime.block_on(rewritten.write(&fixture.client, &fixture.bucket));
     for &n in &members {
         fixture.read_back_at(n, &rewritten, 3, true);

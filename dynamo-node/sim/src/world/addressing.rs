@@ -43,7 +43,7 @@ impl World {
         self.current_state().members.iter().find_map(|(&node, member)| {
             let address = self.machine(self.position_of(node)?).me.address;
             (address != member.address)
-                .then(|| format!("{} is at {address}, and declared at {}", member.name, member.address))
+                .then(|| format!("{} is at {address}, but the metadata says {}", member.name, member.address))
         })
     }
 

@@ -122,7 +122,7 @@ impl Link {
         })
     }
 
-    /// Like [`Self::try_send`], but waits for capacity.
+    /// Like [`Self::try_queue`], but waits for capacity.
     pub(crate) async fn send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
         let outgoing = outgoing(kind, correlation, payload)?;
         self.stream_for(&outgoing).push(outgoing).await.map_err(|_| self.close_reason())

@@ -81,7 +81,7 @@ fn invalid_bucket_changes_are_rejected() {
     let default = fixture.bucket();
     let kept = delete(&mut fixture, 1, default);
     assert!(matches!(&kept, Err(Failure::Refused { reason }) if reason.contains("default")), "{kept:?}");
-    assert_eq!(fixture.metadata(1).unwrap().state.version, 1, "nothing was declared");
+    assert_eq!(fixture.metadata(1).unwrap().state.version, 1, "the metadata is unchanged");
 }
 
 /// Buckets are part of the metadata that admits a node, so it cannot serve without knowing them, as a joiner
