@@ -313,7 +313,7 @@ impl Fake {
         self.view.version += 1;
         let version = self.view.version;
         Ok(match command {
-            Command::Stage { changes, replicas } => {
+            Command::Stage(shared::wire::replication::PlanQuery { changes, replicas, .. }) => {
                 let author = Author { name: "alice".into(), serial: "5e".into() };
                 let first = self.view.version * 10;
                 let staged = changes.into_iter().zip(first..).map(|(change, number)| Staged {

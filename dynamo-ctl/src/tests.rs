@@ -214,7 +214,7 @@ async fn destructive_commands_require_the_target_name() {
     assert!(fixture.with(|fake| fake.commands.is_empty()));
     assert_eq!(fixture.run("node replace node-3 --by node-4 --confirm=node-3").await.code, 0);
     let (node, by) = (sample::name(3), sample::name(4));
-    let wanted = Command::Stage { changes: vec![Change::Replace { node, by }], replicas: None };
+    let wanted = Command::stage(vec![Change::Replace { node, by }], None);
     assert_eq!(fixture.with(|fake| fake.commands.pop()), Some(wanted));
 
     let risky = fixture.run("plan commit --without-majority").await;

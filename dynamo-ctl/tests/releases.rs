@@ -312,6 +312,8 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     assert_eq!(failures, 0, "of {done} requests");
     assert!(done > 1_000, "{done}");
 
+    let is_advised = "any(.items[]; .command == \"dynamo-ctl upgrade finish\")";
+    lab.ctl(&["doctor", "--until", is_advised, "--timeout", LONG_TIMEOUT]).expect_code(0);
     lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(0);
     releases.swap_binary(&mut cluster, 3, None);
     for tools in [releases.old(), None] {

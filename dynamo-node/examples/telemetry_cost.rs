@@ -18,6 +18,7 @@ use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_node::observe::telemetry::{Archive, Observed, Recorder};
 use shared::id::{Boot, BucketId, NodeId};
 use shared::key::Key;
+use shared::token::Partitions;
 use shared::wire;
 use shared::wire::node::NodeReport;
 use shared::wire::telemetry::{Resolution, Since, Start};
@@ -81,14 +82,14 @@ fn traffic(operations: u64, nodes: u64, rows: &[Row], random: &mut Random) -> Ve
         let (kind, median_us) = if random.unit() < 0.5 { (Kind::Get, 600.0) } else { (Kind::Put, 2_500.0) };
         let mut times = [0; 3].map(|_| random.time_us(median_us));
         times.sort_unstable();
-        let first = random.next() % nodes;
+        let (first, partition) = (random.next() % nodes, Partitions::DEFAULT.of(row.token()));
         for (rank, after_us) in (1..).zip(times) {
             let node = NodeId((first + u64::from(rank)) % nodes);
-            measures.push(Measure::Counted { kind, node, rank, decided: rank == 2, after_us });
+            measures.push(Measure::Counted { kind, partition, node, rank, decided: rank == 2, after_us });
         }
         let [_, after_us, _] = times;
         let (ending, token) = (Ending::Done, row.token());
-        measures.push(Measure::Answered { kind, ending, token, row, bytes: 1_000, after_us });
+        measures.push(Measure::Answered { kind, ending, token, partition, row, bytes: 1_000, after_us });
     }
     measures
 }

@@ -12,7 +12,7 @@ use jiff::tz::TimeZone;
 
 use crate::app::ui::Ui;
 use crate::input::demo::Demo;
-use crate::input::poller::{PollTargets, Response};
+use crate::input::poller::{Lookup, PollTargets, Response};
 use crate::state::baseline::Baseline;
 use crate::state::clock::Clock;
 use crate::state::cluster::ClusterState;
@@ -135,8 +135,13 @@ impl App {
             focus: Focus {
                 node: detail.and_then(|address| address.parse().ok()),
                 slow_log: pane == Pane::Slowlog,
+                conflicts: pane == Pane::Conflicts,
             },
-            largest_keys: (pane == Pane::LargestKeys).then_some(self.ui.scope),
+            lookup: match pane {
+                Pane::LargestKeys => Some(Lookup::LargestKeys(self.ui.scope)),
+                Pane::ConflictDetail => self.ui.conflict.clone().map(Lookup::Versions),
+                _ => None,
+            },
         }
     }
 }

@@ -18,6 +18,7 @@ use crate::input::Input;
 use crate::input::poller::Response;
 use crate::input::recorder::{self, Recorder};
 use crate::model::Model;
+use crate::model::axis::WINDOW_COLUMNS;
 use crate::tui::pane::Pane;
 use crate::view::listing::Listing;
 use crate::view::{conditional, zones};
@@ -43,9 +44,6 @@ const POLL_WINDOW_MS: u64 = 250;
 
 /// Request rounds per poll: the seed nodes, the nodes discovered through them, then the cluster view.
 const ROUNDS: usize = 3;
-
-/// The number of time columns that percentiles cover.
-const COLUMNS: usize = 60;
 
 /// The most links between zones that the overview prints.
 const OVERVIEW_LINKS: usize = 6;
@@ -192,9 +190,7 @@ impl Batch {
             if self.written == 0 { Duration::MAX } else { POLL_TIMEOUT.min(self.app.settings.delay) / 2 };
         let rounds = async {
             for _ in 0..2 {
-                if let Input::Live(poller) = &mut self.input {
-                    poller.poll_details(&self.app.poll_targets());
-                }
+                self.input.poll_details(&self.app.poll_targets());
                 while matches!(&self.input, Input::Live(poller) if poller.awaits_details())
                     && let Some(response) = self.input.next().await
                 {
@@ -259,7 +255,7 @@ impl Batch {
     }
 
     fn write(&mut self, to: &mut impl Write) -> io::Result<()> {
-        let mut model = Model::of(&self.app, COLUMNS);
+        let mut model = Model::of(&self.app, WINDOW_COLUMNS);
         // Use the current time, because the newest sample stops advancing while no node responds.
         model.head.at_ms = self.app.state.now_ms;
         let text = match self.options.output {
@@ -333,6 +329,9 @@ fn json(model: &Model, pane: Pane) -> io::Result<String> {
         Pane::Buckets => &["buckets"],
         Pane::Slowlog => &["slowlog"],
         Pane::NodeDetail => &["node_detail"],
+        Pane::RangeDetail => &["range_detail"],
+        Pane::Conflicts => &["conflicts"],
+        Pane::ConflictDetail => &[],
         Pane::LargestKeys => &["largest_keys"],
     };
     if let Value::Object(object) = &mut value {

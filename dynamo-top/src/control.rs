@@ -55,6 +55,15 @@ impl Ui {
                 Pane::NodeDetail
             }
             Pane::Latency => Pane::Slowlog,
+            Pane::Ring => {
+                self.range = Some(model.ring.cursor.into());
+                Pane::RangeDetail
+            }
+            Pane::Conflicts => {
+                let Some(row) = view::conflicts::selected(model, self) else { return };
+                self.conflict = Some((row.bucket.clone(), row.raw_key.clone()));
+                Pane::ConflictDetail
+            }
             Pane::Buckets => {
                 let Some(bucket) = view::buckets::selected(model, self) else { return };
                 scope.bucket = Some(bucket.id);
@@ -135,6 +144,16 @@ impl Ui {
         }
     }
 
+    /// Goes in token order, because the order by load changes with every sample.
+    fn next_hot_range(&mut self, model: &Model) {
+        let at = self.range.unwrap_or(model.ring.cursor.into());
+        let hot = model.ring.hot.iter().map(|hot| usize::from(hot.range));
+        match hot.min_by_key(|range| (*range <= at, *range)) {
+            Some(range) => self.range = Some(range),
+            None => self.message = Some("no hot ranges".to_owned()),
+        }
+    }
+
     fn next_theme(&mut self) {
         self.skin.theme.scheme = match self.skin.theme.scheme {
             Scheme::Dark => Scheme::Light,
@@ -149,7 +168,8 @@ impl Ui {
             Pane::Ring => {
                 let step = i64::try_from(self.strip_step).unwrap_or(1);
                 let by = down.saturating_mul(step).saturating_add(right);
-                self.range = offset_clamped(self.range, by, model.ring.ranges.len());
+                let at = self.range.unwrap_or(model.ring.cursor.into());
+                self.range = Some(offset_clamped(at, by, model.ring.ranges.len()));
             }
             Pane::Nodes | Pane::Overview => {
                 let rows = view::nodes::ordered(model, self);
@@ -198,6 +218,7 @@ impl Ui {
             Action::PreviousPane => self.cycle_focus(false),
             Action::Zoom => self.zoom(),
             Action::Open => self.open(model),
+            Action::NextHotRange => self.next_hot_range(model),
             Action::SwitchMetric => self.switch_metric(),
             Action::Sort => self.sort_by_next(),
             Action::ReverseSort => {
@@ -313,7 +334,11 @@ impl App {
             Target::Strip(layout) => {
                 self.ui.focus = Pane::Ring;
                 if let Some(ranges) = layout.at(at.0, at.1) {
-                    self.ui.range = ranges.start.min(model.ring.ranges.len().saturating_sub(1));
+                    // A cell that holds several ranges shows the busiest.
+                    let load = |range: &usize| {
+                        model.ring.ranges.get(*range).and_then(|cell| cell.ops_per_s).unwrap_or(0.0)
+                    };
+                    self.ui.range = ranges.max_by(|a, b| load(a).total_cmp(&load(b)));
                 }
             }
             Target::Heat { plan, unknown } => {
@@ -427,7 +452,7 @@ impl App {
     fn jump_to_mark(&mut self, model: &Model, forward: bool) {
         let at_ms = model.head.at_ms;
         let marked = |from_ms, to_ms| {
-            self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.letter().is_some())
+            self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.marker().is_some())
         };
         // A jump lands one column after its marker, so skip that column when searching backwards.
         let found = if forward {

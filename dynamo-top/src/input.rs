@@ -135,6 +135,13 @@ impl Input {
         }
     }
 
+    /// Sends only the requests for details that are due.
+    pub fn poll_details(&mut self, targets: &PollTargets<'_>) {
+        if let Self::Live(poller) = self {
+            poller.poll_details(targets);
+        }
+    }
+
     /// The nodes whose latest samples or status are pending.
     pub fn pending(&self) -> Vec<SocketAddr> {
         match self {

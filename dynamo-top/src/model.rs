@@ -7,6 +7,7 @@ pub mod axis;
 pub mod buckets;
 pub mod clients;
 pub mod conditional;
+pub mod conflicts;
 pub mod events;
 pub mod findings;
 pub mod head;
@@ -16,6 +17,7 @@ pub mod matrix;
 pub mod moves;
 pub mod node_detail;
 pub mod nodes;
+pub mod range_detail;
 pub mod ring;
 pub mod scene;
 pub mod slow_log;
@@ -75,11 +77,16 @@ pub struct Model {
     pub clients: Option<clients::Clients>,
     /// Usage by bucket.
     pub buckets: Option<buckets::Buckets>,
-    /// Slow requests; only in their own pane, like the next two.
+    /// Slow requests; only in their own pane, like all that follow.
     pub slowlog: Option<slow_log::SlowRequests>,
     /// Resources and links of nodes.
     pub node_detail: Option<Vec<node_detail::NodeDetail>>,
     pub largest_keys: Option<buckets::LargestKeys>,
+    pub range_detail: Option<range_detail::RangeDetail>,
+    /// Keys with siblings.
+    pub conflicts: Option<conflicts::Conflicts>,
+    #[serde(skip)]
+    pub conflict_detail: Option<conflicts::ConflictDetail>,
 }
 
 impl Model {
@@ -95,6 +102,7 @@ impl Model {
 
     fn from_scene(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
+        let ring = Ring::of(scene);
         let topology = zones::of(scene);
         let (findings, is_judged) = findings::of(scene);
         let is_open = |pane| scene.app.ui.pane == pane;
@@ -106,9 +114,15 @@ impl Model {
             slowlog: is_open(Pane::Slowlog).then(|| slow_log::SlowRequests::of(scene)).flatten(),
             node_detail: is_open(Pane::NodeDetail).then(|| node_detail::of(scene, &nodes)),
             largest_keys: is_open(Pane::LargestKeys).then(|| buckets::LargestKeys::of(scene)),
+            range_detail: is_open(Pane::RangeDetail)
+                .then(|| range_detail::RangeDetail::of(scene, ring.cursor)),
+            conflicts: is_open(Pane::Conflicts).then(|| conflicts::Conflicts::of(scene)).flatten(),
+            conflict_detail: is_open(Pane::ConflictDetail)
+                .then(|| conflicts::ConflictDetail::of(scene))
+                .flatten(),
             findings,
             is_judged,
-            ring: Ring::of(scene),
+            ring,
             nodes,
             reads: Latency::of(scene, OpKind::Reads),
             writes: Latency::of(scene, OpKind::Writes),
@@ -126,7 +140,7 @@ impl Model {
         let percentiles = |latency: &Latency| (latency.p50_us, latency.p99_us);
         let nodes = self.nodes.rows.iter().map(|row| (row.name.clone(), (row.ops_per_s, row.write_p99_us)));
         Baseline {
-            from_ms: self.axis.from_ms,
+            from_ms: self.axis.start_of(self.axis.window_start()),
             end_ms: self.axis.to_ms,
             reads: percentiles(&self.reads),
             writes: percentiles(&self.writes),

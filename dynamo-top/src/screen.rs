@@ -66,8 +66,9 @@ impl Dashboard {
         loop {
             tokio::select! {
                 Some(response) = self.input.next() => {
+                    let is_awaited = response.versions.is_some();
                     self.ingest(response);
-                    if due.is_some() && self.input.is_settled() {
+                    if is_awaited || (due.is_some() && self.input.is_settled()) {
                         (due, drawn) = (None, self.draw(screen)?);
                     }
                 }
@@ -77,6 +78,7 @@ impl Dashboard {
                     if self.press(input, &drawn, screen)? {
                         return Ok(());
                     }
+                    self.input.poll_details(&self.app.poll_targets());
                     // Draw once for all queued input.
                     if terminal_events.is_empty() {
                         drawn = self.draw(screen)?;

@@ -3,6 +3,7 @@
 pub mod baseline;
 pub mod clock;
 pub mod cluster;
+pub mod conflicts;
 pub mod diagnostics;
 pub mod event_log;
 pub mod history;

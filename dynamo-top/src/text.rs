@@ -1,5 +1,6 @@
 //! Formats numbers, durations and times to fit narrow columns. Unknown values appear as `...`.
 
+use dynamo_client::shell::is_plain;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
@@ -62,6 +63,15 @@ pub fn duration(duration_ms: u64) -> String {
     }
 }
 
+/// A duration in the largest unit that states it exactly: `60s`, `90s`, `10m`, `2h`.
+pub fn period(duration_ms: u64) -> String {
+    match duration_ms / 1_000 {
+        seconds if seconds <= 60 || seconds % 60 != 0 => format!("{seconds}s"),
+        seconds if seconds % 3_600 != 0 => format!("{}m", seconds / 60),
+        seconds => format!("{}h", seconds / 3_600),
+    }
+}
+
 /// The time of day: `10:42:07`.
 pub fn time(at_ms: u64, zone: &TimeZone) -> String {
     format_time(at_ms, zone, "%H:%M:%S")
@@ -110,6 +120,22 @@ pub fn key(bytes: &[u8]) -> String {
         format!("{}{}", chunk.valid().escape_debug(), chunk.invalid().escape_ascii())
     };
     bytes.utf8_chunks().map(escaped).collect()
+}
+
+/// A value, escaped like a [`key`] except for quotes, so that JSON stays readable.
+pub fn value(bytes: &[u8]) -> String {
+    key(bytes).replace("\\\"", "\"").replace("\\'", "'")
+}
+
+/// The `dynamo-ctl` arguments that name a key, hex-encoded if a shell or terminal could misinterpret it.
+pub fn key_arguments(bucket: &str, key: &[u8]) -> String {
+    match std::str::from_utf8(key) {
+        Ok(text) if is_plain(text) => format!("--bucket {bucket} {text}"),
+        _ => {
+            let digits: Vec<String> = key.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!("--bucket {bucket} --key-encoding hex {}", digits.concat())
+        }
+    }
 }
 
 /// The serialized name of a unit enum variant.

@@ -6,6 +6,7 @@ pub mod buckets;
 pub mod canvas;
 pub mod clients;
 pub mod conditional;
+pub mod conflicts;
 pub mod events;
 pub mod findings;
 pub mod head;
@@ -18,6 +19,7 @@ pub mod moves;
 pub mod node_detail;
 pub mod nodes;
 pub mod overview;
+pub mod range_detail;
 pub mod ring;
 pub mod slow_log;
 pub mod tabs;
@@ -32,6 +34,7 @@ use ratatui::widgets::Widget;
 use crate::app::Settings;
 use crate::app::ui::Ui;
 use crate::model::Model;
+use crate::model::axis::WINDOW_COLUMNS;
 use crate::model::nodes::NodeRow;
 use crate::tui::keymap::{Action, Keymap};
 use crate::tui::mouse::{Hits, Target};
@@ -46,12 +49,9 @@ const HEIGHT_WITH_FOOTER: u16 = 6;
 /// The width of a heat map's latency labels.
 const GUTTER_WIDTH: u16 = 7;
 
-/// The minimum number of time columns to compute, even on a narrow screen.
-const COLUMNS_MIN: usize = 20;
-
-/// The most time columns that a screen of this width can show.
+/// The most time columns that a screen of this width can show, and at least those that percentiles cover.
 pub fn columns(width: u16) -> usize {
-    usize::from(width.saturating_sub(GUTTER_WIDTH)).max(COLUMNS_MIN)
+    usize::from(width.saturating_sub(GUTTER_WIDTH)).max(WINDOW_COLUMNS)
 }
 
 /// Draws a frame and returns its click targets.
@@ -112,7 +112,8 @@ pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
             let selected = nodes::selected(model, ui);
             selected.map_or_else(|| "status".to_owned(), NodeRow::command)
         }
-        Pane::Ring => ring::command(model, ui),
+        Pane::Ring | Pane::RangeDetail => ring::command(model),
+        Pane::Conflicts | Pane::ConflictDetail => conflicts::command(model, ui),
         Pane::Zones => "status".to_owned(),
         Pane::Latency => "latency".to_owned(),
         Pane::Matrix => "status --from all".to_owned(),
@@ -146,6 +147,8 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
+        Pane::RangeDetail => range_detail::draw(canvas, area),
+        Pane::ConflictDetail => conflicts::draw_detail(canvas, area),
         _ => listing::draw(canvas, area, pane),
     }
 }

@@ -65,7 +65,7 @@ fn the_maintenance_pane_keeps_its_released_names_in_json_and_csv() {
 
 #[test]
 fn an_old_recording_says_which_panes_it_lacks() {
-    for pane in Pane::all().filter(|pane| pane.is_listing() && *pane != Pane::Zones) {
+    for pane in [Pane::Clients, Pane::Buckets, Pane::Slowlog, Pane::NodeDetail, Pane::LargestKeys] {
         let mut top = std::process::Command::new(env!("CARGO_BIN_EXE_dynamo-top"));
         top.env_clear().args(["--demo", "--batch", "-n", "1", "--pane", pane.name()]);
         let text = String::from_utf8(top.output().unwrap().stdout).unwrap();

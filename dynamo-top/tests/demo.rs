@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
 mod fixture;
+mod svg;
 
 use std::fs;
 
@@ -14,7 +15,9 @@ use dynamo_top::model::Model;
 use dynamo_top::model::ring::Mark;
 use dynamo_top::state::event_log::EntryKind;
 use dynamo_top::stats::freshness::Freshness;
+use dynamo_top::tui::keymap::Action;
 use dynamo_top::tui::pane::Pane;
+use dynamo_top::tui::theme::Depth;
 use fixture::screen_of;
 
 /// Steps through a demo one second at a time.
@@ -122,20 +125,24 @@ fn tour_contains_no_local_paths() {
 #[test]
 fn the_readme_shows_a_screen_of_the_demo() {
     let mut play = Playback::new();
-    play.app.settings.objective_us = play.app.settings.thresholds.objective_ms * 1_000;
-    play.until(|_, _| false);
-    let screen = screen_of(&play.app, 100, 24);
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
-    let readme = fs::read_to_string(path).unwrap();
-    let (before, rest) = readme.split_at(readme.find("```text\n DEMO").unwrap());
-    let rest = rest.strip_prefix("```text\n").unwrap();
-    let (picture, after) = rest.split_once("\n```\n").unwrap();
-
+    play.app.ui.skin.theme.depth = Depth::Truecolor;
+    assert!(play.until(|app, _| happened(app, EntryKind::Up)));
+    let picture = svg::render(&fixture::frame_of(&play.app, 140, 42));
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/demo/overview.svg");
     if std::env::var_os("UPDATE").is_some() {
-        fs::write(path, format!("{before}```text\n{}\n```\n{after}", screen.trim_end())).unwrap();
-    } else {
-        assert_eq!(picture, screen.trim_end(), "UPDATE=1 draws the picture again");
+        fs::write(path, &picture).unwrap();
     }
+    assert!(fs::read_to_string(path).unwrap() == picture, "UPDATE=1 draws the picture again");
+}
+
+#[test]
+fn a_recording_lists_conflicts_but_has_no_values() {
+    let mut play = Playback::of(Demo::Siblings);
+    play.app.ui.pane = Pane::Conflicts;
+    assert!(play.until(|_, model| model.conflicts.as_ref().is_some_and(|found| !found.rows.is_empty())));
+    play.app.act(Action::Open, &Model::of(&play.app, 60));
+    let screen = screen_of(&play.app, 80, 24);
+    assert!(screen.contains("recordings contain no values") && screen.contains("RESOLVE"), "{screen}");
 }
 
 /// For each drill: the expected sequence of top findings, and the codes of all legitimate root causes.

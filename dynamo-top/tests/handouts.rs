@@ -18,18 +18,25 @@ const SECTIONS: &[Section] = &[
     Section::Terms(
         "PANES",
         &[
-            ("overview", "Ring load, nodes and latency on one screen."),
+            (
+                "overview",
+                "Ring load, nodes and latency on one screen. From 140 columns on, also the hottest keys, moves, clients, buckets and events.",
+            ),
             (
                 "ring",
-                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings.",
+                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings. The title counts the hot ranges, and the cursor starts on the hottest.",
+            ),
+            (
+                "range-detail",
+                "The partitions, owners and hottest keys of the range under the cursor. Each node reports only its 20 hottest keys, so a quiet range may list none.",
             ),
             (
                 "nodes",
-                "State, ownership, load, request rates, latency and hints of each node, with down nodes first. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. DECIDED (decides in batch output) is the share of quorums that its response completed.",
+                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. WAITED ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean; dynamo-ctl rebalance reduces it.",
             ),
             (
                 "latency",
-                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. While there are conditional writes, their latency and contention appear below.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. The dashed line is the objective. While there are conditional writes, their latency and contention appear below.",
             ),
             (
                 "matrix",
@@ -44,6 +51,10 @@ const SECTIONS: &[Section] = &[
             (
                 "findings",
                 "The findings of dynamo-ctl doctor, in the same order: each cause, its symptoms and the command that fixes it.",
+            ),
+            (
+                "conflicts",
+                "Up to 500 keys with siblings from all buckets, most siblings first, with their age and likely cause. Enter reads a key's versions once, and shows the first 2 KiB of each value and the command that resolves them. An operator certificate shows the keys; the versions need a client or admin certificate in the profile. Values are never recorded or printed in batch mode.",
             ),
             (
                 "clients",
@@ -73,12 +84,12 @@ const SECTIONS: &[Section] = &[
             ("?", "Show all current key bindings."),
             ("q, Ctrl-C", "Quit."),
             (
-                "1 to 9, C, B, L, Tab, z",
-                "Open a pane (the letters are clients, buckets and slowlog); go to the next pane; toggle zoom on the focused pane.",
+                "1 to 9, C, B, L, F, Z, Tab, z",
+                "Open a pane (the letters are clients, buckets, slowlog, conflicts and zones); go to the next pane; toggle zoom on the focused pane.",
             ),
             (
                 "Enter, Esc",
-                "Open a node's detail, a bucket's largest keys or the heat map's slow requests, and otherwise toggle zoom; go back.",
+                "Open the detail of a node or ring range, a key's versions, a bucket's largest keys or the heat map's slow requests, and otherwise toggle zoom; go back.",
             ),
             (
                 "Space, Left, Right, Home, End",
@@ -89,6 +100,7 @@ const SECTIONS: &[Section] = &[
                 "@",
                 "Go to a time, such as 10:42:07, 11-23 10:42 or 5m ago. In a recording this can also skip ahead.",
             ),
+            ("h, l, n", "On the ring: move the cursor left or right; go to the next hot range."),
             ("b", "Set or clear a baseline for comparison."),
             ("/, s, o", "Filter; sort; switch between reads and writes."),
             ("y", "Copy the displayed dynamo-ctl command."),
@@ -99,7 +111,7 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "U, S, D, ?",
-                "First letter of the ST column: up; stale (no data for 3 seconds); down (no data for 10 seconds, or reported down by a finding); awaiting its first response.",
+                "First letter of the ST column in batch output: up; stale (no data for 3 seconds); down (no data for 10 seconds, or reported down by a finding); awaiting its first response.",
             ),
             (
                 "N, C, J, L, X, W, ?",
@@ -116,7 +128,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "following lines",
-                "A JSON object with \"at_ms\" (Unix time in milliseconds), \"from\" (the node's address) and either \"seen\" (its response in wire encoding, as base64) or \"silent\" (the error, if the request failed). Lines with \"reports\" or \"scan\", encoded like \"seen\", may have neither.",
+                "A JSON object with \"at_ms\" (Unix time in milliseconds), \"from\" (the node's address) and either \"reports\" (its responses in wire encoding, as base64) or \"silent\" (the error, if the request failed). A \"scan\" for the largest keys, and the \"seen\" responses of releases before 0.4, are encoded likewise. They contain key names, but no values.",
             ),
             (
                 "--demo",

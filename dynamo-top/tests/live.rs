@@ -67,6 +67,7 @@ fn the_first_batch_update_has_clients_buckets_keys_and_links() {
         let output = lab.run("dynamo-top", &["-b", "-n", "1", "-o", "json", "--pane", pane]).expect_code(0);
         updates(output.text())[0][pane.replace('-', "_")].clone()
     };
+    assert!(first("nodes")["rows"][0]["cpu_share"].is_number());
     assert_eq!(first("clients")["rows"][0]["protocol"], "quic");
     assert_eq!(first("buckets")["rows"][0]["name"], "default");
     assert_eq!(first("slowlog")["threshold_us"], 100_000);

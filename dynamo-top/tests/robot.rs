@@ -19,7 +19,7 @@ use ratatui::layout::Rect;
 const SIZES: [(u16, u16); 6] = [(80, 24), (20, 5), (150, 45), (33, 9), (3, 2), (60, 16)];
 
 /// A mix of bound and unbound keys.
-const LETTERS: &str = "123456789CBL?/:@yzkjgGsSo ,.<>[]+-btihlxq";
+const LETTERS: &str = "123456789CBLFn?/:@yzkjgGsSo ,.<>[]+-btihlxq";
 
 /// A deterministic random number generator.
 struct Rng(u64);
@@ -110,8 +110,8 @@ fn prompts_filter_run_commands_and_jump() {
         draw(app, (80, 24)).2.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let filtered = type_in(&mut app, "/node-2\n");
-    assert!(filtered.contains("node-2 UN") && !filtered.contains("node-1 UN"), "{filtered}");
-    assert!(type_in(&mut app, "\u{1b}").contains("node-1 UN"));
+    assert!(filtered.contains("node-2 up") && !filtered.contains("node-1 up"), "{filtered}");
+    assert!(type_in(&mut app, "\u{1b}").contains("node-1 up"));
     assert!(type_in(&mut app, ":matrix\n").contains("REPLICA WRITES"));
     for name in ["maintenance", "upkeep"] {
         assert!(type_in(&mut app, &format!("1:{name}\n")).contains("HINTED HANDOFF"));

@@ -3,7 +3,13 @@
 
 #![expect(clippy::unwrap_used, reason = "what fails in a test is a finding")]
 
+#[path = "screens/conflicts.rs"]
+mod conflicts;
 mod fixture;
+#[path = "screens/labels.rs"]
+mod labels;
+#[path = "screens/ranges.rs"]
+mod ranges;
 #[path = "screens/reports.rs"]
 mod reports;
 #[path = "screens/rewind.rs"]
@@ -39,6 +45,26 @@ fn act(app: &mut App, actions: &[Action]) {
     }
 }
 
+/// Plays these seconds with changed samples.
+fn play_with(app: &mut App, seconds: std::ops::Range<u64>, change: impl Fn(&mut Sample)) {
+    for mut response in seconds.flat_map(fixture::response) {
+        if let Ok([Report::Telemetry(page)]) = response.answer.as_deref_mut() {
+            let mut sample = page.unpack().unwrap().remove(0);
+            change(&mut sample);
+            page.samples = vec![Packed::new(&sample)];
+        }
+        app.update(Event::Response(response));
+    }
+}
+
+#[track_caller]
+fn assert_shows(screen: &str, texts: &[&str]) {
+    let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    for text in texts {
+        assert!(words.contains(text), "`{text}` is missing:\n{screen}");
+    }
+}
+
 /// The node names in display order.
 fn names(app: &App) -> Vec<String> {
     let model = model(app);
@@ -50,7 +76,7 @@ fn overview_shows_a_down_node_at_every_size() {
     for (width, height) in [(80, 24), (120, 40), (200, 60), (40, 12), (20, 5)] {
         let screen = screen_of(&one_died(), width, height);
         assert!(screen.contains("1 down") || width < 30, "{screen}");
-        assert!(screen.lines().any(|line| line.contains("node-3 ") && line.contains(" D?")), "{screen}");
+        assert!(screen.contains("node-3 down"), "{screen}");
         insta::assert_snapshot!(format!("overview_{width}x{height}"), screen);
     }
 }
@@ -126,7 +152,7 @@ fn help_overlay_opens_and_closes() {
     act(&mut app, &[Action::Help]);
     assert!(screen_of(&app, 80, 24).contains("Toggle help"), "{}", screen_of(&app, 80, 24));
     let whole = screen_of(&app, 80, 100);
-    assert!(whole.contains("W waiting") && whole.contains("● no quorum"), "{whole}");
+    assert!(whole.contains("WAITED ON") && whole.contains("● no quorum"), "{whole}");
     act(&mut app, &[Action::Back]);
     assert_eq!(screen_of(&app, 80, 24), before);
 }
@@ -188,7 +214,7 @@ fn node_reachable_only_by_peers_counts_towards_quorum() {
         }
     }
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
-    assert_eq!(codes, ["unreachable", "hot-key", "hot-range"]);
+    assert_eq!(codes, ["unreachable", "hot-key"]);
 }
 
 #[test]
@@ -406,15 +432,9 @@ fn narrow_events_pane_keeps_type_and_node() {
 #[test]
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
-    for mut response in fixture::response(60) {
-        let Ok([Report::Telemetry(page)]) = response.answer.as_deref_mut() else {
-            continue;
-        };
-        let mut sample = page.unpack().unwrap().remove(0);
+    play_with(&mut app, 60..61, |sample| {
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
-        page.samples = vec![Packed::new(&sample)];
-        app.update(Event::Response(response));
-    }
+    });
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
     assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
 }

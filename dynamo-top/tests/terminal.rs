@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use dynamo_testkit::Lab;
 use dynamo_top::tui::terminal::Screen;
 use dynamo_transport::{Authority, Subject, Window};
 use pty::{FRAME_BEGIN, FRAME_END, Pty};
@@ -219,4 +220,38 @@ fn a_screen_that_panics() {
         unreachable!("the program ended with the thread");
     }
     panic!("this is a test");
+}
+
+#[test]
+fn versions_need_a_data_role_and_the_printed_command_resolves_them() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1"]);
+    lab.ctl(&["bucket", "set", "carts"]).expect_code(0);
+    for value in ["apples", "pears"] {
+        lab.ctl(&["put", "--bucket", "carts", "it's mine", value]).expect_code(0);
+    }
+    let open = |config: &PathBuf| {
+        let mut top = Pty::start(lab.command("dynamo-top").arg("--config").arg(config), 250, 40);
+        top.wait_for_text("LIVE");
+        top.press("F");
+        top.wait_for_text("conflict show --bucket carts");
+        top.press("\r");
+        top
+    };
+    let [all_roles, operator] =
+        ["config.toml", "operator.toml"].map(|name| lab.config_home().join("dynamo").join(name));
+    let mut config: toml::Table = fs::read_to_string(&all_roles).unwrap().parse().unwrap();
+    config["profile"]["dev"].as_table_mut().unwrap().retain(|name, _| name != "admin" && name != "client");
+    fs::write(&operator, config.to_string()).unwrap();
+    assert!(!open(&operator).wait_for_text("the role must be").contains("apples"));
+    let listed = lab.run("dynamo-top", &["-n", "1", "--pane", "conflicts", "-o", "csv"]).expect_code(0);
+    assert!(listed.text().contains(",carts,2,11,"), "{}", listed.text());
+
+    let mut top = open(&all_roles);
+    let screen = top.wait_for_text("apples");
+    assert!(screen.contains("pears"), "{screen}");
+    let command = screen.rsplit_once("$ ").unwrap().1.lines().next().unwrap();
+    lab.bash(&format!("VISUAL='printf both >' {command}")).expect_code(0);
+    top.press("\r");
+    top.wait_for_text("no keys with siblings");
 }

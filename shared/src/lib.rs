@@ -20,6 +20,8 @@
 #![warn(missing_docs)]
 
 #[doc(hidden)]
+pub mod balance;
+#[doc(hidden)]
 pub mod compat;
 pub mod context;
 pub mod error;

@@ -30,6 +30,7 @@ mod place;
 mod plan;
 mod profile;
 mod put;
+mod rebalance;
 mod repair;
 mod ring;
 mod slowlog;
@@ -89,8 +90,15 @@ const DIAGNOSTIC: &[Entry] = &[
     subcommand::<bench::Bench>("bench"),
 ];
 
-const CLUSTER: &[Entry] =
-    &[cluster::GROUP, node::GROUP, plan::GROUP, op::GROUP, transfer::GROUP, ring::GROUP];
+const CLUSTER: &[Entry] = &[
+    cluster::GROUP,
+    node::GROUP,
+    subcommand::<rebalance::Rebalance>("rebalance"),
+    plan::GROUP,
+    op::GROUP,
+    transfer::GROUP,
+    ring::GROUP,
+];
 
 const MAINTENANCE: &[Entry] = &[
     backup::GROUP,

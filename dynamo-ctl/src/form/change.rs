@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use shared::id::{Name, OperationId};
+use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
 use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Author, Change};
 use shared::wire::replication::{PlanQuery, ReplicationReport};
@@ -26,6 +27,8 @@ pub enum Kind {
     Zone,
     /// The replication factor changes.
     Replicas,
+    /// Some partitions get other owners.
+    Reassign,
 }
 
 /// A change. Fields that its kind does not have are null.
@@ -33,7 +36,7 @@ pub enum Kind {
 #[serde(deny_unknown_fields)]
 pub struct ChangeForm {
     pub change: Kind,
-    /// The affected node. Null for a change of the replication factor.
+    /// The affected node. Null unless a member changes.
     pub node: Option<Name>,
     /// Set for joins and weight changes.
     pub weight: Option<u32>,
@@ -46,6 +49,12 @@ pub struct ChangeForm {
     /// The new replication factor. Omitted for other kinds, because older tools reject unknown fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u8>,
+    /// The new owners of partitions. Omitted like `replicas`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lists: Vec<Assignment>,
+    /// The measurements behind a rebalance. Omitted like `replicas`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub load: Vec<PartitionLoad>,
 }
 
 impl ChangeForm {
@@ -54,9 +63,11 @@ impl ChangeForm {
         Self { replicas: Some(n), ..Self::empty(Kind::Replicas) }
     }
 
-    /// The membership changes, followed by any change of the replication factor.
-    pub fn all(changes: &[Change], replicas: Option<u8>) -> Vec<Self> {
-        changes.iter().map(Self::from).chain(replicas.map(Self::replicas)).collect()
+    /// The changes, in the order of their numbers when they are staged together.
+    pub fn all(query: &PlanQuery) -> Vec<Self> {
+        let (members, lists) =
+            (query.changes.iter().map(Self::from), query.reassignments.iter().map(Self::from));
+        members.chain(query.replicas.map(Self::replicas)).chain(lists).collect()
     }
 
     /// The change of the replication factor in an operation, if it has one.
@@ -65,7 +76,17 @@ impl ChangeForm {
     }
 
     fn empty(change: Kind) -> Self {
-        Self { change, node: None, weight: None, zone: None, is_new_zone: None, by: None, replicas: None }
+        Self {
+            change,
+            node: None,
+            weight: None,
+            zone: None,
+            is_new_zone: None,
+            by: None,
+            replicas: None,
+            lists: Vec::new(),
+            load: Vec::new(),
+        }
     }
 }
 
@@ -87,10 +108,24 @@ impl From<&Change> for ChangeForm {
     }
 }
 
+impl From<&Reassignment> for ChangeForm {
+    fn from(change: &Reassignment) -> Self {
+        Self { lists: change.lists.clone(), load: change.load.clone(), ..Self::empty(Kind::Reassign) }
+    }
+}
+
 /// Validates the changes and converts them to a query.
 pub fn parse(forms: &[ChangeForm]) -> Result<PlanQuery, String> {
     let mut all = PlanQuery::default();
     for form in forms {
+        if form.change == Kind::Reassign {
+            let change = Reassignment { lists: form.lists.clone(), load: form.load.clone() };
+            if change.lists.is_empty() || *form != ChangeForm::from(&change) {
+                return Err("a reassignment needs `lists`, and takes only that and `load`".to_owned());
+            }
+            all.reassignments.push(change);
+            continue;
+        }
         if form.change != Kind::Replicas {
             all.changes.push(Change::try_from(form.clone())?);
             continue;
@@ -110,10 +145,10 @@ impl TryFrom<ChangeForm> for Change {
     type Error = String;
 
     fn try_from(form: ChangeForm) -> Result<Self, String> {
-        let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas } = form;
+        let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas, lists, load } = form;
         let node = node.ok_or("a change of a member is missing `node`")?;
-        if replicas.is_some() {
-            return Err(format!("the change for {node} cannot have `replicas`"));
+        if replicas.is_some() || !lists.is_empty() || !load.is_empty() {
+            return Err(format!("the change for {node} cannot have `replicas`, `lists` or `load`"));
         }
         let missing = |field: &str| format!("the change for {node} is missing `{field}`");
         Ok(match change {
@@ -127,22 +162,28 @@ impl TryFrom<ChangeForm> for Change {
                 is_new: is_new_zone.unwrap_or(false),
                 node,
             },
-            Kind::Replicas => return Err("the replication factor is not a change of a member".to_owned()),
+            Kind::Replicas | Kind::Reassign => return Err("this is not a change of a member".to_owned()),
         })
     }
 }
 
-/// The changes in one line.
+/// The changes in one line. An operation that only moves partitions has none.
 pub fn describe(changes: &[ChangeForm]) -> String {
+    if changes.is_empty() {
+        return "rebalance".to_owned();
+    }
     let words = changes.iter().map(|form| match parse(std::slice::from_ref(form)) {
         Ok(PlanQuery { replicas: Some(n), .. }) => format!("replication factor {n}"),
+        Ok(parsed) if parsed.changes.is_empty() => {
+            parsed.reassignments.iter().map(ToString::to_string).collect()
+        }
         Ok(parsed) => parsed.changes.iter().map(Change::to_string).collect(),
         Err(reason) => reason,
     });
     words.collect::<Vec<_>>().join(", ")
 }
 
-/// Every staged change, including that of the replication factor, by number.
+/// Every staged change, by number.
 pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm> {
     let form = |number, change, author: &Author, staged_ms| StagedForm {
         number,
@@ -156,7 +197,9 @@ pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm>
     let replicas = report.staged.iter();
     let replicas =
         replicas.map(|one| form(one.number, ChangeForm::replicas(one.replicas), &one.author, one.staged_ms));
-    let mut all: Vec<StagedForm> = members.chain(replicas).collect();
+    let lists = report.reassignments.iter();
+    let lists = lists.map(|one| form(one.number, (&one.change).into(), &one.author, one.staged_ms));
+    let mut all: Vec<StagedForm> = members.chain(replicas).chain(lists).collect();
     all.sort_by_key(|form| form.number);
     all
 }

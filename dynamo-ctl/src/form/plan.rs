@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::{Name, NodeId};
 use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Blocker, Plan, Share};
+use shared::wire::replication::PlanQuery;
 
 use crate::compat::repeats_replica_change;
 use crate::form::change::ChangeForm;
@@ -160,14 +161,15 @@ impl PlanForm {
 }
 
 impl PlanFile {
-    /// The plan of a live cluster, computed with this new replication factor.
-    pub fn of_cluster(plan: &Plan, view: &ClusterView, replicas: Option<u8>) -> Self {
+    /// The plan of a live cluster, which lists only the changes of members. `others` has the rest.
+    pub fn of_cluster(plan: &Plan, view: &ClusterView, others: &PlanQuery) -> Self {
         let mut file = Self::new(plan, view.partitions, view.quorum.n());
-        if let Some(n) = replicas {
+        if let Some(n) = others.replicas {
             file.plan.changes.push(ChangeForm::replicas(n));
             file.plan.quorum_after = view.quorum.resized(n).ok().map(QuorumForm::from);
             file.plan.warnings.retain(|warning| !repeats_replica_change(warning, view.quorum.n(), n));
         }
+        file.plan.changes.extend(others.reassignments.iter().map(ChangeForm::from));
         file.plan.unlimited_time_ms = file.plan.time_ms.take_if(|_| view.limits.bytes_per_second == 0);
         file
     }

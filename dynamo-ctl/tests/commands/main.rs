@@ -29,6 +29,7 @@ mod moving;
 mod node_info;
 mod packaging;
 mod readme;
+mod rebalance;
 mod repair;
 mod restore;
 mod restore_settings;

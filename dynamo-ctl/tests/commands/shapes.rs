@@ -267,6 +267,15 @@ fn changes(lab: &Lab, registry: &mut ShapeRegistry) {
     registry.record(lab, "transfer resume", 0, &["transfer", "resume"]);
     registry.record(lab, "op wait", 0, &["op", "wait", "--timeout", LONG_TIMEOUT, "--progress", "none"]);
     registry.record(lab, "ring diff", 0, &["ring", "diff"]);
+    registry.record(lab, "rebalance", 0, &["rebalance", "--by", "bytes", "--dry-run"]);
+    let owners = expect(lab, 0, &["ring", "owners", "cart", "-o", "name"]);
+    registry.record(
+        lab,
+        "ring move",
+        0,
+        &["ring", "move", "--key", "cart", "--to", owners.text().lines().last().unwrap()],
+    );
+    expect(lab, 0, &["plan", "clear"]);
     expect(lab, 0, &["op", "list", "--until", ".items[0].state == \"done\"", "--timeout", LONG_TIMEOUT]);
 }
 

@@ -1,7 +1,7 @@
 //! Metric events of operations. The daemon aggregates them.
 
 use shared::id::NodeId;
-use shared::token::Token;
+use shared::token::{PartitionId, Token};
 use shared::wire::slowlog::Timing;
 
 use crate::row::Row;
@@ -46,6 +46,7 @@ pub enum Measure {
     /// A replica's response counted towards the quorum.
     Counted {
         kind: Kind,
+        partition: PartitionId,
         /// The replica, which may be the coordinator.
         node: NodeId,
         /// The position among the counted responses, from 1.
@@ -70,6 +71,7 @@ pub enum Measure {
         kind: Kind,
         ending: Ending,
         token: Token,
+        partition: PartitionId,
         /// For tracking hot keys.
         row: Row,
         /// Bytes of values that were read or written.

@@ -3,6 +3,7 @@
 //! They stage and commit plans, and cancel, pause or throttle operations, through any member. After healing,
 //! the first one replaces or removes lost nodes, resumes transfers and restores the replication factor.
 
+pub(crate) mod rebalance;
 mod replication;
 
 use std::collections::VecDeque;
@@ -12,7 +13,9 @@ use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, OperationId, PlanId};
+use shared::wire::Feature;
 use shared::wire::admin::{BucketExpects, Commit, Done};
+use shared::wire::balance::Reassignment;
 use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::{Author, Change};
 use shared::wire::protocol::Protocol;
@@ -74,6 +77,7 @@ impl AdminWorkload {
 enum AdminAction {
     Stage(Vec<Change>),
     StageReplicas(Vec<Change>, u8),
+    Rebalance(Reassignment),
     /// Waits for a point of the running operation, and cancels it there.
     Interrupt(replication::Point),
     Plan,
@@ -228,10 +232,9 @@ impl Administrators {
         let plan = self.all.get(number).and_then(|administrator| administrator.plan).unwrap_or(PlanId(0));
         let author = Author { name: format!("admin-{number}"), serial: format!("{number:02}") };
         let command = match action.clone() {
-            AdminAction::Stage(changes) => Some(Command::Stage { changes, replicas: None }),
-            AdminAction::StageReplicas(changes, replicas) => {
-                Some(Command::Stage { changes, replicas: Some(replicas) })
-            }
+            AdminAction::Stage(changes) => Some(Command::stage(changes, None)),
+            AdminAction::StageReplicas(changes, replicas) => Some(Command::stage(changes, Some(replicas))),
+            AdminAction::Rebalance(change) => Some(Command::Stage(PlanQuery::reassigning(change))),
             AdminAction::Plan | AdminAction::Interrupt(_) => None,
             AdminAction::Commit { insist } => {
                 Some(Command::Commit(Commit { plan, insist, without_majority: None }))
@@ -340,7 +343,7 @@ fn waiting(world: &World) -> Vec<Name> {
 
 fn has_staged(world: &World) -> bool {
     let state = world.current_state();
-    !state.staged.is_empty() || state.replication.staged.is_some()
+    !state.staged.is_empty() || state.replication.staged.is_some() || !state.reassignments.is_empty()
 }
 
 fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
@@ -379,6 +382,10 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
         (None, 14..17) if has_staged => queue.extend([plan, commit]),
         // Commit without planning again, so the plan is usually stale.
         (_, 17) => queue.push_back(commit),
+        (None, 0..3) if world.current_state().protocol.supports(Feature::Reassignments) => {
+            queue.extend(rebalance::draw(world, &[]).map(AdminAction::Rebalance));
+            queue.extend([plan, commit]);
+        }
         _ => {
             let changes = changes(world);
             if !changes.is_empty() {

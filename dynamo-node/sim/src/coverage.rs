@@ -106,6 +106,7 @@ pub const REQUIRED: &[&str] = &[
     "read checked against acknowledged writes",
     "read held against what its client had seen",
     "read repaired a replica",
+    "rebalance done",
     "record streamed",
     "record transferred",
     "release exchanged",
@@ -157,6 +158,7 @@ pub const REQUIRED_IN_RACES: &[&str] = &[
     "raced through a decommission",
     "raced through a drain",
     "raced through a join",
+    "raced through a rebalance",
     "raced through a restart",
 ];
 

@@ -127,7 +127,7 @@ fn rebalance_coordinator_fails_over() {
 fn one_of_two_concurrent_commits_conflicts() {
     let mut t = Cluster::with_spares(3, 1);
     let changes = vec![join(4)];
-    t.admin(1, Command::Stage { changes, replicas: None }).unwrap();
+    t.admin(1, Command::stage(changes, None)).unwrap();
     let plan = t.plan(1);
     let commit = || Command::Commit(Commit { plan, insist: false, without_majority: None });
     let results = t.admins([(1, commit()), (2, commit())]);
@@ -143,7 +143,7 @@ fn minority_commits_only_by_forcing_a_new_lineage() {
     t.split(&[1, 2]);
     t.advance(5_000);
     let changes = vec![Change::Weight { node: name(1), weight: 2 }];
-    let refused = t.admin(1, Command::Stage { changes, replicas: None });
+    let refused = t.admin(1, Command::stage(changes, None));
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
 
     let lost: Vec<Change> = (3..=5).map(|number| Change::Remove { node: name(number) }).collect();
@@ -184,7 +184,7 @@ fn a_removed_node_that_comes_back_with_old_data_stays_out() {
     for number in 1..=3 {
         assert_eq!(t.node(number).get("cart"), ["(deleted)"]);
     }
-    let again = t.admin(1, Command::Stage { changes: vec![join(4)], replicas: None });
+    let again = t.admin(1, Command::stage(vec![join(4)], None));
     assert!(again.is_err(), "its id is not used again");
 }
 

@@ -7,6 +7,7 @@ use shared::wire::admin::{BucketExpects, Commit, Init, RevokedCertificate};
 use shared::wire::control::Command;
 use shared::wire::options::TokenOptions;
 use shared::wire::repair::Scope;
+use shared::wire::replication::PlanQuery;
 use shared::wire::settings::{BucketConfigPatch, ClusterConfig};
 
 /// One line of text, and JSON.
@@ -21,10 +22,14 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
             let text = format!("create cluster {name} with {members}: {quorum}, {partitions} partitions");
             (text, json!({ "init": init_json(init) }))
         }
-        Command::Stage { changes, replicas } => {
+        Command::Stage(PlanQuery { changes, replicas, reassignments, .. }) => {
             let all =
                 changes.iter().map(ToString::to_string).chain(replicas.map(|n| format!("replicas {n}")));
             let fields = with(json!({ "changes": changes }), "replicas", replicas.map(Value::from));
+            let all = all.chain(reassignments.iter().map(ToString::to_string));
+            // A rebalance can name thousands of partitions, which `ring diff` lists.
+            let reassigned: usize = reassignments.iter().map(|change| change.lists.len()).sum();
+            let fields = with(fields, "partitions", (reassigned > 0).then(|| reassigned.into()));
             (format!("stage: {}", list(all)), json!({ "stage": fields }))
         }
         Command::Clear { numbers } => {
@@ -234,7 +239,7 @@ mod tests {
 
     #[test]
     fn omits_an_unchanged_replication_factor_and_pacing() {
-        let stage = |replicas| json(&Command::Stage { changes: Vec::new(), replicas });
+        let stage = |replicas| json(&Command::stage(Vec::new(), replicas));
         assert_eq!(stage(None), json!({ "stage": { "changes": [] } }));
         assert_eq!(stage(Some(5)), json!({ "stage": { "changes": [], "replicas": 5 } }));
         let mut before = ClusterConfig::default();
@@ -250,7 +255,7 @@ mod tests {
     fn describes_ring_requests_with_string_ids() {
         let join = Change::Join { node: "node-4".parse().unwrap(), weight: 2, zone: None };
         let leave = Change::Leave { node: "node-1".parse().unwrap() };
-        let stage = Command::Stage { changes: vec![join.clone(), leave], replicas: None };
+        let stage = Command::stage(vec![join.clone(), leave], None);
         assert_eq!(text(&stage), "stage: join node-4 (weight 2), leave node-1");
         assert_eq!(json(&stage)["stage"]["changes"][1], json!({ "leave": { "node": "node-1" } }));
         let commit =

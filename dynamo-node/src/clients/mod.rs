@@ -6,6 +6,7 @@
 //! | `operation` | times one read or write |
 //! | `ledger`, `top`, `window`, `counts` | the node's bounded totals |
 //! | `report`, `metrics` | the same for tools and for Prometheus |
+//! | `key_sample` | the clients of hot keys |
 //! | `slow_log` | the slow requests |
 //! | `tokens` | rate limits, and the names of revoked tokens |
 //!
@@ -13,6 +14,7 @@
 //! and when their connection closes. The lock order is connections, tally, ledger.
 
 mod counts;
+mod key_sample;
 mod ledger;
 mod meter;
 mod metrics;
@@ -38,6 +40,7 @@ use shared::id::{BucketId, Name};
 use shared::wire::clients::{Credential, Port};
 use tokio::sync::watch;
 
+use self::key_sample::KeySample;
 use self::ledger::Ledger;
 pub(crate) use self::meter::{ErrorKey, Meter, RedisSession, Tally};
 pub(crate) use self::operation::Operation;
@@ -59,6 +62,7 @@ pub(crate) struct Clients {
     next_connection: AtomicU64,
     connections_max: AtomicUsize,
     ledger: Mutex<Ledger>,
+    key_sample: Mutex<KeySample>,
     /// Indexed by status code.
     http_responses: Vec<AtomicU64>,
 }
@@ -80,6 +84,7 @@ impl Clients {
             next_connection: AtomicU64::new(0),
             connections_max: AtomicUsize::new(usize::MAX),
             ledger: Mutex::default(),
+            key_sample: Mutex::default(),
             http_responses: (0..600).map(|_| AtomicU64::new(0)).collect(),
         };
         clients.listens_on(Port::Quic);

@@ -7,13 +7,15 @@ use bytes::Bytes;
 use shared::error::{ErrorCode, Failure};
 use shared::id::{BucketId, NodeId};
 use shared::key::{Key, Value};
+use shared::token::Token;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::slowlog::{SlowRequest, Timing};
 
+use super::key_sample::{Sampled, is_sampled};
 use super::{ErrorKey, Meter};
 use crate::clocks::wall;
 
-/// The slow log truncates keys to this length.
+/// The slow log and the key sample truncate keys to this length.
 const KEY_BYTES_MAX: usize = 128;
 
 /// The response (`None` for a script), or an error code.
@@ -91,7 +93,8 @@ impl Operation {
     }
 
     fn record(&self, result: Outcome<'_>, timing: Timing, is_request: bool, bytes_out: usize) {
-        let total_us = u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let latency = self.began.elapsed();
+        let total_us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         let mut tally = self.meter.tally();
         tally.counts.traffic.bytes_out += bytes_out as u64;
         // A page of a scan is not held to the latency objective.
@@ -103,6 +106,12 @@ impl Operation {
             self.meter.count_in(&mut tally, 1, error);
         }
         drop(tally);
+        if is_sampled(latency)
+            && let (Some(bucket), Some(key)) = (self.bucket, &self.key)
+        {
+            let (token, client) = (Token::of(bucket, key), self.meter.tally().id.clone());
+            self.meter.clients.add_sample(Sampled { bucket, token, key: truncated(key.as_bytes()), client });
+        }
         let log = &self.meter.clients.slow_log;
         if total_us >= log.threshold_us() {
             log.add(wall().0, total_us, || self.describe(result, timing, total_us));
@@ -128,7 +137,7 @@ impl Operation {
         entry.client = self.meter.tally().id.clone();
         entry.operation = self.name.into();
         entry.bucket = clients.bucket_name(self.bucket);
-        entry.key = key.map(|key| Bytes::copy_from_slice(key.get(..KEY_BYTES_MAX).unwrap_or(key)));
+        entry.key = key.map(truncated);
         entry.key_bytes = key.and_then(|key| key.len().try_into().ok()).unwrap_or(0);
         entry.value_bytes = value_bytes as u64;
         entry.disk_us = u64::from(timing.disk_us).min(total_us);
@@ -139,4 +148,9 @@ impl Operation {
         entry.error = result.err().map(|code| code.to_string());
         entry
     }
+}
+
+/// A copy, because the key would keep its whole network frame alive.
+fn truncated(key: &[u8]) -> Bytes {
+    Bytes::copy_from_slice(key.get(..KEY_BYTES_MAX).unwrap_or(key))
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
+use shared::wire::balance::LoadReport;
 use shared::wire::control::{Query, QueryResult, Report};
 use tokio::task::spawn_blocking;
 
@@ -11,6 +12,7 @@ use super::{PendingCommand, Turn};
 use crate::audit::Caller;
 use crate::context::ServerContext;
 use crate::inbox::ReportTo;
+use crate::observe::archiver::Archiver;
 use crate::observe::process;
 
 /// Serves a query on the connection's task.
@@ -69,6 +71,10 @@ impl Turn<'_> {
             Query::Background => archiver.run(move |state| {
                 to.send(state.background.clone().map(Report::Background).ok_or_else(|| waiting(&server)));
             }),
+            Query::Load { seconds } => {
+                let archiver = archiver.clone();
+                tokio::spawn(async move { load(&server, &archiver, seconds, to).await });
+            }
             query => drop(tokio::spawn(async move { to.send(usage(&server, query).await) })),
         }
     }
@@ -79,6 +85,19 @@ impl Turn<'_> {
             pending.finish_local(&server, acknowledge().map_err(|reason| server.store_failed(&reason)));
         });
     }
+}
+
+async fn load(server: &ServerContext, archiver: &Archiver, seconds: u32, to: ReportTo) {
+    let Some((sources, metadata)) = server.usage.sources() else { return to.send(Err(waiting(server))) };
+    let (stored, clients) = (sources.sizes(&metadata.state).await, Arc::clone(&server.clients));
+    archiver.run(move |state| {
+        let report = state.partitions.report(metadata.state.ring_version, seconds);
+        let keys = clients.hot_keys(report.seconds);
+        to.send(
+            stored
+                .map(|(sizes, spare_bytes)| Report::Load(LoadReport { sizes, spare_bytes, keys, ..report })),
+        );
+    });
 }
 
 async fn usage(server: &ServerContext, query: Query) -> QueryResult {

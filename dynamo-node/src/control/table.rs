@@ -63,7 +63,7 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         // `LargestKeys` and `SlowLog` reveal keys, but every role already sees those with conflicts.
         Query::BucketUsage | Query::PartitionUsage(_) | Query::LargestKeys(_) => (All, DaemonUntilLeft),
         Query::Clients | Query::SlowLog(_) => (NotClient("status"), Connection),
-        Query::Background | Query::Conditional => (NotClient("status"), DaemonUntilLeft),
+        Query::Background | Query::Conditional | Query::Load { .. } => (NotClient("status"), DaemonUntilLeft),
         Query::Node | Query::Configuration => (NotClient("status"), Daemon),
         Query::Telemetry(_) => (NotClient("telemetry"), Daemon),
         Query::Audit { .. } => (AdminOrOperator("the audit log"), Connection),

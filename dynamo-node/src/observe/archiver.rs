@@ -10,6 +10,7 @@ use shared::wire::usage::UsageReport;
 
 use super::telemetry::Archive;
 use super::telemetry::conditional::{self, Conditional};
+use super::telemetry::partitions::Window;
 use super::{metrics, process};
 use crate::clients::Clients;
 use crate::prometheus::Page;
@@ -24,6 +25,7 @@ pub(crate) struct Archiver(Sender<Job>);
 pub(crate) struct Observations {
     pub(crate) archive: Archive,
     pub(crate) conditional: Conditional,
+    pub(crate) partitions: Window,
     pub(crate) report: NodeReport,
     /// `None` unless the node is a member.
     pub(crate) background: Option<BackgroundStatus>,
@@ -33,8 +35,8 @@ pub(crate) struct Observations {
 
 impl Archiver {
     pub(crate) fn start(archive: Archive, clients: Arc<Clients>) -> std::io::Result<Self> {
-        let (conditional, report, background, usage) = Default::default();
-        let mut state = Observations { archive, conditional, report, background, usage, clients };
+        let (conditional, partitions, report, background, usage) = Default::default();
+        let mut state = Observations { archive, conditional, partitions, report, background, usage, clients };
         let (sender, jobs) = mpsc::channel::<Job>();
         let work = move || jobs.iter().for_each(|job| job(&mut state));
         std::thread::Builder::new().name("telemetry".into()).spawn(work)?;

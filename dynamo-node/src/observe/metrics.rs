@@ -6,7 +6,7 @@ use shared::wire::background::{BackgroundStatus, Job};
 use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::usage::{BucketUsage, UsageReport};
 
-use super::backups;
+use super::{backups, process};
 use crate::prometheus::{Page, seconds};
 
 /// The fields that the telemetry samples lack.
@@ -30,6 +30,16 @@ pub(super) fn node(page: &mut Page, report: &NodeReport) {
     gauge("dynamo_store_files_missing", help, Some(report.integrity.missing_path.is_some().into()));
     let help = "1 until an unrecoverable loss is acknowledged.";
     gauge("dynamo_store_data_lost", help, Some(report.integrity.loss.is_some().into()));
+    let totals = process::totals();
+    if let Some(us) = totals.cpu_us {
+        page.single("process_cpu_seconds_total", "counter", "User and system CPU time.", &seconds(us));
+    }
+    for (name, help, bytes) in [
+        ("dynamo_disk_read_bytes_total", "Bytes read from storage.", totals.disk_read_bytes),
+        ("dynamo_disk_written_bytes_total", "Bytes written to storage.", totals.disk_write_bytes),
+    ] {
+        bytes.inspect(|bytes| page.single(name, "counter", help, bytes));
+    }
     let times = [false, true].map(|is_partial| {
         let last = report.backups.iter().rfind(|backup| backup.is_partial == is_partial);
         (backups::scope(is_partial), last.map(|last| last.at_ms / 1000))

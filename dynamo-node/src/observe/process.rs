@@ -1,16 +1,29 @@
-//! Reads the process's memory and descriptor use. This still works when descriptors have run out.
+//! Reads the process's CPU, disk, memory and descriptor use. This still works when descriptors have run out.
 
+use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex, PoisonError};
+use std::time::Instant;
 
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
-use shared::wire::node::NodeReport;
+use shared::wire::node::{NodeReport, ProcessUsage};
 
 const DESCRIPTORS: &str = "/proc/self/fd";
 
+/// The unit of CPU times in `/proc`: `USER_HZ` is 100.
+const TICK_US: u64 = 10_000;
+
+/// The number of one-second intervals that rates cover.
+const RATE_INTERVALS: usize = 5;
+
+/// Recent results of [`totals`], newest first.
+static READINGS: Mutex<VecDeque<(Instant, ProcessUsage)>> = Mutex::new(VecDeque::new());
+
+static STAT: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/stat").ok());
+static IO: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/io").ok());
 static STATUS: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/status").ok());
 
 static MEMORY_LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
@@ -22,10 +35,48 @@ static MEMORY_LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
 pub(crate) fn prepare() {
     LazyLock::force(&STATUS);
     LazyLock::force(&MEMORY_LIMIT);
+    sample();
 }
 
-/// Adds memory and descriptors to a report. Before Linux 6.2, this can take milliseconds.
+/// Takes a reading for the rates. Call it once a second.
+pub(crate) fn sample() {
+    let reading = (Instant::now(), totals());
+    let mut readings = READINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    readings.truncate(RATE_INTERVALS);
+    readings.push_front(reading);
+}
+
+/// Usage since the process started.
+pub(super) fn totals() -> ProcessUsage {
+    parse_totals(&read(STAT.as_ref()).unwrap_or_default(), &read(IO.as_ref()).unwrap_or_default())
+}
+
+fn parse_totals(stat: &str, io: &str) -> ProcessUsage {
+    // Fields are counted after the program's name, which may contain spaces and parentheses.
+    let ticks = |field| stat.rsplit_once(')')?.1.split_whitespace().nth(field)?.parse::<u64>().ok();
+    let bytes = |field: &str| io.lines().find_map(|line| line.strip_prefix(field))?.trim().parse().ok();
+    let mut usage = ProcessUsage::default();
+    usage.cpu_us = ticks(11).zip(ticks(12)).map(|(user, system)| (user + system) * TICK_US);
+    (usage.disk_read_bytes, usage.disk_write_bytes) = (bytes("read_bytes:"), bytes("write_bytes:"));
+    usage
+}
+
+fn per_second(readings: &VecDeque<(Instant, ProcessUsage)>) -> ProcessUsage {
+    let rate = |field: fn(&ProcessUsage) -> Option<u64>| {
+        let ((end, new), (start, old)) = (readings.front()?, readings.back()?);
+        let used = u128::from(field(new)?.checked_sub(field(old)?)?);
+        (used * 1000).checked_div(end.duration_since(*start).as_millis())?.try_into().ok()
+    };
+    let mut rates = ProcessUsage::default();
+    rates.cpu_us = rate(|usage| usage.cpu_us);
+    rates.disk_read_bytes = rate(|usage| usage.disk_read_bytes);
+    rates.disk_write_bytes = rate(|usage| usage.disk_write_bytes);
+    rates
+}
+
+/// Adds the resource use to a report. Before Linux 6.2, this can take milliseconds.
 pub(crate) fn measure(report: &mut NodeReport) {
+    report.process = per_second(&READINGS.lock().unwrap_or_else(PoisonError::into_inner));
     report.memory_bytes = resident_bytes();
     report.memory_limit_bytes = *MEMORY_LIMIT;
     report.descriptors_limit = getrlimit(Resource::Nofile).current;
@@ -42,9 +93,13 @@ pub(crate) fn measure(report: &mut NodeReport) {
 
 /// Resident memory, if the system reports it.
 pub(crate) fn resident_bytes() -> Option<u64> {
-    let mut status = [0; 8192];
-    let length = STATUS.as_ref()?.read_at(&mut status, 0).ok()?;
-    bytes_of(&String::from_utf8_lossy(status.get(..length)?), "VmRSS:")
+    bytes_of(&read(STATUS.as_ref())?, "VmRSS:")
+}
+
+fn read(file: Option<&File>) -> Option<String> {
+    let mut bytes = [0; 8192];
+    let length = file?.read_at(&mut bytes, 0).ok()?;
+    Some(String::from_utf8_lossy(bytes.get(..length)?).into_owned())
 }
 
 fn bytes_of(text: &str, field: &str) -> Option<u64> {
@@ -93,6 +148,22 @@ mod tests {
         assert_eq!(
             limit("3:cpu:/x\n2:memory:/docker/x\n", &[("memory/memory.limit_in_bytes", "7\n")]),
             Some(7)
+        );
+    }
+
+    #[test]
+    fn rates_need_two_readings() {
+        let start = Instant::now();
+        let reading = |second: u64| {
+            let stat = format!("7 (a) b) S 1 7 7 0 -1 0 9 9 9 9 {} {} 9 9", second * 20, second * 5);
+            let io = format!("cancelled_write_bytes: 9\nwrite_bytes: {}\n", second * 4096);
+            (start + std::time::Duration::from_secs(second), parse_totals(&stat, &io))
+        };
+        assert_eq!(per_second(&[reading(1)].into()), ProcessUsage::default());
+        let rates = per_second(&[reading(5), reading(1)].into());
+        assert_eq!(
+            (rates.cpu_us, rates.disk_read_bytes, rates.disk_write_bytes),
+            (Some(250_000), None, Some(4096))
         );
     }
 

@@ -191,7 +191,9 @@ impl Runtime {
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
             let scan = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic);
-            self.archiver.run(|state| {
+            let ring_version = self.node.metadata().map_or(0, |metadata| metadata.state.ring_version);
+            self.archiver.run(move |state| {
+                state.partitions.add(ring_version, std::mem::take(&mut second.partitions));
                 state.conditional.add(&second.conditional);
                 state.archive.add(second);
             });

@@ -9,7 +9,7 @@ use shared::wire::telemetry::StoredRange;
 
 use super::Runtime;
 use super::estimate::receive_ms;
-use crate::observe::process::resident_bytes;
+use crate::observe::process;
 use crate::observe::telemetry::Observed;
 use crate::server;
 use crate::store::RangeSize;
@@ -97,6 +97,7 @@ impl Runtime {
         let Some(mut status) = status else {
             let report = self.measurements();
             return self.archiver.run(move |state| {
+                process::sample();
                 (state.report, state.background) = (report, None);
                 state.archive.complete(now.monotonic, None);
             });
@@ -118,7 +119,8 @@ impl Runtime {
             stored: self.stored(),
         };
         self.archiver.run(move |state| {
-            observed.status.memory_bytes = resident_bytes();
+            process::sample();
+            observed.status.memory_bytes = process::resident_bytes();
             (state.report, state.background, state.usage) = (observed.status.clone(), background, usage);
             state.archive.complete(now.monotonic, Some(observed));
         });

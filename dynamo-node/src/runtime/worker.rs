@@ -142,7 +142,7 @@ impl Worker {
                             let failure = runtime.server.usage.refusal(&metadata.state, &call.request)?;
                             Some(Response::new(metadata.state.version, Err(failure)))
                         });
-                        let input = self.call(call);
+                        let input = self.call(runtime, call);
                         match refusal {
                             Some(response) => self.reply(self.last_call, response),
                             None => drop(self.handle(runtime, now, input)),
@@ -179,7 +179,10 @@ impl Worker {
         None
     }
 
-    fn call(&mut self, ClientCall { request, intake, to }: ClientCall) -> Input {
+    fn call(&mut self, runtime: &Runtime, ClientCall { request, intake, to }: ClientCall) -> Input {
+        if let (ReplyTo::Gateway(_), Some(metadata)) = (&to, runtime.node.metadata()) {
+            self.recorder.count_pinned(&metadata.state, &request.verb, runtime.node.has_far_links());
+        }
         self.last_call.0 += CALL_ID_STRIDE as u64;
         let call = self.last_call;
         tracing::trace!(call = call.0, request = %request.id, "request accepted");

@@ -40,8 +40,7 @@ fn invalid_node_changes_are_rejected_and_not_staged() {
         (&["replace", "node-1", "--by", "node-4", "--confirm=node-1"], REFUSED, "node-1 is up"),
         (&["remove", "node-1", "--confirm=node-1"], REFUSED, "node-1 is up"),
     ]);
-    let reported =
-        |change| fixture.ask(&Command::Stage { changes: vec![change], replicas: None }).unwrap_err();
+    let reported = |change| fixture.ask(&Command::stage(vec![change], None)).unwrap_err();
     let name = || Fixture::name(1).parse().unwrap();
     for failure in [
         reported(Change::Weight { node: name(), weight: 0 }),

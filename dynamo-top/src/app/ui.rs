@@ -1,5 +1,7 @@
 //! UI state: the selected pane, cursor, sort order, filter and theme.
 
+use dynamo_client::{Key, Name};
+
 use crate::input::poller::Scope;
 use crate::stats::op_kind::OpKind;
 use crate::tui::keymap::Context;
@@ -33,12 +35,14 @@ pub struct Ui {
     pub parent: Option<(Pane, usize, Option<Sort>)>,
     /// The scope of the largest-keys pane.
     pub scope: Scope,
+    /// The bucket and key of the conflict detail.
+    pub conflict: Option<(Name, Key)>,
     /// The sortable columns: those visible in the last frame.
     pub columns: Vec<usize>,
     /// The address of the selected node.
     pub node: Option<String>,
-    /// The range under the cursor.
-    pub range: usize,
+    /// The range under the cursor; `None` follows the hottest.
+    pub range: Option<usize>,
     /// The heat map row under the cursor, counted from the bottom; `None` hides the cursor.
     pub row: Option<u16>,
     /// The cell of the matrix under the cursor.
@@ -71,7 +75,8 @@ impl Ui {
             scope: Scope::default(),
             columns: (0..NODE_COLUMNS.len()).collect(),
             node: None,
-            range: 0,
+            conflict: None,
+            range: None,
             row: None,
             cell: (0, 0),
             line: 0,
@@ -101,9 +106,12 @@ impl Ui {
         names.into_iter().any(|name| self.matches_filter(name))
     }
 
-    /// The filter, if it is set and applies to the open pane. Aggregate and pairwise views ignore it.
+    /// The filter, if it is set and applies to the open pane. Aggregate, pairwise and detail views ignore it.
     pub fn active_filter(&self) -> Option<&str> {
-        let applies = !matches!(self.pane, Pane::Latency | Pane::Matrix | Pane::NodeDetail);
+        let applies = !matches!(
+            self.pane,
+            Pane::Latency | Pane::Matrix | Pane::NodeDetail | Pane::RangeDetail | Pane::ConflictDetail
+        );
         (applies && !self.filter.is_empty()).then_some(self.filter.as_str())
     }
 }

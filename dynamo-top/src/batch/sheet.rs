@@ -122,7 +122,7 @@ fn nodes(model: &Model) -> Sheet {
     Sheet { columns, rows: rows.into_iter().map(|row| node(row).map(|(_, value)| value).into()).collect() }
 }
 
-fn node(row: &NodeRow) -> [(&'static str, Value); 20] {
+fn node(row: &NodeRow) -> [(&'static str, Value); 23] {
     [
         ("node", text_cell(row.name.clone())),
         ("st", text_cell(row.state.clone())),
@@ -144,6 +144,9 @@ fn node(row: &NodeRow) -> [(&'static str, Value); 20] {
         ("address", text_cell(row.address.clone())),
         ("memory_bytes", Value::Count(row.resident_bytes)),
         ("uptime_ms", Value::Ms(row.uptime_ms)),
+        ("cpu", Value::Share(row.cpu_share)),
+        ("disk_read_bytes_per_s", Value::Count(row.disk_read_bytes_per_s)),
+        ("disk_write_bytes_per_s", Value::Count(row.disk_write_bytes_per_s)),
     ]
 }
 

@@ -1,7 +1,8 @@
-//! Runs the client's poller against a live cluster, timestamps its answers, and scans for the largest keys on
-//! request.
+//! Runs the client's poller against a live cluster and timestamps its answers. On request, it scans for the
+//! largest keys or reads a key's versions.
 
 pub mod largest;
+pub mod versions;
 pub mod wall_clock;
 
 use std::net::SocketAddr;
@@ -9,12 +10,13 @@ use std::time::Duration;
 
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::observe::{self, Answer, Collector, Focus};
-use dynamo_client::{ClientError, Observer, Profile, Settings};
+use dynamo_client::{ClientError, Key, Name, Observer, Profile, Settings};
 use shared::wire::Plane;
 use shared::wire::control::Report;
 use tokio::task::JoinSet;
 
 pub use largest::{Scan, Scope};
+pub use versions::{Version, Versions};
 pub use wall_clock::WallClock;
 
 /// A node that takes longer to respond counts as unresponsive.
@@ -29,11 +31,13 @@ pub struct Response {
     pub answer: Answer,
     /// The result of a scan for the largest keys.
     pub scan: Option<Scan>,
+    /// The result of reading a key's versions. Recordings omit it.
+    pub versions: Option<Versions>,
 }
 
 impl Response {
     pub fn new(at_ms: u64, from: SocketAddr, answer: Answer) -> Self {
-        Self { at_ms, from, answer, scan: None }
+        Self { at_ms, from, answer, scan: None, versions: None }
     }
 
     pub fn reports(&self) -> &[Report] {
@@ -46,8 +50,14 @@ impl Response {
 pub struct PollTargets<'a> {
     pub collector: &'a Collector,
     pub focus: Focus,
-    /// What to scan, while the largest keys are open.
-    pub largest_keys: Option<Scope>,
+    pub lookup: Option<Lookup>,
+}
+
+/// A read of stored data, which runs once when its pane opens.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Lookup {
+    LargestKeys(Scope),
+    Versions((Name, Key)),
 }
 
 /// Polls a live cluster.
@@ -55,8 +65,9 @@ pub struct PollTargets<'a> {
 pub struct Poller {
     pub(super) nodes: observe::Poller,
     wall: WallClock,
-    scope: Option<Scope>,
-    scan: JoinSet<(SocketAddr, Scan)>,
+    profile: Profile,
+    lookup: Option<Lookup>,
+    lookup_task: JoinSet<Response>,
 }
 
 impl Poller {
@@ -72,8 +83,9 @@ impl Poller {
         Ok(Self {
             nodes: observe::Poller::new(observer.with_timeout(REQUEST_TIMEOUT)),
             wall: WallClock::new(WallClock::system_ms()),
-            scope: None,
-            scan: JoinSet::new(),
+            profile: profile.clone(),
+            lookup: None,
+            lookup_task: JoinSet::new(),
         })
     }
 
@@ -89,41 +101,51 @@ impl Poller {
         self.poll_details(targets);
     }
 
-    /// Sends the requests for details that are due, and starts or cancels the scan for the largest keys.
+    /// Sends the requests for details that are due, and starts or cancels the lookup.
     pub fn poll_details(&mut self, targets: &PollTargets<'_>) {
         self.nodes.poll_details(self.now_ms(), targets.collector, targets.focus);
-        if targets.largest_keys != self.scope {
-            // Dropping the set aborts its task.
-            (self.scope, self.scan) = (None, JoinSet::new());
-            let (observer, up) = (self.nodes.observer.clone(), targets.collector.up(self.now_ms()));
-            if let (Some(scope), Some(&from)) = (targets.largest_keys, up.first()) {
-                self.scan.spawn(async move {
-                    (from, Scan { scope, keys: largest::scan(observer, up, scope).await })
-                });
-                self.scope = Some(scope);
-            }
+        if targets.lookup == self.lookup {
+            return;
         }
+        // Dropping the set aborts its task.
+        (self.lookup, self.lookup_task) = (None, JoinSet::new());
+        let up = targets.collector.up(self.now_ms());
+        let (Some(lookup), Some(&from)) = (targets.lookup.clone(), up.first()) else { return };
+        let (observer, mut profile) = (self.nodes.observer.clone(), self.profile.clone());
+        // The profile's own addresses may be down.
+        profile.addresses = up.iter().map(ToString::to_string).collect();
+        self.lookup = Some(lookup.clone());
+        self.lookup_task.spawn(async move {
+            let mut response = Response::new(0, from, Ok(Vec::new()));
+            match lookup {
+                Lookup::LargestKeys(scope) => {
+                    response.scan = Some(Scan { scope, keys: largest::scan(observer, up, scope).await });
+                }
+                Lookup::Versions(key) => response.versions = Some(versions::read(&profile, key).await),
+            }
+            response
+        });
     }
 
-    /// Whether a request for details or a scan is in flight.
+    /// Whether a request for details or a lookup is in flight.
     pub fn awaits_details(&self) -> bool {
-        self.nodes.awaits_details() || !self.scan.is_empty()
+        self.nodes.awaits_details() || !self.lookup_task.is_empty()
     }
 
     /// The next response, or `None` if no request is in flight. Cancel safe.
     pub async fn next(&mut self) -> Option<Response> {
-        let (from, answer, scan) = tokio::select! {
-            Some((from, answer)) = self.nodes.next() => (from, answer, None),
-            Some(Ok((from, scan))) = self.scan.join_next() => (from, Ok(Vec::new()), Some(scan)),
+        let response = tokio::select! {
+            Some((from, answer)) = self.nodes.next() => Response::new(0, from, answer),
+            Some(Ok(response)) = self.lookup_task.join_next() => response,
             else => return None,
         };
-        Some(Response { at_ms: self.now_ms(), from, answer, scan })
+        Some(Response { at_ms: self.now_ms(), ..response })
     }
 
     /// Closes the connections.
     pub async fn close(&mut self) {
         self.nodes.abort();
-        self.scan.abort_all();
+        self.lookup_task.abort_all();
         self.nodes.observer.close(Duration::from_millis(200)).await;
     }
 }

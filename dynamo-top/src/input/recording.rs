@@ -20,6 +20,8 @@
 //! | `silent` | replaces `reports` if the request failed: the error text |
 //! | `seen` | only from releases 0.1 to 0.3: one response in their encoding, which precedes any `reports` |
 //!
+//! A recording contains key names, but no values.
+//!
 //! A truncated recording is valid up to its last complete line.
 
 use std::borrow::Cow;
@@ -138,7 +140,7 @@ impl Header {
 
 /// Serializes a response, without a trailing newline.
 pub fn write(response: &Response) -> String {
-    let Response { at_ms, from, answer, scan } = response;
+    let Response { at_ms, from, answer, scan, versions: _ } = response;
     let reports = answer.as_ref().map(|reports| STANDARD.encode(wire::encode(reports)).into());
     let (silent, reports) = (answer.as_ref().err().cloned(), reports.unwrap_or_default());
     let scan = scan.as_ref().map(|scan| STANDARD.encode(wire::encode(scan)));
@@ -156,7 +158,7 @@ pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
         &mut decode(&line.reports, |bytes| decode_from(protocol, "reports", bytes))?.unwrap_or_default(),
     );
     let scan = decode(&line.scan.unwrap_or_default(), |bytes| decode_from(protocol, "scan", bytes))?;
-    Ok(Response { at_ms: line.at_ms, from: line.from, answer: line.silent.map_or(Ok(reports), Err), scan })
+    Ok(Response { scan, ..Response::new(line.at_ms, line.from, line.silent.map_or(Ok(reports), Err)) })
 }
 
 /// `None` if the field is empty.

@@ -5,6 +5,9 @@ use serde::Serialize;
 use crate::state::cluster::ClusterState;
 use crate::state::event_log::{Entry, EntryKind};
 
+/// Percentiles cover this many of the newest columns, whatever the terminal's width.
+pub const WINDOW_COLUMNS: usize = 60;
+
 /// A time range divided into equal columns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Axis {
@@ -56,6 +59,11 @@ impl Axis {
         usize::try_from(offset).ok().filter(|column| *column < self.columns)
     }
 
+    /// The first column that percentiles cover.
+    pub fn window_start(&self) -> usize {
+        self.columns.saturating_sub(WINDOW_COLUMNS).max(self.unknown)
+    }
+
     /// When a column begins, in Unix milliseconds.
     pub fn start_of(&self, column: usize) -> u64 {
         self.from_ms.saturating_add(self.step_ms.saturating_mul(column as u64))
@@ -68,7 +76,7 @@ pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
         Some(Marker {
             column: axis.column_of(entry.at_ms)?,
             at_ms: entry.at_ms,
-            kind: entry.kind.letter().and(Some(entry.kind))?,
+            kind: entry.kind.marker().and(Some(entry.kind))?,
             text: describe(state, entry),
         })
     };

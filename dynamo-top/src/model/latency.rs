@@ -28,17 +28,19 @@ pub struct Latency {
     pub failed_per_s: Option<f64>,
     /// Requests with an unknown outcome.
     pub unknown_per_s: Option<f64>,
-    /// The median over the displayed time range.
+    /// The length of the window, which ends at the displayed time.
+    pub window_ms: u64,
+    /// The median over the window.
     pub p50_us: Option<u64>,
-    /// The 99th percentile over the displayed time range.
+    /// The 99th percentile over the window.
     pub p99_us: Option<u64>,
-    /// The 99.9th percentile over the displayed time range.
+    /// The 99.9th percentile over the window.
     pub p999_us: Option<u64>,
     /// The 99th percentile at the displayed time.
     pub p99_now_us: Option<u64>,
     /// The latency objective.
     pub objective_us: u64,
-    /// The share of requests that missed the objective in the displayed time range.
+    /// The share of requests that missed the objective in the window.
     pub over_objective: Option<f64>,
     pub baseline_p50_us: Option<u64>,
     pub baseline_p99_us: Option<u64>,
@@ -48,7 +50,7 @@ pub struct Latency {
     /// The latency range of the heat map; `None` without data.
     #[serde(skip)]
     pub scale: Option<Scale>,
-    /// Latency of the first, second and later acknowledgements over the displayed time range.
+    /// Latency of the first, second and later acknowledgements over the window.
     pub ranks: Vec<Rank>,
     /// Per-replica statistics, sorted by quorums completed, highest first.
     pub replicas: Vec<Replica>,
@@ -73,7 +75,7 @@ pub struct Replica {
     pub name: String,
     /// The response rate at the displayed time.
     pub answers_per_s: f64,
-    /// The share of quorums in the displayed time range that its response completed.
+    /// The share of quorums in the window that its response completed.
     pub decides_share: f64,
     /// The median at the displayed time. Interactive mode computes it only for bottleneck replicas.
     pub p50_us: Option<u64>,
@@ -86,13 +88,15 @@ impl Latency {
         let digest = |column: &Column<'_>| kind.pick(&column.slot.reads, &column.slot.writes).digest.clone();
         let columns: Vec<_> = scene.columns.iter().map(|column| column.as_ref().map(digest)).collect();
         let all = Digest::sum(columns.iter().flatten());
+        let first = scene.axis.window_start();
+        let window = kind.of(&scene.latencies);
         let mut now = Histogram::default();
         scene.live().for_each(|sample| now.absorb(&kind.operations(sample).latencies));
         let rate = |count: fn(&OperationSample) -> u64| scene.rate(|sample| count(kind.operations(sample)));
         let baseline = scene.app.baseline.as_ref().map(|baseline| baseline.percentiles_us(kind));
         let objective_us = scene.app.settings.objective_us;
         #[expect(clippy::cast_precision_loss, reason = "shares and times")]
-        let (limit_us, count) = (objective_us as f64, all.count() as f64);
+        let (limit_us, count) = (objective_us as f64, window.count() as f64);
         let needed = all.extent_us().map(|(low, high)| {
             let top = if limit_us <= OBJECTIVE_IN_VIEW_US { high.max(limit_us) } else { high };
             Scale::over(low.min(limit_us), top)
@@ -103,12 +107,13 @@ impl Latency {
             done_per_s: rate(|operations| operations.done),
             failed_per_s: rate(|operations| operations.failed),
             unknown_per_s: rate(|operations| operations.unknown),
-            p50_us: all.quantile_us(500),
-            p99_us: all.quantile_us(990),
-            p999_us: all.quantile_us(999),
+            window_ms: scene.axis.to_ms.saturating_sub(scene.axis.start_of(first)),
+            p50_us: window.quantile_us(500),
+            p99_us: window.quantile_us(990),
+            p999_us: window.quantile_us(999),
             p99_now_us: now.quantile_us(990_000).map(u64::from),
             objective_us,
-            over_objective: (!all.is_empty()).then(|| all.longer_than(limit_us) / count),
+            over_objective: (!window.is_empty()).then(|| window.longer_than(limit_us) / count),
             baseline_p50_us: baseline.and_then(|(p50_us, _)| p50_us),
             baseline_p99_us: baseline.and_then(|(_, p99_us)| p99_us),
             columns,

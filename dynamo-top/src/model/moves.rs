@@ -107,15 +107,17 @@ impl Moves {
                 report.staged.as_ref()?.replicas,
             )))
         });
+        let reassignments = scene.replication.iter().flat_map(|report| &report.reassignments);
         Self {
-            staged: members.chain(replicas).collect(),
+            staged: members
+                .chain(replicas)
+                .chain(reassignments.map(|staged| staged.change.to_string()))
+                .collect(),
             operations: view
                 .iter()
                 .flat_map(|view| &view.operations)
                 .filter(|operation| operation.started_ms <= scene.at_ms.saturating_add(1_000))
-                .map(|operation| {
-                    OperationRow::of(operation, scene.replicas_change(operation.id), scene.at_ms, measured)
-                })
+                .map(|operation| OperationRow::of(scene, operation, measured))
                 .collect(),
             transfers,
             transfers_total: scene.states().map(|state| u64::from(state.transfers_total)).sum(),
@@ -148,14 +150,9 @@ fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
 }
 
 impl OperationRow {
-    /// The operation's progress as of Unix time `at_ms`.
-    fn of(
-        operation: &Operation,
-        replicas: Option<ReplicasChange>,
-        at_ms: u64,
-        measured: Option<&Activity>,
-    ) -> Self {
-        let elapsed_ms = at_ms.saturating_sub(operation.started_ms);
+    /// The operation's progress at the displayed time.
+    fn of(scene: &Scene<'_>, operation: &Operation, measured: Option<&Activity>) -> Self {
+        let elapsed_ms = scene.at_ms.saturating_sub(operation.started_ms);
         let done_share = share(operation.done_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
         #[expect(
@@ -168,9 +165,10 @@ impl OperationRow {
             .then(|| (elapsed_ms as f64 * (1.0 - done_share) / done_share) as u64);
         Self {
             id: operation.id.to_string(),
-            what: match replicas.map(describe_replicas_change) {
+            what: match scene.replicas_change(operation.id).map(describe_replicas_change) {
                 Some(replicas) if operation.changes.is_empty() => replicas,
                 Some(replicas) => format!("{replicas}, {}", changes(operation)),
+                None if operation.changes.is_empty() && scene.replication.is_some() => "rebalance".to_owned(),
                 None => changes(operation),
             },
             author: operation.author.name.clone(),

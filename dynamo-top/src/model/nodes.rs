@@ -68,6 +68,10 @@ pub struct NodeRow {
     pub disk_free_bytes: Option<u64>,
     /// Resident memory.
     pub resident_bytes: Option<u64>,
+    /// CPU time per second: 1 is one core.
+    pub cpu_share: Option<f64>,
+    pub disk_read_bytes_per_s: Option<u64>,
+    pub disk_write_bytes_per_s: Option<u64>,
     /// Requests that it coordinates.
     pub ops_per_s: Option<f64>,
     /// Gets that it coordinates.
@@ -177,6 +181,25 @@ impl NodeRow {
         self.id.as_ref().map_or_else(|| "profile show".to_owned(), |_| format!("node show {}", self.name))
     }
 
+    /// [`Self::state`] in words.
+    pub fn state_label(&self) -> String {
+        let words = self.state.chars().filter_map(|letter| match letter {
+            'S' => Some("stale"),
+            'D' if self.is_cut_off => Some("cut off"),
+            'D' => Some("down"),
+            'C' if self.freshness == Some(Freshness::Live) => Some("catch-up"),
+            'J' => Some("joining"),
+            'L' => Some("leaving"),
+            'X' => Some("removed"),
+            'W' => Some("waiting"),
+            _ => None,
+        });
+        match words.collect::<Vec<_>>().join(",") {
+            label if !label.is_empty() => label,
+            _ => self.freshness.map_or(crate::text::UNKNOWN, |_| "up").to_owned(),
+        }
+    }
+
     fn of(scene: &Scene<'_>, work: &ReplicaLoad, address: SocketAddr, source: &NodeState) -> Self {
         let latest = scene.app.state.latest.source(address);
         let sample = source.node.and_then(|node| scene.moment.samples.get(&node)).map(Arc::as_ref);
@@ -209,6 +232,10 @@ impl NodeRow {
         }
         if let Some(sample) = sample {
             row.fill_sample(sample, scene.rates.rejected.get(&address).copied().unwrap_or(0));
+            let process = scene.rates.process.get(&address).copied().unwrap_or_default();
+            row.cpu_share = process.cpu_us.map(|us| share(us, 1_000_000));
+            row.disk_read_bytes_per_s = process.disk_read_bytes;
+            row.disk_write_bytes_per_s = process.disk_write_bytes;
         }
         row.uptime_ms = scene.status(address).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
         row.program = latest.last_status().map(|status| status.whoami.program.clone());

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::findings::Criteria;
 use dynamo_client::health::Quorums;
-use dynamo_client::shell::is_plain;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::map::{Bucket, ClusterMap};
@@ -13,6 +12,7 @@ use shared::wire::cluster::{Phase, Status};
 use shared::wire::telemetry::{self, RANGES, range_of};
 
 use crate::model::scene::{Scene, per_second};
+use crate::text;
 
 /// The number of hot keys shown.
 const KEYS_MAX: usize = 20;
@@ -24,7 +24,12 @@ pub struct Ring {
     pub ranges: Vec<RangeCell>,
     /// The mean request rate per range.
     pub mean_per_s: Option<f64>,
-    /// The range with far more load than the others, if any.
+    /// The ranges with far more load than the others, hottest first.
+    pub hot: Vec<HotRange>,
+    /// The range under the cursor.
+    #[serde(skip)]
+    pub cursor: u8,
+    /// The first of `hot`.
     pub hottest: Option<HotRange>,
     /// The most requested keys, hottest first.
     pub keys: Vec<HotKey>,
@@ -36,7 +41,8 @@ pub struct Ring {
     pub is_known: bool,
 }
 
-/// One token range. If it spans several partitions, owners and status are those of the least healthy.
+/// One token range. If it spans several partitions, owners and status are those of the least healthy,
+/// or else of the one with the hottest key.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RangeCell {
     /// Requests across all coordinators; `None` if unknown.
@@ -49,7 +55,7 @@ pub struct RangeCell {
     pub stored_bytes: Option<u64>,
     /// The request rate in the baseline.
     pub baseline_per_s: Option<f64>,
-    /// In preference order. Interactive mode fills this only for the hottest and the selected range.
+    /// In preference order. Interactive mode fills this only for hot ranges and the selected one.
     pub owners: Vec<String>,
     pub mark: Option<Mark>,
 }
@@ -68,7 +74,18 @@ pub enum Mark {
     Siblings,
 }
 
-/// The hottest range.
+impl Mark {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::NoQuorum => "no quorum",
+            Self::ShortQuorum => "no spare replica",
+            Self::Transfer => "moving",
+            Self::Siblings => "siblings",
+        }
+    }
+}
+
+/// A range with far more load than the others.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct HotRange {
     pub range: u8,
@@ -87,6 +104,8 @@ pub struct HotKey {
     /// A prefix of the key, with unprintable characters escaped.
     pub key: String,
     pub range: u8,
+    /// `None` until the cluster metadata is known.
+    pub partition: Option<u32>,
     pub ops_per_s: f64,
     /// Puts and deletes.
     pub puts_per_s: f64,
@@ -117,12 +136,22 @@ impl Ring {
         };
         let marks = marks(scene);
         let count = |wanted| marks.iter().filter(|mark| **mark == Some(wanted)).count();
+        let hottest_keys = keys(scene, None);
         let owners = |range| {
             let worst = worst(scene, &marks, range);
-            worst.map(|worst| scene.names(scene.owners(worst))).unwrap_or_default()
+            let hottest = hottest_keys.iter().find(|key| key.range == range).and_then(|key| key.partition);
+            let shown = worst
+                .filter(|&worst| mark_of(&marks, worst).is_some())
+                .or(hottest.map(PartitionId))
+                .or(worst);
+            shown.map(|shown| scene.names(scene.owners(shown))).unwrap_or_default()
         };
-        let needs_owners = |range| scene.is_complete() || usize::from(range) == scene.app.ui.range;
-        let mut ranges: Vec<RangeCell> = loads
+        let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
+        let selected = scene.app.ui.range.and_then(|range| u8::try_from(range).ok());
+        let cursor = selected.or(hot.first().map(|hot| hot.range)).unwrap_or(0);
+        let needs_owners =
+            |range| scene.is_complete() || range == cursor || hot.iter().any(|hot| hot.range == range);
+        let ranges: Vec<RangeCell> = loads
             .iter()
             .zip(0_u8..=255)
             .map(|(load, range)| RangeCell {
@@ -139,18 +168,13 @@ impl Ring {
             .collect();
         #[expect(clippy::cast_precision_loss, reason = "256")]
         let mean = loads.iter().map(|load| load.gets_per_s + load.puts_per_s).sum::<f64>() / RANGES as f64;
-        let hottest = hottest(&ranges, &scene.app.settings.thresholds);
-        let hottest = hottest.map(|hot| HotRange { owners: owners(hot.range), ..hot });
-        if let Some(hot) = &hottest
-            && let Some(cell) = ranges.get_mut(usize::from(hot.range))
-        {
-            cell.owners.clone_from(&hot.owners);
-        }
         Self {
-            hottest,
+            hottest: hot.first().cloned(),
+            hot,
+            cursor,
             ranges,
             mean_per_s: has_samples.then_some(mean),
-            keys: keys(scene),
+            keys: hottest_keys,
             partitions_without_quorum: count(Mark::NoQuorum),
             partitions_short_of_owners: count(Mark::ShortQuorum),
             is_known: scene.is_ring_known(),
@@ -180,7 +204,7 @@ fn loads(scene: &Scene<'_>) -> Vec<Load> {
 }
 
 /// The partitions that overlap a range.
-fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> {
+pub(super) fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> {
     let (count, range) = (map.partitions.count(), u32::from(range));
     let first = range * count / 256;
     let end = ((range + 1) * count / 256).max(first + 1);
@@ -194,12 +218,12 @@ fn worst(scene: &Scene<'_>, marks: &[Option<Mark>], range: u8) -> Option<Partiti
     partitions(map, range).min_by_key(|partition| (mark(partition).is_none(), mark(partition)))
 }
 
-fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
+pub(super) fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
     marks.get(partition.0 as usize).copied().flatten()
 }
 
 /// The mark of each partition. Empty if ownership is unknown or no node has responded.
-fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
+pub(super) fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
     let Some(map) = scene.app.state.latest.map.as_ref().filter(|_| is_known) else { return Vec::new() };
     let joining =
@@ -227,22 +251,31 @@ fn is_moving(scene: &Scene<'_>, partition: PartitionId) -> bool {
     view.is_some_and(|view| view.phase != Phase::Old)
 }
 
-/// The hot range, if any, by the same criteria as `dynamo-ctl doctor`.
+/// The hot ranges, by the same thresholds as `dynamo-ctl doctor`.
 #[expect(clippy::cast_precision_loss, reason = "thresholds are small numbers")]
-fn hottest(ranges: &[RangeCell], thresholds: &Criteria) -> Option<HotRange> {
-    let busy = || ranges.iter().filter_map(|range| range.ops_per_s).filter(|ops_per_s| *ops_per_s > 0.0);
+fn hot_ranges(loads: &[Load], thresholds: &Criteria, owners: impl Fn(u8) -> Vec<String>) -> Vec<HotRange> {
+    let rates = loads.iter().map(|load| load.gets_per_s + load.puts_per_s);
+    let busy = (0_u8..=255).zip(rates.clone()).filter(|(_, rate)| *rate > 0.0);
     // With few active ranges the workload has few keys, so an outlier is not meaningful.
-    if (busy().count() as u64) < thresholds.hot_ranges_least {
-        return None;
+    if (busy.clone().count() as u64) < thresholds.hot_ranges_least {
+        return Vec::new();
     }
-    let (range, cell) = (0_u8..=255)
-        .zip(ranges)
-        .max_by(|(_, a), (_, b)| a.ops_per_s.unwrap_or(0.0).total_cmp(&b.ops_per_s.unwrap_or(0.0)))?;
-    let ops_per_s = cell.ops_per_s?;
-    let times_median = ops_per_s / median(busy());
-    let is_hot = ops_per_s >= thresholds.hot_rate as f64
-        && times_median * 1_000.0 >= thresholds.hot_range_permille as f64;
-    is_hot.then(|| HotRange { range, times_median, ops_per_s, owners: cell.owners.clone() })
+    let median = median(rates);
+    let least = median * thresholds.hot_range_permille as f64 / 1_000.0;
+    let mut hot: Vec<_> = busy
+        .filter(|(_, rate)| *rate >= least)
+        .map(|(range, ops_per_s)| HotRange {
+            range,
+            times_median: ops_per_s / median,
+            ops_per_s,
+            owners: owners(range),
+        })
+        .collect();
+    if hot.iter().map(|hot| hot.ops_per_s).sum::<f64>() < thresholds.hot_rate as f64 {
+        hot.clear();
+    }
+    hot.sort_by(|a, b| b.ops_per_s.total_cmp(&a.ops_per_s));
+    hot
 }
 
 /// The median of the non-zero loads, or zero if there are none.
@@ -252,10 +285,11 @@ pub fn median(loads: impl Iterator<Item = f64>) -> f64 {
     loads.get(loads.len() / 2).copied().unwrap_or(0.0)
 }
 
-/// The hottest keys, merged across coordinators.
-fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
+/// The hottest keys of one range or of all, merged across coordinators.
+pub(super) fn keys(scene: &Scene<'_>, range: Option<u8>) -> Vec<HotKey> {
     let mut keys: BTreeMap<_, telemetry::HotKey> = BTreeMap::new();
-    for key in scene.live().flat_map(|sample| &sample.hottest) {
+    let reported = scene.live().flat_map(|sample| &sample.hottest);
+    for key in reported.filter(|key| range.is_none_or(|range| range == range_of(key.token))) {
         keys.entry((key.bucket, key.token))
             .and_modify(|sum| {
                 sum.per_kilosecond = sum.per_kilosecond.saturating_add(key.per_kilosecond);
@@ -273,11 +307,13 @@ fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
 fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
     let map = scene.app.state.latest.map.as_ref();
     let bucket = map.and_then(|map| map.buckets.get(&key.bucket));
-    let nodes: &[NodeId] = map.map_or(&[], |map| map.owners_of(key.token));
+    let partition = map.map(|map| map.partitions.of(key.token));
+    let nodes: &[NodeId] = partition.map_or(&[], |partition| scene.owners(partition));
     HotKey {
         bucket: bucket.map_or_else(|| key.bucket.to_string(), |bucket| bucket.name.to_string()),
         key: String::from_utf8_lossy(&key.key).escape_debug().collect(),
         range: range_of(key.token),
+        partition: partition.map(|partition| partition.0),
         ops_per_s: per_second(key.per_kilosecond, 1_000),
         puts_per_s: per_second(key.puts_per_kilosecond, 1_000),
         bytes_per_s: per_second(key.bytes_per_second, 1),
@@ -286,19 +322,11 @@ fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
     }
 }
 
-/// Builds the command for a key, hex-encoding it if a shell or terminal could misinterpret it.
 fn command(bucket: Option<&Bucket>, key: &telemetry::HotKey) -> String {
     // Telemetry truncates long keys.
     let is_complete = u32::try_from(key.key.len()).is_ok_and(|bytes| bytes == key.key_bytes);
     let Some(bucket) = bucket.filter(|_| is_complete) else { return "ring show".to_owned() };
-    let written = match std::str::from_utf8(&key.key) {
-        Ok(text) if is_plain(text) => text.to_owned(),
-        _ => {
-            let digits: Vec<String> = key.key.iter().map(|byte| format!("{byte:02x}")).collect();
-            format!("--key-encoding hex {}", digits.concat())
-        }
-    };
-    format!("ring owners --bucket {} {written}", bucket.name)
+    format!("ring owners {}", text::key_arguments(bucket.name.as_str(), &key.key))
 }
 
 #[cfg(test)]

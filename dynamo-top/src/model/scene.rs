@@ -22,8 +22,12 @@ use crate::state::cluster::Moment;
 use crate::state::history::{Acks, Column};
 use crate::state::node::NodeState;
 use crate::state::reports::{Rates, Resources};
+use crate::stats::digest::Digest;
 use crate::stats::freshness::Freshness;
 use crate::tui::pane::Pane;
+
+/// From this many columns on, the overview and the nodes pane also list clients and buckets.
+pub const WIDE_COLUMNS: u16 = 133;
 
 /// The state as of the displayed time.
 #[derive(Debug)]
@@ -39,8 +43,10 @@ pub struct Scene<'a> {
     pub axis: Axis,
     /// The statistics of each axis column; `None` for a gap.
     pub columns: Vec<Option<Column<'a>>>,
-    /// Acknowledgements over the whole axis, for reads and writes.
+    /// Acknowledgements in the percentile window, for reads and writes.
     pub acks: [Acks; 2],
+    /// The latencies of requests in that window.
+    pub latencies: [Digest; 2],
     /// Members, plans and operations, if known for this time.
     pub cluster: Option<Cow<'a, ClusterView>>,
     /// The ring, if known for this time.
@@ -76,7 +82,9 @@ impl<'a> Scene<'a> {
             app.state.history.column(from_ms, (from_ms + step_ms).min(at_ms.max(from_ms + 1)))
         };
         let columns = (0..axis.columns).map(column).collect();
-        let acks = app.state.history.acks(axis.from_ms, axis.to_ms.min(at_ms));
+        let (from_ms, to_ms) = (axis.start_of(axis.window_start()), axis.to_ms.min(at_ms));
+        let (acks, latencies) =
+            (app.state.history.acks(from_ms, to_ms), app.state.history.latencies(from_ms, to_ms));
         let (cluster, ring) = metadata(app);
         let nodes = nodes(app, cluster.as_deref(), &moment);
         let siblings = siblings(app, &moment);
@@ -90,6 +98,7 @@ impl<'a> Scene<'a> {
             axis,
             columns,
             acks,
+            latencies,
             cluster,
             ring,
             nodes,
@@ -107,7 +116,10 @@ impl<'a> Scene<'a> {
 
     /// Whether the data of `pane` is needed.
     pub fn shows(&self, pane: Pane) -> bool {
-        self.pane.is_none_or(|only| only == pane)
+        let is_section =
+            matches!(pane, Pane::Clients | Pane::Buckets) && self.axis.columns >= WIDE_COLUMNS.into();
+        self.pane
+            .is_none_or(|open| open == pane || (is_section && matches!(open, Pane::Overview | Pane::Nodes)))
     }
 
     /// The name of a node, or its id.

@@ -65,7 +65,18 @@ impl ClusterState {
                 self.ingest_report(at_ms, from, report);
             }
         }
+        self.expire_conflicts(at_ms, from);
         self.reports.ingest(response, &self.latest);
+    }
+
+    /// Drops the keys of a node that is unreachable or has no conflicts left, since no page will replace them.
+    fn expire_conflicts(&mut self, at_ms: u64, from: SocketAddr) {
+        let latest = self.latest.source(from);
+        let has_keys = self.sources.get(&from).is_some_and(|source| !source.siblings.keys.is_empty());
+        if has_keys && (latest.error().is_some() || !latest.has_conflicts()) {
+            self.reports.conflicts.before_change(at_ms, &self.sources);
+            self.sources.entry(from).or_default().siblings.keys.clear();
+        }
     }
 
     /// The name of a node, or its id.
@@ -82,6 +93,9 @@ impl ClusterState {
     }
 
     fn ingest_report(&mut self, at_ms: u64, from: SocketAddr, report: &Report) {
+        if matches!(report, Report::Conflicts(_)) {
+            self.reports.conflicts.before_change(at_ms, &self.sources);
+        }
         // A late response from a removed member has no source.
         match (report, self.sources.get_mut(&from)) {
             (Report::Map(_), _) => self.reconcile_sources(),

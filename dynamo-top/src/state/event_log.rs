@@ -66,15 +66,15 @@ pub struct EventLog {
 }
 
 impl EntryKind {
-    /// The marker on the time axis, if this kind has one.
-    pub fn letter(self) -> Option<char> {
+    /// The letter on the time axis and its legend, if this kind has a marker.
+    pub fn marker(self) -> Option<(char, &'static str)> {
         match self {
-            Self::Down => Some('D'),
-            Self::Up => Some('U'),
-            Self::Start => Some('S'),
-            Self::Plan => Some('P'),
-            Self::Commit => Some('C'),
-            Self::Done => Some('E'),
+            Self::Down => Some(('D', "down")),
+            Self::Up => Some(('U', "up")),
+            Self::Start => Some(('S', "started")),
+            Self::Plan => Some(('P', "plan staged")),
+            Self::Commit => Some(('C', "committed")),
+            Self::Done => Some(('E', "plan ended")),
             Self::Audit | Self::Refused => None,
         }
     }
@@ -235,8 +235,8 @@ impl EventLog {
 /// Describes the changes that an operation applies.
 pub fn changes(operation: &Operation) -> String {
     let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
-    // Without changes of members, an operation sets or restores the replication factor.
-    if changes.is_empty() { "replication factor".to_owned() } else { changes.join(", ") }
+    // Without changes of members, an operation rebalances or changes the replication factor.
+    if changes.is_empty() { "ring change".to_owned() } else { changes.join(", ") }
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ pub use slot::{Acks, NodeCell, OpStats, Slot};
 pub use snapshots::Snapshots;
 
 use crate::state::replica_stats::ReplicaStats;
+use crate::stats::digest::Digest;
 
 /// The memory budget for full samples, chosen to keep the whole process under 32 MB with 32 nodes.
 const SNAPSHOT_BYTES_MAX: usize = 6 * 1024 * 1024;
@@ -112,9 +113,22 @@ impl History {
         tens.or_else(|| self.seconds.column(from_ms, to_ms))
     }
 
-    /// Get and put acknowledgements over a range of Unix time. Uses 1 s samples where available and 10 s
-    /// samples before that.
+    /// Get and put acknowledgements over a range of Unix time.
     pub fn acks(&self, from_ms: u64, to_ms: u64) -> [Acks; 2] {
+        let (slots, nodes) = (self.slots(from_ms, to_ms), self.nodes.len());
+        let gets = Acks::sum(&slots.clone().map(|slot| &slot.acks[0]), nodes);
+        [gets, Acks::sum(&slots.map(|slot| &slot.acks[1]), nodes)]
+    }
+
+    /// Get and put latencies over a range of Unix time. A sum of columns would repeat a 10 s sample in each of them.
+    pub fn latencies(&self, from_ms: u64, to_ms: u64) -> [Digest; 2] {
+        let slots = self.slots(from_ms, to_ms);
+        let gets = Digest::sum(slots.clone().map(|slot| &slot.reads.digest));
+        [gets, Digest::sum(slots.map(|slot| &slot.writes.digest))]
+    }
+
+    /// Uses 1 s samples where available and 10 s samples before that.
+    fn slots(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
         let step_ms = Resolution::Ten.seconds() * 1_000;
         // Split at a 10 s boundary, so that the overlap of the two series is not counted twice.
         let first_ms = self.seconds.first_ms().unwrap_or(to_ms).div_ceil(step_ms) * step_ms;
@@ -122,10 +136,7 @@ impl History {
         let tens = self.tens.between(from_ms, middle_ms);
         // No 10 s samples may have arrived yet.
         let has_tens = tens.clone().next().is_some();
-        let slots = tens.chain(self.seconds.between(if has_tens { middle_ms } else { from_ms }, to_ms));
-        let nodes = self.nodes.len();
-        let gets = Acks::sum(&slots.clone().map(|slot| &slot.acks[0]), nodes);
-        [gets, Acks::sum(&slots.map(|slot| &slot.acks[1]), nodes)]
+        tens.chain(self.seconds.between(if has_tens { middle_ms } else { from_ms }, to_ms))
     }
 
     /// The inverse of [`History::index_of`].
@@ -196,7 +207,7 @@ fn to_usize(count: u64) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::telemetry::Packed;
+    use shared::wire::telemetry::{Histogram, Packed};
 
     use super::*;
 
@@ -251,6 +262,20 @@ mod tests {
     }
 
     #[test]
+    fn latencies_count_each_request_once() {
+        let mut history = History::default();
+        for (resolution, number) in
+            [(Resolution::Ten, 10), (Resolution::Second, 109), (Resolution::Second, 110)]
+        {
+            let mut sample =
+                Sample { seconds: resolution.seconds().try_into().unwrap(), ..Sample::default() };
+            sample.gets.latencies = Histogram::new(vec![(900, resolution.seconds())]).unwrap();
+            history.insert(NodeId(1), resolution, number, &mut sample, &Arc::default());
+        }
+        assert_eq!(history.latencies(100_000, 111_000)[0].count(), 11);
+    }
+
+    #[test]
     fn no_data_before_first_start() {
         let mut history = History::default();
         let mut ten = sample(50);
@@ -287,7 +312,7 @@ mod tests {
     }
 
     fn busy(node: u64) -> Sample {
-        use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
+        use shared::wire::telemetry::{AnswerSample, PeerSample, RangeSample};
         let histogram = Histogram::new(
             (1..60).map(|position| (position * position * 37, 5 + u64::from(position))).collect(),
         )

@@ -3,14 +3,13 @@
 //! Nodes number their samples with a monotonic clock. [`NodeState`] maps those numbers to wall time, keeping
 //! consecutive samples adjacent.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use shared::id::{Boot, NodeId};
-use shared::token::Token;
-use shared::wire::conflict::ConflictsPage;
-use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange, range_of};
+use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange};
 
+use crate::state::conflicts::Siblings;
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
 
 /// The window for current rates and percentiles.
@@ -35,30 +34,6 @@ pub struct NodeState {
     anchors: [Option<Anchor>; 2],
     /// The clock correction that the anchors are based on.
     correction_ms: i64,
-}
-
-/// The ranges in which a node has keys with siblings, gathered page by page.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Siblings {
-    known: BTreeSet<u8>,
-    current_pass: BTreeSet<u8>,
-}
-
-impl Siblings {
-    pub fn ranges(&self) -> impl Iterator<Item = u8> {
-        self.known.iter().copied()
-    }
-
-    /// Adds a page. The last page of a pass also drops the ranges that the pass did not find.
-    pub fn ingest(&mut self, page: &ConflictsPage) {
-        let ranges = page.conflicts.iter().map(|found| range_of(Token::of(found.bucket, &found.key)));
-        self.current_pass.extend(ranges);
-        if page.next.is_none() {
-            self.known = std::mem::take(&mut self.current_pass);
-        } else {
-            self.known.extend(&self.current_pass);
-        }
-    }
 }
 
 /// A sample assigned to a time slot.

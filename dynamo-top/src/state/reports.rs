@@ -12,12 +12,15 @@ use serde::{Deserialize, Serialize};
 use shared::wire::background::Limit;
 use shared::wire::clients::{ClientErrors, ClientStats, PortStats};
 use shared::wire::conditional::ConditionalStats;
+use shared::wire::conflict::Conflict;
 use shared::wire::control::Report;
-use shared::wire::node::PeerLink;
+use shared::wire::node::{PeerLink, ProcessUsage};
 use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::UsageReport;
 
-use crate::input::poller::{Response, Scan};
+use crate::input::poller::{Response, Scan, Versions};
+use crate::state::conflicts;
+use crate::state::node::NodeState;
 use crate::state::slow_log::SlowLog;
 use crate::state::timeline::Timeline;
 
@@ -40,7 +43,7 @@ pub struct ClientSummary {
     pub errors: Vec<ClientErrors>,
 }
 
-/// The figures that every frame needs, per 1,000 seconds.
+/// The figures that every frame needs. Requests are per 1,000 seconds.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Rates {
     /// Requests rejected before they reached a coordinator, which telemetry samples do not count.
@@ -49,6 +52,8 @@ pub struct Rates {
     pub conditional_requests: u64,
     /// Their counts in the recent window.
     pub conditional: ConditionalStats,
+    /// CPU and disk I/O per second.
+    pub process: BTreeMap<SocketAddr, ProcessUsage>,
 }
 
 /// The part of a node's reports that its detail shows.
@@ -67,7 +72,9 @@ pub type Resources = BTreeMap<SocketAddr, NodeResources>;
 
 /// A digest of the latest reports of all reachable nodes.
 pub trait Summary: Default + Serialize + DeserializeOwned {
-    fn of(latest: &Collector) -> Self;
+    type Input;
+
+    fn of(latest: &Self::Input) -> Self;
 }
 
 /// A summary of each polling round. It is archived when the next round begins, so that reports are merged once
@@ -80,7 +87,7 @@ pub struct Rounds<T> {
 
 impl<T: Summary> Rounds<T> {
     /// The summary at some time, and when its round began.
-    pub fn at(&self, at_ms: u64, latest: &Collector) -> (u64, T) {
+    pub fn at(&self, at_ms: u64, latest: &T::Input) -> (u64, T) {
         if at_ms >= self.began_ms {
             (self.began_ms, T::of(latest))
         } else {
@@ -88,7 +95,7 @@ impl<T: Summary> Rounds<T> {
         }
     }
 
-    fn before_change(&mut self, at_ms: u64, latest: &Collector) {
+    pub(super) fn before_change(&mut self, at_ms: u64, latest: &T::Input) {
         if at_ms >= self.began_ms.saturating_add(ROUND_MS) {
             self.past.record(self.began_ms, &T::of(latest));
             self.began_ms = at_ms;
@@ -104,6 +111,9 @@ pub struct Reports {
     pub replication: Timeline<ReplicationReport>,
     /// Scans for the largest keys, each with the time at which it ended.
     pub scans: Timeline<(u64, Scan)>,
+    /// The versions that were read last, and when.
+    pub versions: Option<(u64, Versions)>,
+    pub conflicts: Rounds<Vec<Conflict>>,
     pub slow_log: SlowLog,
     /// Rebuilds, hinted handoff, transfers and repairs.
     pub background: Timeline<Vec<Activity>>,
@@ -121,15 +131,15 @@ impl Reports {
                 || (response.answer.is_err() && latest.source(response.from).measured().is_some());
         if changes_all {
             self.clients.before_change(response.at_ms, latest);
-            self.rates.before_change(response.at_ms, latest);
         }
         if changes_all || has(|report| matches!(report, Report::Status(status) if status.is_measured())) {
+            self.rates.before_change(response.at_ms, latest);
             self.resources.before_change(response.at_ms, latest);
         }
     }
 
     /// Ingests a response that `latest` has recorded.
-    pub fn ingest(&mut self, Response { at_ms, from, answer, scan }: Response, latest: &Collector) {
+    pub fn ingest(&mut self, Response { at_ms, from, answer, scan, versions }: Response, latest: &Collector) {
         let (source, mut changes_background) = (latest.source(from), answer.is_err());
         for report in answer.unwrap_or_default() {
             match report {
@@ -148,6 +158,9 @@ impl Reports {
             let busy = all.filter(|status| !status.jobs.is_empty() || status.limit != Limit::Hardware);
             self.background.record(at_ms, &Activity::summarise(&busy.cloned().collect::<Vec<_>>()));
         }
+        if let Some(versions) = versions {
+            self.versions = Some((at_ms, versions));
+        }
         if let Some(scan) = scan {
             self.scans.record(at_ms, &(at_ms, scan));
         }
@@ -155,6 +168,8 @@ impl Reports {
 }
 
 impl Summary for ClientSummary {
+    type Input = Collector;
+
     fn of(latest: &Collector) -> Self {
         let reports = || latest.polled().filter_map(|(_, source)| source.clients());
         let mut clients = merge_clients(reports());
@@ -173,12 +188,15 @@ impl Summary for ClientSummary {
 }
 
 impl Summary for Rates {
+    type Input = Collector;
+
     fn of(latest: &Collector) -> Self {
         let mut rates = Self::default();
         for (address, source) in latest.polled() {
             let clients = source.clients().into_iter().flat_map(|report| &report.clients);
             let rejected = clients.map(|client| client.per_kilosecond.rejected).fold(0, u64::saturating_add);
             rates.rejected.insert(address, rejected);
+            rates.process.extend(source.measured().map(|report| (address, report.process)));
             let Some(conditional) = source.conditional() else { continue };
             rates.conditional.absorb(&conditional.recent);
             rates.conditional_requests +=
@@ -189,6 +207,8 @@ impl Summary for Rates {
 }
 
 impl Summary for Resources {
+    type Input = Collector;
+
     fn of(latest: &Collector) -> Self {
         let resources = |source: &Source| {
             source.measured().map(|report| NodeResources {
@@ -202,5 +222,13 @@ impl Summary for Resources {
             })
         };
         latest.polled().filter_map(|(address, source)| Some((address, resources(source)?))).collect()
+    }
+}
+
+impl Summary for Vec<Conflict> {
+    type Input = BTreeMap<SocketAddr, NodeState>;
+
+    fn of(nodes: &Self::Input) -> Self {
+        conflicts::merge(nodes.values().map(|node| &node.siblings))
     }
 }

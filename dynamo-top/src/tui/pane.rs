@@ -37,11 +37,18 @@ pub enum Pane {
     LargestKeys,
     /// Round-trip time, traffic and replication backlog between zones.
     Zones,
+    /// Keys with siblings in all buckets.
+    Conflicts,
+    /// Partitions, owners and hottest keys of one token range.
+    RangeDetail,
+    /// The versions of the key selected in the conflicts pane.
+    #[value(hide = true)]
+    ConflictDetail,
 }
 
 impl Pane {
     /// The panes that have a key, in the order of the tab bar.
-    pub const TABS: [Self; 12] = [
+    pub const TABS: [Self; 13] = [
         Self::Overview,
         Self::Ring,
         Self::Nodes,
@@ -54,11 +61,18 @@ impl Pane {
         Self::Clients,
         Self::Buckets,
         Self::Slowlog,
+        Self::Conflicts,
     ];
 
     /// The tabs, then the panes that are opened from them.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::TABS.into_iter().chain([Self::NodeDetail, Self::LargestKeys, Self::Zones])
+        Self::TABS.into_iter().chain([
+            Self::NodeDetail,
+            Self::LargestKeys,
+            Self::Zones,
+            Self::RangeDetail,
+            Self::ConflictDetail,
+        ])
     }
 
     /// The tab that it belongs to.
@@ -67,6 +81,8 @@ impl Pane {
         match self {
             Self::NodeDetail | Self::Zones => Self::Nodes,
             Self::LargestKeys => Self::Buckets,
+            Self::RangeDetail => Self::Ring,
+            Self::ConflictDetail => Self::Conflicts,
             _ => self,
         }
     }
@@ -81,6 +97,9 @@ impl Pane {
                 | Self::NodeDetail
                 | Self::LargestKeys
                 | Self::Zones
+                | Self::Conflicts
+                | Self::RangeDetail
+                | Self::ConflictDetail
         )
     }
 
@@ -102,6 +121,9 @@ impl Pane {
             Self::NodeDetail => "node-detail",
             Self::LargestKeys => "largest-keys",
             Self::Zones => "zones",
+            Self::Conflicts => "conflicts",
+            Self::RangeDetail => "range-detail",
+            Self::ConflictDetail => "conflict-detail",
         }
     }
 
@@ -137,27 +159,30 @@ impl Pane {
 }
 
 /// The columns of the nodes pane. Rows can be sorted by each.
-pub const NODE_COLUMNS: [Column; 20] = [
+pub const NODE_COLUMNS: [Column; 23] = [
     Column::text("NODE", 6, 21),
-    Column::text("ST", 2, 2),
-    Column::numeric("OWN%", 5).drop_order(4),
-    Column::numeric("STORED", 6).drop_order(3),
-    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right_aligned: false, drop_order: 2 },
-    Column::numeric("op/s", 5).drop_order(1),
-    Column::numeric("W p99", 5).drop_order(1),
-    Column::numeric("R p99", 5).drop_order(1),
-    Column::numeric("DECIDED", 7).drop_order(3),
+    Column::text("STATE", 5, 15),
+    Column::numeric("OWN%", 5).drop_order(5),
+    Column::numeric("STORED", 6).drop_order(4),
+    Column::text("LOAD/TARGET", 11, 30).drop_order(2),
+    Column::numeric("op/s", 4).drop_order(1),
+    Column::numeric("put p99", 7).drop_order(1),
+    Column::numeric("get p99", 7).drop_order(2),
+    Column::numeric("WAITED ON", 9).drop_order(7),
     Column::numeric("HINTS", 5).drop_order(2),
     Column::numeric("fail/s", 6).drop_order(5),
-    Column::numeric("get/s", 5).drop_order(6),
-    Column::numeric("put/s", 5).drop_order(6),
-    Column { title: "op/s history", width_min: 12, width_max: 40, is_right_aligned: false, drop_order: 7 },
-    Column::numeric("CONFL", 5).drop_order(8),
-    Column::numeric("DISK", 5).drop_order(9),
-    Column::numeric("FREE", 5).drop_order(9),
-    Column::numeric("MEM", 5).drop_order(10),
-    Column::text("ZONE", 4, 12).drop_order(11),
-    Column::text("UPTIME", 6, 7).drop_order(12),
+    Column::numeric("get/s", 5).drop_order(11),
+    Column::numeric("put/s", 5).drop_order(11),
+    Column::text("op/s history", 12, 40).drop_order(9),
+    Column::numeric("CONFLICTS", 9).drop_order(10),
+    Column::numeric("CPU%", 4).drop_order(3),
+    Column::numeric("MEM", 4).drop_order(4),
+    Column::numeric("DISK", 4).drop_order(6),
+    Column::numeric("FREE", 4).drop_order(6),
+    Column::numeric("DISK R/s", 8).drop_order(8),
+    Column::numeric("DISK W/s", 8).drop_order(8),
+    Column::text("ZONE", 4, 12).drop_order(12),
+    Column::numeric("UPTIME", 7).drop_order(10),
 ];
 
 #[cfg(test)]
@@ -167,7 +192,7 @@ mod tests {
     #[test]
     fn next_and_previous_wrap_around() {
         assert_eq!(Pane::Overview.next(), Pane::Ring);
-        assert_eq!(Pane::Overview.previous(), Pane::Slowlog);
+        assert_eq!(Pane::Overview.previous(), Pane::Conflicts);
         assert!(Pane::TABS.iter().all(|pane| pane.next().previous() == *pane));
     }
 }

@@ -57,8 +57,7 @@ pub fn listing(model: &Model) -> Listing {
 
 /// The bucket under the cursor.
 pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a BucketRow> {
-    let shown = listing(model).shown(ui);
-    model.buckets.as_ref()?.rows.get(*shown.get(ui.line).or(shown.last())?)
+    model.buckets.as_ref()?.rows.get(listing(model).selected(ui)?)
 }
 
 /// The result of the last scan.

@@ -115,16 +115,15 @@ fn headline(finding: &FindingRow, columns: u16) -> Vec<StyledText> {
     wrapped(&lead, &finding.text, columns, role(finding.severity))
 }
 
-/// Wraps long commands with a trailing backslash, so that they can be pasted unchanged.
 fn steps(finding: &FindingRow, columns: u16) -> impl Iterator<Item = StyledText> {
-    finding.steps.iter().flat_map(move |step| {
-        let pieces = wrap_text(&format!("   {step}"), columns.saturating_sub(1));
-        let count = pieces.len();
-        pieces
-            .into_iter()
-            .zip(1..)
-            .map(move |(piece, number)| (if number < count { piece + "\\" } else { piece }, Role::Accent))
-    })
+    finding.steps.iter().flat_map(move |step| wrap_command(step, columns)).map(|line| (line, Role::Accent))
+}
+
+/// Wraps a long command with trailing backslashes, so that it can be pasted unchanged.
+pub(super) fn wrap_command(command: &str, columns: u16) -> Vec<String> {
+    let mut lines = wrap_text(&format!("   {command}"), columns.saturating_sub(1));
+    lines.iter_mut().rev().skip(1).for_each(|line| line.push('\\'));
+    lines
 }
 
 fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> {

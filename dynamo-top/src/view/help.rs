@@ -7,20 +7,19 @@ use super::canvas::Canvas;
 use crate::tui::keymap::{Context, Keymap};
 use crate::tui::widget::help::Help;
 
-/// Explains the symbols that have no inline legend.
-const LEGEND: [&str; 12] = [
-    "ST       U up, S stale (3 s), D down (10 s), ? unknown;",
-    "         then N normal, C catching up (repair), J joining,",
-    "         L leaving, X removed, W waiting to join",
-    "OWN%     share of partitions with a replica on this node",
-    "STORED   size of its records in bytes",
-    "DECIDED  share of quorums completed by its response",
-    "CONFL    keys with siblings",
-    "p50 p99  latency in ms over the last 5 seconds;",
-    "         in titles, over the visible time range",
-    "...      no data",
-    "events   D down or unreachable, U up, S started,",
-    "         P staged, C committed, E operation ended",
+/// Defines the columns of the node table.
+pub(super) const GLOSSARY: [&str; 11] = [
+    "STATE      stale: no data for 3 s; down: for 10 s;",
+    "           catch-up: first repair since startup is running",
+    "OWN%       share of partitions with a replica on the node",
+    "STORED     size of its records in bytes",
+    "LOAD       its share of replica responses",
+    "op/s, p99  requests that it coordinates; latency in ms",
+    "WAITED ON  share of quorums completed by its response",
+    "CPU%       100 is one core",
+    "DISK FREE  bytes used by its store, and still available",
+    "R/s, W/s   bytes that it reads from and writes to disk",
+    "...        no data",
 ];
 
 /// Draws the overlay on top of the current pane.
@@ -29,10 +28,10 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     let sections = keymap.help(Context::Pane(canvas.ui.pane));
     let glyphs = canvas.skin.glyphs;
     let marks = [
-        format!("ring     {} no quorum, {} no spare replica,", glyphs.lost(), glyphs.short()),
-        format!("         {} moving, {} siblings", glyphs.transfer(), glyphs.siblings()),
+        format!("ring       {} no quorum, {} no spare replica,", glyphs.lost(), glyphs.short()),
+        format!("           {} moving, {} siblings", glyphs.transfer(), glyphs.siblings()),
     ];
-    let notes: Vec<String> = LEGEND.into_iter().map(str::to_owned).chain(marks).collect();
+    let notes: Vec<String> = GLOSSARY.into_iter().map(str::to_owned).chain(marks).collect();
     let help = Help {
         title: "Help",
         sections: &sections,

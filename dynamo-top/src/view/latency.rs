@@ -1,11 +1,12 @@
 //! Draws latency heat maps, acknowledgement ranks and each replica's share of completed quorums.
 
+use std::collections::BTreeSet;
+
 use dynamo_client::findings::Check;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::canvas::{Canvas, split, split_left};
-use crate::model::Model;
+use super::canvas::{Canvas, below, split, split_left};
 use crate::model::axis::{Axis, Marker};
 use crate::model::latency::{Latency, is_bottleneck};
 use crate::state::event_log::EntryKind;
@@ -17,11 +18,14 @@ use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
-use crate::tui::widget::paint::number;
+use crate::tui::widget::paint::{number, put, width};
 use crate::tui::widget::ranks::{Decider, Rank, Ranks};
 
 /// The spacing of time labels.
 const TICK_COLUMNS: usize = 15;
+
+/// The title, three rows of cells, the time axis and the legend.
+const HEIGHT_WITH_LEGEND: u16 = 6;
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -31,13 +35,13 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         return section(canvas, area, first);
     }
     let ranks_height = (canvas.model.nodes.rows.len() + 6).min(12);
-    let (maps, below) = split(area, area.height - super::canvas::rows(ranks_height).min(area.height / 3));
+    let (maps, bottom) = split(area, area.height - super::canvas::rows(ranks_height).min(area.height / 3));
     let (upper, lower) = if maps.height >= 16 { split(maps, maps.height / 2) } else { (maps, Rect::ZERO) };
     section(canvas, upper, first);
     if !lower.is_empty() {
         section(canvas, lower, second);
     }
-    let (left, right) = split_left(below, if below.width >= 100 { below.width / 2 } else { below.width });
+    let (left, right) = split_left(bottom, if bottom.width >= 100 { bottom.width / 2 } else { bottom.width });
     ranks(canvas, left, first);
     if right.width >= 20 {
         ranks(canvas, right, second);
@@ -47,21 +51,53 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 /// Draws one titled heat map.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
-    let cursor_text = readout(canvas, area, latency);
-    let description = cursor_text.unwrap_or_else(|| headline(canvas.model, latency));
+    let area = draw_legend(canvas, area, latency);
     let name = kind.pick("READ LATENCY", "WRITE LATENCY");
+    let available = area.width.saturating_sub(width(name) + 6);
+    let description = readout(canvas, area, latency).unwrap_or_else(|| headline(latency, available));
     let rest = canvas.title(area, Pane::Latency, name, &description, "");
     with_map(canvas, latency, |canvas, map| {
         map.render(rest, canvas.buf);
         let (plan, unknown) = (map.plan(rest), latency.columns.len() - map.columns.len());
         canvas.hits.add(plan.cells, Target::Heat { plan, unknown });
+        let corner = Rect { x: rest.x, width: plan.axis.x - rest.x, ..plan.axis };
+        let step = format!("{}/col", text::period(canvas.model.axis.step_ms));
+        put(canvas.buf, corner, (0, 0), &step, canvas.skin.style(Role::Dim));
     });
+}
+
+/// Explains the visible markers and gaps in the last row, if there are any. Returns the area above.
+fn draw_legend(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Rect {
+    let axis = &canvas.model.axis;
+    let visible = usize::from(area.width.saturating_sub(super::GUTTER_WIDTH));
+    let first = axis.columns.saturating_sub(visible).max(axis.unknown);
+    let kinds: BTreeSet<_> =
+        axis.markers.iter().filter(|marker| marker.column >= first).map(|marker| marker.kind).collect();
+    let mut entries: Vec<_> =
+        kinds.into_iter().filter_map(|kind| Some((kind.marker()?, marker_role(kind)))).collect();
+    if latency.columns.iter().skip(first).any(Option::is_none) {
+        entries.push(((canvas.skin.glyphs.gap(), "no data"), Role::Gap));
+    }
+    if entries.is_empty() || area.height < HEIGHT_WITH_LEGEND {
+        return area;
+    }
+    let (rest, line) = split(area, area.height - 1);
+    let mut x = 1;
+    for ((sign, meaning), role) in entries {
+        x = put(canvas.buf, line, (x, 0), &sign.to_string(), canvas.skin.style(role));
+        x = put(canvas.buf, line, (x, 0), &format!(" {meaning}  "), canvas.skin.style(Role::Dim));
+    }
+    rest
+}
+
+fn marker_role(kind: EntryKind) -> Role {
+    super::events::role(kind).unwrap_or(Role::Accent)
 }
 
 /// Describes the cell under the cursor, if there is one.
 fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<String> {
     let row = canvas.ui.row.filter(|_| canvas.ui.focused() == Pane::Latency)?;
-    let inner = super::canvas::below(area, 1);
+    let inner = below(area, 1);
     let mut label = None;
     with_map(canvas, latency, |_, map| {
         let row = row.min(map.plan(inner).rows.count().saturating_sub(1));
@@ -74,21 +110,26 @@ fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<Str
     label
 }
 
-fn headline(model: &Model, latency: &Latency) -> String {
-    let step = model.axis.step_ms / 1_000;
+/// The percentiles and their window, then the objective if it fits.
+fn headline(latency: &Latency, available: u16) -> String {
     let was = |before: Option<u64>| {
         before.map(|us| format!(" (was {})", text::millis(Some(us)))).unwrap_or_default()
     };
     let over =
         latency.over_objective.map(|share| format!(" ({:.1}% over)", share * 100.0)).unwrap_or_default();
-    format!(
-        "(ms, {step}s/col)  p50 {}{}  p99 {}{}  objective {}{over}",
+    let percentiles = format!(
+        "(ms, last {}) p50 {}{}  p99 {}{}",
+        text::period(latency.window_ms),
         text::millis(latency.p50_us),
         was(latency.baseline_p50_us),
         text::millis(latency.p99_us),
         was(latency.baseline_p99_us),
-        text::millis(Some(latency.objective_us)),
-    )
+    );
+    let objective = format!("{percentiles}  objective {}", text::millis(Some(latency.objective_us)));
+    [format!("{objective}{over}"), objective]
+        .into_iter()
+        .find(|line| width(line) <= available)
+        .unwrap_or(percentiles)
 }
 
 fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut Canvas<'_>, &Heatmap<'_>)) {
@@ -101,11 +142,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
     markers.sort_by_key(|marker| marker.kind != EntryKind::Start);
     let mark = |marker: &Marker| {
         let column = marker.column.checked_sub(unknown)?;
-        Some(Mark {
-            column,
-            letter: marker.kind.letter()?,
-            role: super::events::role(marker.kind).unwrap_or(Role::Accent),
-        })
+        Some(Mark { column, letter: marker.kind.marker()?.0, role: marker_role(marker.kind) })
     };
     let marks: Vec<Mark> = markers.into_iter().filter_map(mark).collect();
     let ticks = ticks(canvas, &canvas.model.axis, unknown);
@@ -114,7 +151,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
         .ui
         .row
         .filter(|_| has_cursor)
-        .map(|row| Cursor { column: latency.columns.len().saturating_sub(1), row: Some(row) });
+        .map(|row| Cursor { column: columns.len().saturating_sub(1), row: Some(row) });
     let map = Heatmap {
         columns: &columns,
         objective_us: Some(number(latency.objective_us)),
@@ -147,9 +184,7 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
 /// Draws acknowledgement latency by rank and each replica's share of completed quorums.
 pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let name = kind.pick("READ RESPONSES", "WRITE ACKS");
-    let axis = &canvas.model.axis;
-    let known = axis.columns.saturating_sub(axis.unknown) as u64;
-    let over = text::duration(axis.step_ms.saturating_mul(known));
+    let over = text::period(canvas.model.latency(kind).window_ms);
     let description = format!("(p50, p99 ms; last {over})");
     let rest = canvas.title(area, Pane::Latency, name, &description, "");
     let latency = canvas.model.latency(kind);

@@ -5,8 +5,9 @@ use jiff::tz::TimeZone;
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split};
+use super::findings::wrap_text;
 use super::value::Value;
-use super::{buckets, clients, node_detail, slow_log, zones};
+use super::{buckets, clients, conflicts, node_detail, range_detail, slow_log, zones};
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::state::clock::Mode;
@@ -54,6 +55,9 @@ impl Listing {
             Pane::Slowlog => slow_log::listing(model, zone),
             Pane::NodeDetail => node_detail::listing(model, zone),
             Pane::Zones => zones::listing(model),
+            Pane::Conflicts => conflicts::listing(model),
+            Pane::ConflictDetail => conflicts::versions(model, zone),
+            Pane::RangeDetail => range_detail::listing(model),
             _ => Self::default(),
         }
     }
@@ -88,6 +92,12 @@ impl Listing {
             });
         }
         shown
+    }
+
+    /// The index of the row under the cursor.
+    pub fn selected(&self, ui: &Ui) -> Option<usize> {
+        let shown = self.shown(ui);
+        shown.get(ui.line).or(shown.last()).copied()
     }
 
     /// Draws only the table, in its default order and without a selection.
@@ -129,17 +139,34 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
     let line = canvas.ui.line.min(shown.len().saturating_sub(1));
     let Some(selected) = shown.get(line) else {
         let reason = if listing.rows.is_empty() { &listing.empty } else { "no rows match the filter" };
-        let reason = super::findings::wrap_text(reason, rest.width.saturating_sub(1));
+        let reason = wrap_text(&printable(reason), rest.width.saturating_sub(1));
         lines(canvas, rest, &reason, Role::Dim);
         return;
     };
-    let (table, details) = split(rest, rest.height - rows(selected.details.len()).min(rest.height / 3));
+    let wrap = |line: &String| wrap_text(line, rest.width.saturating_sub(1));
+    let mut notes: Vec<_> = selected.details.iter().flat_map(wrap).collect();
+    let room = (rest.height / 3).max(rest.height.saturating_sub(rows(shown.len() + 1)));
+    if rows(notes.len()) > room && room > 1 {
+        notes.splice(usize::from(room - 1).., ["...".to_owned()]);
+    }
+    let (table, details) = split(rest, rest.height - rows(notes.len()).min(room));
     let cells: Vec<_> = shown.iter().map(|row| row.cells(canvas.zone)).collect();
     canvas.table(table, &listing.layout(), &cells, (canvas.ui.listing_sort, Some(line)), |hit| match hit {
         Hit::Row(row) => Some(Target::Line(row)),
         Hit::Heading(column) => Some(Target::Heading(column)),
     });
-    lines(canvas, details, &selected.details, Role::Accent);
+    lines(canvas, details, &notes, Role::Accent);
+}
+
+/// Draws the first rows of a pane's listing inside another pane.
+pub fn section(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
+    let listing = Listing::of(canvas.model, pane, canvas.zone);
+    let rest = canvas.title(area, pane, listing.title, &listing.description, &format!(":{}", pane.name()));
+    if listing.rows.is_empty() {
+        lines(canvas, rest, &[listing.empty], Role::Dim);
+    } else {
+        listing.draw_rows(canvas, rest);
+    }
 }
 
 fn lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[String], role: Role) -> Rect {

@@ -31,7 +31,7 @@ fn latencies(canvas: &mut Canvas<'_>, area: Rect) {
     let name = |position: usize| matrix.names.get(position).map_or("?", String::as_str);
     let cursor_text = under.map_or_else(String::new, |cell| {
         format!(
-            "  {}->{}: p50 {} p99 {}, {}/s, decided {:.0}%",
+            "  {}->{}: p50 {} p99 {}, {}/s, waited on {:.0}%",
             name(row),
             name(column),
             text::millis(cell.p50_us),

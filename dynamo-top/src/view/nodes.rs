@@ -3,10 +3,13 @@
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below, rows, split};
+use super::help::GLOSSARY;
+use super::overview;
 use super::value::Value;
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
+use crate::state::node::SPAN_S;
 use crate::stats::freshness::Freshness;
 use crate::text;
 use crate::tui::mouse::Target;
@@ -24,7 +27,14 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     // The nodes keep at least half of the rows.
     let reserved = rows(canvas.model.nodes.rows.len() + 2).min(upper.height / 2);
     let upper = super::zones::section(canvas, upper, reserved);
-    section(canvas, upper);
+    let (table, spare) = split(upper, rows(canvas.model.nodes.rows.len().max(1) + 2));
+    section(canvas, table);
+    let spare = overview::clients_and_buckets(canvas, spare);
+    if spare.height > rows(GLOSSARY.len()) {
+        GLOSSARY
+            .iter()
+            .fold(below(spare, 1), |rest, line| canvas.line(rest, &format!("  {line}"), Role::Dim));
+    }
     if let (Some(row), true) = (selected, detail_height > 0) {
         let rest = canvas.title(lower, Pane::Nodes, &row.name, &row.address, "");
         draw_selected(canvas, rest, row);
@@ -47,7 +57,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
     // Omit the title if only the rows fit.
     let rest = if area.height >= 3 {
-        canvas.title(area, Pane::Nodes, "NODES", skew.trim_end(), &legend)
+        canvas.title(area, Pane::Nodes, "NODES", format!("(last {SPAN_S}s) {skew}").trim_end(), &legend)
     } else {
         area
     };
@@ -63,19 +73,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         };
         canvas.line(below(rest, 1), reason, Role::Dim);
     }
-    let mut columns = columns(&shown, rest.width);
-    let [_, _, _, _, shares, _, _, _, decided, _, failures, .., disk, free, memory, zone, uptime] =
-        &mut columns;
-    if canvas.ui.pane == Pane::Nodes {
-        // The overview prioritizes load columns, and the full-screen pane prioritizes resources.
-        [failures, disk, free, memory, uptime].into_iter().for_each(|column| column.drop_order = 2);
-        (shares.drop_order, decided.drop_order) = (5, 5);
-    }
-    if canvas.model.topology.zones.len() > 1 {
-        let longest = shown.iter().filter_map(|row| row.zone.as_deref()).map(width).max().unwrap_or(0);
-        zone.width_min = longest.clamp(zone.width_min, zone.width_max);
-        (zone.drop_order, decided.drop_order) = (1, 6);
-    }
+    let columns = columns(canvas, &shown, rest.width);
     canvas.table(rest, &columns, &rows, (canvas.ui.sort, selected), |hit| match hit {
         Hit::Heading(column) => Some(Target::Heading(column)),
         Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),
@@ -95,13 +93,54 @@ pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     order(&rows, sort).into_iter().filter_map(|position| matching.get(position).copied()).collect()
 }
 
-/// Widens the name column to the longest name if the state still fits, because names and addresses often
-/// differ only at the end.
-fn columns(rows: &[&NodeRow], available: u16) -> [Column; 20] {
+/// Fits the text columns to their contents, and decides which columns a narrow screen drops.
+fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 23] {
     let mut columns = NODE_COLUMNS;
-    let [name, ..] = &mut columns;
-    let longest = rows.iter().map(|row| width(&row.name)).max().unwrap_or(0);
-    name.width_min = longest.min(available.saturating_sub(5)).clamp(name.width_min, name.width_max);
+    let [
+        name,
+        state,
+        _,
+        _,
+        load,
+        _,
+        _,
+        _,
+        _,
+        _,
+        failures,
+        ..,
+        cpu,
+        memory,
+        disk,
+        free,
+        read,
+        write,
+        zone,
+        uptime,
+    ] = &mut columns;
+    let fit = |column: &mut Column, text: fn(&NodeRow) -> String| {
+        // Names and addresses often differ only at the end, so they are truncated only to keep the state.
+        let longest = rows.iter().map(|row| width(&text(row))).max().unwrap_or(0);
+        column.width_min = longest.min(available.saturating_sub(8)).clamp(column.width_min, column.width_max);
+        column.width_max = column.width_min;
+    };
+    fit(name, |row| row.name.clone());
+    fit(state, NodeRow::state_label);
+    fit(zone, |row| row.zone.clone().unwrap_or_default());
+    if canvas.ui.pane == Pane::Nodes {
+        // The overview prioritizes load columns, and the full-screen pane prioritizes resources.
+        [&mut *cpu, memory, disk, free, &mut *read, &mut *write]
+            .into_iter()
+            .for_each(|column| column.drop_order = 1);
+        (failures.drop_order, uptime.drop_order, load.drop_order) = (2, 2, 5);
+    }
+    if rows.iter().all(|row| row.cpu_share.is_none()) {
+        // Releases before 0.4 do not report these.
+        [cpu, read, write].into_iter().for_each(|column| column.drop_order = u8::MAX);
+    }
+    if canvas.model.topology.zones.len() > 1 {
+        zone.drop_order = 1;
+    }
     columns
 }
 
@@ -133,7 +172,7 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
     let failures = warn_if(rate(row.failures_per_s), row.failures_per_s.is_some_and(|rate| rate > 0.0));
     vec![
         Cell::text(row.name.clone()),
-        Cell::number(row.state.clone(), Some(severity)).role(role),
+        Cell::number(row.state_label(), Some(severity)).role(role),
         number(Value::Share(row.owned_share)),
         counted(row.stored_bytes),
         bullet,
@@ -151,11 +190,14 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
         rate(row.puts_per_s),
         series,
         counted(row.conflicts),
+        Cell::number(text::amount(row.cpu_share.map(|share| share * 100.0)), row.cpu_share),
+        counted(row.resident_bytes),
         counted(row.disk_used_bytes),
         counted(row.disk_free_bytes),
-        counted(row.resident_bytes),
+        counted(row.disk_read_bytes_per_s),
+        counted(row.disk_write_bytes_per_s),
         Cell::text(row.zone.clone().unwrap_or_default()),
-        Cell::text(row.uptime_ms.map(text::duration).unwrap_or_default()),
+        number(Value::Ms(row.uptime_ms)),
     ]
 }
 
@@ -191,7 +233,7 @@ fn draw_selected(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
             text::count(row.hinted),
         ),
         format!(
-            " {} get/s  {} put/s{}  W p99 {}{}  sched delay {}  {}",
+            " {} get/s  {} put/s{}  put p99 {}{}  sched delay {}  {}",
             text::amount(row.gets_per_s),
             text::amount(row.puts_per_s),
             before.unwrap_or_default(),

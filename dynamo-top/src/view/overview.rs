@@ -4,11 +4,14 @@
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split, split_left};
-use super::{events, latency, moves, nodes, ring, zones};
+use super::{events, latency, listing, moves, nodes, ring, zones};
+use crate::model::Model;
+use crate::model::scene::WIDE_COLUMNS;
 use crate::stats::op_kind::OpKind;
+use crate::tui::pane::Pane;
 
 /// The minimum width for the two-column layout.
-const TWO_COLUMNS_WIDTH: u16 = 140;
+const TWO_COLUMNS_WIDTH: u16 = WIDE_COLUMNS + super::GUTTER_WIDTH;
 
 /// The minimum height for the two-column layout.
 const TWO_COLUMNS_HEIGHT: u16 = 26;
@@ -48,25 +51,71 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     latency::section(canvas, lower, canvas.ui.kind);
 }
 
+/// The node table and the events span both columns, so that they are not truncated.
 fn draw_two_columns(canvas: &mut Canvas<'_>, area: Rect) {
-    let (left, right) = split_left(area, area.width / 2);
-    let nodes_height = rows(canvas.model.nodes.rows.len()).saturating_add(2).min(left.height / 2);
-    let ring_height = (left.height / 2).min(left.height - nodes_height).min(20);
-    let (upper, rest) = split(left, ring_height);
-    let zones_height = match canvas.model.topology.links.len() {
-        0 => 0,
-        links => rows(links + 2).min(rest.height / 4),
-    };
-    let (middle, lower) = split(rest, (nodes_height + zones_height).max(rest.height / 3).min(rest.height));
-    ring::section(canvas, upper);
-    let middle = zones::section(canvas, middle, nodes_height);
-    nodes::section(canvas, middle);
-    let (moves_area, events_area) = split(lower, lower.height / 2);
-    moves::draw(canvas, moves_area);
-    events::draw(canvas, events_area);
-    let (writes, rest) = split(right, right.height.saturating_mul(2) / 5);
-    let (reads, ranks) = split(rest, rest.height.saturating_mul(3) / 5);
+    let mut rest = area;
+    let [top, table, links, maps, acks, usage, log] = heights(canvas.model, area.height).map(|height| {
+        let band;
+        (band, rest) = split(rest, height);
+        band
+    });
+    let halves = |band| split_left(band, area.width / 2);
+    let ((strip, keys), (writes, reads), (ranks, changes)) = (halves(top), halves(maps), halves(acks));
+    ring::section(canvas, strip);
+    ring::keys(canvas, keys, &canvas.model.ring.keys);
+    nodes::section(canvas, table);
+    zones::section(canvas, links, 0);
     latency::section(canvas, writes, OpKind::Writes);
     latency::section(canvas, reads, OpKind::Reads);
     latency::ranks(canvas, ranks, canvas.ui.kind);
+    moves::draw(canvas, changes);
+    clients_and_buckets(canvas, usage);
+    events::draw(canvas, log);
+}
+
+/// Divides the rows among the bands of the two-column layout, top to bottom.
+fn heights(model: &Model, total: u16) -> [u16; 7] {
+    let nodes = table_height(model.nodes.rows.len().max(1)).min(total / 2);
+    let links = table_height(model.topology.links.len().min(6));
+    let acks = rows(model.writes.ranks.len() + model.nodes.rows.len() + 2).clamp(5, 10);
+    let (usage, events) = (clients_and_buckets_height(model), table_height(model.events.len()));
+    // Each pass grows the bands to these heights while rows remain.
+    let passes = [
+        [6, nodes, 0, 7, 5, usage.min(4), events.min(4)],
+        [6, nodes, links.min(4), 12, 5, usage.min(8), events.min(4)],
+        [10, nodes, links, 12, acks, usage, events.min(8)],
+        [0, 0, 0, total, 0, 0, 0],
+    ];
+    let (mut heights, mut spare) = ([0_u16; 7], total);
+    for pass in passes {
+        for (height, wanted) in heights.iter_mut().zip(pass) {
+            let more = wanted.saturating_sub(*height).min(spare);
+            if *height + more >= table_height(1) {
+                (*height, spare) = (*height + more, spare - more);
+            }
+        }
+    }
+    heights
+}
+
+/// Includes the title and headings; zero without rows.
+fn table_height(count: usize) -> u16 {
+    if count == 0 { 0 } else { rows(count + 2) }
+}
+
+fn clients_and_buckets_height(model: &Model) -> u16 {
+    let clients = model.clients.as_ref().map_or(0, |clients| clients.rows.len());
+    table_height(clients.max(model.buckets.as_ref().map_or(0, |buckets| buckets.rows.len())))
+}
+
+/// Draws the clients beside the buckets if they fit, and returns the area below.
+pub(super) fn clients_and_buckets(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    let (band, rest) = split(area, clients_and_buckets_height(canvas.model));
+    if band.height < table_height(1) {
+        return area;
+    }
+    let (left, right) = split_left(band, band.width / 5 * 3);
+    listing::section(canvas, left, Pane::Clients);
+    listing::section(canvas, right, Pane::Buckets);
+    rest
 }

@@ -10,36 +10,47 @@ use crate::model::ring::{HotKey, Mark, RangeCell, median};
 use crate::text;
 use crate::tui::mouse::Target;
 use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
 use crate::tui::widget::strip::{Cell, Marks, Strip};
 use crate::tui::widget::table::{Cell as TableCell, Column};
 
 /// The shade of the median load.
 const MEDIAN_SHADE: f64 = 0.375;
 
-const KEYS: [Column; 7] = [
-    Column::text("BUCKET", 6, 16).drop_order(2),
-    Column::text("KEY", 10, 60),
+const KEYS: [Column; 8] = [
+    Column::text("BUCKET", 8, 16).drop_order(2),
+    Column::text("KEY", 16, 60),
     Column::numeric("op/s", 6),
     Column::numeric("put/s", 6).drop_order(3),
     Column::numeric("B/s", 6).drop_order(4),
     Column::numeric("RANGE", 5).drop_order(5),
-    Column::text("REPLICAS", 8, 40).drop_order(1),
+    Column::numeric("PARTITION", 9).drop_order(6),
+    Column::text("REPLICAS", 20, 40).drop_order(1),
 ];
 
 /// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    let matches_filter = |key: &&HotKey| {
-        let owners = key.owners.iter().map(String::as_str);
-        canvas.ui.matches_filter_any(owners.chain([key.key.as_str(), key.bucket.as_str()]))
-    };
-    let keys: Vec<Vec<TableCell>> = canvas.model.ring.keys.iter().filter(matches_filter).map(key).collect();
     let keys_height = super::canvas::rows(canvas.model.ring.keys.len() + 2).min(area.height / 3);
     let (upper, lower) = split(area, area.height - keys_height);
     section(canvas, upper);
     if lower.height >= 3 {
-        let rest = canvas.title(lower, Pane::Ring, "HOTTEST KEYS", "estimated", "");
-        canvas.table(rest, &KEYS, &keys, (None, None), |_| None);
+        keys(canvas, lower, &canvas.model.ring.keys);
     }
+}
+
+/// Draws a titled table of hot keys.
+pub fn keys(canvas: &mut Canvas<'_>, area: Rect, keys: &[HotKey]) {
+    let rest = canvas.title(area, Pane::Ring, "HOTTEST KEYS", "estimated", "");
+    if keys.is_empty() {
+        canvas.line(rest, " none among the 20 hottest keys of any node", Role::Dim);
+        return;
+    }
+    let matches_filter = |key: &&HotKey| {
+        let names = key.owners.iter().chain([&key.key, &key.bucket]).map(String::as_str);
+        canvas.ui.active_filter().is_none() || canvas.ui.matches_filter_any(names)
+    };
+    let rows: Vec<_> = keys.iter().filter(matches_filter).map(key).collect();
+    canvas.table(rest, &KEYS, &rows, (None, None), |_| None);
 }
 
 fn key(key: &HotKey) -> Vec<TableCell> {
@@ -51,6 +62,7 @@ fn key(key: &HotKey) -> Vec<TableCell> {
         number(key.puts_per_s),
         number(key.bytes_per_s),
         TableCell::text(key.range.to_string()),
+        TableCell::text(key.partition.map(|partition| partition.to_string()).unwrap_or_default()),
         TableCell::text(key.owners.join(",")),
     ]
 }
@@ -58,28 +70,27 @@ fn key(key: &HotKey) -> Vec<TableCell> {
 /// Draws the titled strip.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let ring = &canvas.model.ring;
-    let shade = if canvas.ui.by_bytes { "B/s" } else { "op/s" };
-    let hot = ring.hottest.as_ref();
-    let hot =
-        hot.map(|hot| format!("; range {} hot x{:.0}", hot.range, hot.times_median)).unwrap_or_default();
-    let owners = if ring.is_known { "" } else { "; current replicas" };
-    let [usual, most] = [MEDIAN_SHADE, 1.0].map(|level| canvas.skin.glyphs.shade(level));
-    let description =
-        format!("({} ranges; {shade}: {usual} median, {most} x3{hot}{owners})", ring.ranges.len());
-    let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
     let cells = cells(canvas.model, canvas.ui);
+    let hot = match ring.hot.len() {
+        0 => String::new(),
+        1 => "1 hot range ".to_owned(),
+        count => format!("{count} hot ranges "),
+    };
+    let owners = if ring.is_known { "" } else { "; current replicas" };
+    let description = format!("{hot}({}{owners})", legend(canvas, &cells));
+    let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
     let is_focused = canvas.ui.focused() == Pane::Ring;
     let notes = notes(canvas.model);
     // Without a cursor, the readout shows the hot range or other anomalies.
     let readout = match &ring.hottest {
-        _ if is_focused => readout(canvas.model, canvas.ui.range),
+        _ if is_focused => readout(canvas.model, ring.cursor.into()),
         Some(hot) => readout(canvas.model, usize::from(hot.range)),
         None if notes.is_empty() && ring.mean_per_s.is_some() => "no hot ranges".to_owned(),
         None => notes.join("; "),
     };
     let strip = Strip {
         cells: &cells,
-        cursor: is_focused.then_some(canvas.ui.range),
+        cursor: is_focused.then_some(ring.cursor.into()),
         readout: (rest.height > 2).then_some(readout.as_str()),
         notes: &notes,
         skin: canvas.skin,
@@ -90,9 +101,27 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
+/// Explains the shades, and the markers that are on the strip.
+fn legend(canvas: &Canvas<'_>, cells: &[Cell]) -> String {
+    let (glyphs, unit) = (canvas.skin.glyphs, if canvas.ui.by_bytes { "B/s" } else { "op/s" });
+    let mut legend = vec![format!("{unit}: {} median, {} x3", glyphs.shade(MEDIAN_SHADE), glyphs.shade(1.0))];
+    for (mark, glyph) in [
+        (Mark::NoQuorum, glyphs.lost()),
+        (Mark::ShortQuorum, glyphs.short()),
+        (Mark::Transfer, glyphs.transfer()),
+        (Mark::Siblings, glyphs.siblings()),
+    ] {
+        if cells.iter().any(|cell| cell.marks == marks(Some(mark), [true; 2])) {
+            legend.push(format!("{glyph} {}", mark.label()));
+        }
+    }
+    legend.join(", ")
+}
+
 /// The `dynamo-ctl` arguments for the selected range, or for its hottest key if known.
-pub fn command(model: &Model, ui: &Ui) -> String {
-    let key = model.ring.keys.iter().find(|key| usize::from(key.range) == ui.range);
+pub fn command(model: &Model) -> String {
+    let keys = model.range_detail.as_ref().map_or(&model.ring.keys, |detail| &detail.keys);
+    let key = keys.iter().find(|key| key.range == model.ring.cursor);
     key.map_or_else(|| "ring show".to_owned(), |key| key.command.clone())
 }
 
@@ -136,17 +165,16 @@ fn marks(mark: Option<Mark>, [lost_are_rare, short_are_rare]: [bool; 2]) -> Mark
 
 fn readout(model: &Model, range: usize) -> String {
     let Some(cell) = model.ring.ranges.get(range) else { return String::new() };
-    let mark = cell.mark.map(|mark| match mark {
-        Mark::NoQuorum => "  no quorum",
-        Mark::ShortQuorum => "  no spare replica",
-        Mark::Transfer => "  moving",
-        Mark::Siblings => "  siblings",
-    });
+    format!("range {range}: {}  {}", cell.owners.join(","), load(cell))
+}
+
+/// A range's load, size and state.
+pub fn load(cell: &RangeCell) -> String {
+    let mark = cell.mark.map(|mark| format!("  {}", mark.label()));
     let stored = cell.stored_bytes.map(|bytes| format!("  {}B stored", text::count(Some(bytes))));
     let before = cell.baseline_per_s.map(|rate| format!(" (was {})", text::amount(Some(rate))));
     format!(
-        "r{range} {}  {} op/s{}  {} put/s  {}B/s{}{}",
-        cell.owners.join(","),
+        "{} op/s{}  {} put/s  {}B/s{}{}",
         text::amount(cell.ops_per_s),
         before.unwrap_or_default(),
         text::amount(cell.puts_per_s),
@@ -159,8 +187,7 @@ fn readout(model: &Model, range: usize) -> String {
 fn notes(model: &Model) -> Vec<String> {
     let ring = &model.ring;
     let count = |wanted| ring.ranges.iter().filter(|range| range.mark == Some(wanted)).count();
-    let hot = ring.hottest.as_ref();
-    let hot = hot.map(|hot| format!("r{} {} x{:.0}", hot.range, hot.owners.join(","), hot.times_median));
+    let hot = ring.hot.iter().map(|hot| format!("range {} hot: x{:.0}", hot.range, hot.times_median));
     let counted = [
         (ring.partitions_without_quorum, "partition", "without a quorum"),
         (ring.partitions_short_of_owners, "partition", "with no spare replica"),
@@ -171,7 +198,7 @@ fn notes(model: &Model) -> Vec<String> {
         let s = if *count == 1 { "" } else { "s" };
         format!("{count} {what}{s} {how}")
     });
-    hot.into_iter().chain(counted).collect()
+    counted.chain(hot).collect()
 }
 
 #[cfg(test)]

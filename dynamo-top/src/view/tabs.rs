@@ -9,11 +9,14 @@ use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::paint::{put, width};
 
+/// Below this width, more names are abbreviated.
+const SHORT_NAMES: u16 = 89;
+
 /// The minimum width for unabbreviated names.
-const FULL_NAMES: u16 = 102;
+const FULL_NAMES: u16 = 112;
 
 /// The minimum width for a space between key and name.
-const SPACED: u16 = 130;
+const SPACED: u16 = 140;
 
 /// Whether the screen has space for the tab bar.
 pub fn fits(area: Rect) -> bool {
@@ -26,7 +29,7 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     for pane in Pane::TABS {
         let chords = keymap.chords(Context::Pane(canvas.ui.pane), Action::Show(pane));
         let key = chords.first().map_or(":".to_owned(), |chord| chord.short(canvas.skin.glyphs));
-        let name = if area.width >= FULL_NAMES { pane.name() } else { abbreviation(pane) };
+        let name = if area.width >= FULL_NAMES { pane.name() } else { abbreviation(pane, area.width) };
         // A key that is a letter of the name replaces that letter.
         let (before, after) =
             name.split_once(&key.to_lowercase()).filter(|_| gap.is_empty()).unwrap_or(("", name));
@@ -46,13 +49,16 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     }
 }
 
-fn abbreviation(pane: Pane) -> &'static str {
+fn abbreviation(pane: Pane, width: u16) -> &'static str {
     match pane {
         Pane::Overview => "all",
         Pane::Latency => "lat",
         Pane::Maintenance => "maint",
         Pane::Findings => "find",
         Pane::Slowlog => "slow",
+        Pane::Matrix if width < SHORT_NAMES => "mtx",
+        Pane::Events if width < SHORT_NAMES => "log",
+        Pane::Conflicts if width < SHORT_NAMES => "confl",
         _ => pane.name(),
     }
 }

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use dynamo_top::app::{App, Event};
 use dynamo_top::batch::sheet;
-use dynamo_top::input::poller::{Response, Scan, Scope};
+use dynamo_top::input::poller::{Lookup, Response, Scan, Scope};
 use dynamo_top::input::recording;
 use dynamo_top::tui::keymap::Keymap;
 use dynamo_top::tui::pane::Pane;
@@ -24,19 +24,19 @@ use shared::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
 use crate::fixture::{self, START_MS, address, screen_of};
 use crate::model;
 
-const AWKWARD_KEY: &[u8] = b"a\x1b[2J\n\xff";
+pub(crate) const AWKWARD_KEY: &[u8] = b"a\x1b[2J\n\xff";
 
-fn with<T: Default>(set: impl FnOnce(&mut T)) -> T {
+pub(crate) fn with<T: Default>(set: impl FnOnce(&mut T)) -> T {
     let mut value = T::default();
     set(&mut value);
     value
 }
 
-fn replay(app: &mut App, response: &Response) {
+pub(crate) fn replay(app: &mut App, response: &Response) {
     app.update(Event::Response(recording::read(Protocol::NEWEST, &recording::write(response)).unwrap()));
 }
 
-fn press(app: &mut App, keys: &str) -> String {
+pub(crate) fn press(app: &mut App, keys: &str) -> String {
     for key in keys.chars() {
         let code = match key {
             '\n' => KeyCode::Enter,
@@ -85,6 +85,8 @@ fn reports(second: u64) -> Vec<Report> {
     let node = with(|node: &mut NodeReport| {
         (node.uptime_ms, node.compaction_backlog, node.peers) = (second * 1_000, 3, vec![link]);
         (node.descriptors_open, node.descriptors_limit) = (Some(61), Some(4_096));
+        node.process.cpu_us = Some(second * 62_000);
+        (node.process.disk_read_bytes, node.process.disk_write_bytes) = (Some(12_000), Some(3_400_000));
         node.memory_limit_bytes = Some(8_000_000_000);
     });
     let bucket = |id, name: &str, bytes, quota| {
@@ -157,6 +159,7 @@ fn rewinding_shows_the_reports_of_that_time() {
     assert_eq!(model(&app).buckets.unwrap().rows[0].keys, 10);
     press(&mut app, "3\n");
     assert_eq!(model(&app).node_detail.unwrap()[0].uptime_ms, Some(10_000));
+    assert_eq!(model(&app).nodes.rows[0].cpu_share, Some(0.62));
     assert!(press(&mut app, "C<").contains("no report at this time"));
 }
 
@@ -177,10 +180,10 @@ fn enter_on_the_heat_map_opens_that_moment_and_keys_stay_text() {
 fn only_enter_on_a_bucket_scans_it() {
     let mut app = busy();
     press(&mut app, "B/default\n");
-    assert_eq!(app.poll_targets().largest_keys, None);
+    assert_eq!(app.poll_targets().lookup, None);
     assert!(press(&mut app, "\n").contains("scanning"));
     let scope = Scope { bucket: Some(BucketId(1)) };
-    assert_eq!(app.poll_targets().largest_keys, Some(scope));
+    assert_eq!(app.poll_targets().lookup, Some(Lookup::LargestKeys(scope)));
     let key = KeySize::new(BucketId(1), Key::new(AWKWARD_KEY).unwrap(), 900_000, 1);
     for (keys, shown) in
         [(Err("wrong role".into()), "scan failed: wrong role"), (Ok(vec![key]), r"default a\u{1b}")]
@@ -190,7 +193,7 @@ fn only_enter_on_a_bucket_scans_it() {
         assert!(press(&mut app, "").contains(shown), "{shown}");
     }
     assert!(press(&mut app, "\x1b").contains("BUCKETS"));
-    assert_eq!(app.poll_targets().largest_keys, None);
+    assert_eq!(app.poll_targets().lookup, None);
 }
 
 #[test]

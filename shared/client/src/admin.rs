@@ -65,8 +65,7 @@ impl Administrator {
     /// Stages changes of members and of the replication factor, all or none, and returns [`Done::Staged`]. A
     /// replication factor needs protocol 3, and takes the last of the returned numbers.
     pub async fn stage(&self, addresses: &[SocketAddr], changes: PlanQuery) -> Result<Done, ClientError> {
-        let PlanQuery { changes, replicas, .. } = changes;
-        self.command(addresses, &Command::Stage { changes, replicas }).await
+        self.command(addresses, &Command::Stage(changes)).await
     }
 
     /// Sends a command to the first of these nodes that accepts it. The next is tried only if the previous one

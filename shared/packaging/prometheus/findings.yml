@@ -222,7 +222,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="hot-range",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "One token range receives far more requests than the others."
+          summary: "Some token ranges receive far more requests than the others, and the load on the nodes is uneven."
           runbook: dynamo-ctl explain hot-range
       - alert: DynamoHotKey
         expr: max by (cluster, node, severity) (dynamo_finding{code="hot-key",severity!="note",symptom="false"})

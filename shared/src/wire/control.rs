@@ -10,6 +10,7 @@ use super::access::{AccessToken, Grant, SecretHash};
 use super::admin::{BucketExpects, Commit, Init, RevokedCertificate};
 use super::audit::{AuditLine, MassDeletion};
 use super::background::BackgroundStatus;
+use super::balance::LoadReport;
 use super::clients::ClientsReport;
 use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
@@ -138,6 +139,13 @@ pub enum Query {
     /// The settings of all buckets.
     #[serde(with = "UnitSince::<4>")]
     Buckets,
+    /// The node's load by partition.
+    #[doc(hidden)]
+    Load {
+        /// How far to look back, at most.
+        #[serde(with = "MessageSince::<4>")]
+        seconds: u32,
+    },
 }
 
 /// The result of a [`Query`].
@@ -184,7 +192,7 @@ pub enum Report {
     Cluster(#[serde(with = "MessageSince::<4>")] Box<ClusterView>),
     /// The response to [`Query::Ring`].
     Ring(#[serde(with = "MessageSince::<4>")] Box<RingView>),
-    /// The response to [`Query::Propose`]: at least two proposals.
+    /// The response to [`Query::Propose`], best first.
     Proposals(#[serde(with = "MessageSince::<4>")] Vec<Proposal>),
     /// The response to [`Query::Transfers`], by partition.
     Transfers(#[serde(with = "MessageSince::<4>")] Vec<Transfer>),
@@ -206,6 +214,9 @@ pub enum Report {
     Settings(#[serde(with = "MessageSince::<4>")] ClusterConfig),
     /// The response to [`Query::Buckets`].
     Buckets(#[serde(with = "MessageSince::<4>")] BTreeMap<BucketId, BucketConfig>),
+    /// The response to [`Query::Load`].
+    #[doc(hidden)]
+    Load(#[serde(with = "MessageSince::<4>")] LoadReport),
 }
 
 /// The response to a [`Query`].
@@ -233,7 +244,7 @@ from_report! { |contents| contents;
     LargestKeys: LargestKeysPage, Conditional: ConditionalReport, Configuration: ConfigurationReport,
     Clients: ClientsReport, SlowLog: SlowLogPage, Replication: ReplicationReport, Proposals: Vec<Proposal>,
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
-    Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>,
+    Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>,
 }
 
 from_report! { |boxed| *boxed;
@@ -295,14 +306,8 @@ pub enum Command {
     IssueToken(#[serde(with = "MessageSince::<4>")] (SecretHash, Grant, TokenOptions)),
     /// Bootstraps a cluster from uninitialised nodes with empty stores.
     Init(#[serde(with = "MessageSince::<4>")] Init),
-    /// Stages ring changes, all or none.
-    Stage {
-        /// The changes, in order.
-        #[serde(with = "MessageSince::<4>")]
-        changes: Vec<Change>,
-        /// A new replication factor. It replaces a staged one, and gets the last of the returned numbers.
-        replicas: Option<u8>,
-    },
+    /// Stages ring changes, all or none. The returned numbers are in the order of the fields.
+    Stage(#[serde(with = "MessageSince::<4>")] PlanQuery),
     /// Discards the staged changes with these numbers, or all of them if the list is empty.
     Clear {
         /// [`crate::wire::plan::Staged::number`].
@@ -400,4 +405,12 @@ pub enum Command {
     FinishUpgrade(#[serde(with = "MessageSince::<4>")] Protocol),
     /// Revokes the access token with this name.
     RevokeToken(#[serde(with = "MessageSince::<4>")] Name),
+}
+
+impl Command {
+    /// Stages changes of members and of the replication factor.
+    #[doc(hidden)]
+    pub fn stage(changes: Vec<Change>, replicas: Option<u8>) -> Self {
+        Self::Stage(PlanQuery::new(changes, replicas))
+    }
 }

@@ -7,6 +7,8 @@ pub mod access;
 pub mod admin;
 pub mod audit;
 pub mod background;
+#[doc(hidden)]
+pub mod balance;
 pub mod client;
 pub mod clients;
 pub mod cluster;

@@ -15,7 +15,7 @@ use crate::token::PartitionId;
 
 /// A node's status.
 ///
-/// The fields up to `integrity`, and the traffic of each link, are *measurements*. They are at most a second old.
+/// The fields up to `process`, and the traffic of each link, are *measurements*. They are at most a second old.
 /// [`Query::Node`](super::control::Query::Node) returns only these, and leaves the others at their defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -51,6 +51,9 @@ pub struct NodeReport {
     /// Missing files, corruption and data loss.
     #[serde(with = "InfoSince::<4>")]
     pub integrity: StoreIntegrity,
+    /// CPU and disk I/O per second, averaged over the last five seconds.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub process: ProcessUsage,
     /// The node's identity.
     #[serde(default, with = "InfoSince::<4>")]
     pub whoami: Whoami,
@@ -93,6 +96,19 @@ impl NodeReport {
     pub fn is_measured(&self) -> bool {
         self.wall_ms != 0
     }
+}
+
+/// The CPU time and disk I/O of a node's process in some period. A field is `None` if the system or the node's
+/// release does not report it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProcessUsage {
+    /// User and system time of all threads, in microseconds.
+    pub cpu_us: Option<u64>,
+    /// Bytes read from storage. Page cache hits do not count.
+    pub disk_read_bytes: Option<u64>,
+    /// Bytes written to storage.
+    pub disk_write_bytes: Option<u64>,
 }
 
 /// Problems with a node's stored data. The default value has none.

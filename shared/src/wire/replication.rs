@@ -1,11 +1,13 @@
-//! Changes of the replication factor. [`Change`] is released and cannot grow, so they are staged beside it,
-//! and are part of the same plan.
+//! Changes of the replication factor and of single partitions. [`Change`] is released and cannot grow, so they
+//! are staged beside it, and are part of the same plan.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::balance::{Reassignment, StagedReassignment};
 use super::plan::{Author, Change};
+use super::protocol::{DemandSince, InfoSince};
 use crate::id::OperationId;
 use crate::quorum::Quorum;
 
@@ -22,12 +24,22 @@ pub struct ReplicationReport {
     pub partitions: BTreeMap<Quorum, u32>,
     /// The change of N in each running or remembered operation that has one.
     pub operations: BTreeMap<OperationId, ReplicasChange>,
+    /// The staged changes of partitions' owners.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub reassignments: Vec<StagedReassignment>,
 }
 
 impl ReplicationReport {
     /// The report of a cluster whose replication factor has never changed.
     pub fn unchanged(quorum: Quorum, partitions: u32) -> Self {
-        Self { quorum, staged: None, partitions: [(quorum, partitions)].into(), operations: BTreeMap::new() }
+        Self {
+            quorum,
+            staged: None,
+            partitions: [(quorum, partitions)].into(),
+            operations: BTreeMap::new(),
+            reassignments: Vec::new(),
+        }
     }
 }
 
@@ -78,11 +90,21 @@ pub struct PlanQuery {
     pub changes: Vec<Change>,
     /// A replication factor, which takes the place of a staged one.
     pub replicas: Option<u8>,
+    /// Changes of partitions' owners.
+    #[doc(hidden)]
+    #[serde(default, with = "DemandSince::<4>")]
+    pub reassignments: Vec<Reassignment>,
 }
 
 impl PlanQuery {
     /// Creates a query.
     pub fn new(changes: Vec<Change>, replicas: Option<u8>) -> Self {
-        Self { changes, replicas }
+        Self { changes, replicas, reassignments: Vec::new() }
+    }
+
+    /// Creates a query for one change of partitions' owners.
+    #[doc(hidden)]
+    pub fn reassigning(change: Reassignment) -> Self {
+        Self { reassignments: vec![change], ..Self::default() }
     }
 }

@@ -78,7 +78,7 @@ impl Subcommand for Doctor {
         "dynamo-ctl doctor",
         "dynamo-ctl doctor --severity warning --node node-3",
         "dynamo-ctl doctor --except no-overlap,hot-key --threshold hints-age=30m",
-        "dynamo-ctl doctor --fix --yes --only paused,hints",
+        "dynamo-ctl doctor --fix --yes --only paused,comparison-overdue",
         "dynamo-ctl doctor --thresholds -o wide",
         "dynamo-ctl doctor --jq '.items[] | select(.code == \"disk\") | .what'",
         "dynamo-ctl doctor --until '.critical == 0' --timeout 10m",

@@ -107,7 +107,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "no-majority",
         "A cluster change needs a majority of the voting members, and too few responded.",
         "The outcome is unknown until a majority is back.",
-        "Bring the nodes back, then check `dynamo-ctl plan show` and `dynamo-ctl op list`. If they are permanently lost, use `dynamo-ctl plan commit --without-majority`.",
+        "Bring the nodes back, then check `dynamo-ctl plan show` and `dynamo-ctl op list`. If they are permanently lost, use `dynamo-ctl plan commit --without-majority`: see `dynamo-troubleshooting`(7).",
     ),
     entry(
         "blocked",

@@ -70,7 +70,7 @@ struct NodesHead {
 fn document(view: &ClusterView, report: &ReplicationReport, all: bool) -> Document<NodesHead, NodeForm> {
     let shown = view.nodes.iter().filter(|node| all || node.status != Status::Left);
     let items: Vec<NodeForm> = shown.map(|node| NodeForm::new(node, view)).collect();
-    let staged = view.staged.len() + usize::from(report.staged.is_some());
+    let staged = view.staged.len() + report.reassignments.len() + usize::from(report.staged.is_some());
     let mut lines = vec![format!(
         "cluster {}  {}  Q={}  ring version {}  {}",
         view.name,

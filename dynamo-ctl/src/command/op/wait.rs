@@ -81,13 +81,27 @@ impl Subcommand for OpWait {
     }
 }
 
-/// Polls an operation until it ends, showing its progress.
+/// Follows an operation, and prints how it ended.
 pub(crate) async fn wait(
     app: &mut App,
     members: Members,
     id: OperationId,
     how: &WaitArgs,
 ) -> Result<Exit, Stop> {
+    let (operation, members) = follow(app, members, id, how).await?;
+    // The outcome is known, so a member that fails now must not change the exit status.
+    let form = OperationForm::fetch(&operation, &members).await;
+    print(&mut app.output, form.unwrap_or_else(|_| OperationForm::new(&operation, &members.view)))?;
+    exit_of(&operation)
+}
+
+/// Polls an operation until it ends, showing its progress.
+pub(crate) async fn follow(
+    app: &mut App,
+    members: Members,
+    id: OperationId,
+    how: &WaitArgs,
+) -> Result<(Operation, Members), Stop> {
     let resume_hint = format!("follow it with `dynamo-ctl op wait {id}`");
     app.if_interrupted = Some(format!("operation {id} continues in the cluster; {resume_hint}"));
     let (wait_max, poll_timeout) = timeouts(app);
@@ -108,7 +122,7 @@ pub(crate) async fn wait(
             display.show_with(&report, activity.as_ref(), &mut app.output)?;
             if operation.state.is_over() {
                 display.clear();
-                return report_outcome(app, &operation, &watch.members).await;
+                return Ok((operation, watch.members));
             }
         }
         if !poller.again().await {
@@ -199,10 +213,7 @@ impl Watch {
     }
 }
 
-async fn report_outcome(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit, Stop> {
-    // The outcome is known, so a member that fails now must not change the exit status.
-    let form = OperationForm::fetch(operation, members).await;
-    print(&mut app.output, form.unwrap_or_else(|_| OperationForm::new(operation, &members.view)))?;
+pub(crate) fn exit_of(operation: &Operation) -> Result<Exit, Stop> {
     match operation.state {
         OperationState::Cancelled => Err(Problem::new(
             Exit::OperationFailed,

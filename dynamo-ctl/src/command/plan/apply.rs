@@ -50,14 +50,14 @@ impl Subcommand for PlanApply {
 
 /// Whether exactly these changes are staged. Fails if others are, because the combination would be a
 /// different plan.
-pub(super) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool, Problem> {
+pub(crate) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool, Problem> {
     if *staged == PlanQuery::default() {
         return Ok(false);
     }
     if staged == changes {
         return Ok(true);
     }
-    let staged = describe(&ChangeForm::all(&staged.changes, staged.replicas));
+    let staged = describe(&ChangeForm::all(staged));
     Err(Problem::new(Exit::Conflict, "others-staged", "other changes are staged")
         .because(format!("they would alter this plan: {staged}"))
         .with_hint("commit them, or discard them with `dynamo-ctl plan clear`"))

@@ -158,6 +158,10 @@ impl PlanCommit {
         if super::apply::is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
             return staged_plan(members).await;
         }
+        if !changes.reassignments.is_empty() {
+            let error = "moving single partitions needs a majority of the members; nothing was changed";
+            return Err(Problem::refused(error).with_hint("commit the file's other changes first"));
+        }
         if changes.replicas.is_some() {
             let error = "staging a replication factor needs a majority of the members; nothing was changed";
             return Err(Problem::refused(error).with_hint(

@@ -1,13 +1,15 @@
 //! The subcommands of `dynamo-ctl plan`.
 
-mod apply;
+pub(crate) mod apply;
+pub(crate) mod by_load;
 mod clear;
 mod commit;
 pub(crate) mod diff;
 mod export;
 mod file;
+pub(crate) mod measurements;
 mod propose;
-mod report;
+pub(crate) mod report;
 mod show;
 pub(crate) mod staging;
 

@@ -1,8 +1,12 @@
 //! `plan propose`: compares rebalancing options.
 
 use clap::ValueEnum;
+use shared::balance::Measure;
 use shared::wire::plan::{Objective, Proposal};
+use shared::wire::replication::PlanQuery;
 
+use crate::command::plan::by_load::{self, Rebalancing};
+use crate::command::plan::staging::staged;
 use crate::form::change::{ChangeForm, Kind, describe};
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
@@ -10,11 +14,12 @@ use crate::units::percent;
 
 /// Compare options for rebalancing the cluster.
 ///
-/// Shows at least two candidate plans with their cost and benefit, followed by the commands that stage each.
+/// Shows candidate plans with their cost and benefit, best first, followed by the commands for each. The
+/// candidate `by load` is the plan of `dynamo-ctl rebalance`. SKEW compares replica counts with weights.
 /// Nothing is staged. -o json includes the plans in the format that `plan apply` reads.
 #[derive(Debug, Args)]
 pub(super) struct PlanPropose {
-    /// What to optimise: balance by weight (load), network traffic (bytes) or replicas moved (moves).
+    /// What to optimise: balance (load), network traffic (bytes) or replicas moved (moves).
     #[arg(long, value_name = "OBJECTIVE", default_value = "load")]
     objective: Aim,
     /// Maximum number of replicas to move [default: unlimited].
@@ -55,13 +60,33 @@ impl Subcommand for PlanPropose {
             .observer()
             .proposals_of_any(members.order(), self.objective.into(), self.max_moves)
             .await?;
-        let items: Vec<Candidate> =
-            proposals.iter().map(|proposal| Candidate::new(proposal, &members.view)).collect();
-        let after: Vec<String> = items.iter().flat_map(Candidate::instructions).collect();
+        let staged = staged(&members.view, &members.replication().await?);
+        let mut items: Vec<Candidate> =
+            proposals.iter().map(|proposal| Candidate::new(proposal, &members.view, &staged)).collect();
+        match by_load::plan(app, &members, &Measure::ALL, self.max_moves).await {
+            Ok(rebalance) => self.add_by_load(&mut items, rebalance),
+            Err(problem) => app.output.note(&format!("no proposal by load: {}", problem.error)),
+        }
+        let after: Vec<String> = items.iter().flat_map(|item| item.instructions(self.max_moves)).collect();
         let head = ProposalsHead { objective: self.objective.into(), moves_max: self.max_moves };
         app.output
             .document_with_footer(&Document { kind: "proposals", head, lines: Vec::new(), items }, &after)?;
         Ok(Exit::Ok)
+    }
+}
+
+impl PlanPropose {
+    fn add_by_load(&self, items: &mut Vec<Candidate>, rebalance: Rebalancing) {
+        let plan = &rebalance.plan.plan;
+        let position = match self.objective {
+            _ if self.max_moves.is_some_and(|most| plan.replicas_moved > most) => return,
+            _ if rebalance.change.is_none() => items.len(),
+            Aim::Load => 0,
+            Aim::Bytes => items.partition_point(|item| item.plan.plan.bytes <= plan.bytes),
+            Aim::Moves => items.partition_point(|item| item.plan.plan.replicas_moved <= plan.replicas_moved),
+        };
+        let why = format!("Places partitions by {}; {}.", rebalance.window(), rebalance.peaks());
+        items.insert(position, Candidate { title: "by load".to_owned(), why, plan: rebalance.plan });
     }
 }
 
@@ -81,29 +106,35 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn new(proposal: &Proposal, view: &ClusterView) -> Self {
-        let plan = PlanFile::of_cluster(&proposal.plan, view, None);
+    fn new(proposal: &Proposal, view: &ClusterView, staged: &PlanQuery) -> Self {
+        let plan = PlanFile::of_cluster(&proposal.plan, view, staged);
         Self { title: proposal.title.clone(), why: proposal.why.clone(), plan }
     }
 
     /// The option's rationale, and the commands that stage it.
-    fn instructions(&self) -> Vec<String> {
+    fn instructions(&self, moves_max: Option<u32>) -> Vec<String> {
         let mut lines = vec![format!("{}: {}", self.title, self.why)];
         if self.plan.plan.changes.is_empty() {
             lines.push("  nothing to stage".to_owned());
         }
-        lines.extend(self.plan.plan.changes.iter().map(|change| format!("  dynamo-ctl {}", command(change))));
+        let changes = &self.plan.plan.changes;
+        lines.extend(changes.iter().filter_map(command).map(|command| format!("  dynamo-ctl {command}")));
+        if changes.iter().any(|change| !change.load.is_empty()) {
+            let first = if changes.len() > 1 { "dynamo-ctl plan commit --wait && " } else { "" };
+            let limit = moves_max.map_or_else(String::new, |most| format!(" --max-moves {most}"));
+            lines.push(format!("  {first}dynamo-ctl rebalance{limit}"));
+        }
         lines
     }
 }
 
 /// The command that stages a change.
-fn command(form: &ChangeForm) -> String {
-    let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas } = form;
+fn command(form: &ChangeForm) -> Option<String> {
+    let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas, .. } = form;
     let node = node.as_ref().map_or("", Name::as_str);
     let weight = weight.unwrap_or(1);
     let zone = zone.as_ref().map(ToString::to_string);
-    match change {
+    Some(match change {
         Kind::Join => {
             let zone = zone.map_or_else(String::new, |zone| format!(" --zone {zone}"));
             format!("node join {node} --weight {weight}{zone}")
@@ -119,7 +150,8 @@ fn command(form: &ChangeForm) -> String {
             format!("node zone {node} {}{new}", zone.unwrap_or_default())
         }
         Kind::Replicas => format!("cluster set --replicas {}", replicas.unwrap_or_default()),
-    }
+        Kind::Reassign => return None,
+    })
 }
 
 impl Item for Candidate {
@@ -140,7 +172,9 @@ impl Item for Candidate {
         Column::wide("ZONED", |row| {
             cell(row.plan.plan.zoned_before).becomes(&cell(row.plan.plan.zoned_after))
         }),
-        Column::wide("CHANGES", |row| cell(describe(&row.plan.plan.changes))),
+        Column::wide("CHANGES", |row| {
+            cell(describe(&row.plan.plan.changes)).dash_if(row.plan.plan.changes.is_empty())
+        }),
     ];
 
     fn name(&self) -> String {
@@ -167,7 +201,7 @@ mod tests {
             Change::Weight { node: name(1), weight: 3 },
             Change::Zone { node: name(1), zone: name(9), is_new: true },
         ] {
-            let line = format!("dynamo-ctl {}", command(&ChangeForm::from(&change)));
+            let line = format!("dynamo-ctl {}", command(&ChangeForm::from(&change)).unwrap());
             crate::cli::command()
                 .try_get_matches_from(line.split(' '))
                 .unwrap_or_else(|error| panic!("{line}: {error}"));

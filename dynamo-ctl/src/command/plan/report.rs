@@ -81,7 +81,7 @@ pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
 }
 
 /// Lists the blockers by node, followed by the warnings.
-pub(super) fn blockers_and_warnings(plan: &PlanForm) -> Vec<String> {
+pub(crate) fn blockers_and_warnings(plan: &PlanForm) -> Vec<String> {
     let mut by_node: BTreeMap<Option<&str>, Vec<&BlockerForm>> = BTreeMap::new();
     for blocker in &plan.blockers {
         by_node.entry(blocker.node.as_deref()).or_default().push(blocker);
@@ -107,7 +107,7 @@ fn short_label(blocker: &BlockerForm) -> String {
 }
 
 /// The error for a blocked plan, if it is blocked. [`blockers_and_warnings`] has the full reasons.
-pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
+pub(crate) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
     let left: Vec<&BlockerForm> =
         plan.blockers.iter().filter(|blocker| !(insists && blocker.may_insist)).collect();
     let first = left.first()?;

@@ -1,6 +1,7 @@
 //! Stages changes of the ring, and asks the cluster for their plan.
 
-use shared::wire::plan::Change;
+use shared::wire::balance::Reassignment;
+use shared::wire::plan::{Change, Plan};
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::command::plan::report::print;
@@ -11,9 +12,11 @@ use crate::form::replication::ReplicationForm;
 use crate::prelude::*;
 
 /// Everything that is staged.
-pub(super) fn staged(view: &ClusterView, report: &ReplicationReport) -> PlanQuery {
+pub(crate) fn staged(view: &ClusterView, report: &ReplicationReport) -> PlanQuery {
     let changes = view.staged.iter().map(|staged| staged.change.clone()).collect();
-    PlanQuery::new(changes, report.staged.as_ref().map(|staged| staged.replicas))
+    let mut all = PlanQuery::new(changes, report.staged.as_ref().map(|staged| staged.replicas));
+    all.reassignments = report.reassignments.iter().map(|staged| staged.change.clone()).collect();
+    all
 }
 
 /// Whether a commit would do anything. Restoring a mixed replication factor needs no staged change.
@@ -42,12 +45,44 @@ async fn plan(
     changes: PlanQuery,
     report: &ReplicationReport,
 ) -> Result<PlanFile, Problem> {
-    let replicas = changes.replicas.or(staged(&members.view, report).replicas);
+    let mut all = staged(&members.view, report);
+    all.replicas = changes.replicas.or(all.replicas);
+    all.reassignments.extend_from_slice(&changes.reassignments);
     let plan = members.fetch(&Query::Plan(changes)).await.map_err(split_hint)?;
-    Ok(PlanFile::of_cluster(&plan, &members.view, replicas))
+    Ok(PlanFile::of_cluster(&plan, &members.view, &all))
+}
+
+/// The current lists, and those that a new reassignment would apply to, with the plan that leads there.
+pub(crate) async fn reassignment_base(members: &Members) -> Result<Base, Problem> {
+    let nothing = PlanQuery::reassigning(Reassignment::default());
+    check_protocol(members, &nothing)?;
+    let plan: Plan = members.fetch(&Query::Plan(nothing)).await.map_err(split_hint)?;
+    let map = members.map().await?;
+    let mut lists = map.replicas.clone();
+    for moved in &plan.moves {
+        lists.get_mut(moved.partition.0 as usize).ok_or_else(unexpected_response)?.clone_from(&moved.after);
+    }
+    Ok(Base { map, lists, plan })
+}
+
+pub(crate) struct Base {
+    pub(crate) map: ClusterMap,
+    pub(crate) lists: Vec<Vec<NodeId>>,
+    pub(crate) plan: Plan,
+}
+
+impl Base {
+    pub(crate) fn names(&self, list: &[NodeId]) -> Vec<Name> {
+        let share = |node: &NodeId| self.plan.shares.iter().find(|share| share.node == *node);
+        list.iter().filter_map(share).map(|share| share.name.clone()).collect()
+    }
 }
 
 fn check_protocol(members: &Members, changes: &PlanQuery) -> Result<(), Problem> {
+    if !changes.reassignments.is_empty() {
+        let error = "moving single partitions needs a finished upgrade to release 0.4; nothing was staged";
+        return members.require(Feature::Reassignments, error);
+    }
     if changes.replicas.is_none() {
         return Ok(());
     }
@@ -81,9 +116,9 @@ pub(crate) async fn stage_all(
         app.output.note("nothing was staged");
         return Ok(Exit::Ok);
     }
-    let forms = ChangeForm::all(&changes.changes, changes.replicas);
+    let forms = ChangeForm::all(&changes);
     let resized = changes.replicas.and_then(|n| members.view.quorum.resized(n).ok());
-    let command = Command::Stage { changes: changes.changes, replicas: changes.replicas };
+    let command = Command::Stage(changes);
     let Done::Staged { numbers, .. } = members.command(app, &command, &["plan show"]).await? else {
         return Err(unexpected_response().into());
     };

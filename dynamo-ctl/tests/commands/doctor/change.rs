@@ -5,7 +5,9 @@ use std::fs;
 use dynamo_client::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::{Fixture, WAIT_TIMEOUT};
+use super::Fixes;
+use super::advice::succeeds;
+use super::fixture::{Finding, Fixture, WAIT_TIMEOUT};
 
 /// Runs anti-entropy often enough that the test can wait for three rounds.
 const FREQUENT_REPAIR: &str = "[core]\nrepair_interval_ms = 1000\n";
@@ -21,9 +23,15 @@ pub(crate) const TRIGGERS: &[Check] = &[
     Check::NotAdmitted,
     Check::OldState,
     Check::Paused,
-    Check::Skew,
     Check::Stalled,
     Check::StalledTransfer,
+];
+
+pub(crate) const FIXES: Fixes = &[
+    (Check::NotAdmitted, &["node join", "plan commit"]),
+    (Check::Staged, &["plan commit", "plan clear"]),
+    (Check::Paused, &["transfer resume"]),
+    (Check::CutOff, &["cert renew"]),
 ];
 
 #[test]
@@ -33,24 +41,33 @@ fn findings_during_ring_change_and_revocation() {
     fixture.expect(0, "bucket set fast --create --r 3 --w 1");
     fixture.expect(0, "bench --prefix move: --keys 30 --value-size 4KiB --count 1 --warm-up 0s --reads 0");
     pending_node(&mut fixture);
-    stalls(&mut fixture);
-    skew(&mut fixture);
-    revoked_member(&mut fixture);
-    empty(&mut fixture);
+    paused(&mut fixture);
+    let revoked = revoked_member(&mut fixture);
+    empty(&mut fixture, &revoked);
     let refill = fixture.find(Check::Refill, Some("node-4"), &[]);
     assert!(refill.what.contains("restarted with an empty store"), "{refill:?}");
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, FIXES);
 }
 
 fn pending_node(fixture: &mut Fixture) {
     assert_eq!(fixture.cluster.add(None), 4);
     let found = fixture.find(Check::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
-    fixture.expect(0, &found.command);
-    fixture.find(Check::Staged, None, &[]);
-    fixture.expect(0, "transfer pause");
-    fixture.expect(0, "plan commit --yes --insist");
-    fixture.await_cleared(Check::NotAdmitted, None, &[]);
+    fixture.expect(0, "node join node-4 --weight 100");
+    let staged = fixture.find(Check::Staged, None, &[]);
+    fixture.fix(succeeds("node join node-4 --dry-run"), |fixture| {
+        _ = fixture.run_quoted(&[&staged], "plan clear");
+    });
+    fixture.fix(
+        |fixture| (0..10).any(|n| fixture.holders(&format!("move:{n}")).contains(&"node-4".into())),
+        |fixture| {
+            fixture.run_steps(&found);
+            fixture.expect(0, "transfer pause");
+            fixture.run_quoted(&[&found, &staged], "plan commit --yes");
+            fixture.await_cleared(Check::NotAdmitted, None, &[]);
+            stalls(fixture);
+        },
+    );
 }
 
 /// An old owner fails before the new owner has synced with it.
@@ -88,19 +105,21 @@ fn stalls(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// One key has nearly all the data. It cannot be spread, so three of the four nodes hold it.
-fn skew(fixture: &mut Fixture) {
-    fs::write(fixture.lab.path().join("large"), vec![b'x'; 900_000]).unwrap();
-    fixture.expect(0, "put large @large --w 3");
-    let found = fixture.find(Check::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
-    assert!(found.what.contains("times its share") && found.node.is_some(), "{found:?}");
-    fixture.expect(0, &found.command);
-    fixture.await_cleared(Check::Skew, None, &[]);
+/// Makes node-4 an owner of every key.
+fn paused(fixture: &mut Fixture) {
+    fixture.expect(0, "transfer pause");
+    fixture.expect(0, "node weight node-4 2");
+    fixture.lab.commit_plan(&[]);
+    let found = fixture.find(Check::Paused, None, &[]);
+    let has_moved = |fixture: &Fixture| fixture.report("status")["items"][3]["records"] == 30;
+    fixture.fix(has_moved, |fixture| fixture.run_steps(&found));
+    fixture.await_operations();
+    fixture.await_healthy();
 }
 
 /// Revokes a member's certificate while it is down. Its peers reject it without a reason, but `doctor` gives
 /// one.
-fn revoked_member(fixture: &mut Fixture) {
+fn revoked_member(fixture: &mut Fixture) -> Finding {
     let certificate = fixture.cluster.node(4).join("node-4.pem");
     let serial = fixture.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
         .as_str()
@@ -128,19 +147,21 @@ fn revoked_member(fixture: &mut Fixture) {
     assert!(overdue.what.contains("node-4") && overdue.shows("the repair interval is 1s"), "{overdue:?}");
     let compared = fixture.run(&format!("{} --progress none --timeout {WAIT_TIMEOUT}", overdue.command));
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
+    cut_off
 }
 
 /// The revoked member loses its data, gets a new certificate and is rebuilt.
-fn empty(fixture: &mut Fixture) {
+fn empty(fixture: &mut Fixture, revoked: &Finding) {
     fixture.cluster.kill9(4);
     fs::remove_dir_all(fixture.cluster.node(4).join("data")).unwrap();
     fixture.cluster.restart(4);
     let found = fixture.find(Check::EmptyMember, Some("node-4"), &[]);
     assert!(found.severity == "critical" && found.shows("no cluster metadata"), "{found:?}");
     fixture.run(&found.command);
-    let (node, authority) = (fixture.cluster.node(4), fixture.authority());
-    fixture.expect(0, &format!("cert renew {}/node-4.pem --dir {}", node.display(), authority.display()));
-    fixture.cluster.reload(4);
+    fixture.fix(succeeds("get move:0 --r 3 --strict"), |fixture| {
+        fixture.run_steps(revoked);
+        fixture.cluster.reload(4);
+    });
     let has_rejoined = await_until(TIMEOUT, || fixture.run("doctor --only empty-member").code == 0);
     assert!(has_rejoined, "{}", fixture.cluster.log(4));
     for code in [Check::EmptyMember, Check::OldState, Check::CutOff, Check::ComparisonOverdue, Check::Down] {

@@ -1,12 +1,16 @@
 //! Incidents that applications cause.
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
+use std::time::Duration;
 
 use dynamo_client::findings::Check;
 use dynamo_testkit::wait::TIMEOUT;
 
+use super::Fixes;
+use super::commands::HOST;
 use super::fixture::Fixture;
 
 pub(crate) const TRIGGERS: &[Check] = &[
@@ -17,6 +21,13 @@ pub(crate) const TRIGGERS: &[Check] = &[
     Check::Descriptors,
 ];
 
+pub(crate) const FIXES: Fixes = &[
+    (Check::RejectedTokens, &["token issue"]),
+    (Check::RejectedRequests, &["token set"]),
+    (Check::Connections, &["node reload"]),
+    (Check::Descriptors, &[HOST]),
+];
+
 /// Sends a request to a gateway port of node-1, and waits for the reply to begin.
 fn send(fixture: &Fixture, protocol: &str, request: &str) -> TcpStream {
     let mut stream = TcpStream::connect(fixture.cluster.gateway(1, protocol)).unwrap();
@@ -25,6 +36,18 @@ fn send(fixture: &Fixture, protocol: &str, request: &str) -> TcpStream {
     _ = stream.write_all(request.as_bytes());
     _ = BufReader::new(&stream).read_line(&mut String::new());
     stream
+}
+
+/// Whether node-1 serves an HTTP request on each of `count` connections that are open together.
+fn serves(fixture: &Fixture, request: &str, count: usize) -> bool {
+    let open = |_| {
+        let mut stream = TcpStream::connect(fixture.cluster.gateway(1, "http")).ok()?;
+        stream.set_read_timeout(Some(Duration::from_secs(2))).ok()?;
+        stream.write_all(request.as_bytes()).ok()?;
+        let status = BufReader::new(&stream).lines().next()?.ok()?;
+        status.contains(" 200 ").then_some(stream)
+    };
+    (0..count).map(open).collect::<Option<Vec<_>>>().is_some()
 }
 
 fn http(method: &str, query: &str, token: &str, body: &str) -> String {
@@ -49,6 +72,7 @@ fn application_faults_are_named_first() {
     let (shop, old) = (token(&fixture, "shop"), token(&fixture, "old"));
     let client = "token:shop at 127.0.0.1 (http)";
 
+    fixture.expect(0, "put cart milk");
     let large = http("PUT", "", &shop, &"x".repeat(900_000));
     send(&fixture, "http", &large.replacen("cart", "large", 1));
     assert_eq!(fixture.json(0, "doctor --only rejected-requests")["notes"], 0, "a large value is no fault");
@@ -60,7 +84,16 @@ fn application_faults_are_named_first() {
 
     fixture.expect(0, "token revoke old --yes");
     let revoked = http("GET", "", &old, "");
-    fixture.first(Check::RejectedTokens, "the revoked token old is still in use", repeat("http", &revoked));
+    let found = fixture.first(
+        Check::RejectedTokens,
+        "the revoked token old is still in use",
+        repeat("http", &revoked),
+    );
+    let secret = RefCell::new(old);
+    fixture.fix(
+        |fixture| serves(fixture, &http("GET", "", secret.borrow().trim(), ""), 1),
+        |fixture| _ = secret.replace(fixture.run_quoted(&[&found], "token issue new").text().to_owned()),
+    );
 
     let stream = "*2\r\n$4\r\nXLEN\r\n$1\r\nk\r\n";
     fixture.first(Check::RejectedRequests, "unsupported commands or options (XLEN)", repeat("redis", stream));
@@ -70,16 +103,19 @@ fn application_faults_are_named_first() {
 
     let read = http("GET", "", &shop, "");
     fixture.expect(0, "token set shop --rate 1");
-    fixture.first(
+    let found = fixture.first(
         Check::RejectedRequests,
         &format!("{client} exceeds its rate limit"),
         repeat("http", &read),
     );
-    fixture.expect(0, "token set shop --rate off");
+    fixture.fix(
+        |fixture| serves(fixture, &read, 20),
+        |fixture| _ = fixture.run_quoted(&[&found], "token set shop --rate 1000"),
+    );
     fixture.await_cleared(Check::RejectedRequests, None, &[]);
 
     leak(&mut fixture, &read, client);
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, FIXES);
 }
 
 fn leak(fixture: &mut Fixture, request: &str, client: &str) {
@@ -92,6 +128,15 @@ fn leak(fixture: &mut Fixture, request: &str, client: &str) {
     let found =
         fixture.first(Check::Connections, &words, |fixture| leaked.push(send(fixture, "http", request)));
     fixture.follow(&found, "shop");
+    fixture.fix(
+        |fixture| serves(fixture, request, 9),
+        |fixture| {
+            fs::write(&file, config.replace("[gateway]", "[gateway]\nconnections_max = 100")).unwrap();
+            fixture.run_quoted(&[&found], "node reload node-1");
+        },
+    );
+    fixture.await_cleared(Check::Connections, None, &[]);
+    let _held = send(fixture, "http", request);
 
     let pid = fixture.cluster.pid(1);
     let found = fixture.first(Check::Descriptors, "out of file descriptors", |fixture| {
@@ -100,4 +145,11 @@ fn leak(fixture: &mut Fixture, request: &str, client: &str) {
         fixture.lab.bash(&format!("prlimit --pid {pid} --nofile={}:", open + open / 10)).expect_code(0);
     });
     assert!(found.what.starts_with("node-1 ") && found.what.contains(client), "{found:?}");
+    // Using up the last descriptors could stop the store, so connect only once there is room.
+    let has_room = |fixture: &Fixture| {
+        let limit = fixture.shell(&format!("prlimit --pid {pid} --nofile --noheadings --output SOFT"));
+        let open = fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
+        limit.text().trim().parse::<usize>().unwrap() > open + 60 && serves(fixture, request, 50)
+    };
+    fixture.fix(has_room, |fixture| fixture.run_steps(&found));
 }

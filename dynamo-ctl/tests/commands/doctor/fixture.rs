@@ -1,11 +1,15 @@
 //! Runs `doctor` against a cluster until a finding appears or clears.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
 use dynamo_client::findings::Check;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
+
+use super::{Fixes, guard};
 
 /// The timeout of one waiting command. It must stay below the testkit's time limit for a program.
 pub(crate) const WAIT_TIMEOUT: &str = "50s";
@@ -18,26 +22,36 @@ pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     pub(crate) cluster: Cluster,
     triggered: Vec<Check>,
+    /// The advice that the current [`Self::fix`] has followed.
+    pub(super) followed: Vec<(Check, String)>,
+    /// The advice that has removed its fault.
+    pub(super) fixed: Vec<(Check, String)>,
 }
 
 /// A finding reported by `doctor`.
 #[derive(Debug)]
 pub(crate) struct Finding {
+    pub(crate) code: Check,
     pub(crate) severity: String,
     pub(crate) what: String,
-    pub(crate) node: Option<String>,
     pub(crate) evidence: Vec<String>,
     pub(crate) command: String,
+    pub(crate) advice: String,
+    /// The shell lines that `doctor` prints.
+    pub(crate) steps: Vec<String>,
 }
 
 impl Finding {
     fn of(finding: &Value) -> Self {
         let text = |field: &str| finding[field].as_str().unwrap().to_owned();
         let evidence = finding["evidence"].as_array().unwrap().iter();
+        let steps = finding["steps"].as_array().unwrap().iter();
         Self {
+            code: text("code").parse().unwrap(),
+            advice: finding["advice"].as_str().unwrap_or_default().to_owned(),
+            steps: steps.map(|step| step["line"].as_str().unwrap().to_owned()).collect(),
             severity: text("severity"),
             what: text("what"),
-            node: finding["node"].as_str().map(str::to_owned),
             evidence: evidence.map(|line| line.as_str().unwrap().to_owned()).collect(),
             command: text("command").strip_prefix("dynamo-ctl ").unwrap().to_owned(),
         }
@@ -52,22 +66,24 @@ impl Finding {
 impl Fixture {
     /// Starts three nodes with `lines` appended to their configuration.
     pub(crate) fn new(partitions: &str, lines: &str) -> Self {
-        let lab = Lab::new();
-        let mut cluster = lab.dev(&["--partitions", partitions]);
-        if !lines.is_empty() {
-            (1..=3).for_each(|n| cluster.kill9(n));
-            (1..=3).for_each(|n| append(&cluster.node(n).join("node.toml"), lines));
-            (1..=3).for_each(|n| cluster.restart(n));
-        }
-        let fixture = Self { lab, cluster, triggered: Vec::new() };
-        fixture.await_healthy();
-        fixture
+        Self::start(&["--partitions", partitions], lines)
     }
 
     /// A cluster that `dynamo-node dev` starts with these arguments.
     pub(crate) fn of(arguments: &[&str]) -> Self {
+        Self::start(arguments, "")
+    }
+
+    pub(crate) fn start(arguments: &[&str], lines: &str) -> Self {
         let lab = Lab::new();
-        let fixture = Self { cluster: lab.dev(arguments), lab, triggered: Vec::new() };
+        let mut cluster = lab.dev(arguments);
+        if !lines.is_empty() {
+            let nodes = 1..=cluster.addresses().len();
+            nodes.clone().for_each(|n| cluster.kill9(n));
+            nodes.clone().for_each(|n| append(&cluster.node(n).join("node.toml"), lines));
+            nodes.for_each(|n| cluster.restart(n));
+        }
+        let fixture = Self { lab, cluster, triggered: Vec::new(), followed: Vec::new(), fixed: Vec::new() };
         fixture.await_healthy();
         fixture
     }
@@ -103,6 +119,14 @@ impl Fixture {
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
     }
 
+    /// The first line of a gateway's response.
+    pub(crate) fn first_line(&self, n: usize, protocol: &str, request: &str) -> String {
+        let mut stream = TcpStream::connect(self.cluster.gateway(n, protocol)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        stream.write_all(format!("{request}\r\n").as_bytes()).unwrap();
+        BufReader::new(stream).lines().next().unwrap().unwrap()
+    }
+
     /// The directory of the cluster's CA.
     pub(crate) fn authority(&self) -> PathBuf {
         self.cluster.directory().join("certificates")
@@ -128,6 +152,15 @@ impl Fixture {
             thresholds,
         );
         self.record(code, node, &report)
+    }
+
+    /// Waits until no peer sees a node up, which is when `down` has advice.
+    pub(crate) fn find_down(&mut self, n: usize) -> Finding {
+        let node = format!("node-{n}");
+        let condition =
+            format!("any(.items[]; {} and .advice and .severity == \"critical\")", about(Some(&node)));
+        let report = self.doctor(Check::Down, &condition, &[]);
+        self.record(Check::Down, Some(&node), &report)
     }
 
     /// Repeats `act` until the finding appears.
@@ -162,6 +195,7 @@ impl Fixture {
         assert!(!found.what.is_empty() && !found.evidence.is_empty(), "{code}: {found:?}");
         let explained = self.expect(0, &format!("explain {code}"));
         assert!(explained.text().contains(code.meaning()), "{explained:?}");
+        guard::assert_tested(&found);
         self.triggered.push(code);
         found
     }
@@ -198,10 +232,15 @@ impl Fixture {
         serde_json::from_str(output.text().lines().last().unwrap()).unwrap()
     }
 
-    /// Asserts that all the given findings were triggered.
-    pub(crate) fn end(self, expected: &[Check]) {
+    /// Asserts that all the given findings were triggered, and that all the given advice removed its fault.
+    pub(crate) fn end(self, expected: &[Check], fixes: Fixes) {
         let missing: Vec<&Check> = expected.iter().filter(|code| !self.triggered.contains(code)).collect();
         assert!(missing.is_empty(), "nobody has provoked {missing:?}");
+        for &(code, changes) in fixes {
+            for &change in changes {
+                assert!(self.fixed.contains(&(code, change.to_owned())), "{change} has not fixed {code}");
+            }
+        }
     }
 }
 

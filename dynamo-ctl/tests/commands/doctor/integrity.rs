@@ -1,16 +1,20 @@
 //! Data directories that disappear under running nodes, and loss that no replica can restore.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
 
 use dynamo_client::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
+use super::Fixes;
+use super::advice::prints;
 use super::fixture::{Fixture, WAIT_TIMEOUT, append};
 use super::incident::THRESHOLDS;
 
 pub(crate) const TRIGGERS: &[Check] = &[Check::DataLoss];
+
+pub(crate) const FIXES: Fixes = &[(Check::DataLoss, &["restore", "repair verify"])];
+
+pub(crate) const READ_ONLY_FIXES: Fixes = &[(Check::Refuses, &["backup create"])];
 
 const VALUE: &str = "a-value-to-find-in-the-journal";
 
@@ -19,23 +23,23 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
     let mut fixture = Fixture::for_incidents("");
     let data = [1, 2, 3].map(|n| fixture.cluster.node(n).join("data"));
     fixture.expect(0, &format!("put kept {VALUE} --w 3"));
-    assert_eq!(first_line(&fixture, 1, "redis", "SET first x"), "+OK");
+    assert_eq!(fixture.first_line(1, "redis", "SET first x"), "+OK");
 
     fs::remove_dir_all(&data[0]).unwrap();
     assert_ne!(fixture.run("put unsafe x --w 3 --timeout 1s").code, 0);
     let found = fixture.first(Check::Refuses, "node-1 has lost its data files", |_| ());
     assert_eq!(found.severity, "critical");
     fixture.expect(10, "status");
-    assert!(first_line(&fixture, 1, "http", "GET /health/ready HTTP/1.0\r\n").contains("503"));
+    assert!(fixture.first_line(1, "http", "GET /health/ready HTTP/1.0\r\n").contains("503"));
     for key in 0..12 {
-        let redis = |command: String| first_line(&fixture, 1 + key % 3, "redis", &command);
+        let redis = |command: String| fixture.first_line(1 + key % 3, "redis", &command);
         let replies =
             [format!("SET a{key} x"), format!("SET b{key} x NX"), format!("INCR c{key}")].map(redis);
         assert_eq!(replies, ["+OK", "+OK", ":1"], "two nodes are a quorum");
     }
 
     fixture.expect(0, "bucket set newer --linearizable");
-    assert!(await_until(TIMEOUT, || first_line(&fixture, 1, "redis", "PING").starts_with("-LOADING")));
+    assert!(await_until(TIMEOUT, || fixture.first_line(1, "redis", "PING").starts_with("-LOADING")));
     for key in 0..6 {
         fixture.expect(0, &format!("put --bucket newer late{key} {VALUE}"));
     }
@@ -46,8 +50,8 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
     }
     assert_ne!(fixture.run("put unsafe x --w 1 --timeout 1s").code, 0);
     assert_ne!(fixture.run("bucket set unsafe --quota-keys 1 --timeout 1s").code, 0);
-    fixture.expect(0, &found.command);
-    assert!(fixture.expect(0, "backup cat backups --key kept").text().contains(VALUE));
+    let is_saved = |fixture: &Fixture| fixture.run("backup cat backups --key kept").text().contains(VALUE);
+    fixture.fix(is_saved, |fixture| fixture.run_steps(&found));
     assert!(fixture.expect(0, "backup cat backups --bucket newer --key late0").text().contains(VALUE));
     assert!(fixture.expect(10, &verify()).stderr.contains("has lost its data files"));
 
@@ -65,6 +69,7 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
     fixture.expect(0, "repair verify --acknowledge-loss");
     corrupt_journals(&mut fixture);
     fixture.find_as("critical", Check::DataLoss, None, &[]);
+    fixture.end(TRIGGERS, READ_ONLY_FIXES);
 }
 
 #[test]
@@ -83,13 +88,14 @@ fn a_loss_without_replicas_is_reported_until_it_is_acknowledged() {
     fixture.expect(0, "repair verify --acknowledge-loss --dry-run");
     crash(&mut fixture);
     let found = fixture.first(Check::DataLoss, "node-1 may have lost data permanently", |_| ());
-    fixture.expect(0, "restore backups --deleted");
-    assert_eq!(fixture.expect(0, "get kept").text().trim(), VALUE);
-    fixture.expect(0, &found.command);
+    fixture.fix(prints("get kept", VALUE), |fixture| {
+        _ = fixture.run_quoted(&[&found], "restore backups --deleted");
+    });
+    fixture.fix(|fixture| fixture.run(&verify()).code == 0, |fixture| fixture.run_steps(&found));
     crash(&mut fixture);
     fixture.expect(0, &verify());
     fixture.await_cleared(Check::DataLoss, None, &[]);
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, FIXES);
 }
 
 fn verify() -> String {
@@ -114,12 +120,4 @@ fn corrupt_journals(fixture: &mut Fixture) {
         fs::write(journal, bytes).unwrap();
     }
     nodes.for_each(|n| fixture.cluster.restart(n));
-}
-
-/// The first line of a gateway's response.
-fn first_line(fixture: &Fixture, n: usize, protocol: &str, request: &str) -> String {
-    let mut stream = TcpStream::connect(fixture.cluster.gateway(n, protocol)).unwrap();
-    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-    stream.write_all(format!("{request}\r\n").as_bytes()).unwrap();
-    BufReader::new(stream).lines().next().unwrap().unwrap()
 }

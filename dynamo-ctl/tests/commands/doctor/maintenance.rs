@@ -3,12 +3,20 @@
 use std::fs;
 
 use dynamo_client::findings::Check;
-use dynamo_testkit::Lab;
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::{Fixture, WAIT_TIMEOUT, append};
+use super::Fixes;
+use super::advice::{prints, succeeds};
+use super::fixture::{Fixture, append};
 
 pub(crate) const TRIGGERS: &[Check] =
     &[Check::Quota, Check::StaleBackup, Check::PendingRestart, Check::ReplicationFactor];
+
+pub(crate) const FIXES: Fixes = &[
+    (Check::Quota, &["bucket set", "delete"]),
+    (Check::StaleBackup, &["backup create"]),
+    (Check::PendingRestart, &["node reload"]),
+];
 
 #[test]
 fn faults_of_data_and_settings_are_named_first() {
@@ -17,18 +25,28 @@ fn faults_of_data_and_settings_are_named_first() {
 
     fixture.expect(0, "bucket set tight --quota-keys 7");
     fixture.first(Check::Quota, "bucket tight is near its quota (7 of 7 keys)", |_| ());
-    fixture.expect(0, "bucket set tight --quota-keys 5");
-    let over = fixture.first(Check::Quota, "bucket tight is over its quota (7 of 5 keys)", |_| ());
-    fixture.follow(&over, "key:7");
-    fixture.expect(0, "delete --bucket tight --prefix key: --yes");
+    for advice in ["bucket set tight --quota-keys 100", "delete --bucket tight --prefix key: --yes"] {
+        fixture.expect(0, "bucket set tight --quota-keys 5");
+        let over = fixture.first(Check::Quota, "bucket tight is over its quota (7 of 5 keys)", |_| ());
+        fixture.follow(&over, "key:7");
+        // Each node checks quotas periodically.
+        let writes = succeeds("put key:1 again --update --bucket tight");
+        assert!(await_until(TIMEOUT, || (0..5).all(|_| !writes(&fixture))));
+        fixture.fix(writes, |fixture| _ = fixture.run_quoted(&[&over], advice));
+    }
     fixture.await_cleared(Check::Quota, None, &[]);
 
     let never = fixture.find(Check::StaleBackup, None, &["backup-age=1d"]);
-    fixture.expect(0, &never.command);
+    let can_restore = |fixture: &Fixture| {
+        fixture.run("restore backups --bucket tight --into copy");
+        prints("get key:1 --bucket copy", "again")(fixture)
+    };
+    fixture.fix(can_restore, |fixture| fixture.run_steps(&never));
     fixture.await_cleared(Check::StaleBackup, None, &["backup-age=1d"]);
     let stale = fixture.find(Check::StaleBackup, None, &["backup-age=1ms"]);
     assert!(stale.what.starts_with("the last full backup is "), "{stale:?}");
 
+    failed_reload(&mut fixture);
     append(&fixture.cluster.node(2).join("node.toml"), "[core]\nclock_entries_max = 77\n");
     fixture.cluster.reload(2);
     let pending = fixture.first(
@@ -37,11 +55,17 @@ fn faults_of_data_and_settings_are_named_first() {
         |_| (),
     );
     fixture.follow(&pending, "77");
+    fixture.fix(has_setting("core.clock_entries_max", "77"), |fixture| {
+        fixture.run_with_retries(&["node", "drain", "node-2"]).expect_code(0);
+        fixture.cluster.terminate(2);
+        fixture.cluster.restart(2);
+    });
+    fixture.await_healthy();
 
     let hot = "bench --prefix hot: --keys 1 --count 500 --warm-up 0s --reads 100 --concurrency 8";
     fixture.first(Check::HotKey, "`hot:0` in default", |fixture| _ = fixture.run(hot));
     fixture.find(Check::ReplicationFactor, None, &["replicas-least=5"]);
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, FIXES);
 }
 
 fn siblings(fixture: &mut Fixture) {
@@ -57,16 +81,23 @@ fn siblings(fixture: &mut Fixture) {
     assert_eq!(fixture.expect(0, "get key:4 --bucket tight").text(), "new-4");
 }
 
-#[test]
-fn one_replica_fails_no_check_until_the_cluster_grows() {
-    let lab = Lab::new();
-    let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
-    let doctor = |code| lab.ctl(&["doctor", "--only", "replication-factor"]).expect_code(code);
-    assert!(doctor(0).text().contains("the replication factor is 1"));
-    lab.ctl(&["health"]).expect_code(0);
-    cluster.add(None);
-    lab.ctl(&["node", "list", "--until", ".items | length == 2", "--timeout", WAIT_TIMEOUT]).expect_code(0);
-    lab.ctl(&["node", "join", "node-2"]).expect_code(0);
-    lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
-    assert!(doctor(10).text().contains("cluster set --replicas 3"));
+fn failed_reload(fixture: &mut Fixture) {
+    let file = fixture.cluster.node(2).join("node.toml");
+    append(&file, "[log]\nslow_request_ms = soon\n");
+    fixture.cluster.reload(2);
+    let found = fixture.find(Check::PendingRestart, Some("node-2"), &[]);
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("= soon", "= 55")).unwrap();
+    fixture.fix(has_setting("log.slow_request_ms", "55"), |fixture| fixture.run_steps(&found));
+}
+
+/// Whether a setting is in effect on node-2.
+fn has_setting(name: &str, value: &str) -> impl Fn(&Fixture) -> bool {
+    move |fixture| {
+        let report = fixture.report("node config node-2");
+        report["items"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|row| row["setting"] == name && row["value"] == value)
+    }
 }

@@ -1,11 +1,15 @@
-//! Triggers every `doctor` finding on a real cluster and checks its summary and evidence. Where possible, it
-//! also checks that the suggested command works and that the finding clears after the fix. A finding without
-//! a scenario fails the test.
+//! Triggers every `doctor` finding on a real cluster and checks its summary and evidence. If a finding
+//! recommends a change, a scenario makes it and checks that the fault itself goes away. A finding without a
+//! scenario, or with untested advice, fails the test.
 //!
 //! | module | scenario |
 //! |---|---|
 //! | `fixture` | helpers that run `doctor` against a cluster |
-//! | `calm` | load, siblings, certificates and clocks, with all members up |
+//! | `advice`, `commands`, `guard` | helpers that follow advice, and the check that all of it is tested |
+//! | `calm` | load, siblings and clocks, with all members up |
+//! | `certificates` | certificates and the CA are about to expire |
+//! | `lost` | nodes are lost for good, and hosts are reinstalled |
+//! | `replication` | the replication factor is too low, and a change of it is cancelled |
 //! | `quorums` | nodes fail and recover |
 //! | `change` | the ring changes, and a member's certificate is revoked |
 //! | `storage` | blocked tombstone collection, a stale store and corruption |
@@ -13,21 +17,47 @@
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
+mod advice;
 mod calm;
+mod certificates;
 mod change;
 mod clients;
+mod commands;
 mod fixture;
+mod guard;
 mod incident;
 mod integrity;
+mod lost;
 mod maintenance;
 mod network;
 mod quorums;
+mod replication;
 mod storage;
 mod zones;
 
 use std::collections::BTreeSet;
 
 use dynamo_client::findings::Check;
+
+/// Findings, each with the subcommands from its advice that remove the fault.
+type Fixes = &'static [(Check, &'static [&'static str])];
+
+/// The lists are reliable, because [`fixture::Fixture::end`] fails unless a scenario has covered its own.
+const SCENARIOS: &[(&[Check], Fixes)] = &[
+    (calm::TRIGGERS, calm::FIXES),
+    (certificates::TRIGGERS, certificates::FIXES),
+    (change::TRIGGERS, change::FIXES),
+    (clients::TRIGGERS, clients::FIXES),
+    (integrity::TRIGGERS, integrity::FIXES),
+    (lost::TRIGGERS, lost::FIXES),
+    (maintenance::TRIGGERS, maintenance::FIXES),
+    (quorums::TRIGGERS, quorums::FIXES),
+    (replication::TRIGGERS, replication::FIXES),
+    (storage::TRIGGERS, storage::FIXES),
+    (zones::TRIGGERS, zones::FIXES),
+    (network::TRIGGERS, &[]),
+    (&[], integrity::READ_ONLY_FIXES),
+];
 
 /// Findings without a scenario here, and the reason for each.
 const NOT_TRIGGERED: [(Check, &str); 8] = [
@@ -40,32 +70,16 @@ const NOT_TRIGGERED: [(Check, &str); 8] = [
         Check::AllDown,
         "for `doctor` it is an error, which `quorums` has; the screens of `dynamo-top` have the finding",
     ),
-    (
-        Check::MixedReplication,
-        "it depends on where a cancellation catches an operation: the client's unit tests have it",
-    ),
     (Check::Notice, "only `dynamo-top` has it"),
     (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
-    (Check::Stranger, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
-    (Check::Twin, "so does this one"),
+    (Check::Twin, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
+    (Check::HotRange, "it takes more nodes than replicas: `rebalance.rs` has them"),
+    (Check::Skew, "so does this one"),
 ];
 
-/// The lists are reliable, because each scenario fails unless it triggers all the findings in its list.
 #[test]
 fn every_finding_has_a_scenario() {
-    let scenarios = [
-        calm::TRIGGERS,
-        change::TRIGGERS,
-        quorums::TRIGGERS,
-        storage::TRIGGERS,
-        integrity::TRIGGERS,
-        clients::TRIGGERS,
-        maintenance::TRIGGERS,
-        network::TRIGGERS,
-        zones::TRIGGERS,
-    ]
-    .concat();
-    let triggered: BTreeSet<Check> = scenarios.into_iter().collect();
+    let triggered: BTreeSet<Check> = SCENARIOS.iter().flat_map(|(codes, _)| *codes).copied().collect();
     let excused: BTreeSet<Check> = NOT_TRIGGERED.iter().map(|(code, _)| *code).collect();
     let is_missing = |code: &&Check| !triggered.contains(code) && !excused.contains(code);
     let missing: Vec<&str> = Check::ALL.iter().filter(is_missing).map(|code| code.as_str()).collect();

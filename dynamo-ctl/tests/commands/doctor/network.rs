@@ -47,7 +47,7 @@ fn network_faults_are_named_first() {
     });
     let flapping = fixture.first(Check::Flapping, "node-3 is flapping: it went down ", |_| ());
     fixture.follow(&flapping, "node-3");
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, &[]);
 }
 
 #[test]

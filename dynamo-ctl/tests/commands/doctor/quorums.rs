@@ -3,7 +3,11 @@
 use std::fs;
 
 use dynamo_client::findings::Check;
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
+use super::Fixes;
+use super::advice::prints;
+use super::commands::HOST;
 use super::fixture::{Fixture, append};
 
 /// Limits vector clocks to one entry, and allows immediate truncation.
@@ -18,6 +22,7 @@ pub(crate) const TRIGGERS: &[Check] = &[
     Check::Down,
     Check::Drained,
     Check::Hints,
+    Check::NoOverlap,
     Check::NoQuorum,
     Check::Refuses,
     Check::ShortQuorum,
@@ -25,24 +30,60 @@ pub(crate) const TRIGGERS: &[Check] = &[
     Check::Uncompared,
 ];
 
+pub(crate) const FIXES: Fixes = &[
+    (Check::Drained, &["node drain"]),
+    (Check::Down, &[HOST]),
+    (Check::NoOverlap, &["bucket set", "cluster set"]),
+];
+
 #[test]
 fn findings_while_nodes_fail_and_recover() {
     let mut fixture = Fixture::new("16", SHORT_CLOCKS);
+    fixture.expect(0, "put cart milk --w 3");
     drained(&mut fixture);
+    frozen(&mut fixture);
     one_is_down(&mut fixture);
+    overlap(&mut fixture);
     one_is_alone(&mut fixture);
     disk_full(&mut fixture);
     crashes(&mut fixture);
     all_are_down(&mut fixture);
-    fixture.end(TRIGGERS);
+    majority_is_lost(&mut fixture);
+    fixture.end(TRIGGERS, FIXES);
 }
 
 fn drained(fixture: &mut Fixture) {
     fixture.expect(0, "node drain node-2");
     let found = fixture.find(Check::Drained, Some("node-2"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node drain node-2 --undo"));
-    fixture.expect(0, &found.command);
+    let is_ready =
+        |fixture: &Fixture| fixture.first_line(2, "http", "GET /health/ready HTTP/1.0\r\n").contains("200");
+    assert!(await_until(TIMEOUT, || !is_ready(fixture)));
+    fixture.fix(is_ready, |fixture| fixture.run_steps(&found));
     fixture.await_cleared(Check::Drained, None, &[]);
+}
+
+fn frozen(fixture: &mut Fixture) {
+    fixture.cluster.freeze(2);
+    let found = fixture.find_down(2);
+    fixture.fix(prints("get cart --r 3", "milk"), |fixture| fixture.run_steps(&found));
+    fixture.await_healthy();
+}
+
+/// With R=1, a read from node-3 could miss any write that is acknowledged while it is down.
+fn overlap(fixture: &mut Fixture) {
+    for (weaken, write) in [
+        ("bucket set fast --create --r 1 --w 1", "put missed x --bucket fast"),
+        ("cluster set --r 1 --w 1", "put missed x"),
+    ] {
+        fixture.expect(0, weaken);
+        let found = fixture.find_as("note", Check::NoOverlap, None, &[]);
+        fixture.expect(0, "doctor --only no-overlap");
+        fixture.fix(|fixture| fixture.run(write).code == 6, |fixture| fixture.run_steps(&found));
+        fixture.await_cleared(Check::NoOverlap, None, &[]);
+    }
+    fixture.expect(0, "cluster set --r 2 --w 2");
+    fixture.expect(0, "bucket delete fast --confirm=fast");
 }
 
 fn one_is_down(fixture: &mut Fixture) {
@@ -100,13 +141,15 @@ fn one_is_alone(fixture: &mut Fixture) {
     assert!(lost.what.starts_with("16 of 16 partitions have no quorum: "), "{lost:?}");
     assert!(lost.shows("node-2") && lost.shows("node-3") && lost.command == "health", "{lost:?}");
     fixture.expect(11, &lost.command);
+    assert_eq!(fixture.expect(0, "get cart --r 1").text(), "milk");
+    let down = [2, 3].map(|n| fixture.find_down(n));
     fixture.cluster.kill9(1);
     fixture.cluster.restart(1);
     let alone = fixture.find_as("warning", Check::Uncompared, Some("node-1"), &["compared-within=1s"]);
-    assert_eq!((alone.severity.as_str(), alone.command.as_str()), ("warning", "repair start --node node-1"));
-    fixture.cluster.restart(2);
-    fixture.cluster.restart(3);
-    fixture.run(&alone.command);
+    fixture.follow(&alone, "node-1");
+    fixture.fix(prints("get cart --r 3", "milk"), |fixture| {
+        down.iter().for_each(|found| fixture.run_steps(found));
+    });
     fixture.await_cleared(Check::Uncompared, None, &["compared-within=1s"]);
     for code in [Check::NoQuorum, Check::ShortQuorum, Check::Down] {
         fixture.await_cleared(code, None, &[]);
@@ -124,9 +167,18 @@ fn disk_full(fixture: &mut Fixture) {
     let found = fixture.find(Check::Refuses, Some("node-3"), &[]);
     assert!(found.severity == "critical" && found.what.contains(" free, "), "{found:?}");
     fixture.run(&found.command);
-    fs::write(&file, roomy).unwrap();
-    fixture.cluster.kill9(3);
-    fixture.cluster.restart(3);
+    let hints = fixture.find_by(Check::Hints, Some("node-3"), &["hints-age=1s"], |fixture| {
+        _ = fixture.run("put hinted x --update");
+    });
+    fixture.follow(&hints, "node-3");
+    fixture.fix(
+        |fixture| fixture.report("hint list")["hints"] == 0 && fixture.holders("hinted").len() == 3,
+        |fixture| {
+            fs::write(&file, roomy).unwrap();
+            fixture.cluster.kill9(3);
+            fixture.cluster.restart(3);
+        },
+    );
     fixture.await_cleared(Check::Refuses, None, &[]);
 }
 
@@ -148,4 +200,27 @@ fn all_are_down(fixture: &mut Fixture) {
     {
         assert!(report.contains(words), "{report}");
     }
+    fixture.fix(prints("get cart --r 3", "milk"), |fixture| {
+        report
+            .lines()
+            .filter_map(|line| line.trim().strip_prefix("$ "))
+            .for_each(|step| fixture.run_step(step));
+    });
+}
+
+/// Nothing can be staged, so the advice refers to the manual.
+fn majority_is_lost(fixture: &mut Fixture) {
+    fixture.await_healthy();
+    (2..=3).for_each(|n| fixture.cluster.kill9(n));
+    (4..=5).for_each(|n| assert_eq!(fixture.cluster.add(None), n));
+    let [_, down] = [2, 3].map(|n| fixture.find_down(n));
+    assert!(down.advice.ends_with("see dynamo-troubleshooting(7)"), "{down:?}");
+    fixture.until("node list", ".items | length == 5");
+    let manual = include_str!("../../../../shared/docs/troubleshooting.md");
+    let lines: Vec<&str> = manual.lines().filter(|line| line.contains("lost.json")).collect();
+    fixture.fix(prints("get cart --r 3 --strict", "milk"), |fixture| {
+        fixture.shell(&format!("{} --confirm dev", lines.join(" && ")));
+    });
+    fixture.await_operations();
+    fixture.expect(0, "bucket set recovered --create");
 }

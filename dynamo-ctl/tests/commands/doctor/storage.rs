@@ -7,10 +7,12 @@ use dynamo_client::findings::Check;
 use dynamo_testkit::disk::{copy_dir, corrupt_records, flip, overwrite_from, tables};
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
+use super::Fixes;
+use super::advice::prints;
 use super::fixture::{Fixture, WAIT_TIMEOUT};
 
 /// Purges tombstones early, flushes tables early, and retries failed reads quickly.
-const LINES: &str = "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\nretry_after_ms = 1000\n\n\
+pub(super) const LINES: &str = "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\nretry_after_ms = 1000\n\n\
                      [store]\nmemtable_bytes = 400000\ncache_bytes = 0\n";
 
 /// The number of keys that are never deleted.
@@ -18,6 +20,11 @@ const KEYS: u64 = 160;
 
 pub(crate) const TRIGGERS: &[Check] =
     &[Check::DamagedRecords, Check::Quarantine, Check::Reaping, Check::StalledRepair];
+
+pub(crate) const FIXES: Fixes = &[
+    (Check::Quarantine, &["repair quarantine restore", "repair quarantine drop"]),
+    (Check::DamagedRecords, &["repair verify"]),
+];
 
 #[test]
 fn storage_findings() {
@@ -29,20 +36,22 @@ fn storage_findings() {
         ),
     );
     fixture.expect(0, "put deleted x --w 3");
+    fixture.expect(0, "put wanted y --w 3");
     let copied = fixture.lab.path().join("copy");
     blocked_purge(&mut fixture, &copied);
     stale_store(&mut fixture, &copied);
     corrupted(&mut fixture);
     unreadable(&mut fixture);
     fixture.await_cleared(Check::DataLoss, None, &[]);
-    fixture.end(TRIGGERS);
+    fixture.end(TRIGGERS, FIXES);
 }
 
-/// Deletes a key while one of its replicas is down.
+/// Deletes two keys while one of their replicas is down.
 fn blocked_purge(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(&fixture.cluster.node(1).join("data"), copied);
     fixture.expect(0, "delete deleted");
+    fixture.expect(0, "delete wanted");
     let found = fixture.find_as("warning", Check::Reaping, Some("node-1"), &["reaping-age=1s"]);
     assert!(found.what.contains("cannot be purged") && found.shows("node-1 is unreachable"), "{found:?}");
     fixture.run(&found.command);
@@ -52,7 +61,7 @@ fn blocked_purge(fixture: &mut Fixture, copied: &Path) {
     assert!(await_until(3 * TIMEOUT, is_purged), "not reaped: {:?}", fixture.run("repair status"));
 }
 
-/// Restores node-1 from an old copy, which still has the key that the others have purged.
+/// Restores node-1 from an old copy, which still has the keys that the others have purged.
 fn stale_store(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(copied, &fixture.cluster.node(1).join("data"));
@@ -61,28 +70,35 @@ fn stale_store(fixture: &mut Fixture, copied: &Path) {
     assert!(found.severity == "warning" && found.shows(" on node-1"), "{found:?}");
     fixture.await_healthy();
     let list = format!("{} -o name", found.command);
-    let is_listed = || fixture.run(&list).text().lines().any(|key| key == "deleted");
+    let is_listed =
+        || fixture.run(&list).text().lines().filter(|key| ["deleted", "wanted"].contains(key)).count() == 2;
     assert!(await_until(TIMEOUT, is_listed), "{:?}", fixture.run(&list));
-    let dropped = || fixture.run("repair quarantine drop --all --yes").code;
-    assert!(
-        await_until(TIMEOUT, || matches!(dropped(), 0 | 4)),
-        "{:?}",
-        fixture.run("repair quarantine list")
+    fixture.fix(prints("get wanted", "y"), |fixture| {
+        _ = fixture.run_quoted(&[&found], "repair quarantine restore wanted");
+    });
+    fixture.fix(
+        |fixture| fixture.report("status")["items"][0]["quarantined"] == 0,
+        |fixture| _ = fixture.run_quoted(&[&found], "repair quarantine drop --all --yes"),
     );
+    fixture.expect(4, "get deleted --r 3");
+    fixture.expect(0, "delete wanted");
+    await_refilled(fixture);
     fixture.await_cleared(Check::Quarantine, None, &[]);
 }
 
-/// Corrupts a few records of a stopped node.
+/// Corrupts the records of a stopped node. A read finds one of them, and the advice restores the rest.
 fn corrupted(fixture: &mut Fixture) {
     fixture.cluster.terminate(2);
-    corrupt_records(&fixture.cluster.node(2).join("data"), 3);
+    corrupt_records(&fixture.cluster.node(2).join("data"), usize::MAX);
     fixture.cluster.restart(2);
     fixture.await_healthy();
     let verify = format!("repair verify --node node-2 --wait --progress none --timeout {WAIT_TIMEOUT}");
-    fixture.expect(0, &verify);
-    let found = fixture.find(Check::DamagedRecords, Some("node-2"), &[]);
+    let found = fixture
+        .find_by(Check::DamagedRecords, Some("node-2"), &[], |fixture| _ = fixture.run("get kept:0 --r 3"));
     assert!(found.what.contains("corrupt record") && verify.starts_with(&found.command), "{found:?}");
+    fixture.fix(|fixture| fixture.holders("kept:1").len() == 3, |fixture| fixture.run_steps(&found));
     let whole = fixture.json(0, &verify);
+    assert_eq!(whole["items"][0]["told"]["records"], KEYS, "{whole}");
     assert_eq!(whole["items"][0]["told"]["damaged"], 0, "{whole}");
     fixture.cluster.kill9(2);
     fixture.cluster.restart(2);

@@ -1,11 +1,17 @@
 //! Three distant zones of two nodes each.
 
 use dynamo_client::findings::Check;
+use dynamo_testkit::{await_until, wait::TIMEOUT};
 
+use super::Fixes;
+use super::advice::prints;
+use super::commands::HOST;
 use super::fixture::{Fixture, WAIT_TIMEOUT, append};
 use super::incident::THRESHOLDS;
 
 pub(crate) const TRIGGERS: &[Check] = &[Check::ZoneDown, Check::ZoneIsolated];
+
+pub(crate) const FIXES: Fixes = &[(Check::ZoneDown, &[HOST, "node remove", "plan commit"])];
 
 fn three_zones() -> Fixture {
     let fixture = Fixture::of(&["--nodes", "6", "--zones", "3", "--latency", "10ms", "--partitions", "16"]);
@@ -13,16 +19,10 @@ fn three_zones() -> Fixture {
     fixture
 }
 
-fn await_status(fixture: &Fixture, condition: &str) {
-    fixture
-        .run_with_retries(&["status", "--until", condition, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
-        .expect_code(0);
-}
-
 #[test]
 fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
     let mut fixture = three_zones();
-    await_status(&fixture, "[.zone_links[] | select(.base_rtt_us >= 20000)] | length == 6");
+    fixture.until("status", "[.zone_links[] | select(.base_rtt_us >= 20000)] | length == 6");
 
     fixture.cluster.cut("c");
     fixture.first(
@@ -31,7 +31,7 @@ fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
         |_| (),
     );
     fixture.run_with_retries(&["put", "cart", "milk"]).expect_code(0);
-    await_status(&fixture, "(.findings | length) == 1 and .zones[2].nodes_up == 0 and .zones[2].hints > 0");
+    fixture.until("status", "(.findings | length) == 1 and .zones[2].nodes_up == 0 and .zones[2].hints > 0");
     fixture.find(Check::Down, Some("node-6"), &[]);
 
     fixture.cluster.place_clients("c");
@@ -39,8 +39,28 @@ fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
     fixture.expect(11, "doctor");
 
     fixture.cluster.heal();
-    await_status(&fixture, ".health == \"healthy\" and all(.zones[]; .hints == 0)");
-    fixture.end(TRIGGERS);
+    fixture.until("status", ".health == \"healthy\" and all(.zones[]; .hints == 0)");
+    fixture.cluster.place_clients("a");
+    stopped_then_destroyed(&mut fixture);
+    fixture.end(TRIGGERS, FIXES);
+}
+
+fn stopped_then_destroyed(fixture: &mut Fixture) {
+    let has_three_copies = prints("get cart --r 3 --strict", "milk");
+    [3, 6].into_iter().for_each(|n| fixture.cluster.terminate(n));
+    fixture.until("doctor --only zone-down", ".items[0].steps | length == 2");
+    let stopped = fixture.find(Check::ZoneDown, None, &[]);
+    fixture.fix(has_three_copies, |fixture| fixture.run_steps(&stopped));
+    fixture.await_healthy();
+
+    [3, 6].into_iter().for_each(|n| fixture.cluster.kill9(n));
+    let destroyed = fixture.find(Check::ZoneDown, None, &[]);
+    fixture.fix(has_three_copies, |fixture| {
+        for node in ["node-3", "node-6"] {
+            fixture.run_quoted(&[&destroyed], &format!("node remove {node} --confirm {node}"));
+        }
+        fixture.commit(&[&destroyed]);
+    });
 }
 
 #[test]
@@ -54,9 +74,11 @@ fn one_zone_can_be_drained_and_a_second_cannot() {
     assert!(drained.text().contains("zone c (node-3, node-6) is drained: it can be stopped"), "{drained:?}");
     let refused = fixture.expect(9, "node drain --zone b");
     assert!(refused.stderr.contains("node-3 is draining, node-6 is draining"), "{refused:?}");
-    await_status(&fixture, "[.items[] | select(.draining).zone] == [\"c\", \"c\"]");
+    fixture.until("status", "[.items[] | select(.draining).zone] == [\"c\", \"c\"]");
 
     let undo = fixture.json(0, "doctor --only drained")["items"][0]["command"].clone();
     fixture.lab.bash(undo.as_str().unwrap()).expect_code(0);
-    await_status(&fixture, "all(.items[]; .draining == false)");
+    fixture.until("status", "all(.items[]; .draining == false)");
+    let is_ready = |n| fixture.first_line(n, "http", "GET /health/ready HTTP/1.0\r\n").contains("200");
+    assert!(await_until(TIMEOUT, || is_ready(3) && is_ready(6)));
 }

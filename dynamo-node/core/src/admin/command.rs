@@ -22,8 +22,8 @@ pub(super) fn draft(
 ) -> Result<Done, Failure> {
     let version = next.version;
     Ok(match command {
-        Command::Stage { changes, replicas } => {
-            Done::Staged { version, numbers: staging::stage(cx, view, next, author, changes, *replicas)? }
+        Command::Stage(new) => {
+            Done::Staged { version, numbers: staging::stage(cx, view, next, author, new)? }
         }
         Command::Clear { numbers } => Done::Cleared { version, numbers: staging::clear(next, numbers)? },
         Command::Commit(commit) => {
@@ -73,8 +73,8 @@ pub(super) fn draft(
 /// Whether the metadata shows the effect of a command that was drafted as `done`. If not, it is drafted again.
 pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Command, done: &Done) -> bool {
     match (command, done) {
-        (Command::Stage { changes, replicas }, Done::Staged { numbers, .. }) => {
-            staging::are_staged(state, author, numbers, changes, *replicas)
+        (Command::Stage(new), Done::Staged { numbers, .. }) => {
+            staging::are_staged(state, author, numbers, new)
         }
         (Command::Commit(_), &Done::Committed { operation, .. }) => {
             state.history.iter().any(|change| change.operation == Some(operation))

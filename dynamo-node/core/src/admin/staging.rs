@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use shared::error::Failure;
 use shared::id::{NodeId, OperationId};
 use shared::wire::admin::Commit;
+use shared::wire::balance::StagedReassignment;
 use shared::wire::plan::{Author, Blocker, Change, Staged};
-use shared::wire::replication::StagedReplicas;
+use shared::wire::replication::{PlanQuery, StagedReplicas};
 use shared::wire::status::Liveness;
 
 use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
@@ -20,22 +21,23 @@ use crate::view::View;
 /// The maximum number of staged changes.
 const STAGED_MAX: usize = 1_024;
 
-/// Stages changes of members and of the replication factor, all or none. Returns their numbers.
+/// Stages changes, all or none. Returns their numbers.
 pub(super) fn stage(
     cx: &Context<'_>,
     view: View<'_>,
     next: &mut ClusterState,
     author: &Author,
-    changes: &[Change],
-    replicas: Option<u8>,
+    new: &PlanQuery,
 ) -> Result<Vec<u64>, Failure> {
-    if (changes.is_empty() && replicas.is_none()) || next.staged.len() + changes.len() > STAGED_MAX {
+    let PlanQuery { changes, replicas, reassignments, .. } = new;
+    let total = next.staged.len() + next.reassignments.len() + changes.len() + reassignments.len();
+    if *new == PlanQuery::default() || total > STAGED_MAX {
         let reason = format!("between 1 and {STAGED_MAX} changes may be staged; nothing was staged");
         return Err(Failure::Refused { reason });
     }
     let observations = Observations::of(view, cx.me.node, cx.now);
     let staged: Vec<Change> = next.staged.iter().map(|staged| staged.change.clone()).collect();
-    plan::check_with(&mut observations.planner_input(view.state()), &staged, changes, replicas)?;
+    plan::check_with(&mut observations.planner_input(view.state()), &staged, new)?;
     upgrade::check_joiners(view, cx, changes)?;
     let mut numbers = Vec::new();
     for change in changes {
@@ -48,29 +50,36 @@ pub(super) fn stage(
             staged_ms: cx.now.wall.0,
         });
     }
-    if let Some(replicas) = replicas {
+    if let Some(replicas) = *replicas {
         next.staged_total += 1;
         numbers.push(next.staged_total);
         next.replication.staged =
             Some(StagedReplicas::new(next.staged_total, replicas, author.clone(), cx.now.wall.0));
     }
+    for change in reassignments.iter().cloned() {
+        next.staged_total += 1;
+        let (number, author, staged_ms) = (next.staged_total, author.clone(), cx.now.wall.0);
+        numbers.push(number);
+        next.reassignments.push(StagedReassignment { number, change, author, staged_ms });
+    }
     Ok(numbers)
 }
 
 /// Whether this author's changes are staged under these numbers.
-pub(super) fn are_staged(
-    state: &ClusterState,
-    author: &Author,
-    numbers: &[u64],
-    changes: &[Change],
-    replicas: Option<u8>,
-) -> bool {
+pub(super) fn are_staged(state: &ClusterState, author: &Author, numbers: &[u64], new: &PlanQuery) -> bool {
+    let PlanQuery { changes, replicas, reassignments, .. } = new;
     let has_replicas = |replicas| {
         state.replication.staged.as_ref().is_some_and(|staged| {
-            (Some(&staged.number), staged.replicas, &staged.author) == (numbers.last(), replicas, author)
+            (Some(&staged.number), staged.replicas, &staged.author)
+                == (numbers.get(changes.len()), replicas, author)
         })
     };
+    let has_reassignment = |(number, change)| {
+        let mut all = state.reassignments.iter();
+        all.any(|staged| (&staged.number, &staged.change, &staged.author) == (number, change, author))
+    };
     replicas.is_none_or(has_replicas)
+        && numbers.iter().rev().zip(reassignments.iter().rev()).all(has_reassignment)
         && numbers.iter().zip(changes).all(|(number, change)| {
             state
                 .staged
@@ -82,6 +91,7 @@ pub(super) fn are_staged(
 pub(super) fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> {
     let of_replicas = next.replication.staged.iter().map(|staged| staged.number);
     let mut cleared: Vec<u64> = next.staged.iter().map(|staged| staged.number).chain(of_replicas).collect();
+    cleared.extend(next.reassignments.iter().map(|staged| staged.number));
     if let Some(missing) = numbers.iter().find(|number| !cleared.contains(number)) {
         let reason = format!("there is no staged change number {missing}; nothing was cleared");
         return Err(Failure::Conflict { reason });
@@ -90,6 +100,7 @@ pub(super) fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>
     cleared.sort_unstable();
     next.staged.retain(|staged| !cleared.contains(&staged.number));
     next.replication.staged.take_if(|staged| cleared.contains(&staged.number));
+    next.reassignments.retain(|staged| !cleared.contains(&staged.number));
     Ok(cleared)
 }
 
@@ -123,7 +134,11 @@ pub(super) fn commit(
         return Err(Failure::Conflict { reason });
     }
     refuse_blockers(&plan.blockers, commit.insist)?;
-    if plan.moves.is_empty() && changes.is_empty() && input.replicas.is_none() {
+    if plan.moves.is_empty()
+        && changes.is_empty()
+        && input.replicas.is_none()
+        && input.reassignments.is_empty()
+    {
         let reason = "nothing is staged, and the ring is balanced: there is nothing to commit".to_owned();
         return Err(Failure::Refused { reason });
     }
@@ -199,6 +214,8 @@ impl Observations {
             ring_version: state.ring_version,
             quorum: state.quorum,
             replicas: state.replication.staged.as_ref().map(|staged| staged.replicas),
+            reassignments: state.reassignments.iter().map(|staged| &staged.change).collect(),
+            partition_load: &state.load,
             lists,
             buckets: &state.buckets,
             ring: &state.ring,

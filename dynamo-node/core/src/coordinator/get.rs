@@ -122,6 +122,7 @@ impl Get {
         let RequestParams { caller, deadline, reader, log } = params;
         let list = view.preference_list(&row);
         let tally = Tally::new(settings.quorums.for_list(view.state(), &list.readers).r());
+        let stopwatch = Stopwatch::start(cx, Kind::Get, view.partition_of(&row));
         Box::new(Self {
             caller: Some(caller),
             is_for_repair: caller == Caller::Internal,
@@ -143,7 +144,7 @@ impl Get {
             merged: None,
             purge_epoch: None,
             newest_epoch: 0,
-            stopwatch: Stopwatch::start(cx, Kind::Get),
+            stopwatch,
             log,
             misplaced: BTreeSet::default(),
             retry_at: None,

@@ -161,10 +161,11 @@ impl Put {
         // Over a far link it needs several round trips to open the congestion window.
         let reroute_after_ms =
             cx.config.reroute_after_ms + if allowance_ms > 0 { allowance_ms + transfer_ms } else { 0 };
+        let partition = view.partition_of(&row);
         Ok(Box::new(Self {
             caller: Some(caller),
             request,
-            partition: view.partition_of(&row),
+            partition,
             row,
             settings,
             as_owner,
@@ -176,7 +177,7 @@ impl Put {
             minted: None,
             purge_epoch: 0,
             is_outdated: false,
-            stopwatch: Stopwatch::start(cx, Kind::Put),
+            stopwatch: Stopwatch::start(cx, Kind::Put, partition),
             log,
             value_bytes,
             reroute_at: cx.now.monotonic.plus_ms(reroute_after_ms),

@@ -2,6 +2,7 @@
 
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
+use shared::token::PartitionId;
 use shared::wire::rpc::Answer;
 
 use crate::context::Context;
@@ -14,14 +15,15 @@ use crate::time::Instant;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Stopwatch {
     kind: Kind,
+    partition: PartitionId,
     pub(super) began: Instant,
     counted: u8,
     is_decided: bool,
 }
 
 impl Stopwatch {
-    pub(super) fn start(cx: &Context<'_>, kind: Kind) -> Self {
-        Self { kind, began: cx.now.monotonic, counted: 0, is_decided: false }
+    pub(super) fn start(cx: &Context<'_>, kind: Kind, partition: PartitionId) -> Self {
+        Self { kind, partition, began: cx.now.monotonic, counted: 0, is_decided: false }
     }
 
     /// Records a response that counted. `verdict` is the quorum's state after it.
@@ -30,7 +32,8 @@ impl Stopwatch {
         let decided = !self.is_decided && verdict == Verdict::Reached;
         self.is_decided |= decided;
         let after_us = self.elapsed_us(cx);
-        cx.measure(Measure::Counted { kind: self.kind, node, rank: self.counted, decided, after_us });
+        let Self { kind, partition, counted: rank, .. } = *self;
+        cx.measure(Measure::Counted { kind, partition, node, rank, decided, after_us });
     }
 
     /// Records the response to the client.
@@ -50,6 +53,7 @@ impl Stopwatch {
             kind: self.kind,
             ending,
             token: row.token(),
+            partition: self.partition,
             row: row.clone(),
             bytes: bytes as u64,
             after_us: self.elapsed_us(cx),

@@ -287,6 +287,11 @@ impl Node {
         self.admission.throttle().percent
     }
 
+    /// Whether any member is far, in which case reads are forwarded to a near owner.
+    pub fn has_far_links(&self) -> bool {
+        self.members.farthest_ms() > 0
+    }
+
     /// When the node needs its next [`Input::Tick`]. Always later than the last tick.
     pub fn deadline(&self) -> Option<Instant> {
         let earliest = self.earliest_deadline().map(|(earliest, _)| earliest);

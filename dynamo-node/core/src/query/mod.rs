@@ -101,7 +101,7 @@ fn report(
         (Query::Plan(query), _) => {
             let observations = Observations::of(view, me, cx.now);
             let input = observations.planner_input(state);
-            Report::Plan(Box::new(plan::preview(input, staged(), &query.changes, query.replicas)?))
+            Report::Plan(Box::new(plan::preview(input, staged(), &query)?))
         }
         (Query::Propose { objective, moves_max }, _) => {
             let observations = Observations::of(view, me, cx.now);

@@ -27,7 +27,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::{Name, NodeId};
 use shared::token::Partitions;
@@ -74,6 +74,32 @@ pub fn ideal_millireplicas(
     let members = Members::new(candidates, n)?;
     let ideals = Quotas::ideal_millireplicas(&members, ring.lists().len(), usize::from(n));
     Ok(members.nodes().iter().copied().zip(ideals).collect())
+}
+
+/// The constraints of rule P13 on a single list.
+#[derive(Debug)]
+pub struct ListRule {
+    members: Members,
+    n: usize,
+    zone_max: usize,
+}
+
+impl ListRule {
+    pub fn new(candidates: &[Candidate], n: u8) -> Result<Self, NoPlacement> {
+        let (members, n) = (Members::new(candidates, n)?, usize::from(n));
+        Ok(Self { zone_max: members.zone_replicas_max(n), members, n })
+    }
+
+    pub fn allows(&self, list: &[NodeId]) -> bool {
+        let owners: BTreeSet<usize> = list.iter().map(|&node| self.members.number(node)).collect();
+        if [list.len(), owners.len()] != [self.n; 2] || owners.contains(&NO_MEMBER) {
+            return false;
+        }
+        let mut zones = BTreeMap::<usize, usize>::new();
+        owners.into_iter().for_each(|member| *zones.entry(self.members.zone(member)).or_default() += 1);
+        zones.len() == self.n.min(self.members.by_zone().len())
+            && zones.values().all(|&held| held <= self.zone_max)
+    }
 }
 
 /// A target ring, and the cost of reaching it.

@@ -21,6 +21,7 @@ use shared::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX};
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::access::{AccessToken, SecretHash};
+use shared::wire::balance::{PartitionLoad, StagedReassignment};
 use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
 use shared::wire::operation::Operation;
 use shared::wire::options::TokenOptions;
@@ -146,6 +147,12 @@ pub struct ClusterState {
     /// Changes of the replication factor.
     #[serde(with = "DemandSince::<3>")]
     pub replication: Replication,
+    /// Staged changes of partitions' owners, in order.
+    #[serde(with = "DemandSince::<4>")]
+    pub reassignments: Vec<StagedReassignment>,
+    /// Each partition's load at the last rebalance, which later plans keep balanced. Empty before the first.
+    #[serde(with = "DemandSince::<4>")]
+    pub load: Vec<PartitionLoad>,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -218,6 +225,8 @@ impl From<InitialState> for ClusterState {
             bucket_options: BTreeMap::new(),
             token_options: BTreeMap::new(),
             replication: Replication::default(),
+            reassignments: Vec::new(),
+            load: Vec::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_total: 0,

@@ -44,6 +44,7 @@ impl ClusterState {
         let mut report = ReplicationReport::unchanged(self.quorum, 0);
         report.staged.clone_from(&self.replication.staged);
         report.operations.clone_from(&self.replication.operations);
+        report.reassignments.clone_from(&self.reassignments);
         report.partitions.clear();
         for (_, placed) in self.all_placed() {
             *report.partitions.entry(self.quorum_of(placed.readers())).or_default() += 1;

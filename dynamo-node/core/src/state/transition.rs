@@ -163,6 +163,9 @@ impl ClusterState {
             }
         }
         self.staged.clear();
+        if let Some(rebalance) = self.reassignments.drain(..).rfind(|staged| !staged.change.load.is_empty()) {
+            self.load = rebalance.change.load;
+        }
         self.begin_resize(change.operation, change.replicas);
         self.ring_version = self.version;
         self.push_history(RingChange {

@@ -28,7 +28,7 @@ fn join(node: u64) -> Change {
 }
 
 fn stage(fixture: &mut Fixture, changes: &[Change], replicas: u8) -> Result<Done, Failure> {
-    fixture.admin(1, Command::Stage { changes: changes.to_vec(), replicas: Some(replicas) })
+    fixture.admin(1, Command::stage(changes.to_vec(), Some(replicas)))
 }
 
 fn commit(fixture: &mut Fixture) -> OperationId {

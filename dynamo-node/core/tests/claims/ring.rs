@@ -150,7 +150,7 @@ fn a_dismissed_joiner_ignores_metadata_writes_in_flight() {
     let (from, to) = (NodeId(1), NodeId(4));
     fixture.inject(Envelope { from, boot: Boot(1), to, version_id: None, is_draining: false, body });
     assert!(fixture.metadata(4).is_none(), "it waits again");
-    assert!(fixture.resume_disk(4) > 1, "a version, and the farewell");
+    assert!(fixture.resume_disk(4) > 1, "a version, and the eviction notice");
     assert!(fixture.metadata(4).is_none());
 }
 
@@ -183,14 +183,9 @@ fn a_cancelled_operation_moves_back_what_was_handed_over() {
 fn a_stale_plan_is_not_committed() {
     let mut fixture = Fixture::of(3);
     fixture.add_node(4);
-    fixture.admin(1, Command::Stage { changes: vec![join(4)], replicas: None }).unwrap();
+    fixture.admin(1, Command::stage(vec![join(4)], None)).unwrap();
     let read = fixture.plan(1).id;
-    fixture
-        .admin(
-            2,
-            Command::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }], replicas: None },
-        )
-        .unwrap();
+    fixture.admin(2, Command::stage(vec![Change::Weight { node: name(1), weight: 2 }], None)).unwrap();
     let refused =
         fixture.admin(1, Command::Commit(Commit { plan: read, insist: false, without_majority: None }));
     assert!(matches!(refused, Err(Failure::Conflict { .. })), "{refused:?}");

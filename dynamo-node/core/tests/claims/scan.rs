@@ -236,7 +236,7 @@ fn a_scan_by_majority_follows_the_replication_factor() {
     let mut scan = RecordScan::new(vec![fixture.bucket()]);
     // A majority of the old factor.
     (scan.r, scan.majority) = (Some(2), true);
-    fixture.admin(1, Command::Stage { changes: Vec::new(), replicas: Some(5) }).unwrap();
+    fixture.admin(1, Command::stage(Vec::new(), Some(5))).unwrap();
     let commit = Commit { plan: fixture.plan(1).id, insist: false, without_majority: None };
     let Ok(Done::Committed { operation, .. }) = fixture.admin(1, Command::Commit(commit)) else {
         panic!("refused")

@@ -131,7 +131,7 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
     fixture.add_node(4);
     let join = |name: &str| {
         let change = Change::Join { node: name.parse().unwrap(), weight: 1, zone: None };
-        Command::Stage { changes: vec![change], replicas: None }
+        Command::stage(vec![change], None)
     };
     let refused = fixture.admin(1, join("node-4"));
     assert!(

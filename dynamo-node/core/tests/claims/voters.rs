@@ -22,8 +22,7 @@ fn a_minority_commits_nothing_without_an_override() {
         fixture.stop(lost);
     }
     fixture.run_for(6_000);
-    let refused =
-        fixture.admin(1, Command::Stage { changes: vec![Change::Remove { node: name(5) }], replicas: None });
+    let refused = fixture.admin(1, Command::stage(vec![Change::Remove { node: name(5) }], None));
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
     let changes: Vec<Change> = [3, 4].into_iter().map(|node| Change::Remove { node: name(node) }).collect();
     let changes = [changes, vec![Change::Replace { node: name(5), by: name(6) }]].concat();
@@ -43,7 +42,7 @@ fn a_minority_commits_nothing_without_an_override() {
 fn one_of_two_concurrent_commits_gets_a_conflict() {
     let mut fixture = Fixture::of(5);
     fixture.add_node(6);
-    fixture.admin(1, Command::Stage { changes: vec![join(6)], replicas: None }).unwrap();
+    fixture.admin(1, Command::stage(vec![join(6)], None)).unwrap();
     let plan = fixture.plan(1).id;
     let commit = || Command::Commit(Commit { plan, insist: false, without_majority: None });
     let answers = fixture.admins(&[(1, commit()), (4, commit())]);
@@ -62,7 +61,7 @@ fn a_crashed_proposer_does_not_block_later_proposals() {
     fixture.split(4, 5);
     // Node 1 is cut off from two members, proposes a change, and crashes.
     fixture.run_for(6_000);
-    let cut = fixture.admin(1, Command::Stage { changes: vec![join(6)], replicas: None });
+    let cut = fixture.admin(1, Command::stage(vec![join(6)], None));
     assert!(matches!(cut, Ok(Done::Staged { .. }) | Err(Failure::NoMajority { .. })), "{cut:?}");
     fixture.stop(1);
     fixture.heal();

@@ -95,7 +95,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
 
         // Without what protocol 3 lacks.
         let mut node: NodeReport = any(seed);
-        node.integrity = NodeReport::default().integrity;
+        (node.integrity, node.process) = Default::default();
         node.peers = vec![any(seed)];
         node.peers[0].purge_blocker = None;
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);

@@ -13,6 +13,8 @@ pub enum Maintenance {
     Join,
     /// A member leaves.
     Decommission,
+    /// The raced keys get other primaries or replicas.
+    Rebalance,
     /// The clients pause until tombstones are being purged.
     Purge,
     /// The bucket is made linearizable.
@@ -33,9 +35,22 @@ pub struct Profile {
 impl Profile {
     /// Draws a profile with this many maintenance operations.
     pub fn draw(operations: u64, rng: &mut Rng) -> Self {
-        use Maintenance::{Convert, Decommission, Drain, Join, Purge, Restart};
-        let kinds =
-            [Drain, Drain, Restart, Restart, Restart, Join, Join, Decommission, Decommission, Purge, Convert];
+        use Maintenance::{Convert, Decommission, Drain, Join, Purge, Rebalance, Restart};
+        let kinds = [
+            Drain,
+            Drain,
+            Restart,
+            Restart,
+            Restart,
+            Join,
+            Join,
+            Decommission,
+            Decommission,
+            Rebalance,
+            Rebalance,
+            Purge,
+            Convert,
+        ];
         Self {
             maintenance: (0..operations).map(|_| rng.pick(&kinds)).collect(),
             keys: rng.pick(&[1, 2, 3]),

@@ -12,6 +12,7 @@ use shared::wire::status::Liveness;
 
 use super::Run;
 use super::conditional::make_linearizable;
+use crate::administrators::rebalance;
 use crate::check::typed::check_races;
 use crate::check::{Check, Violation};
 use crate::races::{Clients, Maintenance, Profile};
@@ -77,12 +78,20 @@ impl Run {
                 "raced through a restart"
             }
             (Maintenance::Join, Some(spare)) => {
-                self.change_ring(&Change::Join { node: spare.name.clone(), weight: 2, zone: None })?;
+                let join = Change::Join { node: spare.name.clone(), weight: 2, zone: None };
+                self.change_ring(&PlanQuery::new(vec![join], None))?;
                 "raced through a join"
             }
             (Maintenance::Decommission, _) if state.members.len() > usize::from(state.quorum.n()) => {
-                self.change_ring(&Change::Leave { node: world.machine(target).me.name.clone() })?;
+                let leave = Change::Leave { node: world.machine(target).me.name.clone() };
+                self.change_ring(&PlanQuery::new(vec![leave], None))?;
                 "raced through a decommission"
+            }
+            (Maintenance::Rebalance, _) => {
+                let change =
+                    rebalance::draw(&mut self.world, &self.races.partitions()).expect("a valid ring");
+                self.change_ring(&PlanQuery::reassigning(change))?;
+                "raced through a rebalance"
             }
             (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
                 self.await_status("all members are up", target, |status| {
@@ -138,15 +147,15 @@ impl Run {
         Ok(())
     }
 
-    fn change_ring(&mut self, change: &Change) -> Result<(), Violation> {
+    fn change_ring(&mut self, change: &PlanQuery) -> Result<(), Violation> {
         let member = self.target();
         // A member that has just restarted learns of waiting nodes by gossip.
         self.await_that("the change is staged", |run| {
-            let stage = Command::Stage { changes: vec![change.clone()], replicas: None };
+            let stage = Command::Stage(change.clone());
             match run.call(member, TIMEOUT_US, |call| Input::Command(call, author(), stage))? {
                 Some(Reply::Command(Ok(_))) => Ok(true),
                 Some(Reply::Command(Err(Failure::Conflict { .. })))
-                    if matches!(change, Change::Join { .. }) =>
+                    if matches!(change.changes.as_slice(), [Change::Join { .. }]) =>
                 {
                     Ok(false)
                 }

@@ -164,7 +164,7 @@ impl Cluster {
     }
 
     fn commit(&mut self, number: usize, changes: Vec<Change>, insist: bool) -> Result<OperationId, Failure> {
-        self.admin(number, Command::Stage { changes, replicas: None })?;
+        self.admin(number, Command::stage(changes, None))?;
         self.commit_staged(number, insist)
     }
 
@@ -178,7 +178,7 @@ impl Cluster {
         replicas: u8,
         changes: Vec<Change>,
     ) -> Result<OperationId, Failure> {
-        self.admin(number, Command::Stage { changes, replicas: Some(replicas) })?;
+        self.admin(number, Command::stage(changes, Some(replicas)))?;
         self.commit_staged(number, false)
     }
 

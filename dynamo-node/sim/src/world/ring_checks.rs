@@ -261,6 +261,15 @@ impl World {
             self.coverage.count("change of the ring cancelled");
             return;
         }
+        if !state.load.is_empty() && ended.partitions > 0 {
+            let is_rebalance =
+                ended.changes.is_empty() && !state.replication.operations.contains_key(&ended.id);
+            self.coverage.count(if is_rebalance {
+                "rebalance done"
+            } else {
+                "change after a rebalance done"
+            });
+        }
         for change in &ended.changes {
             self.coverage.count(match change {
                 Change::Join { .. } => "join done",

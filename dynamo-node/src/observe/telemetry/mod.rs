@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`recorder`], `live` | collect the measurements of the current second |
 //! | `hottest` | the hot-key sketch |
+//! | `partitions` | the last minute's traffic by partition |
 //! | `state` | gauges and counter deltas |
 //! | [`archive`], `history` | build and retain samples |
 //! | `totals`, `exposition` | cumulative metrics in the Prometheus format |
@@ -17,6 +18,7 @@ mod exposition;
 mod history;
 mod hottest;
 mod live;
+pub(crate) mod partitions;
 pub mod recorder;
 mod state;
 mod totals;

@@ -18,13 +18,17 @@
 use std::cmp::Reverse;
 
 use dynamo_core::measure::Measure;
+use dynamo_core::state::ClusterState;
 use dynamo_core::time::{Instant, Now};
+use shared::token::Token;
 use shared::wire::conditional::ConditionalStats;
+use shared::wire::rpc::Verb;
 use shared::wire::telemetry::Sample;
 
 use super::conditional::Counts;
 use super::hottest::{HotKeys, REPORTED_MAX};
 use super::live::Live;
+use super::partitions::{Active, ByPartition};
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -34,6 +38,7 @@ pub struct Recorder {
     live: Live,
     hottest: HotKeys,
     conditional: Counts,
+    partitions: ByPartition,
     /// The index of the current second, starting at 0.
     second: u64,
     /// The wall-clock start of the current second.
@@ -49,6 +54,7 @@ pub struct Second {
     /// The sample's timing and hot keys. The measurements are still in `live`.
     sample: Sample,
     pub(crate) conditional: ConditionalStats,
+    pub(crate) partitions: Active,
 }
 
 impl Recorder {
@@ -57,6 +63,7 @@ impl Recorder {
             live: Live::new(),
             hottest: HotKeys::new(),
             conditional: Counts::default(),
+            partitions: ByPartition::default(),
             second: second_of(now.monotonic),
             began_ms: began_ms(now),
             gap_seconds: 0,
@@ -69,13 +76,28 @@ impl Recorder {
             Measure::Conditional { decision, was_queued, retries, after_us } => {
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
-            Measure::Counted { kind, node, rank, decided, after_us } => {
+            Measure::Counted { kind, partition, node, rank, decided, after_us } => {
+                self.partitions.of(partition).responses += 1;
                 self.live.record_replica_response(kind, node, rank, decided, after_us);
             }
-            Measure::Answered { kind, ending, token, ref row, bytes, after_us } => {
+            Measure::Answered { kind, ending, token, partition, ref row, bytes, after_us } => {
+                self.partitions.of(partition).requests += 1;
                 self.live.record_reply(kind, ending, token, bytes, after_us);
                 self.hottest.count(kind, row, bytes);
             }
+        }
+    }
+
+    /// Counts a gateway's request if it need not go to the primary, so that a change of primary would not move it.
+    pub(crate) fn count_pinned(&mut self, state: &ClusterState, verb: &Verb, has_far_links: bool) {
+        let (bucket, key, is_local) = match verb {
+            Verb::Get(get) => (get.bucket, &get.key, !has_far_links),
+            Verb::Put(put) if !state.is_ordered(put.bucket) => (put.bucket, &put.key, false),
+            _ => return,
+        };
+        if !state.is_linearizable(bucket) {
+            let traffic = self.partitions.of(state.partitions.of(Token::of(bucket, key)));
+            *(if is_local { &mut traffic.local } else { &mut traffic.as_owner }) += 1;
         }
     }
 
@@ -100,7 +122,8 @@ impl Recorder {
         (self.second..second).take(100).for_each(|_| self.hottest.decay());
         self.gap_seconds = second - self.second - 1;
         (self.second, self.began_ms) = (second, began_ms(now));
-        Some(Second { live, sample, conditional: std::mem::take(&mut self.conditional).into_stats() })
+        let conditional = std::mem::take(&mut self.conditional).into_stats();
+        Some(Second { live, sample, conditional, partitions: self.partitions.take() })
     }
 
     /// When the current second ends.
@@ -114,6 +137,7 @@ impl Second {
     pub(crate) fn add(&mut self, other: Self) {
         self.live.add(other.live);
         self.conditional.absorb(&other.conditional);
+        self.partitions.extend(other.partitions);
         let hottest = &mut self.sample.hottest;
         hottest.extend(other.sample.hottest);
         hottest.sort_by_key(|key| (Reverse(key.per_kilosecond), key.token));
@@ -143,6 +167,7 @@ pub(super) mod tests {
     use dynamo_core::time::Timestamp;
     use shared::id::{BucketId, NodeId};
     use shared::key::Key;
+    use shared::token::PartitionId;
 
     use super::*;
 
@@ -157,7 +182,7 @@ pub(super) mod tests {
     pub(in crate::observe::telemetry) fn answered(key: &str, after_us: u64) -> Measure {
         let row = Row::new(BucketId(1), Key::new(key.to_owned()).unwrap());
         let (kind, ending, token) = (Kind::Put, Ending::Done, row.token());
-        Measure::Answered { kind, ending, token, row, bytes: 10, after_us }
+        Measure::Answered { kind, ending, token, partition: PartitionId(0), row, bytes: 10, after_us }
     }
 
     #[test]
@@ -165,7 +190,14 @@ pub(super) mod tests {
         let mut recorder = Recorder::new(at_ms(0));
         recorder.measure(&answered("cart", 100));
         let (kind, node) = (Kind::Put, NodeId(7));
-        recorder.measure(&Measure::Counted { kind, node, rank: 1, decided: true, after_us: 80 });
+        recorder.measure(&Measure::Counted {
+            kind,
+            partition: PartitionId(0),
+            node,
+            rank: 1,
+            decided: true,
+            after_us: 80,
+        });
         assert!(recorder.roll(at_ms(999)).is_none());
         let first = recorder.roll(at_ms(1_002)).unwrap().into_sample();
         assert_eq!((first.sequence, first.wall_ms, first.seconds, first.late_us), (1, WALL_MS, 1, 2_000));
@@ -184,8 +216,14 @@ pub(super) mod tests {
         for number in 0..60_u8 {
             let part = if number % 3 == 0 { &mut one } else { &mut other };
             let (after_us, node) = (u64::from(number) * 50, NodeId((number % 4).into()));
-            let counted =
-                Measure::Counted { kind: Kind::Get, node, rank: number % 3, decided: true, after_us };
+            let counted = Measure::Counted {
+                kind: Kind::Get,
+                partition: PartitionId(0),
+                node,
+                rank: number % 3,
+                decided: true,
+                after_us,
+            };
             for measure in [answered(&format!("key {}", number % 9), after_us), counted] {
                 whole.measure(&measure);
                 part.measure(&measure);

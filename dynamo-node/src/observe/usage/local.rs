@@ -27,6 +27,15 @@ impl Sources {
         Ok(usage)
     }
 
+    /// The stored bytes of each of this node's partitions, and the disk space that writes may still use.
+    pub(crate) async fn sizes(
+        &self,
+        state: &ClusterState,
+    ) -> Result<(Vec<(PartitionId, u64)>, u64), Failure> {
+        let served = state.served_by(self.me).collect();
+        self.store.sizes(state.partitions, served).await.ok_or_else(|| self.stopping(state))
+    }
+
     pub(crate) async fn largest(
         &self,
         state: &ClusterState,

@@ -3,11 +3,13 @@
 mod scan;
 mod snapshot;
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
 use dynamo_core::store::Corrupt;
 use shared::token::{PartitionId, Partitions};
+use shared::wire::telemetry::range_of;
 use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 use tokio::sync::oneshot;
 
@@ -41,6 +43,19 @@ impl UsageReader {
         wanted: Vec<PartitionId>,
     ) -> Option<PartitionUsage> {
         self.run(move |state| state.sum_usage(partitions, &wanted)).await
+    }
+
+    /// The stored bytes of the partitions that the store holds, given in order, and the space above the low-water mark.
+    pub(crate) async fn sizes(
+        &self,
+        partitions: Partitions,
+        held: Vec<PartitionId>,
+    ) -> Option<(Vec<(PartitionId, u64)>, u64)> {
+        self.run(move |state| {
+            let free = state.counters.disk_free_bytes.load(Relaxed);
+            (state.partition_sizes(partitions, &held), free.saturating_sub(state.config.disk_free_bytes_min))
+        })
+        .await
     }
 
     /// Reads one page, and returns the pause that is due after it.
@@ -99,6 +114,28 @@ pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
 impl StoreState {
     fn recount_initial_pages(&self) {
         _ = (0..INITIAL_PAGES).all(|_| self.recount_usage());
+    }
+
+    /// Stored bytes are counted by token range. Partitions that share a range split it by their logical sizes.
+    fn partition_sizes(&self, partitions: Partitions, held: &[PartitionId]) -> Vec<(PartitionId, u64)> {
+        let ranges_of = |&partition: &PartitionId| {
+            let range = |token| usize::from(range_of(token));
+            range(partitions.first_token(partition))..=range(partitions.last_token(partition))
+        };
+        let logical = |&partition: &PartitionId| {
+            let buckets = self.sum_usage(partitions, &[partition]).buckets;
+            1 + buckets.values().map(|usage| u128::from(usage.bytes)).sum::<u128>()
+        };
+        let (ranges, mut sizes) = (self.sizes.by_range(), Vec::new());
+        for group in held.chunk_by(|one, other| ranges_of(one) == ranges_of(other)) {
+            let shared = group.first().and_then(|first| ranges.get(ranges_of(first))).unwrap_or_default();
+            let stored: u128 = shared.iter().map(|range| u128::from(range.bytes)).sum();
+            let parts: Vec<u128> = group.iter().map(logical).collect();
+            let all: u128 = parts.iter().sum();
+            let size = |part: u128| u64::try_from(stored * part / all).unwrap_or(u64::MAX);
+            sizes.extend(group.iter().copied().zip(parts.into_iter().map(size)));
+        }
+        sizes
     }
 
     pub(super) fn sum_usage(&self, partitions: Partitions, wanted: &[PartitionId]) -> PartitionUsage {

@@ -45,7 +45,8 @@ actions! {
     NextPane = "next-pane", "Next pane";
     PreviousPane = "previous-pane", "Previous pane";
     Zoom = "zoom", "Toggle zoom on the focused pane";
-    Open = "open", "Open node detail, slow requests or largest keys";
+    Open = "open", "Open the details of the selection";
+    NextHotRange = "next-hot", "Go to the next hot range";
     Up = "up", "Move up";
     Down = "down", "Move down";
     Left = "left", "Move left";
@@ -93,6 +94,9 @@ const fn describe(pane: Pane) -> &'static str {
         Pane::NodeDetail => "Node detail",
         Pane::LargestKeys => "Largest keys",
         Pane::Zones => "Zones: round trips, traffic, backlog",
+        Pane::Conflicts => "Conflicts: keys with siblings",
+        Pane::RangeDetail => "Range detail",
+        Pane::ConflictDetail => "Versions of a key",
     }
 }
 
@@ -141,6 +145,7 @@ impl Action {
             Self::JumpBack | Self::JumpForward => "jump",
             Self::PreviousMark | Self::NextMark => "event",
             Self::TimeZoomIn | Self::TimeZoomOut => "range",
+            Self::NextHotRange => "next hot",
             Self::SwitchMetric => "switch",
             _ => self.name(),
         }
@@ -149,7 +154,8 @@ impl Action {
     /// The footer's label, which says what `open` leads to.
     pub const fn label_in(self, context: Context) -> &'static str {
         match (self, context) {
-            (Self::Open, Context::Pane(Pane::Nodes)) => "detail",
+            (Self::Open, Context::Pane(Pane::Nodes | Pane::Ring)) => "detail",
+            (Self::Open, Context::Pane(Pane::Conflicts)) => "versions",
             (Self::Open, Context::Pane(Pane::Latency)) => "slow requests",
             (Self::Open, Context::Pane(Pane::Buckets)) => "largest keys",
             (Self::Zoom, Context::Pane(pane)) if pane.is_listing() => "back",

@@ -8,21 +8,23 @@ use crate::tui::pane::Pane;
 /// The left and right arrows always move in time, so horizontal cursors use `h` and `l`.
 pub(super) fn bindings() -> Vec<Binding> {
     let global = global().into_iter().map(|(chord, action)| (Context::Global, chord, action));
-    let keys = "123456789CBL".chars().zip(Pane::TABS).chain([('Z', Pane::Zones)]);
-    let open = [Pane::Overview, Pane::Nodes, Pane::Latency, Pane::Buckets]
+    let keys = "123456789CBLF".chars().zip(Pane::TABS).chain([('Z', Pane::Zones)]);
+    let open = [Pane::Overview, Pane::Ring, Pane::Nodes, Pane::Latency, Pane::Buckets, Pane::Conflicts]
         .map(|pane| (Context::Pane(pane), Chord::key(KeyCode::Enter), Action::Open));
     let panes = keys.map(|(key, pane)| (Context::Global, Chord::letter(key), Action::Show(pane)));
     let horizontal = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
         [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
             .map(|(chord, action)| (Context::Pane(pane), chord, action))
     });
+    let hot = [Pane::Ring, Pane::RangeDetail]
+        .map(|pane| (Context::Pane(pane), Chord::letter('n'), Action::NextHotRange));
     let help = [
         (Chord::key(KeyCode::Esc), Action::Back),
         (Chord::letter('q'), Action::Back),
         (Chord::key(KeyCode::Enter), Action::Back),
     ]
     .map(|(chord, action)| (Context::Help, chord, action));
-    let all = global.chain(panes).chain(open).chain(horizontal).chain(help);
+    let all = global.chain(panes).chain(open).chain(hot).chain(horizontal).chain(help);
     all.map(|(context, chord, action)| Binding { context, chord, action }).collect()
 }
 
@@ -31,7 +33,9 @@ pub(super) fn bindings() -> Vec<Binding> {
 pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
     matches!(
         default.action,
-        Action::Open | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::Zones)
+        Action::Open
+            | Action::NextHotRange
+            | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::Zones | Pane::Conflicts)
     ) && default.chord == wanted.chord
         && [default.context, Context::Global].contains(&wanted.context)
 }

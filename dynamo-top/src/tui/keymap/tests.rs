@@ -155,7 +155,7 @@ fn footer_shows_current_bindings() {
     let keymap = Keymap::parse("[everywhere]\nfreeze = 'p'\n").unwrap();
     let hints = keymap.hints(Context::Pane(Pane::Ring), Glyphs::Blocks);
     let shown: Vec<(&str, &str)> = hints.iter().map(|(hint, _)| (&*hint.key, &*hint.label)).collect();
-    assert_eq!(shown[..4], [(":", "cmd"), ("/", "filter"), ("s", "sort"), ("⏎", "zoom")]);
+    assert_eq!(shown[..4], [(":", "cmd"), ("/", "filter"), ("s", "sort"), ("⏎", "detail")]);
     assert!(shown.contains(&("p", "freeze")) && shown.contains(&("h/l", "cursor")));
     assert!(shown.contains(&("←→", "rewind")));
     assert_eq!(shown.last(), Some(&("?", "help")));
@@ -170,7 +170,7 @@ fn help_lists_every_binding() {
     let help = keymap.help(Context::Pane(Pane::Ring));
     assert_eq!(help.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ring", "everywhere"]);
     let lines = |at: usize| help[at].1.iter().map(|(keys, _)| keys.as_str()).collect::<Vec<_>>();
-    assert_eq!(lines(0), ["h", "l"]);
+    assert_eq!(lines(0), ["enter", "n", "h", "l"]);
     assert!(lines(1).contains(&"q ctrl-c"));
     let bound = keymap.bindings().iter().filter(|binding| binding.context == Context::Global).count();
     assert_eq!(lines(1).iter().map(|keys| keys.split(' ').count()).sum::<usize>(), bound);

@@ -123,7 +123,7 @@ impl Widget for &Ranks<'_> {
         }
         // Omit the heading when space is short. The percentages are clear without it.
         if area.height >= self.height() {
-            put(buf, area, (0, y), "quorum decided by", self.skin.style(Role::Dim));
+            put(buf, area, (0, y), "quorum waited on", self.skin.style(Role::Dim));
             y += 1;
         }
         let longest = self.deciders.iter().map(|decider| width(decider.name)).max().unwrap_or(0);

@@ -46,11 +46,11 @@ checks! {
     NoQuorum "no-quorum":
         "Some partitions have fewer live replicas than the R or W of the cluster or a bucket, so requests for their keys fail.",
         "`dynamo-ctl health` lists the partitions and missing replicas; `health --bucket` uses a bucket's own R and W.",
-        "Bring the missing nodes back. Use `dynamo-ctl node replace` for a node that is permanently lost.";
+        "Bring the missing nodes back. For a node that is permanently lost, use `dynamo-ctl node replace`, then `plan commit`. If half or more are lost, see `dynamo-troubleshooting`(7).";
     ShortQuorum "short-quorum":
         "Some partitions are under-replicated. They are still available, but tolerate fewer failures.",
         "`dynamo-ctl health` lists the missing replicas; `health --if-lost` simulates further failures.",
-        "Bring the missing nodes back. Use `dynamo-ctl node replace` for a node that is permanently lost.";
+        "Bring the missing nodes back. For a node that is permanently lost, use `dynamo-ctl node replace`, then `plan commit`.";
     NoOverlap "no-overlap":
         "R+W does not exceed N, so a read may miss the latest write even when all nodes are up.",
         "`dynamo-ctl bucket list` and `cluster show` show N, R and W.",
@@ -58,7 +58,7 @@ checks! {
     Down "down":
         "A node is not responding to this host or to its peers.",
         "Run `dynamo-ctl node show NODE`, then check the node's log and host.",
-        "Restart it. If its disk is lost, use `dynamo-ctl node replace` or `node remove`.";
+        "Restart it. If its disk is lost, use `dynamo-ctl node replace`, or `node remove` if at least N nodes remain, then `plan commit`. If half or more are lost, see `dynamo-troubleshooting`(7).";
     AllDown "all-down":
         "No node responds: all are down, or unreachable from this host.",
         "`dynamo-ctl profile show` lists the addresses tried.",
@@ -98,11 +98,11 @@ checks! {
     Uncompared "uncompared":
         "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R.",
         "`dynamo-ctl repair status` shows its last repair with each peer.",
-        "Run `dynamo-ctl repair start --node NODE`. The repair waits for replicas that are down.";
+        "The repair is automatic. Bring back any replicas that are down or cut off.";
     Late "late":
         "A node is CPU-starved, or its process stalled.",
         "Check for other load on its host, and for VM pauses or migrations.",
-        "Give it more CPU, or reduce its load with `dynamo-ctl node weight`.";
+        "Give it more CPU, or move other work off its host.";
     Clock "clock":
         "A node's clock is skewed relative to the other nodes.",
         "Check the clock and time synchronization on its host.",
@@ -122,7 +122,7 @@ checks! {
     Stranger "stranger":
         "A pending node has the name of a current or former member but a different node id, usually after a host was reinstalled.",
         "`dynamo-ctl node list --all` shows both, with their ids.",
-        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, or give it a new name and use `node replace`.";
+        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, or a certificate with a new name if that member has left. Then start it with an empty store.";
     Staged "staged":
         "Ring changes are staged but not committed.",
         "`dynamo-ctl plan show` previews them.",
@@ -138,7 +138,7 @@ checks! {
     Stalled "stalled":
         "A ring change is stalled.",
         "`dynamo-ctl op show ID` shows the reason.",
-        "Bring back the nodes it is waiting for, or cancel it with `dynamo-ctl op cancel`.";
+        "Bring back the nodes it is waiting for, or cancel it with `dynamo-ctl op cancel ID`.";
     StalledTransfer "stalled-transfer":
         "A partition transfer is stalled.",
         "`dynamo-ctl transfer list` shows the partition and the reason.",
@@ -150,15 +150,15 @@ checks! {
     Hints "hints":
         "A node holds old hints for another node. These writes are under-replicated until hinted handoff completes.",
         "`dynamo-ctl hint list` shows their holders, targets and age.",
-        "Bring the target node back. If it is up, check its log for why it rejects them.";
+        "Bring the target node back. If it is up, check its disk space and log for why it rejects them. Handoff then resumes automatically.";
     ManySiblings "many-siblings":
         "Many keys have siblings.",
-        "`dynamo-ctl conflict stats` counts them by bucket, cause and age.",
-        "Make clients write with the context they read. Merge existing siblings with `dynamo-ctl conflict resolve`.";
+        "`dynamo-ctl conflict stats` counts them by bucket, cause and age; `conflict list --all-buckets` lists the keys.",
+        "Make clients write with the context they read. Merge existing siblings with `dynamo-ctl conflict resolve KEY --bucket BUCKET`.";
     SiblingLimit "sibling-limit":
         "A key is at or near the sibling limit. At the limit, writes that replace no sibling are rejected.",
-        "`dynamo-ctl conflict list` finds the keys.",
-        "Merge the siblings with `dynamo-ctl conflict resolve`, and make clients write with the context they read.";
+        "`dynamo-ctl conflict list --all-buckets` finds the keys.",
+        "Merge the siblings with `dynamo-ctl conflict resolve KEY --bucket BUCKET`, and make clients write with the context they read.";
     TruncatedClocks "truncated-clocks":
         "Vector clocks grew too long and were truncated, which can create false siblings.",
         "`dynamo-ctl conflict stats` counts the siblings.",
@@ -174,23 +174,23 @@ checks! {
     Quarantine "quarantine":
         "Nodes have quarantined records that no other replica had.",
         "`dynamo-ctl repair quarantine list` shows them.",
-        "Use `dynamo-ctl repair quarantine restore` for the records you need, and `drop` for the rest.";
+        "Use `dynamo-ctl repair quarantine restore KEY` for the records you need, and `repair quarantine drop --all` for the rest.";
     Reaping "reaping":
         "Tombstones cannot be purged, because a node that may hold the deleted keys is missing.",
         "`dynamo-ctl repair status` shows which node blocks tombstone collection.",
-        "Bring that node back. If it is permanently lost, use `dynamo-ctl node remove` or `node replace`.";
+        "Bring that node back. If it is permanently lost, use `dynamo-ctl node replace`, or `node remove` if at least N nodes remain, then `plan commit`.";
     Disk "disk":
         "A disk is nearly full, is filling up, or is accumulating old journals.",
         "`dynamo-ctl node list -o wide` shows used and free space.",
-        "If the store is growing, free space, add a node or rebalance with `dynamo-ctl plan propose --objective bytes`. If other files are growing, find what writes them. If journals accumulate, restart the node.";
+        "If the store is growing, free space, enlarge the disk or add a node. If other files are growing, find what writes them. If journals accumulate, restart the node.";
     Skew "skew":
         "A node stores much more data than its weight implies.",
         "`dynamo-ctl ring show` shows the distribution. One very large key can be the cause.",
-        "`dynamo-ctl plan propose --objective bytes` suggests how to rebalance.";
+        "Run `dynamo-ctl rebalance`.";
     HotRange "hot-range":
-        "One token range receives far more requests than the others.",
-        "`dynamo-top` shows the load across the ring. Check for a hot key.",
-        "If there is no hot key, run `dynamo-ctl plan propose --objective load`.";
+        "Some token ranges receive far more requests than the others, and the load on the nodes is uneven.",
+        "`dynamo-top` shows the load across the ring. Press Enter on a range to see its hottest keys.",
+        "Run `dynamo-ctl rebalance`. It names any key that is too hot to balance.";
     HotKey "hot-key":
         "One key receives a large share of all requests.",
         "The finding names the key; `dynamo-ctl ring owners KEY` lists its replicas.",
@@ -198,7 +198,7 @@ checks! {
     SlowReplica "slow-replica":
         "A node responds much more slowly than the others, or its disk syncs are slow.",
         "Run `dynamo-ctl latency --by replica`, and check the node's disk and CPU.",
-        "Fix the host, or reduce its load with `dynamo-ctl node weight`.";
+        "Fix its disk or host, or move other work off them.";
     Failures "failures":
         "Nodes keep rejecting requests. Clients retry on other nodes, so the requests may still succeed.",
         "`dynamo-ctl latency` counts the failures; application errors give the reason.",
@@ -214,7 +214,7 @@ checks! {
     CertificateEnds "certificate-ends":
         "A certificate has expired or expires soon.",
         "`dynamo-ctl cert inspect FILE` shows its subject and expiry.",
-        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key. A node reloads them on SIGHUP.";
+        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key. A node reloads them on SIGHUP. If it expires with its CA, rotate the CA instead.";
     AuthorityEnds "authority-ends":
         "The cluster CA expires soon, and all its certificates expire with it.",
         "`dynamo-ctl cert inspect ca.pem` shows its expiry.",
@@ -222,7 +222,7 @@ checks! {
     AuthorityChange "authority-change":
         "A CA rotation is in progress: the profile trusts more than one CA.",
         "The finding counts the certificates from the new CA and lists those from the old one.",
-        "Reissue them with the new CA, then remove the old CA with `dynamo-ctl cert retire`: see `dynamo-authority`(7).";
+        "Once every node trusts the new CA, reissue them with it. Then remove the old CA with `dynamo-ctl cert retire`: see `dynamo-authority`(7).";
     Upgrade "upgrade":
         "Nodes run different releases, or an upgrade has not been finished.",
         "`dynamo-ctl upgrade show` lists each node's release.",
@@ -258,7 +258,7 @@ checks! {
     Quota "quota":
         "A bucket is near or over its quota. Over it, writes are rejected and deletes still work.",
         "`dynamo-ctl bucket list` shows the usage; `bucket largest` finds the largest keys.",
-        "Remove keys with `dynamo-ctl delete --prefix`, or raise the quota with `bucket set`.";
+        "Remove keys with `dynamo-ctl delete --bucket BUCKET --prefix PREFIX`, or raise the quota with `bucket set BUCKET`.";
     ClientErrors "client-errors":
         "Applications are getting errors that no other finding explains.",
         "The finding names the top client, bucket, node and error. `dynamo-ctl client errors` and `slowlog` show more.",
@@ -282,7 +282,7 @@ checks! {
     ZoneDown "zone-down":
         "No node of a zone responds to this host or to the other zones.",
         "The finding says which requests still work. `dynamo-ctl status` shows the writes that wait for the zone.",
-        "Restore the zone's power or network, and it catches up automatically. Use `dynamo-ctl node remove` only if it is destroyed.";
+        "Restore the zone's power or network, and it catches up automatically. Only if it is destroyed, use `dynamo-ctl node remove`, then `plan commit`. If it had half or more of the members, see `dynamo-troubleshooting`(7).";
     ZoneIsolated "zone-isolated":
         "A zone responds to this host, but is cut off from the larger part of the cluster.",
         "The finding says which requests still work. Run `dynamo-ctl doctor` in another zone to see the other side.",

@@ -5,6 +5,7 @@
 //! [`Evidence::diagnose`].
 //!
 //! A new finding needs a row in [`codes`], any thresholds in [`thresholds`], and a function in `rules`.
+//! Advice that changes something also needs a test in `dynamo-ctl/tests/commands/doctor`.
 //!
 //! | Module | Purpose |
 //! |---|---|

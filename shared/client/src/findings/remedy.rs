@@ -71,7 +71,7 @@ pub(super) fn start(machine: &Machine) -> Option<String> {
 pub(super) fn revive(machine: &Machine) -> Option<String> {
     let start = start(machine)?;
     let may_run = machine.unit.is_none() && machine.last_words.is_none();
-    Some(if may_run { format!("kill -CONT {} || {start}", machine.pid) } else { start })
+    Some(if may_run { signal_or("CONT", machine.pid, &start) } else { start })
 }
 
 /// The shell command that makes a node load a new certificate.
@@ -79,12 +79,13 @@ pub(super) fn reload(machine: &Machine, is_running: bool) -> Option<String> {
     match &machine.unit {
         Some(unit) => Some(format!("sudo systemctl reload-or-restart {}", quoted(unit))),
         None if is_running => Some(format!("kill -HUP {}", machine.pid)),
-        // The pid may have been reused, and SIGHUP would kill that process.
-        None if machine.last_words.is_none() => Some(format!(
-            "grep -qs dynamo /proc/{0}/comm && kill -HUP {0} || {1}",
-            machine.pid,
-            start(machine)?
-        )),
+        None if machine.last_words.is_none() => Some(signal_or("HUP", machine.pid, &start(machine)?)),
         None => start(machine),
     }
+}
+
+/// Signals a node if it is running, and starts it otherwise. `kill` alone also succeeds for a zombie, or for
+/// another program that has reused the pid.
+fn signal_or(signal: &str, pid: u32, start: &str) -> String {
+    format!("grep -qs dynamo-node /proc/{pid}/cmdline && kill -{signal} {pid} || {start}")
 }

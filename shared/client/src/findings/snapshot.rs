@@ -104,6 +104,11 @@ pub struct Member {
 }
 
 impl Member {
+    /// Whether it votes on changes of the cluster metadata.
+    pub(super) fn is_voter(&self) -> bool {
+        matches!(self.status, Status::Active | Status::Leaving)
+    }
+
     /// The node's report, if it has measurements.
     pub fn measured(&self) -> Option<&NodeReport> {
         Some(&self.observed.as_ref().ok()?.report).filter(|report| report.is_measured())
@@ -266,6 +271,12 @@ impl ClusterSnapshot {
             None if known.is_some() && self.views_of(node).max() == Some(Liveness::Up) => Presence::Up,
             None => Presence::Down,
         }
+    }
+
+    /// Whether enough members are up to agree on a change of the cluster metadata.
+    pub(super) fn has_majority(&self) -> bool {
+        let voters = || self.nodes.iter().filter(|node| node.is_voter());
+        voters().filter(|node| self.presence(node.node) != Presence::Down).count() * 2 > voters().count()
     }
 
     /// What each responding member reports about `node`.

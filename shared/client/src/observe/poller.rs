@@ -11,7 +11,7 @@ use super::Collector;
 use super::schedule::{Focus, Request, Schedule, Topic};
 use crate::look::Observer;
 
-const DETAILS: [Topic; 2] = [Topic::MemberDetails, Topic::ClusterDetails];
+const DETAILS: [Topic; 3] = [Topic::MemberDetails, Topic::ClusterDetails, Topic::Conflicts];
 
 /// A node's reports, or why it is unreachable.
 pub type Answer = Result<Vec<Report>, String>;

@@ -7,7 +7,7 @@
 //! | 10 s samples | backfilled likewise, then every 10 s |
 //! | repair status | 3 s |
 //! | audit log | 5 s |
-//! | keys with siblings | one page every 10 s, from nodes that have any |
+//! | keys with siblings | one page every 10 s, from nodes that have any; in [`Focus`], larger pages as often as the details |
 //! | cluster view | 1 s, from one node |
 //! | cluster metadata, ring | from one node when the version changes; the ring also while rebalancing |
 //! | details: clients, replication, conditional writes, slow requests | 250 ms per node in the cluster, from 2 to 30 s; 1 s for the node in [`Focus`] |
@@ -16,7 +16,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use shared::wire::conflict::ConflictsAsked;
+use shared::id::BucketId;
+use shared::key::Key;
+use shared::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictsAsked};
 use shared::wire::control::{Query, Report};
 use shared::wire::slowlog::SlowLogQuery;
 use shared::wire::telemetry::{Resolution, Since, Start};
@@ -44,6 +46,7 @@ const JITTER_MS: u64 = 100;
 pub struct Focus {
     pub node: Option<SocketAddr>,
     pub slow_log: bool,
+    pub conflicts: bool,
 }
 
 /// A group of queries. At most one request per node and topic is in flight.
@@ -91,6 +94,7 @@ struct Progress {
     is_backfilled: bool,
     /// Releases before 0.3 report none.
     has_details: bool,
+    conflicts_cursor: Option<(BucketId, Key)>,
     slow_cursor: u64,
     is_slow_log_complete: bool,
 }
@@ -99,14 +103,10 @@ pub(super) fn telemetry(resolution: Resolution, start: Start) -> Query {
     Query::Telemetry(Since { resolution, start })
 }
 
-fn first_conflicts() -> ConflictsAsked {
-    ConflictsAsked { limit: CONFLICTS_PER_PAGE, ..ConflictsAsked::all() }
-}
-
 impl Schedule {
     /// Queues the requests that are due, except those for details.
     pub(super) fn plan(&mut self, now_ms: u64, collector: &Collector) {
-        for (address, source) in collector.polled() {
+        for (address, _) in collector.polled() {
             self.request(
                 address,
                 Topic::Seconds,
@@ -123,7 +123,6 @@ impl Schedule {
                 (Topic::Repair, true, 3_000, Query::Repair),
                 (Topic::Audit, true, 5_000, Query::Audit { after: 0, limit: AUDIT_LINES_PER_PAGE }),
                 (Topic::Tens, has_tens, 10_000, tens.clone()),
-                (Topic::Conflicts, source.has_conflicts(), 10_000, Query::Conflicts(first_conflicts())),
             ] {
                 if is_wanted && self.take_turn(now_ms, Some(address), topic, every_ms) {
                     self.request(address, topic, &[query]);
@@ -172,6 +171,9 @@ impl Schedule {
         let (mut up, count) = (collector.up(now_ms), collector.addresses().len().max(1) as u64);
         let interval_ms = (count * 250).clamp(2_000, 30_000) - JITTER_MS;
         for &address in &up {
+            if collector.source(address).has_conflicts() {
+                self.plan_conflicts(now_ms, address, focus.conflicts.then_some(interval_ms));
+            }
             let refetches = focus.slow_log && !self.nodes.entry(address).or_default().is_slow_log_complete;
             let every_ms = if focus.node == Some(address) { 1_000 - JITTER_MS } else { interval_ms };
             if self.in_flight.contains(&(address, Topic::MemberDetails))
@@ -207,6 +209,17 @@ impl Schedule {
         }
     }
 
+    /// Queues the next page of a node's conflict index. `focused_ms` is the interval while it is in [`Focus`].
+    fn plan_conflicts(&mut self, now_ms: u64, address: SocketAddr, focused_ms: Option<u64>) {
+        let every_ms = focused_ms.unwrap_or(u64::MAX).min(10_000);
+        if self.take_turn(now_ms, Some(address), Topic::Conflicts, every_ms) {
+            let limit = if focused_ms.is_some() { CONFLICTS_PAGE_MAX } else { CONFLICTS_PER_PAGE };
+            let after = self.nodes.entry(address).or_default().conflicts_cursor.clone();
+            let query = ConflictsAsked { after, limit, ..ConflictsAsked::all() };
+            self.request(address, Topic::Conflicts, &[Query::Conflicts(query)]);
+        }
+    }
+
     /// Completes a request, advances its cursor, and queues the next page if that is urgent.
     pub(super) fn on_response(&mut self, from: SocketAddr, topic: Topic, reports: &[Report]) {
         self.in_flight.remove(&(from, topic));
@@ -232,12 +245,7 @@ impl Schedule {
                         self.requested_ms.remove(&(Some(from), topic));
                     }
                 }
-                Report::Conflicts(page) => {
-                    next = Some(Query::Conflicts(ConflictsAsked {
-                        after: page.next.clone(),
-                        ..first_conflicts()
-                    }));
-                }
+                Report::Conflicts(page) => node.conflicts_cursor.clone_from(&page.next),
                 Report::SlowLog(page) => node.slow_cursor = page.cursor,
                 Report::Settings(_) => self.settings_received = self.settings_requested,
                 _ => {}

@@ -113,7 +113,7 @@ impl Source {
     }
 
     /// Whether the node has keys with siblings.
-    pub(super) fn has_conflicts(&self) -> bool {
+    pub fn has_conflicts(&self) -> bool {
         let sampled = self.seconds.back().and_then(|sample| Some(&sample.state.as_ref()?.store));
         sampled.or(self.last_status().map(|status| &status.store)).is_some_and(|store| store.conflicts > 0)
     }

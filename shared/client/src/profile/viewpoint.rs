@@ -34,24 +34,35 @@ impl Viewpoint {
                 revoked: None,
             })
         };
-        let trusted = files::read_pem(&profile.ca).ok().and_then(|pem| AuthorityInfo::all_in(&pem).ok());
+        let trusted = authorities_in(&profile.ca);
         let authority = |authority: AuthorityInfo| AuthorityFacts {
             name: authority.name,
             file: profile.ca.clone(),
             since_ms: authority.not_before.saturating_mul(1000),
             until_ms: authority.not_after.saturating_mul(1000),
         };
-        let mut folders = [Some(Path::new("authority")), profile.ca.parent()].into_iter().flatten();
+        let mut dirs = ["authority", "successor"].into_iter().map(Path::new).chain(profile.ca.parent());
         Self {
             host: host_name(),
             utc_offset_s,
-            authority_dir: folders.find(|folder| folder.join("ca.key").exists()).map(Path::to_owned),
+            authority_dir: dirs.find(|dir| can_sign(dir, &trusted)).map(Path::to_owned),
             certificates: roles.into_iter().filter_map(own).collect(),
-            authorities: trusted.unwrap_or_default().into_iter().map(authority).collect(),
+            authorities: trusted.into_iter().map(authority).collect(),
             issued: issued(),
             last_seen: Vec::new(),
         }
     }
+}
+
+fn authorities_in(file: &Path) -> Vec<AuthorityInfo> {
+    files::read_pem(file).ok().and_then(|pem| AuthorityInfo::all_in(&pem).ok()).unwrap_or_default()
+}
+
+/// Whether a directory has the key of a trusted CA. A certificate from a retired one would lock its holder out.
+fn can_sign(dir: &Path, trusted: &[AuthorityInfo]) -> bool {
+    // The key belongs to the first CA. The others are its predecessors.
+    let signer = authorities_in(&dir.join("ca.pem")).into_iter().next();
+    dir.join("ca.key").exists() && signer.is_some_and(|signer| trusted.contains(&signer))
 }
 
 fn identity(file: &Path) -> Option<Identity> {

@@ -4,26 +4,33 @@ use shared::error::Failure;
 use shared::id::Name;
 use shared::quorum::Quorum;
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 use shared::wire::status::Liveness;
 
+use super::arrange::assigned_lists;
 use super::draft::Draft;
 use super::input::PlannerInput;
 use super::rejection::{REMOVAL_HELP, Rejection};
 
 const NOTHING_STAGED: &str = "nothing was staged";
 
-/// [`check`] with a new replication factor, which takes the place of the staged one in `input`.
-pub(crate) fn check_with(
-    input: &mut PlannerInput<'_>,
+/// [`check`] for all kinds of changes. Adds those that are not changes of members to `input`.
+pub(crate) fn check_with<'a>(
+    input: &mut PlannerInput<'a>,
     staged: &[Change],
-    new: &[Change],
-    replicas: Option<u8>,
+    new: &'a PlanQuery,
 ) -> Result<(), Failure> {
-    if let Some(n) = replicas {
+    if let Some(n) = new.replicas {
         check_replicas(input, n).map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
-        input.replicas = replicas;
+        input.replicas = new.replicas;
     }
-    check(input, staged, new)
+    // The lists would undo whatever the operation does to the same partitions.
+    if let Some(operation) = input.moving.filter(|_| !new.reassignments.is_empty()) {
+        let what = format!("operation {operation} is still moving partitions");
+        return Err(Rejection::conflict(what, "wait for it with `op wait`").into_failure(NOTHING_STAGED));
+    }
+    input.reassignments.extend(&new.reassignments);
+    check(input, staged, &new.changes)
 }
 
 fn check_replicas(input: &PlannerInput<'_>, n: u8) -> Result<(), Rejection> {
@@ -57,6 +64,7 @@ pub(super) fn check(input: &PlannerInput<'_>, staged: &[Change], new: &[Change])
     })?;
     Draft::of(input, staged.iter().chain(new))
         .and_then(Draft::validated)
+        .and_then(|draft| assigned_lists(input, &draft))
         .map_err(|rejection| rejection.into_failure(NOTHING_STAGED))?;
     new.iter()
         .try_for_each(|change| check_liveness(input, change))

@@ -1,7 +1,7 @@
 //! Estimates which replicas move where, and their size.
 //!
-//! Nodes report only total bytes, so a replica is assumed to have the average size on its owners. Without any
-//! report it counts as zero.
+//! Nodes gossip only total bytes, so a replica is assumed to have the average size on its owners, unless a staged
+//! change gives its size. Without any report it counts as zero.
 
 use std::collections::BTreeMap;
 
@@ -41,6 +41,9 @@ impl Movement {
     /// Computes the movement from the current ring to `after`.
     pub(super) fn between(input: &PlannerInput<'_>, draft: &Draft<'_>, after: &Ring) -> Self {
         let sizes = Sizes::reported(input);
+        let assigned = input.reassignments.iter().flat_map(|change| &change.lists);
+        let measured: BTreeMap<_, _> =
+            assigned.filter_map(|list| Some((list.partition, list.bytes?))).collect();
         let mut movement = Self::default();
         for (partition, (before, after)) in (0..).zip(input.ring.lists().iter().zip(after.lists())) {
             before.iter().for_each(|&node| movement.tally(node).before += 1);
@@ -48,7 +51,8 @@ impl Movement {
             if before != after {
                 let partition = PartitionId(partition);
                 movement.moves.push(Move { partition, before: before.clone(), after: after.clone() });
-                movement.transfer(input, draft, before, after, sizes.replica_bytes(before));
+                let bytes = measured.get(&partition).copied().unwrap_or_else(|| sizes.replica_bytes(before));
+                movement.transfer(input, draft, before, after, bytes);
             }
         }
         movement

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
 use shared::map::Bucket;
 use shared::quorum::Quorum;
+use shared::wire::balance::{PartitionLoad, Reassignment};
 use shared::wire::cluster::TransferLimits;
 use shared::wire::status::Liveness;
 
@@ -22,6 +23,10 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) quorum: Quorum,
     /// The staged replication factor.
     pub(crate) replicas: Option<u8>,
+    /// The staged changes of partitions' owners. A later one overrides an earlier one.
+    pub(crate) reassignments: Vec<&'a Reassignment>,
+    /// Each partition's load at the last rebalance, or nothing.
+    pub(crate) partition_load: &'a [PartitionLoad],
     /// The quorums for each length of replica list in the ring.
     pub(crate) lists: BTreeMap<usize, ListRules>,
     pub(crate) buckets: &'a BTreeMap<BucketId, Bucket>,

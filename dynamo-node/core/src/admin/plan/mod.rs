@@ -4,6 +4,7 @@
 //! [`propose()`] suggests alternatives. Local observations affect only estimates and blockers, so every node
 //! computes the same ring and plan id (invariant M2).
 
+mod arrange;
 mod blockers;
 mod check;
 mod draft;
@@ -29,12 +30,13 @@ use shared::error::Failure;
 use shared::id::{NodeId, PlanId};
 use shared::wire::plan::{Change, Plan};
 use shared::wire::protocol::encode_oldest;
+use shared::wire::replication::PlanQuery;
 
 use crate::ring::Ring;
-use crate::ring::placement::{Placement, rearrange};
 use crate::state::Member;
 use draft::Draft;
 use estimate::Movement;
+use rejection::Rejection;
 
 /// The result of planning.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,34 +61,40 @@ pub(crate) struct Target {
 ///
 /// [`Failure::Conflict`] or [`Failure::Refused`] if the changes are invalid under the current metadata.
 pub(crate) fn make(input: &PlannerInput<'_>, changes: &[Change]) -> Result<Target, Failure> {
-    let draft = Draft::of(input, changes.iter())
-        .and_then(Draft::validated)
-        .map_err(|rejection| rejection.into_failure("nothing was planned"))?;
-    let candidates = draft.candidates();
-    let n = survey::replicas(draft.quorum, candidates.len());
-    let placement = rearrange(&draft.ring_with_replacements(), &candidates, n)
+    let failure = |rejection: Rejection| rejection.into_failure("nothing was planned");
+    let draft = Draft::of(input, changes.iter()).and_then(Draft::validated).map_err(failure)?;
+    let assigned = arrange::assigned_lists(input, &draft).map_err(failure)?;
+    let (mut ring, ideals) = arrange::arrange(input, &draft)
         .map_err(|none| Failure::Refused { reason: format!("{none}: nothing was planned") })?;
-    let plan = plan(input, changes, &draft, &placement);
+    for (partition, list) in assigned {
+        ring.replace(partition, list);
+    }
+    let plan = plan(input, changes, &draft, &ring, &ideals);
     let Draft { members, joining, leaving, lost, .. } = draft;
-    Ok(Target { members, joining, leaving, lost, ring: placement.ring, plan })
+    Ok(Target { members, joining, leaving, lost, ring, plan })
 }
 
 /// The plan of further changes on top of the staged ones.
-pub(crate) fn preview(
-    mut input: PlannerInput<'_>,
+pub(crate) fn preview<'a>(
+    mut input: PlannerInput<'a>,
     mut staged: Vec<Change>,
-    changes: &[Change],
-    replicas: Option<u8>,
+    new: &'a PlanQuery,
 ) -> Result<Plan, Failure> {
-    if !changes.is_empty() || replicas.is_some() {
-        check_with(&mut input, &staged, changes, replicas)?;
-        staged.extend_from_slice(changes);
+    if *new != PlanQuery::default() {
+        check_with(&mut input, &staged, new)?;
+        staged.extend_from_slice(&new.changes);
     }
     Ok(make(&input, &staged)?.plan)
 }
 
-fn plan(input: &PlannerInput<'_>, changes: &[Change], draft: &Draft<'_>, placement: &Placement) -> Plan {
-    let (after, n) = (&placement.ring, draft.quorum.n());
+fn plan(
+    input: &PlannerInput<'_>,
+    changes: &[Change],
+    draft: &Draft<'_>,
+    after: &Ring,
+    ideal_millireplicas: &BTreeMap<NodeId, u64>,
+) -> Plan {
+    let n = draft.quorum.n();
     let movement = Movement::between(input, draft, after);
     let (live_replicas_least, live_replicas_examples) = survey::live_replicas_least(input, draft, after);
     Plan {
@@ -104,7 +112,7 @@ fn plan(input: &PlannerInput<'_>, changes: &[Change], draft: &Draft<'_>, placeme
         zoned_before: survey::zoned(input.ring, input.members, input.quorum.n()),
         zoned_after: survey::zoned(after, &draft.members, n),
         skew_before_permille: survey::skew_permille(input.ring, &survey::ideals_before(input)),
-        skew_after_permille: survey::skew_permille(after, &placement.ideal_millireplicas),
+        skew_after_permille: survey::skew_permille(after, ideal_millireplicas),
         blockers: blockers::blockers(input, draft, &movement),
         warnings: warnings::warnings(input, draft, &movement, after),
         moves: movement.moves,

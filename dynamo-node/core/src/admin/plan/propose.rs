@@ -1,7 +1,7 @@
 //! Suggests alternative ways to balance the ring, each as a list of changes with its plan.
 //!
 //! Each list is complete, including what is already staged. Suggestions that lead to the same ring are
-//! deduplicated.
+//! deduplicated. `dynamo-ctl` adds one by measured load, which needs the reports of all nodes.
 
 use shared::error::Failure;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
@@ -9,17 +9,14 @@ use shared::wire::plan::{Change, Objective, Plan, Proposal};
 use super::draft::Draft;
 use super::input::PlannerInput;
 use super::make;
+use super::survey::median_weight;
 use super::weights::Weights;
 use crate::ring::Ring;
 
 /// The number of interpolation steps between two sets of weights.
 const STEPS: u64 = 32;
 
-/// The default weight of a joining node.
-const DEFAULT_WEIGHT: u32 = 1;
-
-/// Suggests ways to balance the ring with the staged changes, best first. Without `moves_max` there are at
-/// least two.
+/// Suggests ways to balance the ring with the staged changes, best first.
 ///
 /// # Errors
 ///
@@ -35,16 +32,9 @@ pub(crate) fn propose(
         .map_err(|rejection| rejection.into_failure("nothing was proposed"))?;
     let mut suggestions = Suggestions { input, staged, draft: &draft, moves_max, found: Vec::new() };
     suggestions.as_staged();
-    suggestions.fewest_moves();
     suggestions.partial_step();
     suggestions.by_disk();
-    if objective == Objective::Load {
-        suggestions.by_load();
-    }
     suggestions.with_waiting_nodes();
-    if suggestions.found.len() < 2 {
-        suggestions.finer_weights();
-    }
     let mut proposals: Vec<Proposal> = suggestions.found.into_iter().map(|(_, proposal)| proposal).collect();
     proposals.sort_by_cached_key(|proposal| sort_key(input, &draft, objective, &proposal.plan));
     if proposals.is_empty() {
@@ -80,20 +70,6 @@ impl Suggestions<'_> {
         self.offer(title, why, self.staged);
     }
 
-    /// Keeps the current shares, because rebalancing the remaining members costs moves that were not
-    /// requested.
-    fn fewest_moves(&mut self) {
-        let weights = Weights::staged(self.draft).by_current_shares(self.input, self.draft, self.staged);
-        let Some(changes) = weights.map(|weights| self.changes(&weights)) else { return };
-        let cheapest = self.found.iter().map(|(_, proposal)| proposal.plan.replicas_moved).min();
-        let Ok(target) = make(self.input, &changes) else { return };
-        if cheapest.is_none_or(|cheapest| target.plan.replicas_moved < cheapest) {
-            let why = "Sets weights to match the current shares, which minimises data movement but keeps \
-                 any imbalance.";
-            self.offer("fewest moves", why, &changes);
-        }
-    }
-
     /// Goes part of the way from the current shares to the staged ones: up to the move limit, or halfway
     /// without one.
     fn partial_step(&mut self) {
@@ -120,17 +96,9 @@ impl Suggestions<'_> {
         self.offer_towards("by disk", why, &wanted);
     }
 
-    fn by_load(&mut self) {
-        let Some(wanted) = Weights::staged(self.draft).by_load(self.input, self.draft) else { return };
-        let why = "Adjusts weights to even out stored bytes, which differ by more than 10% between nodes.";
-        self.offer_towards("by load", why, &wanted);
-    }
-
     fn with_waiting_nodes(&mut self) {
         let joins = self.input.waiting.iter().filter(|(node, _)| !self.draft.members.contains_key(node));
-        let mut members: Vec<u32> = self.draft.members.values().map(|member| member.weight).collect();
-        members.sort_unstable();
-        let weight = members.get(members.len() / 2).copied().unwrap_or(DEFAULT_WEIGHT);
+        let weight = median_weight(&self.draft.members);
         let joins: Vec<Change> = joins
             .map(|(_, newcomer)| Change::Join { node: newcomer.name.clone(), weight, zone: None })
             .collect();
@@ -138,22 +106,6 @@ impl Suggestions<'_> {
             let why = "Also joins every waiting node, at the members' median weight.";
             let changes: Vec<Change> = self.staged.iter().cloned().chain(joins).collect();
             self.offer("with who waits", why, &changes);
-        }
-    }
-
-    /// The only alternative for a balanced ring. Skipped if there is a replacement, whose weight cannot
-    /// change in the same plan.
-    fn finer_weights(&mut self) {
-        if !self.draft.replacements.is_empty() {
-            return;
-        }
-        let Some(weights) = Weights::staged(self.draft).finer() else { return };
-        let why = "Scales all weights up to allow finer adjustments later. Moves no extra data.";
-        let changes = self.changes(&weights);
-        if let Ok(target) = make(self.input, &changes)
-            && self.fits(&target.plan)
-        {
-            self.push("finer weights", why, target.ring, target.plan);
         }
     }
 

@@ -35,6 +35,12 @@ pub(super) fn live_replicas_least(
     (u8::try_from(least).unwrap_or(u8::MAX), examples.collect())
 }
 
+pub(super) fn median_weight(members: &BTreeMap<NodeId, Member>) -> u32 {
+    let mut weights: Vec<u32> = members.values().map(|member| member.weight).collect();
+    weights.sort_unstable();
+    weights.get(weights.len() / 2).copied().unwrap_or(1)
+}
+
 pub(super) fn zone_count(members: &BTreeMap<NodeId, Member>) -> usize {
     members.values().map(|member| &member.zone).collect::<BTreeSet<&Name>>().len()
 }

@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use shared::id::{Name, NodeId};
 
-use super::draft::Draft;
+use super::draft::{Draft, Step};
 use super::estimate::Movement;
 use super::input::PlannerInput;
-use super::survey::zone_count;
+use super::survey::{median_weight, zone_count};
 use super::zone_loss;
 use crate::ring::Ring;
+
+/// A joiner whose weight is this many times below the median is probably a mistake.
+const LIGHT_FACTOR: u32 = 4;
 
 /// Returns all warnings, most severe first.
 pub(super) fn warnings(
@@ -18,6 +21,13 @@ pub(super) fn warnings(
     movement: &Movement,
     after: &Ring,
 ) -> Vec<String> {
+    // The members and zones stay as they are, so there is nothing new to say about them.
+    if draft.steps.is_empty() && !input.reassignments.is_empty() {
+        return [resize(input, draft), paused(input, movement), unknown_sizes(input, movement)]
+            .into_iter()
+            .flatten()
+            .collect();
+    }
     let replicas = [resize(input, draft), few_replicas(draft), few_zones(input, draft)];
     let rest = [paused(input, movement), nothing(draft, movement)];
     let whole = replicas
@@ -28,7 +38,8 @@ pub(super) fn warnings(
     let replacements =
         draft.replacements.iter().filter_map(|(&lost, &replacement)| other_zone(input, lost, replacement));
     let zones = new_zones(input, draft);
-    whole.chain(replacements).chain(zones).chain(unknown_sizes(input, movement)).collect()
+    let joiners = draft.steps.iter().filter_map(|step| light_joiner(input, movement, step));
+    whole.chain(joiners).chain(replacements).chain(zones).chain(unknown_sizes(input, movement)).collect()
 }
 
 /// Reports a change of N as a warning, because older tools have no other way to show it.
@@ -69,6 +80,20 @@ fn nothing(draft: &Draft<'_>, movement: &Movement) -> Option<String> {
         } else {
             "nothing is staged: this plan only rebalances the ring".to_owned()
         }
+    })
+}
+
+/// The default weight is 1, whatever the members' weights are.
+fn light_joiner(input: &PlannerInput<'_>, movement: &Movement, step: &Step) -> Option<String> {
+    let &Step::Join { node, weight, .. } = step else { return None };
+    let (name, median) = (input.name_of(node), median_weight(input.members));
+    (weight * LIGHT_FACTOR <= median).then(|| {
+        let all: usize = input.ring.lists().iter().map(Vec::len).sum();
+        format!(
+            "{name} joins with weight {weight}, far below the members' median of {median}, and gets {} of {all} \
+             replicas: for an equal share, run `plan clear`, then `node join {name} --weight {median}`",
+            movement.of(node).after
+        )
     })
 }
 

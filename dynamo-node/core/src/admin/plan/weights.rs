@@ -42,29 +42,6 @@ impl Weights {
         Self(self.0.iter().map(between).collect())
     }
 
-    /// Weights the remaining members by their current replica counts, unless their weight is staged. They
-    /// then give up only what joining and reweighted nodes receive.
-    pub(super) fn by_current_shares(
-        &self,
-        input: &PlannerInput<'_>,
-        draft: &Draft<'_>,
-        staged: &[Change],
-    ) -> Option<Self> {
-        let is_staged =
-            |name| staged.iter().any(|change| matches!(change, Change::Weight { node, .. } if node == name));
-        let mut held = input.ring.replica_counts();
-        held.retain(|node, _| input.members.get(node).is_some_and(|member| !is_staged(&member.name)));
-        held.retain(|node, _| draft.members.contains_key(node));
-        let weights: u64 = held.keys().filter_map(|node| self.0.get(node)).sum();
-        let replicas: u64 = held.values().sum();
-        let mut wanted = self.clone();
-        for (node, held) in held {
-            let weight = u128::from(weights) * u128::from(held) / u128::from(replicas.max(1));
-            wanted.0.insert(node, u64::try_from(weight).ok().filter(|&weight| weight > 0)?);
-        }
-        Some(wanted)
-    }
-
     /// Weights by disk capacity, stored plus free bytes. `None` if a node has not reported, or the weights
     /// are already within 10%.
     pub(super) fn by_disk(&self, input: &PlannerInput<'_>) -> Option<Self> {
@@ -86,39 +63,6 @@ impl Weights {
         let wanted = Self(capacities.into_iter().map(|(node, capacity)| (node, share(capacity))).collect());
         let ratios = self.0.iter().filter_map(|(node, &weight)| ratio(*wanted.0.get(node)?, weight));
         differ(ratios).then_some(wanted)
-    }
-
-    /// Weights by stored bytes: nodes with larger replicas than average get fewer of them. `None` if a node
-    /// has not reported, or loads already match the weights within 10%.
-    pub(super) fn by_load(&self, input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Self> {
-        let held = input.ring.replica_counts();
-        let staying = held.into_iter().filter(|(node, _)| draft.members.contains_key(node));
-        let reports: Vec<(NodeId, u64, u64)> = staying
-            .map(|(node, held)| Some((node, held, input.load(node)?.stored_bytes)))
-            .collect::<Option<_>>()?;
-        let loads = reports.iter().filter_map(|(node, _, stored)| ratio(*stored, *self.0.get(node)?));
-        let replicas: u128 = reports.iter().map(|&(_, held, _)| u128::from(held)).sum();
-        let bytes: u128 = reports.iter().map(|&(_, _, stored)| u128::from(stored)).sum();
-        if bytes == 0 || !differ(loads) {
-            return None;
-        }
-        let mut wanted = self.clone();
-        for (node, held, stored) in reports {
-            let weight = wanted.0.entry(node).or_default();
-            let (before, stored) = (u128::from(*weight), u128::from(stored).max(1));
-            let even = before.saturating_mul(bytes).saturating_mul(u128::from(held))
-                / replicas.saturating_mul(stored).max(1);
-            // A report is only a snapshot, so it at most doubles or halves a share.
-            *weight = u64::try_from(even.clamp(before / 2, before * 2)).unwrap_or(*weight);
-        }
-        Some(wanted)
-    }
-
-    /// Multiplies all weights by ten, which moves no data but allows finer adjustments.
-    pub(super) fn finer(&self) -> Option<Self> {
-        let finer = Self(self.0.iter().map(|(&node, weight)| (node, weight * 10)).collect());
-        let fits = finer.0.values().all(|&weight| weight <= micro(WEIGHT_MAX));
-        fits.then_some(finer)
     }
 
     /// Combines the staged changes with those that set these weights, replacing any staged weights. A

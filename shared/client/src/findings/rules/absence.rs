@@ -22,8 +22,9 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     let regained =
         if silent.len() > 1 { quorums::regained(snapshot) } else { std::collections::BTreeMap::new() };
     silent.sort_by_key(|(node, _)| Reverse(regained.get(&node.node)));
+    let has_majority = silent.is_empty() || snapshot.has_majority();
     for (node, why) in silent {
-        let mut finding = unresponsive_node(snapshot, node).of(&node.name);
+        let mut finding = unresponsive_node(snapshot, node, has_majority).of(&node.name);
         finding.evidence.insert(0, why.clone());
         let gain = |partitions: &u64| {
             format!("bringing this node back restores quorum for {}", count(*partitions, "partition"))
@@ -37,8 +38,9 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
 #[doc(hidden)]
 pub fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Diagnosis {
     let what = "no node responds: all are down, or unreachable from this host";
-    let mut finding = Diagnosis::new(Severity::Critical, Check::AllDown, what, "profile show")
-        .advise("start the nodes in any order; acknowledged writes are on their disks");
+    let mut finding = Diagnosis::new(Severity::Critical, Check::AllDown, what, "profile show").advise(
+        "start the nodes in any order, each in its own shell; acknowledged writes are on their disks",
+    );
     for LastSeen { name, address, at_ms, host, start } in members {
         let seen = at_ms.map_or_else(String::new, |at_ms| {
             format!(", last seen at {}", viewpoint.clock_time(at_ms, now_ms))
@@ -51,7 +53,7 @@ pub fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Dia
     finding
 }
 
-fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
+fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bool) -> Diagnosis {
     let (name, known) = (&node.name, &node.background);
     let (up, down) = (snapshot.seen_by(node.node, Liveness::Up), snapshot.seen_by(node.node, Liveness::Down));
     let expired = snapshot.certificate_of(name).filter(|certificate| certificate.is_expired(snapshot.now_ms));
@@ -106,9 +108,10 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
         return finding;
     }
     let advice = match last_words {
-        Some(_) => {
-            "restart it, and check its log if that fails; if its disk is lost, use `node replace` or `node remove`"
+        _ if !has_majority => {
+            "restart it, and check its log and network; if half or more of the nodes are permanently lost, see dynamo-troubleshooting(7)"
         }
+        Some(_) => "restart it, and check its log if that fails; if its disk is lost, use `node replace`",
         None => {
             "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`"
         }

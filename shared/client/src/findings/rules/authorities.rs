@@ -38,9 +38,13 @@ fn expiry(snapshot: &ClusterSnapshot, authority: &AuthorityFacts) -> Option<Diag
         .with_evidence(format!(
             "valid until {}; all its certificates expire with it",
             date(authority.until_ms)
-        ))
-        .advise("create a new CA and reissue every certificate: see dynamo-authority(7)");
-    Some(finding)
+        ));
+    let is_taken = snapshot.viewpoint.authority_word() == "successor";
+    Some(finding.advise(if is_taken {
+        "first rename the directory `successor` to `authority`; then create a new CA, copy its ca.pem to every node and profile, and reissue every certificate: see dynamo-authority(7)"
+    } else {
+        "create a new CA, copy its ca.pem to every node and profile, and reissue every certificate: see dynamo-authority(7)"
+    }))
 }
 
 /// Reports the progress of a CA rotation: which certificates still depend on an older CA.
@@ -61,11 +65,11 @@ fn rotation(snapshot: &ClusterSnapshot, before: &[&AuthorityFacts]) -> Diagnosis
             format!("CA rotation in progress: the old CA issued the certificate of {}", abbreviate(&whose));
         let command = super::certificates::renewal_with_ca(snapshot, first, "successor");
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, command)
-            .advise("reissue these certificates with the new CA and install them")
+            .advise("once every node has loaded the new ca.pem, reissue these certificates, install them and send SIGHUP")
     } else if unseen.is_empty() {
         let what = "CA rotation is nearly complete: all known certificates are from the new CA";
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "cert retire --dir successor").advise(
-            "once all other clients have new certificates, retire the old CA and copy ca.pem to every node and profile",
+            "once all other clients have new certificates, retire the old CA, copy ca.pem to every node and profile, and send SIGHUP",
         )
     } else {
         let what = format!("CA rotation in progress: the certificate of {} is unknown", abbreviate(&unseen));

@@ -79,7 +79,7 @@ fn connections(
     } else {
         (
             "gateway.connections_max",
-            "look for a connection leak in the client, or raise the limit and run `node reload`",
+            "look for a connection leak in the client, or raise the limit and run `node reload NODE`",
         )
     };
     let command = format!("client list --node {name} --sort connections");
@@ -111,5 +111,5 @@ fn quota(snapshot: &ClusterSnapshot, bucket: &BucketUsage) -> Option<Diagnosis> 
     let finding = Diagnosis::new(severity, Check::Quota, what, format!("bucket largest {name}"))
         .in_bucket(Some(name))
         .with_evidence(format!("it holds {} in {}", size(usage.bytes), count(usage.keys, "key")));
-    Some(finding.advise("remove keys with `delete --prefix`, or raise the quota with `bucket set`"))
+    Some(finding.advise("remove keys with `delete --bucket BUCKET --prefix PREFIX`, or raise the quota with `bucket set BUCKET`"))
 }

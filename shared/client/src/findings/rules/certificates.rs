@@ -43,7 +43,15 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
                     .is_expired(snapshot.now_ms)
                     .then(|| certificate.until_ms.unwrap_or(snapshot.now_ms)),
             )
-            .with_evidence(shown)
+            .with_evidence(shown);
+        if expires_with_ca(snapshot, certificate) {
+            let command = "doctor --only authority-ends,authority-change".to_owned();
+            let node = certificate.node.as_ref().map(ToString::to_string);
+            let advice = "it expires with its CA, so renewing it gains no time: rotate the CA";
+            findings.push(Diagnosis { node, advice, command, ..finding });
+            continue;
+        }
+        let finding = finding
             .advise(advice)
             .with_fix(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
         let mut finding = match owner(snapshot, certificate) {
@@ -55,6 +63,13 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         }
         findings.push(finding);
     }
+}
+
+fn expires_with_ca(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> bool {
+    snapshot.authorities.iter().any(|authority| {
+        certificate.authority.as_ref() == Some(&authority.name)
+            && certificate.until_ms >= Some(authority.until_ms)
+    })
 }
 
 fn owner<'a>(snapshot: &'a ClusterSnapshot, certificate: &CertificateFacts) -> Option<&'a Member> {
@@ -70,7 +85,11 @@ fn with_install_steps(
 ) -> Diagnosis {
     let Some(machine) = &node.background.machine else { return finding };
     let is_elsewhere = certificate.file.as_os_str().is_empty();
-    let made = if is_elsewhere { format!("{0}/{0}.pem", node.name).into() } else { certificate.file.clone() };
+    let made = if is_elsewhere {
+        format!("{}/{}.pem", output_dir(snapshot, node), node.name).into()
+    } else {
+        certificate.file.clone()
+    };
     let here = &snapshot.viewpoint.host;
     for (from, to) in
         [(made.clone(), &machine.certificate_file), (made.with_extension("key"), &machine.key_file)]
@@ -105,11 +124,21 @@ pub(super) fn renewal_with_ca(
     dir: &str,
 ) -> String {
     match owner(snapshot, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
-        Some(Member { name, node, .. }) => {
-            format!("cert issue --dir {dir} --role node --name {name} --node-id {node} --out {name}")
-        }
+        Some(member) => reissue(snapshot, member, dir),
         None => format!("cert renew {} --dir {dir}", quoted(&certificate.file.to_string_lossy())),
     }
+}
+
+/// The command that issues a certificate with a member's identity.
+pub(super) fn reissue(snapshot: &ClusterSnapshot, member: &Member, dir: &str) -> String {
+    let (name, id, out) = (&member.name, member.node, output_dir(snapshot, member));
+    format!("cert issue --dir {dir} --role node --name {name} --node-id {id} --out {out}")
+}
+
+/// `cert issue` overwrites nothing, so it cannot reuse a directory that has a certificate of this name.
+fn output_dir(snapshot: &ClusterSnapshot, Member { name, .. }: &Member) -> String {
+    let is_taken = snapshot.viewpoint.issued.values().any(|(file, _)| file.starts_with(name.as_str()));
+    if is_taken { format!("{name}-{}", date(snapshot.now_ms)) } else { name.to_string() }
 }
 
 #[cfg(test)]

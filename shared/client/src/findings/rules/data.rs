@@ -11,8 +11,7 @@ use super::{integrity, sibling_limit};
 use crate::findings::format::{SHOWN_MAX, abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Risk, Severity};
 
-pub(super) const REPAIR_RISK: Risk =
-    Risk::Reversible("extra disk reads on the replicas; client requests take priority");
+const REPAIR_RISK: Risk = Risk::Reversible("extra disk reads on the replicas; client requests take priority");
 
 /// The grace period after a peer returns, during which its missed requests are not reported.
 const RETURN_GRACE_MS: u64 = 60_000;
@@ -63,11 +62,14 @@ fn hints(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             && snapshot.seen_by(owner, Liveness::Down).is_empty();
         let what = format!("{} for {name} are {} old", count(hints, "hint"), time(age_ms));
         let (command, advice) = if is_up {
-            (format!("hint send --owner {name}"), "the node is up but is not accepting hints: check its log")
+            (
+                format!("node show {name}"),
+                "the node is up but is not accepting hints: check its disk space and log; handoff is retried automatically",
+            )
         } else {
             (
                 format!("hint list --owner {name}"),
-                "hinted handoff resumes when the node is back; if it is permanently lost, use `node replace` or `node remove`",
+                "hinted handoff resumes when the node is back, or once it has been replaced or removed",
             )
         };
         let finding = Diagnosis::new(Severity::Warning, Check::Hints, what, command)
@@ -75,11 +77,7 @@ fn hints(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             .since(snapshot.now_ms.checked_sub(age_ms))
             .with_evidence(by.join(", "))
             .advise(advice);
-        findings.push(if is_up {
-            finding.with_fix(Risk::Reversible("none: a hint is kept until it is delivered"))
-        } else {
-            finding
-        });
+        findings.push(finding);
     }
 }
 
@@ -111,7 +109,7 @@ fn siblings(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         findings.push(
             Diagnosis::new(Severity::Warning, Check::ManySiblings, what, "conflict stats")
                 .with_evidence(abbreviate(&by))
-                .advise("make clients write with the context they read; merge existing siblings with `conflict resolve`"),
+                .advise("make clients write with the context they read; find the keys with `conflict list --all-buckets`, and merge them with `conflict resolve KEY --bucket BUCKET`"),
         );
     }
     if refused > 0 {
@@ -208,7 +206,7 @@ fn quarantine(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.push(
         Diagnosis::new(Severity::Warning, Check::Quarantine, what, "repair quarantine list")
             .with_evidence(by.join(", "))
-            .advise("restore the records you need and drop the rest"),
+            .advise("keep the records you need with `repair quarantine restore KEY`, then run `repair quarantine drop --all`"),
     );
 }
 
@@ -283,7 +281,7 @@ mod tests {
         report_mut(&mut snapshot, 1).recent.sum.state = Some(state);
         let hints = only(&snapshot, "hints");
         assert_eq!((hints.what.as_str(), hints.evidence.len()), ("212 hints for node-3 are 10m0s old", 1));
-        assert_eq!(hints.command, "hint send --owner node-3");
+        assert_eq!(hints.command, "node show node-3");
         snapshot.nodes[2].observed = Err("no answer".into());
         assert_eq!(only(&snapshot, "hints").command, "hint list --owner node-3");
     }
@@ -374,7 +372,7 @@ mod tests {
             report_mut(snapshot, 2).repair.as_mut().unwrap().tasks = vec![task];
         };
         repaired(&mut snapshot, task.clone());
-        assert!(none(&snapshot, "comparison-overdue"), "the command that is named mends it");
+        assert!(none(&snapshot, "comparison-overdue"), "the recommended command fixes it");
         repaired(&mut snapshot, Task { stalled: Some("node-3 does not answer".into()), ..task });
         assert!(!none(&snapshot, "comparison-overdue"));
 

@@ -1,8 +1,10 @@
 //! Findings about data skew, hot spots, latency and disk space.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shared::token::{Partitions, Token};
+use shared::id::NodeId;
+use shared::token::Token;
 use shared::wire::cluster::Status;
 use shared::wire::telemetry::{Histogram, HotKey, RANGES, range_of};
 use shared::wire::vitals::{EpisodeKind, Machine};
@@ -16,14 +18,17 @@ use crate::shell::quoted;
 /// A healthy store has one or two journals, and a few more while flushes are behind.
 const JOURNALS_MAX: u32 = 7;
 
+/// Hot ranges are harmless until a node serves this many percent of its share.
+const UNEVEN_PERCENT: u128 = 120;
+
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     for (node, report) in snapshot.responding() {
         findings.extend(disk(&snapshot.criteria, node, report).or_else(|| journals(node, report)));
         findings.extend(slow_disk(snapshot, node, report));
     }
     skew(snapshot, findings);
-    hot_range(snapshot, findings);
     hot_key(snapshot, findings);
+    hot_ranges(snapshot, findings);
     slow_replicas::run_checks(snapshot, &snapshot.topology(), findings);
     service(snapshot, findings);
 }
@@ -68,20 +73,12 @@ fn disk(criteria: &Criteria, node: &Member, report: &Observed) -> Option<Diagnos
         _ if is_low => (Severity::Warning, format!("the disk of {name} has only {} free", size(free))),
         _ => return None,
     };
-    // Rebalancing helps only if the store itself is growing.
-    let is_own = trend.is_none_or(|trend| trend.own_bytes >= trend.lost_bytes / 2);
-    let (command, advice) = if is_own {
-        (
-            "plan propose --objective bytes",
-            "free disk space, add a node (`node join`), or lower this node's weight (`node weight`)",
-        )
+    let advice = if trend.is_none_or(|trend| trend.own_bytes >= trend.lost_bytes / 2) {
+        "the store is filling the disk: enlarge it, delete data, or add a node to this zone"
     } else {
-        (
-            "node list -o wide",
-            "files outside the store are filling the disk: find what writes them, or give the store its own disk",
-        )
+        "files outside the store are filling the disk: find what writes them, or give the store its own disk"
     };
-    let mut finding = Diagnosis::new(severity, Check::Disk, what, command)
+    let mut finding = Diagnosis::new(severity, Check::Disk, what, "node list -o wide")
         .of(name)
         .with_evidence(format!("{} free, {} used by the store", size(free), size(used)))
         .advise(advice);
@@ -123,7 +120,7 @@ fn skew(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let name = &node.name;
     let what = format!("{name} holds {}.{} times its share", permille / 1000, permille % 1000 / 100);
     findings.push(
-        Diagnosis::new(Severity::Warning, Check::Skew, what, "plan propose --objective bytes")
+        Diagnosis::new(Severity::Warning, Check::Skew, what, "rebalance")
             .of(name)
             .with_evidence(format!("{} of {} in total", size(report.store.stored_bytes), size(all)))
             .with_evidence(format!(
@@ -134,38 +131,70 @@ fn skew(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     );
 }
 
-fn hot_range(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
-    let seconds =
-        snapshot.responding().map(|(_, report)| u64::from(report.recent.sum.seconds)).max().unwrap_or(0);
+/// Reports hot ranges while they overload a node. A rebalance spreads them, but leaves them hot.
+fn hot_ranges(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    let sums = || snapshot.responding().map(|(_, report)| &report.recent.sum);
+    let seconds = sums().map(|sum| u64::from(sum.seconds)).max().unwrap_or(0).max(1);
     let mut ranges = BTreeMap::<u8, u64>::new();
-    for range in snapshot.responding().flat_map(|(_, report)| &report.recent.sum.ranges) {
+    for range in sums().flat_map(|sum| &sum.ranges) {
         *ranges.entry(range.range).or_default() += range.gets + range.puts;
     }
-    let Some((&range, &most)) = ranges.iter().max_by_key(|(_, operations)| **operations) else { return };
-    let mut busy: Vec<u64> = ranges.values().copied().collect();
-    busy.sort_unstable();
-    let median = busy.get(busy.len() / 2).copied().unwrap_or(0).max(1);
     let criteria = &snapshot.criteria;
-    let is_fast = most.checked_div(seconds).is_some_and(|rate| rate >= criteria.hot_rate);
-    let is_outlier = most.saturating_mul(1000) >= median.saturating_mul(criteria.hot_range_permille);
     // With few active ranges, the workload just uses few keys, and an imbalance is expected.
-    if (ranges.len() as u64) < criteria.hot_ranges_least || !is_fast || !is_outlier {
+    if (ranges.len() as u64) < criteria.hot_ranges_least
+        || findings.iter().any(|found| found.code == Check::HotKey)
+    {
         return;
     }
-    let owners =
-        Partitions::new(u32::try_from(snapshot.ring.len()).unwrap_or(u32::MAX)).ok().and_then(|partitions| {
-            let first = Token(u128::from(range) << (u128::BITS - u8::BITS));
-            snapshot.ring.get(partitions.of(first).0 as usize).map(|partition| partition.owners.clone())
-        });
-    let owners: Vec<String> =
-        owners.unwrap_or_default().into_iter().map(|owner| snapshot.name_of(owner)).collect();
-    let what = format!("1/{RANGES} of the ring receives {} times the median load", most / median);
-    findings.push(
-        Diagnosis::new(Severity::Warning, Check::HotRange, what, "plan propose --objective load")
-            .with_evidence(format!("range {range}: {} ops/s", most / seconds))
-            .with_evidence(format!("replicas of its first partition: {}", abbreviate(&owners)))
-            .advise("check for a hot key; otherwise move partitions off these nodes"),
+    let mut hot = Vec::from_iter(ranges);
+    hot.sort_by_key(|&(_, operations)| Reverse(operations));
+    let median = hot.get(hot.len().saturating_sub(1) / 2).map_or(1, |&(_, operations)| operations.max(1));
+    hot.retain(|(_, operations)| {
+        operations.saturating_mul(1000) >= median.saturating_mul(criteria.hot_range_permille)
+    });
+    let rate = hot.iter().map(|(_, operations)| operations).sum::<u64>() / seconds;
+    let Some(&(_, most)) = hot.first().filter(|_| rate >= criteria.hot_rate) else { return };
+    let Some((node, percent)) = busiest(snapshot).filter(|(_, percent)| *percent >= UNEVEN_PERCENT) else {
+        return;
+    };
+    let what = format!(
+        "{} serves {}.{} times its share of requests: {} of {RANGES} ranges {} hot",
+        node.name,
+        percent / 100,
+        percent % 100 / 10,
+        hot.len(),
+        if hot.len() == 1 { "is" } else { "are" }
     );
+    let each: Vec<String> =
+        hot.iter().map(|(range, all)| format!("range {range}: {} ops/s", all / seconds)).collect();
+    findings.push(
+        Diagnosis::new(Severity::Warning, Check::HotRange, what, "rebalance")
+            .with_evidence(abbreviate(&each))
+            .with_evidence(format!("the hottest receives {} times the median load", most / median)),
+    );
+}
+
+/// The member that serves most requests as a replica, in percent of its share. `None` while the load is not
+/// typical, because a member is away or the ring is changing.
+fn busiest(snapshot: &ClusterSnapshot) -> Option<(&Member, u128)> {
+    let owners = || snapshot.nodes.iter().filter(|node| node.ideal_millireplicas > 0);
+    let responding = snapshot.responding().filter(|(node, _)| node.ideal_millireplicas > 0).count();
+    if responding < owners().count()
+        || snapshot.operation.as_ref().is_some_and(|running| !running.state.is_over())
+    {
+        return None;
+    }
+    let mut served = BTreeMap::<NodeId, u128>::new();
+    for peer in snapshot.responding().flat_map(|(_, report)| &report.recent.sum.peers) {
+        *served.entry(peer.node).or_default() +=
+            u128::from(peer.gets.latencies.count() + peer.puts.latencies.count());
+    }
+    let all: u128 = served.values().sum();
+    let shares: u128 = owners().map(|node| u128::from(node.ideal_millireplicas)).sum();
+    let percent = |node: &Member| {
+        (served.get(&node.node)? * shares * 100).checked_div(all * u128::from(node.ideal_millireplicas))
+    };
+    owners().filter_map(|node| Some((node, percent(node)?))).max_by_key(|(_, percent)| *percent)
 }
 
 fn hot_key(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
@@ -295,7 +324,7 @@ mod tests {
             (urgent.severity, urgent.what.as_str()),
             (Severity::Critical, "the disk of node-2 will be full in 9h0m")
         );
-        assert_eq!(urgent.command, "plan propose --objective bytes");
+        assert_eq!(urgent.command, "node list -o wide");
         report_mut(&mut snapshot, 2).recent.disk = grown(1 << 28);
         assert_eq!(only(&snapshot, "disk").severity, Severity::Warning);
         report_mut(&mut snapshot, 2).recent.disk = grown(-5);
@@ -338,7 +367,7 @@ mod tests {
             "{of_others:?}"
         );
         let own = only(&with(filled(1_080, |second| (9_000 - second * 2, 64 + second * 2))), "disk");
-        assert_eq!(own.command, "plan propose --objective bytes");
+        assert_ne!(own.advice, of_others.advice);
         assert_eq!(filled(0, |_| (1, 1)), None, "one moment says nothing");
     }
 
@@ -366,9 +395,21 @@ mod tests {
         sum.gets.done = 3200;
         assert!(none(&snapshot, "hot-range"));
         report_mut(&mut snapshot, 1).recent.sum.ranges[5].gets = 2000;
+        report_mut(&mut snapshot, 1).recent.sum.ranges[9].gets = 1000;
+        let served = |counts: [u64; 4]| {
+            let peer = |(number, count)| {
+                let gets =
+                    AnswerSample { latencies: Histogram::new(vec![(900, count)]).unwrap(), decided: 0 };
+                PeerSample { node: NodeId(number), gets, puts: AnswerSample::default() }
+            };
+            (1..).zip(counts).map(peer).collect()
+        };
+        report_mut(&mut snapshot, 1).recent.sum.peers = served([4_000; 4]);
+        assert!(none(&snapshot, "hot-range"), "the hot ranges are spread evenly");
+        report_mut(&mut snapshot, 1).recent.sum.peers = served([4_000, 5_200, 4_000, 2_800]);
         let hot = only(&snapshot, "hot-range");
-        assert!(hot.what.contains("20 times"), "{hot:?}");
-        assert_eq!(hot.evidence[0], "range 5: 200 ops/s");
+        assert_eq!(hot.what, "node-2 serves 1.3 times its share of requests: 2 of 256 ranges are hot");
+        assert_eq!(hot.evidence[0], "range 5: 200 ops/s, range 9: 100 ops/s");
         report_mut(&mut snapshot, 1).recent.sum.hottest = vec![HotKey {
             bucket: BucketId(1),
             token: Token(5 << 120),
@@ -380,6 +421,7 @@ mod tests {
         }];
         let key = only(&snapshot, "hot-key");
         assert_eq!(key.what, "`cart:42` in default receives 62% of all operations (200/s)");
+        assert!(none(&snapshot, "hot-range"), "a rebalance would not help");
         assert!(key.evidence[0].contains("`cart:42`"), "{key:?}");
     }
 

@@ -5,8 +5,7 @@ use shared::wire::cluster::Status;
 use shared::wire::status::Liveness;
 use shared::wire::vitals::{EpisodeKind, Loss};
 
-use super::data::REPAIR_RISK;
-use super::integrity;
+use super::{certificates, integrity};
 use crate::findings::format::{abbreviate, count, size, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
 use crate::near::free_name;
@@ -43,7 +42,8 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         findings.push(
             Diagnosis::new(Severity::Note, Check::NotAdmitted, what, format!("node join {name}"))
                 .of(name)
-                .with_evidence("it has contacted the cluster but is not a member"),
+                .with_evidence("it has contacted the cluster but is not a member")
+                .advise("stage the join, then run `plan show` and `plan commit`"),
         );
     }
 }
@@ -70,10 +70,7 @@ fn cloned_node(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
 fn name_conflict(snapshot: &ClusterSnapshot, member: &Member) -> Diagnosis {
     let (name, id) = (&member.name, member.node);
     let what = format!("a pending node has the name of member {name} but a different node id");
-    let command = format!(
-        "cert issue --dir {} --role node --name {name} --node-id {id} --out {name}",
-        snapshot.viewpoint.authority_word()
-    );
+    let command = certificates::reissue(snapshot, member, &snapshot.viewpoint.authority_word());
     Diagnosis::new(Severity::Warning, Check::Stranger, what, command)
         .of(name)
         .with_evidence(format!("the name {name} is reserved for node id {id}"))
@@ -93,7 +90,7 @@ fn reused_name(snapshot: &ClusterSnapshot, name: &Name) -> Diagnosis {
     Diagnosis::new(Severity::Note, Check::Stranger, what, command)
         .of(name)
         .with_evidence("names and ids of former members cannot be reused")
-        .advise("it can join with this new certificate")
+        .advise("restart it with this new certificate and an empty store, and it can join")
 }
 
 /// A node that was declared lost never returns under its name, so no action is needed.
@@ -163,16 +160,14 @@ fn check_report(snapshot: &ClusterSnapshot, node: &Member, report: &Observed, fi
             count(uncompared.into(), "partition"),
             time(report.uptime_ms)
         );
-        let finding =
-            Diagnosis::new(Severity::Note, Check::Uncompared, what, format!("repair start --node {name}"))
-                .of(name)
-                .with_evidence("its \"not found\" responses for them do not count towards R");
         let is_overdue = report.uptime_ms > snapshot.criteria.compared_within_ms;
-        findings.push(if is_overdue {
-            Diagnosis { severity: Severity::Warning, ..finding }.with_fix(REPAIR_RISK)
-        } else {
-            finding
-        });
+        let severity = if is_overdue { Severity::Warning } else { Severity::Note };
+        findings.push(
+            Diagnosis::new(severity, Check::Uncompared, what, "repair status")
+                .of(name)
+                .with_evidence("its \"not found\" responses for them do not count towards R")
+                .advise("it catches up automatically while it can reach the other replicas"),
+        );
     }
 }
 
@@ -415,7 +410,7 @@ mod tests {
         report_mut(&mut snapshot, 2).uptime_ms = 10_000;
         assert_eq!(summary_of(&snapshot, "uncompared").0, Severity::Note);
         report_mut(&mut snapshot, 2).uptime_ms = 600_000;
-        assert_eq!(summary_of(&snapshot, "uncompared").2, "repair start --node node-2");
+        assert_eq!(summary_of(&snapshot, "uncompared").0, Severity::Warning);
     }
 
     #[test]

@@ -112,11 +112,11 @@ fn no_quorum(snapshot: &ClusterSnapshot, health: &QuorumHealth<'_>) -> Diagnosis
         .in_bucket(health.subject.map(|bucket| &bucket.name))
         .with_evidence(of("reads fail in", &|partition| partition.reads == Service::Refused))
         .with_evidence(of("writes fail in", &|partition| partition.writes == Service::Refused));
-    with_missing(finding, snapshot, &unavailable).advise(remedy(&unavailable))
+    with_missing(finding, snapshot, &unavailable).advise(remedy(&unavailable, snapshot.has_majority()))
 }
 
 /// Advice for restoring quorum.
-fn remedy(unavailable: &[&PartitionHealth]) -> &'static str {
+fn remedy(unavailable: &[&PartitionHealth], has_majority: bool) -> &'static str {
     let is_missing = unavailable.iter().any(|partition| !partition.missing.is_empty());
     let is_full = unavailable
         .iter()
@@ -124,6 +124,12 @@ fn remedy(unavailable: &[&PartitionHealth]) -> &'static str {
     match (is_full, is_missing) {
         (true, false) => {
             "free disk space on the nodes that reject writes, unless their findings name another cause"
+        }
+        (true, true) if !has_majority => {
+            "free disk space on the nodes that reject writes, and bring the missing nodes back"
+        }
+        (false, _) if !has_majority => {
+            "bring the missing nodes back; until then `get --r 1` reads from any live replica"
         }
         (true, true) => {
             "free disk space on the nodes that reject writes, and bring the missing nodes back; use `node replace` for permanently lost nodes"
@@ -199,6 +205,7 @@ fn overlap(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         let sum = u32::from(quorum.r()) + u32::from(quorum.w());
         Diagnosis::new(Severity::Note, Check::NoOverlap, what, command)
             .with_evidence(format!("R+W={sum} does not exceed N={}", quorum.n()))
+            .advise("if this is unintended, raise W or R; a higher quorum tolerates fewer failed replicas")
     };
     if !snapshot.quorum.overlaps() {
         let w = snapshot.quorum.n() + 1 - snapshot.quorum.r();

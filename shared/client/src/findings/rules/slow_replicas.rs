@@ -47,7 +47,7 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, topology: &Topology, findin
                     ms(slowest.us),
                     ms(usual_us)
                 ))
-                .advise("check its disk and CPU, or reduce its load with `node weight`"),
+                .advise("check its disk and CPU, and what else runs on its host"),
         );
     }
 }

@@ -17,7 +17,9 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         transfers(snapshot, findings);
     }
     let replicas = snapshot.replication.as_ref().and_then(|report| report.staged.as_ref());
-    let staged = changes(replicas.map(|staged| (snapshot.quorum.n(), staged.replicas)), &snapshot.staged);
+    let mut staged = changes(replicas.map(|staged| (snapshot.quorum.n(), staged.replicas)), &snapshot.staged);
+    let reassignments = snapshot.replication.iter().flat_map(|report| &report.reassignments);
+    staged.extend(reassignments.map(|staged| staged.change.to_string()));
     if !staged.is_empty() {
         let what = format!("staged: {}", abbreviate(&staged));
         findings.push(
@@ -61,12 +63,9 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
         let state =
             if operation.state == OperationState::Cancelling { "is being cancelled" } else { "is running" };
         let replicas = snapshot.replication.as_ref().and_then(|report| report.operations.get(&id));
-        let mut parts = changes(replicas.map(|change| (change.from, change.to)), &operation.changes);
-        if !parts.is_empty() {
-            parts = vec![abbreviate(&parts)];
-        }
-        parts.push(format!("{}.{}%", permille / 10, permille % 10));
-        let what = format!("operation {id} {state}: {}", parts.join(", "));
+        let parts = changes(replicas.map(|change| (change.from, change.to)), &operation.changes);
+        let kind = if parts.is_empty() { "rebalancing".to_owned() } else { abbreviate(&parts) };
+        let what = format!("operation {id} {state}: {kind}, {}.{}%", permille / 10, permille % 10);
         let finding = Diagnosis::new(Severity::Note, Check::Operation, what, format!("op wait {id}"));
         findings.push(finding.since(Some(operation.started_ms)).with_evidence(done(operation)));
     }

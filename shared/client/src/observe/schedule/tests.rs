@@ -1,5 +1,6 @@
 use shared::id::{Boot, NodeId};
 use shared::wire::audit::AuditLine;
+use shared::wire::node::NodeReport;
 use shared::wire::slowlog::SlowLogPage;
 use shared::wire::telemetry::{Cursor, Packed, Page, Sample};
 
@@ -145,9 +146,22 @@ fn a_large_cluster_is_polled_at_four_nodes_a_second_and_usage_avoids_old_nodes()
 fn opening_the_slow_log_fetches_all_of_it_once() {
     let (mut schedule, collector) = (Schedule::default(), cluster(1));
     let asked = [(0, false), (2, false), (3, true), (5, true)].map(|(second, slow_log)| {
-        let due = details(&mut schedule, second, &collector, Focus { node: None, slow_log });
+        let due = details(&mut schedule, second, &collector, Focus { slow_log, ..Focus::default() });
         let Query::SlowLog(query) = &due[0].queries[0] else { panic!("{due:?}") };
         (query.after, query.limit)
     });
     assert_eq!(asked, [(0, Some(512)), (7, Some(512)), (0, None), (7, None)]);
+}
+
+#[test]
+fn conflicts_are_polled_closely_only_in_focus_and_only_where_there_are_any() {
+    let (mut collector, mut status) = (cluster(2), NodeReport::default());
+    status.store.conflicts = 1;
+    collector.record(1_000_000, address(1), &Report::Status(status.into()));
+    let pages = [false, true].map(|conflicts| {
+        let (mut schedule, focus) = (Schedule::default(), Focus { conflicts, ..Focus::default() });
+        let asked = (0..20).flat_map(|second| details(&mut schedule, second, &collector, focus));
+        asked.filter(|request| request.topic == Topic::Conflicts).count()
+    });
+    assert_eq!(pages, [2, 10]);
 }

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
 use shared::map::Bucket;
 use shared::quorum::Quorum;
+use shared::wire::balance::{PartitionLoad, Reassignment};
 use shared::wire::cluster::TransferLimits;
 use shared::wire::plan::{Change, Plan, Share};
 use shared::wire::status::Liveness;
@@ -19,6 +20,8 @@ use crate::state::{Member, Status};
 pub(super) struct Fixture {
     pub(super) quorum: Quorum,
     pub(super) replicas: Option<u8>,
+    pub(super) reassignments: Vec<Reassignment>,
+    pub(super) load: Vec<PartitionLoad>,
     pub(super) buckets: BTreeMap<BucketId, Bucket>,
     pub(super) ring: Ring,
     pub(super) members: BTreeMap<NodeId, Member>,
@@ -58,6 +61,8 @@ impl Fixture {
             limits: TransferLimits { bytes_per_second: 0, partitions_at_once: 4, is_paused: false },
             moving: None,
             replicas: None,
+            reassignments: Vec::new(),
+            load: Vec::new(),
             buckets: BTreeMap::new(),
         }
     }
@@ -110,6 +115,8 @@ impl Fixture {
             ring_version: 3,
             quorum: self.quorum,
             replicas: self.replicas,
+            reassignments: self.reassignments.iter().collect(),
+            partition_load: &self.load,
             lists: self.ring.lists().iter().map(|list| (list.len(), rules)).collect(),
             buckets: &self.buckets,
             ring: &self.ring,

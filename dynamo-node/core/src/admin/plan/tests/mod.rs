@@ -5,4 +5,5 @@ mod fixture;
 mod laws;
 mod plans;
 mod proposals;
+mod reassignments;
 mod refusals;

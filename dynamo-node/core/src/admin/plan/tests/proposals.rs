@@ -35,17 +35,6 @@ fn find<'a>(proposals: &'a [Proposal], title: &str) -> &'a Proposal {
 }
 
 #[test]
-fn there_are_at_least_two_suggestions() {
-    let even = Fixture::of(4, 16, (3, 2, 2));
-    for objective in [Objective::Load, Objective::Bytes, Objective::Moves] {
-        assert_eq!(titles(&proposals(&even, &[], objective, None)), ["as it is", "finer weights"]);
-        assert!(proposals(&even.clone().with_waiting(5, "z5"), &[join(5)], objective, None).len() >= 2);
-        assert!(proposals(&even, &[leave(1)], objective, None).len() >= 2);
-        assert!(proposals(&even, &[set_weight(1, 2)], objective, None).len() >= 2);
-    }
-}
-
-#[test]
 fn suggestions_are_sorted_by_objective() {
     let fixture = Fixture::of(4, 64, (3, 2, 2)).with_waiting(5, "z5");
     let fewest = proposals(&fixture, &[join(5)], Objective::Moves, None);
@@ -81,19 +70,14 @@ fn an_unachievable_move_limit_is_an_error() {
 }
 
 #[test]
-fn weights_compensate_for_uneven_load() {
+fn uneven_load_changes_no_weight() {
     let fixture =
         (1..=5).fold(Fixture::of(6, 64, (3, 2, 2)), |fixture, node| fixture.reports(node, 32_000, 1_000_000));
-    let heavy = fixture.clone().reports(6, 64_000, 968_000);
-    let found = proposals(&heavy, &[], Objective::Load, None);
-    let plan = &find(&found, "by load").plan;
-    assert!(share(plan, 6).replicas_after < share(plan, 6).replicas_before, "{:?}", plan.shares);
-    let nearly = proposals(&fixture.reports(6, 33_000, 999_000), &[], Objective::Load, None);
-    assert!(!titles(&nearly).contains(&"by load"), "within a tenth there is nothing to mend");
-    assert!(
-        !titles(&proposals(&heavy, &[], Objective::Bytes, None)).contains(&"by load"),
-        "it was not asked for"
-    );
+    let heavy = fixture.reports(6, 64_000, 968_000);
+    for objective in [Objective::Load, Objective::Bytes, Objective::Moves] {
+        let found = proposals(&heavy, &[], objective, None);
+        assert!(found.iter().all(|proposal| proposal.plan.changes.is_empty()), "{:?}", titles(&found));
+    }
 }
 
 #[test]
@@ -104,17 +88,6 @@ fn weights_follow_the_disks_where_all_report() {
     let found = proposals(&fixture, &[], Objective::Bytes, None);
     let plan = &find(&found, "by disk").plan;
     assert!(share(plan, 6).replicas_after > share(plan, 1).replicas_after * 3 / 2, "{:?}", plan.shares);
-}
-
-#[test]
-fn members_that_hold_uneven_shares_may_keep_them() {
-    let settled = Fixture::of(6, 64, (3, 2, 2)).with_weight(1, 4).with_weight(2, 3);
-    let ring = settled.target(&[]).ring;
-    let fixture = Fixture { ring, ..Fixture::of(6, 64, (3, 2, 2)) }.with_waiting(7, "z7");
-    let found = proposals(&fixture, &[join(7)], Objective::Moves, None);
-    let (as_staged, fewest) = (find(&found, "as staged"), find(&found, "fewest moves"));
-    assert!(fewest.plan.replicas_moved < as_staged.plan.replicas_moved);
-    assert!(share(&fewest.plan, 7).replicas_after > 0);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::fmt;
 
 use shared::id::NodeId;
 
-use super::sides::{Side, is_voter};
+use super::sides::Side;
 use crate::findings::{ClusterSnapshot, Member};
 use crate::health::{self, PartitionHealth, Presence};
 
@@ -38,7 +38,7 @@ impl Service {
         let conditional = all.iter().zip(&snapshot.ring).filter(|(health, partition)| {
             !health.has_majority() || partition.next.as_ref().is_some_and(lacks_majority)
         });
-        let voters = snapshot.nodes.iter().filter(|node| is_voter(node)).map(|node| node.node).collect();
+        let voters = snapshot.nodes.iter().filter(|node| node.is_voter()).map(|node| node.node).collect();
         Self {
             partitions: all.len(),
             reads: count(|partition| partition.reads == health::Service::Refused),

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use shared::id::NodeId;
-use shared::wire::cluster::Status;
 use shared::wire::node::PeerLink;
 use shared::wire::status::Liveness;
 
@@ -120,7 +119,7 @@ impl Side<'_> {
     }
 
     pub(super) fn voters(&self) -> usize {
-        self.nodes.iter().filter(|node| is_voter(node)).count()
+        self.nodes.iter().filter(|node| node.is_voter()).count()
     }
 
     pub(super) fn hints_for(&self, other: &Side<'_>) -> u64 {
@@ -147,11 +146,6 @@ impl Side<'_> {
     pub(super) fn verb(&self) -> &'static str {
         if self.zones.len() == 1 { "is" } else { "are" }
     }
-}
-
-/// Whether a member votes on changes of the cluster metadata.
-pub(super) fn is_voter(node: &Member) -> bool {
-    matches!(node.status, Status::Active | Status::Leaving)
 }
 
 impl fmt::Display for Side<'_> {

@@ -1,0 +1,125 @@
+//! Plans by measured load, for `rebalance` and `plan propose`. The search runs here, so that it stalls no node.
+
+use shared::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, Outcome, balance};
+use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
+use shared::wire::plan::Share;
+use shared::wire::replication::PlanQuery;
+
+use super::measurements::Measurements;
+use super::staging::{Base, plan_with, reassignment_base, staged};
+use crate::form::plan::PlanFile;
+use crate::prelude::*;
+use crate::text::becomes;
+
+pub(crate) struct Rebalancing {
+    pub(crate) base: Base,
+    pub(crate) measurements: Measurements,
+    /// Sorted by name, like the loads of `outcome`.
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) outcome: Outcome,
+    /// What to stage. `None` if nothing gains more than the noise.
+    pub(crate) change: Option<PlanQuery>,
+    /// The plan of that and the staged changes.
+    pub(crate) plan: PlanFile,
+}
+
+pub(crate) async fn plan(
+    app: &mut App,
+    members: &Members,
+    measures: &[Measure],
+    moves_max: Option<u32>,
+) -> Result<Rebalancing, Problem> {
+    let base = reassignment_base(members).await?;
+    let staged = staged(&members.view, &members.replication().await?);
+    let by_requests = measures.contains(&Measure::Served);
+    let measurements = Measurements::collect(&mut app.output, members, by_requests).await?;
+    let mut load = measurements.by_partition(base.lists.len());
+    let node = |share: &Share| {
+        let keeps_share = staged.changes.is_empty() && staged.replicas.is_none();
+        let member = members.members().find(|member| keeps_share && member.node == share.node);
+        let spare = measurements.reports.get(&share.node).map(|report| report.spare_bytes);
+        Node {
+            id: share.node,
+            zone: share.zone.clone(),
+            share: member.map_or(share.replicas_after.into(), |member| member.ideal_millireplicas),
+            // The other half is for compaction and new writes.
+            spare_bytes: spare.or(share.disk_free_bytes).unwrap_or(0) / 2,
+            nearby_permille: measurements.nearby_permille(share.node, &base.map),
+        }
+    };
+    let nodes: Vec<Node> = base.plan.shares.iter().filter(|share| share.weight_after > 0).map(node).collect();
+    let outcome = balance(&Input {
+        nodes: &nodes,
+        current: &base.map.replicas,
+        start: &base.lists,
+        load: &load,
+        pinned: &measurements.pinned(),
+        measures,
+        moves_max: moves_max.unwrap_or(u32::MAX),
+        effort: FULL_EFFORT,
+    })
+    .ok_or_else(unexpected_response)?;
+    let lists = assignments(&base, &outcome, &load);
+    if !by_requests {
+        load.iter_mut().for_each(|load| (load.requests, load.responses) = (0, 0));
+    }
+    let change = (!lists.is_empty()).then(|| PlanQuery::reassigning(Reassignment { lists, load }));
+    let plan = match change.clone() {
+        Some(change) => plan_with(members, change).await?,
+        None => PlanFile::of_cluster(&base.plan, &members.view, &staged),
+    };
+    if plan.plan.base_ring_version != members.view.ring_version {
+        let error = "the ring changed during planning; nothing was staged";
+        return Err(Problem::new(Exit::Conflict, "stale-plan", error).with_hint("try again"));
+    }
+    Ok(Rebalancing { base, measurements, nodes, outcome, change, plan })
+}
+
+fn assignments(base: &Base, outcome: &Outcome, load: &[PartitionLoad]) -> Vec<Assignment> {
+    let all = base.map.partitions.iter().zip(load).zip(base.lists.iter().zip(&outcome.lists));
+    all.filter(|(_, (before, after))| before != after)
+        .map(|((partition, load), (_, after))| Assignment {
+            partition,
+            owners: base.names(after),
+            bytes: Some(load.bytes),
+        })
+        .collect()
+}
+
+impl Rebalancing {
+    /// The measures with any load.
+    pub(crate) fn measures(&self) -> impl Iterator<Item = Measure> {
+        let has_load = |measure| self.outcome.before.iter().any(|node| node.amount(measure) > 0);
+        Measure::ALL.into_iter().filter(move |&measure| measure == Measure::Stored || has_load(measure))
+    }
+
+    /// What was measured.
+    pub(crate) fn window(&self) -> String {
+        match (self.measures().count(), self.measurements.seconds) {
+            (1, 0) => "stored bytes".to_owned(),
+            (1, seconds) => format!("stored bytes (no requests in the last {seconds}s)"),
+            (_, seconds) => format!("stored bytes and the requests of the last {seconds}s"),
+        }
+    }
+
+    /// The busiest node's load, now and as predicted.
+    pub(crate) fn peaks(&self) -> String {
+        let describe = |measure| {
+            let peak = |loads: &[NodeLoad]| {
+                ratio(loads.iter().map(|node| node.permille(measure)).max().unwrap_or(0))
+            };
+            format!(
+                "{} {}",
+                variant_name(&measure),
+                becomes(&peak(&self.outcome.before), &peak(&self.outcome.after))
+            )
+        };
+        format!("peaks: {}", self.measures().map(describe).collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// Formats thousandths with two decimals.
+pub(crate) fn ratio(permille: u64) -> String {
+    let percent = permille.saturating_add(5) / 10;
+    format!("{}.{:02}", percent / 100, percent % 100)
+}

@@ -1,0 +1,148 @@
+//! `rebalance`: plans by measured load, asks, and commits the plan.
+
+mod hot_key;
+mod report;
+
+use clap::ValueEnum;
+use shared::balance::Measure;
+use shared::id::OperationId;
+use shared::wire::admin::Commit;
+use shared::wire::replication::PlanQuery;
+
+use crate::command::op::wait::{WaitArgs, exit_of, follow};
+use crate::command::plan::report::{blocked, blockers_and_warnings};
+use crate::command::plan::staging::staged;
+use crate::command::plan::{apply, by_load};
+use crate::consent::confirm_or_prompt;
+use crate::form::plan::PlanForm;
+use crate::prelude::*;
+use crate::problem::StateAfter;
+
+/// Even out the nodes' measured requests and data.
+///
+/// Shows each node's load now and as predicted, asks, and commits the plan. Follow it with `op wait`, or reverse
+/// it with `op cancel`. If no change gains more than the noise of the measurements, it does nothing and exits 0.
+///
+/// A node's load has three parts: the requests that it served as a replica, those that it coordinated, and the
+/// bytes that it stores. Each is relative to the node's share by weight. Requests are counted over the last 60s,
+/// or as little as 10s if the traffic or the ring has changed.
+///
+/// Primaries change first, since that moves no data. Weights never change, replicas stay spread over the zones,
+/// and a node receives at most half of its usable disk space. A key that is too hot for any placement is named,
+/// with its top client.
+///
+/// Exits 5 if another ring change is staged or running, and 9 if a member is down or draining.
+#[derive(Debug, Args)]
+pub(super) struct Rebalance {
+    /// What to even out. Balancing only one can make the other uneven.
+    #[arg(long, value_name = "LOAD", default_value = "both")]
+    by: By,
+    /// Maximum number of replicas to move; 0 changes only primaries [default: unlimited].
+    #[arg(long, value_name = "N")]
+    max_moves: Option<u32>,
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    yes: bool,
+    /// Wait for the operation, as `op wait` does.
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    how: WaitArgs,
+    /// Only show the plan.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum By {
+    Requests,
+    Bytes,
+    Both,
+}
+
+impl Subcommand for Rebalance {
+    const EFFECT: Effect = Effect::changes::<report::LoadRow>();
+    const EXITS: Exits = &[exit::CONNECT, exit::WRITE, &[Exit::NotFinished, Exit::OperationFailed]];
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl rebalance --dry-run",
+        "dynamo-ctl rebalance --yes --wait",
+        "dynamo-ctl rebalance --by bytes --max-moves 20 --yes --wait",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        app.check_may_monitor()?;
+        let members = Members::find(app).await?;
+        // A commit takes everything that is staged.
+        apply::is_staged(&staged(&members.view, &members.replication().await?), &PlanQuery::default())?;
+        let measures: &[Measure] = match self.by {
+            By::Requests => &[Measure::Served, Measure::Coordinated],
+            By::Bytes => &[Measure::Stored],
+            By::Both => &Measure::ALL,
+        };
+        let rebalancing = by_load::plan(app, &members, measures, self.max_moves).await?;
+        let (mut document, summary) = report::of(&rebalancing, self.max_moves);
+        let plan = &rebalancing.plan.plan;
+        let Some(change) = rebalancing.change else {
+            app.output.document_with_footer(&document, &summary)?;
+            return Ok(Exit::Ok);
+        };
+        if let Some(problem) = blocked(plan, false) {
+            app.output.eprint(&blockers_and_warnings(plan));
+            return Err(problem.with_hint("nothing was changed; fix the blockers, then try again").into());
+        }
+        // Machine formats print one document, at the end.
+        let is_table = app.output.format().is_table();
+        if is_table || self.dry_run {
+            app.output.document_with_footer(&document, &summary)?;
+        } else if !self.yes {
+            app.output.eprint(&summary);
+        }
+        if self.dry_run {
+            app.output.note("nothing was changed");
+            return Ok(Exit::Ok);
+        }
+        confirm_or_prompt(&mut app.output, self.yes, "rebalance?").await?;
+        let operation = commit(app, &members, change, plan).await?;
+        app.output
+            .note(&format!("started operation {operation}; `dynamo-ctl op cancel {operation}` reverses it"));
+        if self.wait {
+            exit_of(&follow(app, members, operation, &self.how).await?.0)?;
+            app.output.note(&format!("operation {operation} is done"));
+        } else {
+            app.output.note(&format!("follow it with `dynamo-ctl op wait {operation}`"));
+        }
+        if !is_table {
+            document.head.operation = Some(operation.to_string());
+            app.output.document(&document)?;
+        }
+        Ok(Exit::Ok)
+    }
+}
+
+/// Stages the change and commits its plan. If the commit is refused, the change is discarded again.
+async fn commit(
+    app: &mut App,
+    members: &Members,
+    change: PlanQuery,
+    plan: &PlanForm,
+) -> Result<OperationId, Stop> {
+    const SHOWN_BY: &[&str] = &["plan show", "op list"];
+    let plan = plan.plan.as_ref().and_then(|id| id.parse().ok()).ok_or_else(unexpected_response)?;
+    app.if_interrupted =
+        Some("the plan may be staged or committed; check `dynamo-ctl plan show` and `op list`".to_owned());
+    let Done::Staged { numbers, .. } = members.command(app, &Command::Stage(change), SHOWN_BY).await? else {
+        return Err(unexpected_response().into());
+    };
+    let commit = Command::Commit(Commit { plan, insist: false, without_majority: None });
+    match members.command(app, &commit, SHOWN_BY).await {
+        Ok(Done::Committed { operation, .. }) => Ok(operation),
+        Ok(_) => Err(unexpected_response().into()),
+        Err(Stop::Problem(problem)) if problem.outcome != StateAfter::Unknown => {
+            if members.command(app, &Command::Clear { numbers }, SHOWN_BY).await.is_err() {
+                app.output.note("the plan may still be staged; see `dynamo-ctl plan show`");
+            }
+            Err(Stop::Problem(problem))
+        }
+        Err(stop) => Err(stop),
+    }
+}

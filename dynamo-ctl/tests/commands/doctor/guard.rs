@@ -1,0 +1,78 @@
+//! Fails if a finding recommends a change that no test follows.
+
+use std::fs;
+use std::path::Path;
+
+use dynamo_client::findings::Check;
+use dynamo_testkit::corruption::files;
+
+use super::commands::{change, changes_in_source, quoted, step_change};
+use super::fixture::Finding;
+use super::{Fixes, SCENARIOS};
+
+/// Advice that tests outside this module follow: their file, their name and what they run.
+const ELSEWHERE: [(&str, &str, Fixes); 3] = [
+    ("commands/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
+    ("commands/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),
+    (
+        "releases.rs",
+        "a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished",
+        &[(Check::Upgrade, &["upgrade finish"])],
+    ),
+];
+
+const EXEMPT: Fixes = &[
+    // It is mentioned as the way to undo the fix.
+    (Check::Paused, &["transfer pause"]),
+    // It is printed only for a node on another host. The test of `stranger` runs the same command.
+    (Check::CertificateEnds, &["cert issue"]),
+];
+
+const HELP: &str = "follow it inside `Fixture::fix`, and add it to the scenario's FIXES";
+
+fn is_tested(code: Check, change: &str) -> bool {
+    let lists = SCENARIOS.iter().map(|(_, fixes)| *fixes).chain(ELSEWHERE.map(|(.., fixes)| fixes));
+    lists.chain([EXEMPT]).flatten().any(|(tested, changes)| *tested == code && changes.contains(&change))
+}
+
+/// Checks a finding as `doctor` printed it.
+pub(super) fn assert_tested(found: &Finding) {
+    let steps = found.steps.iter().filter_map(|step| step_change(step));
+    for change in quoted(&found.advice).chain([&*found.command]).filter_map(change).chain(steps) {
+        assert!(is_tested(found.code, &change), "{} recommends {change}: {HELP}", found.code);
+    }
+}
+
+#[test]
+fn every_change_that_explain_recommends_is_tested() {
+    for &code in Check::ALL {
+        for change in quoted(code.mend()).filter_map(change) {
+            assert!(is_tested(code, &change), "`explain {code}` recommends {change}: {HELP}");
+        }
+    }
+}
+
+/// Covers the branches that no scenario reaches. A command counts for any finding that its file names.
+#[test]
+fn every_change_that_a_rule_recommends_is_tested() {
+    let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/client/src/findings/rules");
+    for file in files(&rules).iter().filter(|file| !file.ends_with("tests.rs")) {
+        let source = fs::read_to_string(rules.join(file)).unwrap();
+        for change in changes_in_source(&source) {
+            let mut codes = Check::ALL.iter().filter(|code| source.contains(&format!("Check::{code:?}")));
+            assert!(
+                codes.any(|code| is_tested(*code, &change)),
+                "{} recommends {change}: {HELP}",
+                file.display()
+            );
+        }
+    }
+}
+
+#[test]
+fn the_tests_in_other_files_exist() {
+    for (file, test, _) in ELSEWHERE {
+        let source = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file));
+        assert!(source.unwrap_or_default().contains(&format!("fn {test}()")), "{file} has no {test}");
+    }
+}

@@ -1,0 +1,110 @@
+//! Computes a plan's ring: by weights and zones, then by the load of the last rebalance, then by the staged lists.
+
+use std::collections::BTreeMap;
+
+use shared::balance::{Input, Measure, Node, balance};
+use shared::id::{Name, NodeId};
+use shared::token::PartitionId;
+use shared::wire::balance::Assignment;
+
+use super::draft::{Draft, Step};
+use super::input::PlannerInput;
+use super::rejection::Rejection;
+use super::survey;
+use crate::ring::Ring;
+use crate::ring::placement::{Candidate, ListRule, NoPlacement, Placement, ideal_millireplicas, rearrange};
+
+/// The node serves no requests while it plans, so the search gets some tens of milliseconds.
+const EFFORT: u64 = 400_000;
+
+/// The ring for the draft's members, and their ideal shares in thousandths of a replica.
+pub(super) fn arrange(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+) -> Result<(Ring, BTreeMap<NodeId, u64>), NoPlacement> {
+    let (candidates, before) = (draft.candidates(), draft.ring_with_replacements());
+    let n = survey::replicas(draft.quorum, candidates.len());
+    // Replica counts that are uneven on purpose stay so, as long as the shares do.
+    let is_deliberate = !input.partition_load.is_empty() || !input.reassignments.is_empty();
+    if is_deliberate && draft.steps.iter().all(|step| matches!(step, Step::Replace { .. })) {
+        let rule = ListRule::new(&candidates, n)?;
+        if before.lists().iter().all(|list| rule.allows(list)) {
+            let ideals = ideal_millireplicas(&before, &candidates, n)?;
+            return Ok((before, ideals));
+        }
+    }
+    let placement = rearrange(&before, &candidates, n)?;
+    let ring = by_load(input, &before, &candidates, &placement).unwrap_or(placement.ring);
+    Ok((ring, placement.ideal_millireplicas))
+}
+
+/// Restores the balance of the last rebalance, if there was one. Its measurements may be outdated, so they justify
+/// only a few extra moves.
+fn by_load(
+    input: &PlannerInput<'_>,
+    before: &Ring,
+    candidates: &[Candidate],
+    placement: &Placement,
+) -> Option<Ring> {
+    if input.partition_load.is_empty() {
+        return None;
+    }
+    let node = |candidate: &Candidate| Node {
+        id: candidate.node,
+        zone: candidate.zone.clone(),
+        share: placement.ideal_millireplicas.get(&candidate.node).copied().unwrap_or(0),
+        // Free space is a local observation, which only blockers may use.
+        spare_bytes: u64::MAX,
+        nearby_permille: 0,
+    };
+    let outcome = balance(&Input {
+        nodes: &candidates.iter().map(node).collect::<Vec<_>>(),
+        current: before.lists(),
+        start: placement.ring.lists(),
+        load: input.partition_load,
+        pinned: &BTreeMap::new(),
+        measures: &Measure::ALL,
+        moves_max: placement.replicas_moved + placement.replicas_moved / 8 + 4,
+        effort: EFFORT,
+    })?;
+    Some(Ring::new(outcome.lists))
+}
+
+/// Resolves the staged lists, and checks them against the draft's members.
+pub(super) fn assigned_lists(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+) -> Result<Vec<(PartitionId, Vec<NodeId>)>, Rejection> {
+    if input.reassignments.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (partitions, n) = (input.ring.lists().len(), survey::replicas(draft.quorum, draft.members.len()));
+    if input.reassignments.iter().any(|change| ![0, partitions].contains(&change.load.len())) {
+        let what = format!("the measured load does not cover the ring's {partitions} partitions");
+        return Err(Rejection::refused(what, "run `rebalance` to measure it again"));
+    }
+    let rule = ListRule::new(&draft.candidates(), n);
+    let ids: BTreeMap<&Name, NodeId> =
+        draft.members.iter().map(|(&node, member)| (&member.name, node)).collect();
+    let resolve = |Assignment { partition, owners, .. }: &Assignment| {
+        let refuse = |why: String| {
+            let names: Vec<&str> = owners.iter().map(Name::as_str).collect();
+            Rejection::refused(
+                format!("partition {partition} cannot move to {}, because {why}", names.join(" ")),
+                "see `node list` for members and zones; if this move is staged, discard it with `plan clear`",
+            )
+        };
+        if partition.0 as usize >= partitions {
+            return Err(refuse(format!("the ring has only {partitions} partitions")));
+        }
+        let id = |name| ids.get(name).copied().ok_or_else(|| refuse(format!("{name} would not be a member")));
+        let list: Vec<NodeId> = owners.iter().map(id).collect::<Result<_, _>>()?;
+        if !rule.as_ref().is_ok_and(|rule| rule.allows(&list)) {
+            return Err(refuse(format!(
+                "it needs {n} distinct owners, spread over the zones as far as possible"
+            )));
+        }
+        Ok((*partition, list))
+    };
+    input.reassignments.iter().flat_map(|change| &change.lists).map(resolve).collect()
+}

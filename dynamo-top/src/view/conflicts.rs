@@ -1,0 +1,146 @@
+//! Lists the keys with siblings, and the versions of one key with the command that resolves them.
+
+use jiff::tz::TimeZone;
+use ratatui::layout::Rect;
+use shared::wire::conflict::Cause;
+
+use super::canvas::{Canvas, rows, split};
+use super::findings::wrap_command;
+use super::listing::{self, Listing, Row};
+use super::value::Value;
+use crate::app::ui::Ui;
+use crate::model::Model;
+use crate::model::conflicts::{ConflictRow, VersionRow};
+use crate::state::clock::Mode;
+use crate::text;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::table::Column;
+
+const KEYS: [(&str, Column); 6] = [
+    ("bucket", Column::text("BUCKET", 10, 32).drop_order(1)),
+    ("siblings", Column::numeric("SIBLINGS", 8)),
+    ("bytes", Column::numeric("BYTES", 5).drop_order(4)),
+    ("age_ms", Column::numeric("AGE", 7).drop_order(2)),
+    ("cause", Column::text("LIKELY CAUSE", 19, 19).drop_order(3)),
+    ("key", Column::text("KEY", 16, 300)),
+];
+
+const VERSIONS: [(&str, Column); 5] = [
+    ("age_ms", Column::numeric("AGE", 7)),
+    ("coordinator", Column::text("WRITTEN VIA", 11, 24).drop_order(3)),
+    ("replicas", Column::text("STORED ON", 20, 60).drop_order(4)),
+    ("bytes", Column::numeric("BYTES", 5).drop_order(2)),
+    ("value", Column::text("VALUE", 16, 300)),
+];
+
+/// The conflicts pane.
+pub fn listing(model: &Model) -> Listing {
+    let mut listing = Listing::new(model, "CONFLICTS", &KEYS);
+    let Some(conflicts) = &model.conflicts else { return listing };
+    let (head, listed) = (&model.head, conflicts.rows.len());
+    let of_all = match conflicts.estimated_keys {
+        all if all > listed as u64 => format!(" of about {}", text::count(Some(all))),
+        _ => String::new(),
+    };
+    listing.description = format!("{listed}{of_all} in all buckets");
+    if head.up < head.nodes {
+        listing.summary.push(format!("may be incomplete: {} of {} nodes are up", head.up, head.nodes));
+    }
+    if conflicts.estimated_keys == 0 {
+        "no keys with siblings".clone_into(&mut listing.empty);
+    } else if !head.is_replay && head.mode == Mode::Live {
+        "waiting for the nodes to list their keys".clone_into(&mut listing.empty);
+    }
+    listing.rows = conflicts.rows.iter().map(key_row).collect();
+    listing
+}
+
+fn key_row(row: &ConflictRow) -> Row {
+    let cause = match row.cause {
+        Cause::TruncatedClock => Value::Labelled("truncated-clock", "truncated clock"),
+        Cause::Split => Value::Labelled("split", "partition or outage"),
+        Cause::NoContext => Value::Labelled("no-context", "no context"),
+        Cause::ConcurrentClients => Value::Labelled("concurrent-clients", "concurrent clients"),
+    };
+    let values = vec![
+        Value::text(row.bucket.as_str()),
+        Value::Count(Some(row.siblings.into())),
+        Value::Count(Some(row.bytes)),
+        Value::Ms(Some(row.age_ms)),
+        cause,
+        Value::text(&row.key),
+    ];
+    Row { values, ..Row::default() }
+}
+
+/// The key under the cursor.
+pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a ConflictRow> {
+    model.conflicts.as_ref()?.rows.get(listing(model).selected(ui)?)
+}
+
+/// The `dynamo-ctl` arguments that resolve the open key, or show the selected one. They discard nothing unseen.
+pub fn command(model: &Model, ui: &Ui) -> String {
+    if let Some(open) = &model.conflict_detail {
+        // Binary values cannot be edited.
+        let how = if open.rows.iter().any(|row| row.is_binary) { "--newest --dry-run" } else { "--edit" };
+        format!("conflict resolve {} {how}", text::key_arguments(open.bucket.as_str(), open.key.as_bytes()))
+    } else if let Some(row) = selected(model, ui) {
+        format!("conflict show {}", text::key_arguments(row.bucket.as_str(), row.raw_key.as_bytes()))
+    } else {
+        "conflict stats".to_owned()
+    }
+}
+
+/// The versions of the open key.
+pub fn versions(model: &Model, zone: &TimeZone) -> Listing {
+    let mut listing = Listing::new(model, "VERSIONS", &VERSIONS);
+    let Some(detail) = &model.conflict_detail else {
+        return Listing { empty: "no key is selected: open one in the conflicts pane".to_owned(), ..listing };
+    };
+    let when = detail.at_ms.map(|at_ms| format!(" at {}", text::time(at_ms, zone))).unwrap_or_default();
+    listing.description = format!("of {} in {}{when}", text::key(detail.key.as_bytes()), detail.bucket);
+    listing.empty = match (&detail.error, detail.at_ms) {
+        (Some(error), _) => format!("cannot read the versions: {error}"),
+        (None, Some(_)) => "the key no longer exists".to_owned(),
+        (None, None) if model.head.is_replay => "recordings contain no values".to_owned(),
+        (None, None) if model.head.up == 0 => return listing,
+        (None, None) => "reading the key".to_owned(),
+    };
+    listing.rows = detail.rows.iter().map(version_row).collect();
+    listing
+}
+
+fn version_row(row: &VersionRow) -> Row {
+    let values = vec![
+        Value::Ms(Some(row.age_ms)),
+        Value::optional(row.coordinator.as_deref()),
+        Value::text(&row.replicas.join(",")),
+        Value::Count(row.value.as_ref().map(|_| row.bytes)).or_unset(),
+        Value::text(row.value.as_deref().unwrap_or("(tombstone)")),
+    ];
+    Row {
+        values,
+        is_problem: false,
+        details: row.value.iter().map(|value| format!("value: {value}")).collect(),
+    }
+}
+
+/// Draws the versions above the command that resolves them.
+pub fn draw_detail(canvas: &mut Canvas<'_>, area: Rect) {
+    let mut command = wrap_command(&format!("$ {}", canvas.command), area.width);
+    if rows(command.len()) > area.height / 2 {
+        command = vec!["   the command is too long to show; :copy copies it".to_owned()];
+    }
+    let is_unresolved = canvas
+        .model
+        .conflict_detail
+        .as_ref()
+        .is_some_and(|detail| detail.rows.len() > 1 || detail.error.is_some() || detail.at_ms.is_none());
+    let height = if is_unresolved && area.height > 5 { rows(command.len() + 1) } else { 0 };
+    let (upper, lower) = split(area, area.height - height);
+    listing::draw(canvas, upper, Pane::ConflictDetail);
+    let advice = "with --edit, --union (JSON) or --newest (discards the others)";
+    let rest = canvas.title(lower, Pane::Conflicts, "RESOLVE", advice, "");
+    command.iter().fold(rest, |rest, line| canvas.line(rest, line, Role::Accent));
+}
