@@ -7,7 +7,7 @@ use dynamo_testkit::{await_until, wait::TIMEOUT};
 
 use super::Fixes;
 use super::advice::succeeds;
-use super::fixture::{Finding, Fixture, WAIT_TIMEOUT};
+use super::fixture::{Finding, Fixture, WAIT_TIMEOUT, append};
 
 /// Runs anti-entropy often enough that the test can wait for three rounds.
 const FREQUENT_REPAIR: &str = "[core]\nrepair_interval_ms = 1000\n";
@@ -51,6 +51,10 @@ fn findings_during_ring_change_and_revocation() {
 
 fn pending_node(fixture: &mut Fixture) {
     assert_eq!(fixture.cluster.add(None), 4);
+    // The first page of every partition would pass the transfer limit at once, and leave nothing to stall.
+    fixture.cluster.kill9(4);
+    append(&fixture.cluster.node(4).join("node.toml"), "[core]\nfills_at_once = 1\n");
+    fixture.cluster.restart(4);
     let found = fixture.find(Check::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
     fixture.expect(0, "node join node-4 --weight 100");
