@@ -38,3 +38,18 @@ fn the_wide_area_run_fills_its_three_tables() {
         assert_eq!(stdout.lines().filter(|line| line.starts_with(start)).count(), rows, "{stdout}");
     }
 }
+
+#[test]
+fn a_pinned_node_has_a_rate_for_each_command() {
+    let lab = Lab::new();
+    if !lab.has("type redis-benchmark taskset") {
+        return;
+    }
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+    bench.args(["cores", "--processors", "1", "--rounds", "1"]);
+    bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
+    let output = bench.output().unwrap();
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
+    assert!(stdout.contains("| 1 | SET | ") && stdout.contains("| 1 | GET | "), "{stdout}");
+}

@@ -111,7 +111,11 @@ impl DevCluster {
     }
 
     pub(crate) fn pid(&self, node: usize) -> Result<u32, BoxError> {
-        Ok(fs::read_to_string(self.path(node, "pid"))?.trim().parse()?)
+        // Only `dynamo-node dev` writes a pid file.
+        match self.nodes.get(&node) {
+            Some(process) => Ok(process.id()),
+            None => Ok(fs::read_to_string(self.path(node, "pid"))?.trim().parse()?),
+        }
     }
 
     /// A path in a node's directory.
