@@ -7,6 +7,7 @@
 use std::sync::mpsc::sync_channel;
 use std::sync::{Arc, MutexGuard};
 use std::thread::{Builder, Scope, ScopedJoinHandle};
+use std::time::{Duration, Instant};
 
 use lsm_tree::{AbstractTree, InternalValue, Memtable};
 
@@ -14,11 +15,15 @@ use super::compaction::drop_old_versions;
 use super::database::Database;
 use super::throttle::ThrottledWork;
 use super::writeback::TableFiles;
-use super::{Engine, EngineResult};
+use super::{Engine, EngineError, EngineResult};
 use crate::store::format::layout::Space;
 
 /// A flush pauses only while it is this many times ahead of new writes.
 const LEAD_FACTOR: u64 = 3;
+
+/// How long a flush waits for a file descriptor. The engine's workers would stop the store at once.
+const DESCRIPTOR_WAIT: Duration = Duration::from_secs(10);
+const DESCRIPTOR_POLL: Duration = Duration::from_millis(100);
 
 /// Starts a thread for each flush.
 pub(crate) struct Flusher<'scope, 'env> {
@@ -77,7 +82,15 @@ impl<'a> Flush<'a> {
     fn write(self) {
         let mut progress = Progress { engine: self.engine, flushed_bytes: 0 };
         for (space, memtable, _lock) in self.sealed {
-            if let Err(error) = self.engine.write_tables(space, || progress.write(space, &memtable)) {
+            let mut write = || self.engine.write_tables(space, || progress.write(space, &memtable));
+            let (began, mut written) = (Instant::now(), write());
+            while written.as_ref().is_err_and(EngineError::is_out_of_files)
+                && began.elapsed() < DESCRIPTOR_WAIT
+            {
+                std::thread::sleep(DESCRIPTOR_POLL);
+                written = write();
+            }
+            if let Err(error) = written {
                 tracing::warn!(space = space.name(), %error, "flush failed; retrying");
             }
         }

@@ -3,6 +3,7 @@
 import os
 import resource
 import socket
+import time
 
 import redis
 from common import eventually, exchange, http, port, same, shell
@@ -40,6 +41,8 @@ same(seen['dynamo_port_refused_connections_total{protocol="redis"}'], 5)
 used = sorted(map(int, os.listdir(f"/proc/{pid}/fd")))
 limit(used[-10])
 eventually(lambda: http("GET", KEY)[0] == 503)
+# A new node flushes its memtables in its first seconds, which needs descriptors too.
+time.sleep(3)
 same(exchange(port("redis", 1), b"PING\r\n"), FULL)
 limit(hard)
 same(http("GET", KEY)[2], b"v")
