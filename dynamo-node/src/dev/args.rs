@@ -8,12 +8,21 @@ use std::path::PathBuf;
 use shared::id::Name;
 use shared::token::Partitions;
 
-use super::zones::{ZONES_MAX, parse_latency};
+use super::zones::{ZONES_MAX, parse_bandwidth, parse_latency, parse_loss};
 use crate::help::TEMPLATE;
 
 /// Flags that conflict with `--join`, because they configure the whole cluster, which already exists.
-const CLUSTER_FLAGS: [&str; 7] =
-    ["nodes", "replicas", "partitions", "zones", "latency_ms", "base_port", "clean"];
+const CLUSTER_FLAGS: [&str; 9] = [
+    "nodes",
+    "replicas",
+    "partitions",
+    "zones",
+    "latency_ms",
+    "bits_per_second",
+    "loss_ppm",
+    "base_port",
+    "clean",
+];
 
 /// Arguments of `dynamo-node dev`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, clap::Args)]
@@ -41,6 +50,16 @@ pub struct DevArgs {
     /// One-way delay between zones, up to 250ms; it can differ from one start to the next [default: as last time, or 0ms]
     #[arg(long = "latency", value_name = "DURATION", value_parser = parse_latency)]
     pub latency_ms: Option<u64>,
+
+    /// Bandwidth between each two zones in each direction, such as 10Mbit, or none [default: as last time, or none]
+    ///
+    /// Packets queue for up to 100ms at a full link, and are dropped beyond that.
+    #[arg(long = "bandwidth", value_name = "RATE", value_parser = parse_bandwidth)]
+    pub bits_per_second: Option<u64>,
+
+    /// Share of the packets between zones that is lost, from 0% to 50% [default: as last time, or 0%]
+    #[arg(long = "loss", value_name = "PERCENT", value_parser = parse_loss)]
+    pub loss_ppm: Option<u32>,
 
     /// Directory for certificates, data and logs [default: dynamo/dev in the XDG state directory]
     #[arg(long, value_name = "DIR", global = true)]
@@ -168,6 +187,9 @@ mod tests {
             (["--zones", "1"], "2..=26"),
             (["--latency", "40"], "such as 40ms"),
             (["--latency", "40s"], "to 250ms"),
+            (["--bandwidth", "10MB"], "such as 10Mbit"),
+            (["--loss", "1"], "such as 1%"),
+            (["--join", "--loss=1%"], "cannot be used with"),
             (["--join", "--zones=3"], "cannot be used with"),
         ] {
             let refused = parsed(&arguments).unwrap_err();

@@ -14,7 +14,7 @@ use shared::token::Partitions;
 use super::args::DevArgs;
 use super::error::DevError;
 use super::layout::{Layout, write_toml};
-use super::zones::{self, LATENCY_MS_MAX, ZONES_MAX};
+use super::zones::{self, BITS_PER_SECOND_MIN, LATENCY_MS_MAX, LOSS_PPM_MAX, ZONES_MAX};
 
 const NODES: u8 = 3;
 const REPLICAS: u8 = 3;
@@ -42,6 +42,12 @@ pub(super) struct Manifest {
     /// The one-way delay between zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) latency_ms: Option<u64>,
+    /// The bandwidth between zones. Zero is unlimited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) bits_per_second: Option<u64>,
+    /// The packets lost between zones, per million.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) loss_ppm: Option<u32>,
 }
 
 impl Manifest {
@@ -51,10 +57,24 @@ impl Manifest {
             Some(manifest) => manifest.flag_conflict(layout, args).map_or(Ok(manifest), Err)?,
             None => Self::from_args(layout, args)?,
         };
-        if args.latency_ms.is_some() && manifest.zones.is_none() {
+        if link_flag(args).is_some() && manifest.zones.is_none() {
             return Err(DevError::NoZones { directory: layout.directory.clone() });
         }
-        Ok(Self { latency_ms: args.latency_ms.or(manifest.latency_ms), ..manifest })
+        Ok(Self {
+            latency_ms: args.latency_ms.or(manifest.latency_ms),
+            bits_per_second: args.bits_per_second.or(manifest.bits_per_second),
+            loss_ppm: args.loss_ppm.or(manifest.loss_ppm),
+            ..manifest
+        })
+    }
+
+    /// The link between each two zones.
+    pub(super) fn link(&self) -> dynamo_relay::Link {
+        dynamo_relay::Link {
+            latency: std::time::Duration::from_millis(self.latency_ms.unwrap_or_default()),
+            bits_per_second: self.bits_per_second.unwrap_or_default(),
+            loss_ppm: self.loss_ppm.unwrap_or_default(),
+        }
     }
 
     /// Loads the manifest, if there is one.
@@ -119,8 +139,8 @@ impl Manifest {
     pub(super) fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
         let nodes = args.nodes.unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
         let replicas = args.replicas.unwrap_or_else(|| nodes.min(REPLICAS));
-        if args.zones.is_none() && args.latency_ms.is_some() {
-            return Err(DevError::Usage("--latency is the delay between zones; add --zones 3".to_owned()));
+        if let Some(flag) = link_flag(args).filter(|_| args.zones.is_none()) {
+            return Err(DevError::Usage(format!("{flag} applies between zones; add --zones 3")));
         }
         for (flag, count) in [("--zones", args.zones.unwrap_or_default()), ("--replicas", replicas)] {
             if count > nodes {
@@ -138,6 +158,8 @@ impl Manifest {
             ports,
             zones: args.zones,
             latency_ms: args.latency_ms,
+            bits_per_second: args.bits_per_second,
+            loss_ppm: args.loss_ppm,
         })
     }
 
@@ -155,6 +177,12 @@ impl Manifest {
         }
         if self.latency_ms.is_some_and(|latency_ms| latency_ms > LATENCY_MS_MAX) {
             return Err(format!("latency_ms must be at most {LATENCY_MS_MAX}"));
+        }
+        if self.bits_per_second.is_some_and(|bits| (1..BITS_PER_SECOND_MIN).contains(&bits)) {
+            return Err(format!("bits_per_second must be 0 or at least {BITS_PER_SECOND_MIN}"));
+        }
+        if self.loss_ppm > Some(LOSS_PPM_MAX) {
+            return Err(format!("loss_ppm must be at most {LOSS_PPM_MAX}"));
         }
         Quorum::majority(self.replicas).map_err(|invalid| invalid.to_string())?;
         Partitions::new(self.partitions).map_err(|invalid| invalid.to_string())?;
@@ -229,6 +257,12 @@ fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
         }
     }
     Err(DevError::NoPorts)
+}
+
+/// A flag that was given and describes the links between zones.
+fn link_flag(args: &DevArgs) -> Option<&'static str> {
+    let latency = args.latency_ms.map(|_| "--latency");
+    latency.or(args.bits_per_second.map(|_| "--bandwidth")).or(args.loss_ppm.map(|_| "--loss"))
 }
 
 #[cfg(test)]
@@ -342,6 +376,8 @@ mod tests {
             ports: ports.clone(),
             zones: None,
             latency_ms: None,
+            bits_per_second: None,
+            loss_ppm: None,
         };
         let known: BTreeSet<u16> = ports.iter().copied().collect();
         let another = manifest.extra_node_port(&known).unwrap();

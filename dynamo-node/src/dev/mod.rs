@@ -11,7 +11,7 @@
 //! | `node_file` | each node's configuration |
 //! | `children` | the node processes |
 //! | `join` | extra nodes |
-//! | `zones` | latency and cuts between zones |
+//! | `zones` | latency, bandwidth, loss and cuts between zones |
 //! | `bootstrap` | creates the cluster and waits until it is ready |
 //! | `profile` | the profile for the tools |
 //! | `report`, `error` | output and errors |
@@ -132,8 +132,8 @@ impl Dev {
         if let Some(address) = taken {
             return Err(DevError::PortTaken { address });
         }
-        let latency_ms = self.manifest.latency_ms.unwrap_or_default();
-        let network = self.manifest.zones.map(|_| Network::start(&self.layout, latency_ms)).transpose()?;
+        let network =
+            self.manifest.zones.map(|_| Network::start(&self.layout, self.manifest.link())).transpose()?;
         Ok((network, Children::start(&self.program, self.nodes.clone())?))
     }
 

@@ -8,22 +8,24 @@
 //! |---|---|
 //! | `zones` | which packets cross zones, which zones are cut off, and byte counts |
 //! | `router` | the proxy sockets and forwarding |
-//! | `delay` | holds packets back for the latency between zones |
+//! | `links` | the latency, bandwidth and loss between zones |
+//! | `delay` | holds packets back until they are due |
 //!
-//! The relay does not limit bandwidth, add jitter or carry TCP.
+//! The relay does not add jitter or carry TCP.
 
 mod delay;
+mod links;
 mod router;
 mod zones;
 
 use std::io;
 use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
 use tokio::sync::oneshot;
 
 use delay::DelayLine;
+pub use links::Link;
 use router::{Router, SharedRouter};
 pub use zones::Zone;
 
@@ -56,12 +58,12 @@ pub struct Relay {
 }
 
 impl Relay {
-    /// Starts a relay without nodes. Packets between zones take `latency` in each direction, and clients are in
+    /// Starts a relay without nodes. Packets between zones cross such a `link`, and clients are in
     /// `client_zone`.
-    pub fn start(latency: Duration, client_zone: &str) -> io::Result<Self> {
+    pub fn start(link: impl Into<Link>, client_zone: &str) -> io::Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
-        let (delay, sending) = DelayLine::start(latency)?;
-        let router = Router::start(runtime.handle().clone(), delay, client_zone);
+        let (delay, sending) = DelayLine::start()?;
+        let router = Router::start(runtime.handle().clone(), delay, link.into(), client_zone);
         let (stop, stopped) = oneshot::channel();
         let receiving = thread::Builder::new().name("relay".into()).spawn(move || {
             let _ = runtime.block_on(stopped);

@@ -11,6 +11,7 @@ use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
 use crate::delay::{self, DelayLine};
+use crate::links::{Link, Links};
 use crate::zones::{Path, ZoneId, Zones};
 use crate::{Node, Packet};
 
@@ -31,6 +32,7 @@ impl SharedRouter {
 
 pub(crate) struct Router {
     pub(crate) zones: Zones,
+    links: Links,
     pub(crate) filter: Box<dyn FnMut(Packet) -> bool + Send>,
     /// Keyed by the address that the node or client has bound.
     proxies: HashMap<SocketAddr, Proxy>,
@@ -57,12 +59,20 @@ impl Drop for Proxy {
 }
 
 impl Router {
-    pub(crate) fn start(runtime: Handle, delay: DelayLine, client_zone: &str) -> SharedRouter {
+    pub(crate) fn start(runtime: Handle, delay: DelayLine, link: Link, client_zone: &str) -> SharedRouter {
         let mut zones = Zones::default();
         zones.place_clients(client_zone);
         SharedRouter(Arc::new_cyclic(|this| {
             let (filter, proxies) = (Box::new(|_| false), HashMap::new());
-            Mutex::new(Self { zones, filter, proxies, delay: Some(delay), runtime, this: this.clone() })
+            Mutex::new(Self {
+                zones,
+                links: Links::new(link),
+                filter,
+                proxies,
+                delay: Some(delay),
+                runtime,
+                this: this.clone(),
+            })
         }))
     }
 
@@ -131,7 +141,11 @@ impl Router {
         }
         match self.zones.route(sender.zone, zone, payload.len()) {
             Path::Local => delay::send(&sender.socket, payload, to),
-            Path::Remote => delay.send(&sender.socket, payload, to),
+            Path::Remote => match self.links.cross((sender.zone, zone), payload.len(), sender.last_sent) {
+                Some(due) if due > sender.last_sent => delay.send(due, &sender.socket, payload, to),
+                Some(_) => delay::send(&sender.socket, payload, to),
+                None => {}
+            },
             Path::Cut => {}
         }
     }

@@ -1,5 +1,5 @@
 use std::net::UdpSocket;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::*;
 

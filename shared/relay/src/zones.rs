@@ -1,6 +1,6 @@
 //! The zones of the emulated network: partitions, client placement and byte counts.
 
-/// The state of a zone. Byte counts are UDP payload that was forwarded between zones.
+/// The state of a zone. Byte counts are UDP payload that was offered to the links between zones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Zone {
     pub name: String,
@@ -15,7 +15,7 @@ pub struct Zone {
 }
 
 /// An index into [`Zones`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ZoneId(usize);
 
 /// The route of one packet.

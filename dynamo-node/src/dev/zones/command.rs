@@ -63,11 +63,18 @@ fn megabytes(bytes: u64) -> String {
 }
 
 impl State {
-    /// Describes the latency and the clients' zone.
+    /// Describes the links and the clients' zone.
     pub(in crate::dev) fn summary(&self) -> String {
         let clients = self.zones.iter().find(|zone| zone.clients).map_or("", |zone| &zone.name);
+        let bandwidth = match self.bits_per_second {
+            0 => String::new(),
+            bits if bits % 1_000_000 == 0 => format!(" Bandwidth: {} Mbit/s.", bits / 1_000_000),
+            bits => format!(" Bandwidth: {} kbit/s.", bits / 1_000),
+        };
+        let percent = f64::from(self.loss_ppm) / 10_000.0;
+        let loss = if self.loss_ppm == 0 { String::new() } else { format!(" Loss: {percent}%.") };
         format!(
-            "Latency between zones: {} ms one way, {} ms round trip.\n\
+            "Latency between zones: {} ms one way, {} ms round trip.{bandwidth}{loss}\n\
              New tools and QUIC clients are in zone {clients}. HTTP and Redis clients are in the zone of their node.",
             self.latency_ms,
             self.latency_ms * 2,

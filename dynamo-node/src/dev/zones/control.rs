@@ -39,6 +39,11 @@ pub(super) type Reply = Result<State, String>;
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::dev) struct State {
     pub(in crate::dev) latency_ms: u64,
+    /// Zero is unlimited.
+    #[serde(default)]
+    pub(in crate::dev) bits_per_second: u64,
+    #[serde(default)]
+    pub(in crate::dev) loss_ppm: u32,
     pub(in crate::dev) zones: Vec<ZoneState>,
 }
 

@@ -36,6 +36,34 @@ pub(super) fn parse_latency(text: &str) -> Result<u64, String> {
     u64::try_from(latency.as_millis()).ok().filter(is_exact).ok_or_else(expected)
 }
 
+/// Slower links cannot carry the heartbeats and gossip of a cluster.
+pub(super) const BITS_PER_SECOND_MIN: u64 = 100_000;
+
+pub(super) const LOSS_PPM_MAX: u32 = 500_000;
+
+/// Parses `--bandwidth` into bits per second. Zero is unlimited.
+pub(super) fn parse_bandwidth(text: &str) -> Result<u64, String> {
+    let text = text.to_ascii_lowercase();
+    let units = [("kbit", 3), ("mbit", 6), ("gbit", 9)];
+    let rate = text.strip_suffix("/s").unwrap_or(&text);
+    let bits = units.into_iter().find_map(|(unit, zeros)| scaled(rate.strip_suffix(unit)?, zeros));
+    let bits = bits.filter(|&bits| bits >= BITS_PER_SECOND_MIN).or((text == "none").then_some(0));
+    bits.ok_or_else(|| "expected at least 100kbit, such as 10Mbit or 1Gbit, or none".to_owned())
+}
+
+/// Parses `--loss` into parts per million.
+pub(super) fn parse_loss(text: &str) -> Result<u32, String> {
+    let ppm = text.strip_suffix('%').and_then(|percent| u32::try_from(scaled(percent, 4)?).ok());
+    ppm.filter(|&ppm| ppm <= LOSS_PPM_MAX).ok_or_else(|| "expected 0% to 50%, such as 1% or 0.1%".to_owned())
+}
+
+/// A decimal number times ten to the power of `zeros`, if that is a whole number.
+fn scaled(number: &str, zeros: usize) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let is_valid = whole.starts_with(|first: char| first.is_ascii_digit()) && fraction.len() <= zeros;
+    format!("{whole}{fraction:0<zeros$}").parse().ok().filter(|_| is_valid)
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -53,6 +81,16 @@ mod tests {
             rng_seed: proptest::test_runner::RngSeed::Fixed(1),
             ..ProptestConfig::default()
         })]
+
+        #[test]
+        fn a_bandwidth_or_loss_is_accepted_exactly_or_refused(whole in 0..70u32, tenths in 0..10u32, junk in ".{0,12}") {
+            let (number, all) = (format!("{whole}.{tenths}"), 10 * whole + tenths);
+            let bits = u64::from(all) * 100_000;
+            prop_assert_eq!(parse_bandwidth(&format!("{number}Mbit")).ok(), (all > 0).then_some(bits));
+            prop_assert_eq!(parse_loss(&format!("{number}%")).ok(), (all <= 500).then_some(all * 1_000));
+            let (negative, malformed) = (format!("-{junk}"), format!("{junk}x%"));
+            prop_assert!(parse_bandwidth(&negative).is_err() && parse_loss(&malformed).is_err());
+        }
 
         #[test]
         fn a_latency_is_accepted_exactly_or_refused(us in 0..600u64, scale in prop_oneof![Just(1), Just(1000)]) {

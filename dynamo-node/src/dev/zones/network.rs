@@ -5,7 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use dynamo_relay::{Node, Relay};
+use dynamo_relay::{Link, Node, Relay};
 use shared::id::Name;
 use tokio::net::UnixListener;
 
@@ -18,7 +18,7 @@ use crate::dev::layout::{Layout, NodeDir};
 /// The network between the zones. It runs until the runtime ends, so that stopping nodes still reach each other.
 pub(in crate::dev) struct Network {
     layout: Layout,
-    latency_ms: u64,
+    link: Link,
     relay: Relay,
     /// The zone of each node behind the relay, by the node's number.
     nodes: Mutex<BTreeMap<usize, Name>>,
@@ -26,11 +26,11 @@ pub(in crate::dev) struct Network {
 
 impl Network {
     /// Puts every configured node behind a relay, including those that `dev --join` runs. No zone is cut off.
-    pub(in crate::dev) fn start(layout: &Layout, latency_ms: u64) -> Result<Arc<Self>, DevError> {
+    pub(in crate::dev) fn start(layout: &Layout, link: Link) -> Result<Arc<Self>, DevError> {
         let first = layout.node(1).read_config().map_or_else(|_| zone_of(1, 1), |config| config.zone);
-        let relay = Relay::start(Duration::from_millis(latency_ms), first.as_str())
+        let relay = Relay::start(link, first.as_str())
             .map_err(|source| DevError::System { verb: "start the relay", source })?;
-        let network = Arc::new(Self { layout: layout.clone(), latency_ms, relay, nodes: Mutex::default() });
+        let network = Arc::new(Self { layout: layout.clone(), link, relay, nodes: Mutex::default() });
         for node in layout.nodes()?.iter().filter(|node| node.config().exists()) {
             network.attach(node)?;
         }
@@ -51,7 +51,9 @@ impl Network {
                 received_bytes: zone.received_bytes,
             }
         });
-        State { latency_ms: self.latency_ms, zones: zones.collect() }
+        let Link { latency, bits_per_second, loss_ppm } = self.link;
+        let latency_ms = latency.as_millis().try_into().unwrap_or(u64::MAX);
+        State { latency_ms, bits_per_second, loss_ppm, zones: zones.collect() }
     }
 
     async fn serve(self: Arc<Self>, listener: UnixListener) {
