@@ -437,6 +437,7 @@ fn build_runtime(
         archiver,
         transfers: Vec::new(),
         next_load_report: Instant::default(),
+        next_backlog_report: Instant::default(),
         stop_deadline: None,
         sent_machine: monitor.machine.clone(),
         monitor: Box::new(monitor),

@@ -1,6 +1,7 @@
 //! The output schema of the cluster-wide settings.
 
 use serde::Serialize;
+use shared::id::Name;
 use shared::wire::settings::ClusterConfig;
 
 use crate::text::{aligned, becomes};
@@ -36,6 +37,11 @@ impl SettingsForm {
                 ("background-min", format!("{}%", background.min_percent)),
                 ("background-max", format!("{}%", background.max_percent)),
             ]);
+        }
+        if let Some(zones) = &self.config.no_primary_zones {
+            let names: Vec<&str> = zones.iter().map(Name::as_str).collect();
+            settings
+                .push(("no-primaries-in", if names.is_empty() { "-".to_owned() } else { names.join(",") }));
         }
         settings
     }

@@ -26,8 +26,14 @@ fn main() {
 
 fn measure(count: u64, partitions: Partitions, rank_offset: u64) {
     let zone = |number| format!("z{}", number % 5).parse().unwrap();
-    let node =
-        |at| Node { id: NodeId(at), zone: zone(at), share: 1, spare_bytes: u64::MAX, nearby_permille: 0 };
+    let node = |at| Node {
+        id: NodeId(at),
+        zone: zone(at),
+        share: 1,
+        spare_bytes: u64::MAX,
+        nearby_permille: 0,
+        may_be_primary: true,
+    };
     let candidates: Vec<_> =
         (0..count).map(|at| Candidate { node: NodeId(at), zone: zone(at), weight: 1 }).collect();
     let ring = place(&candidates, partitions, 3).unwrap();

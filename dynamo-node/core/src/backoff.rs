@@ -7,13 +7,11 @@ use std::collections::BTreeMap;
 use shared::id::NodeId;
 
 use crate::config::Config;
+use crate::message::transfer_ms;
 use crate::view::View;
 
 /// Caps the backoff, so that work whose messages were lost still restarts reasonably soon.
 const DOUBLINGS_MAX: u32 = 4;
-
-/// The assumed minimum bandwidth of a link, about 1 MB/s.
-const BYTES_PER_MS_MIN: u64 = 1_000;
 
 /// The round trips that a timeout allows for. A congestion window takes several to open.
 const ROUND_TRIPS: u64 = 8;
@@ -21,11 +19,6 @@ const ROUND_TRIPS: u64 = 8;
 /// How long a node may take to answer before the work is restarted.
 pub(crate) fn timeout_ms(view: View<'_>, node: NodeId, config: &Config) -> u64 {
     config.retry_after_ms + ROUND_TRIPS * view.members.round_trip_ms(node)
-}
-
-/// How long `bytes` may take on a slow link.
-pub(crate) fn transfer_ms(bytes: u64) -> u64 {
-    bytes / BYTES_PER_MS_MIN
 }
 
 /// Counts consecutive timeouts per node.

@@ -6,13 +6,14 @@ use crate::ids::ShardCount;
 
 /// Timeouts, intervals and batch sizes of the replication protocol.
 ///
-/// The timeouts of requests and of failure detection apply on a LAN. Between sites, they grow with the measured round-trip time.
+/// The timeouts of requests and of failure detection apply on a LAN. Between sites, they grow with the measured round-trip time. Those of requests also grow with measured queueing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {
     /// How often the failure detector pings a peer that has been silent.
     ///
-    /// Default 250: allows three lost pings before the peer becomes suspect.
+    /// Default 250: allows three lost pings before the peer becomes suspect. While the node serves requests, it pings
+    /// silent peers at its own site six times as often.
     pub ping_interval_ms: u64,
     /// How long a peer may be silent before it is marked suspect and requests stop relying on it.
     ///
@@ -29,7 +30,8 @@ pub struct Config {
     /// How long a put waits for its quorum before it is also sent to fallback nodes (sloppy quorum).
     ///
     /// Default 300: keep it above healthy tail latency and well below client timeouts. After twice this time, the put is
-    /// resent to the nodes that have not responded.
+    /// resent to the nodes that have not responded. Requests fail over from a peer whose ping is unanswered for half of it,
+    /// plus four times the worst recent delay.
     pub reroute_after_ms: u64,
     /// How long a replica has to acknowledge a put before a hint is stored for it (hinted handoff). A value
     /// gets one more millisecond per 1,000 bytes.

@@ -49,6 +49,8 @@ pub(crate) struct Deferred {
     pub(crate) work: Vec<(Ticket, Pending)>,
     /// Whether a read has failed because an owner has not caught up.
     pub(crate) is_urgent: bool,
+    /// The size of the hints that peers have delivered, for the transfer limit.
+    pub(crate) received_bytes: u64,
 }
 
 /// The state and outputs that every handler borrows for the duration of one input.
@@ -157,6 +159,15 @@ impl Context<'_> {
     pub(crate) fn charge(&mut self, records: usize) {
         if let Background::Admitted(admission) = &mut self.background {
             admission.charge(self.now.monotonic, records);
+        }
+    }
+
+    /// Charges the transfer limit for a record that a peer has sent, unless a request waits for it.
+    pub(crate) fn charge_received(&mut self, op: OpId, bytes: usize) {
+        if let Background::Deferred(deferred) = &mut self.background
+            && op.is_background()
+        {
+            deferred.received_bytes += bytes as u64;
         }
     }
 

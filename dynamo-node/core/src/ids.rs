@@ -98,6 +98,11 @@ impl OpId {
         shards.issuer_of(self.sequence)
     }
 
+    /// Whether it runs outside the shards of whichever node issued it, so that no request waits for it.
+    pub(crate) fn is_background(self) -> bool {
+        self.issuer() == 0
+    }
+
     /// The shard or module that issued this id.
     pub(crate) fn issuer(self) -> u64 {
         self.sequence % ISSUERS

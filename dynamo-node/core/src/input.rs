@@ -11,7 +11,7 @@ use shared::wire::trace::Traced;
 
 use crate::ids::{CallId, ShardCount, ShardId};
 use crate::load::Load;
-use crate::message::{Body, Envelope, Replicate, ReplicateEncoded};
+use crate::message::{Backlog, Body, Envelope, Replicate, ReplicateEncoded};
 use crate::store::{Outcome, StoreFailure, Ticket, TokenRange};
 
 /// An event for the node to handle.
@@ -47,6 +47,8 @@ pub enum Input {
     /// A link's base round-trip time in microseconds, without queueing. A link counts as near until this is
     /// reported.
     RoundTrip(NodeId, u64),
+    /// The send queue to a peer has changed. It counts as empty until this is reported.
+    Backlog(NodeId, Backlog),
     /// A periodic report of local storage usage.
     Load(Load),
     /// A timer has fired.

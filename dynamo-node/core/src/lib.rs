@@ -69,6 +69,7 @@ pub mod node;
 mod pending;
 mod purge;
 mod query;
+mod rate_limit;
 pub mod record;
 mod repair;
 mod replica;

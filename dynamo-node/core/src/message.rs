@@ -5,6 +5,7 @@
 
 mod scan;
 mod stream;
+mod traffic;
 mod turn;
 mod vote;
 
@@ -33,6 +34,8 @@ use crate::version::{Actor, Stamp};
 
 pub use scan::*;
 pub use stream::{StreamReply, StreamRequest};
+pub use traffic::{Backlog, expiry_ms};
+pub(crate) use traffic::{traffic_by_size, transfer_ms};
 pub use turn::Turn;
 pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
 
@@ -182,6 +185,9 @@ pub enum Body {
     Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
     /// Hands a partition's writes from one coordinator to another.
     Turn(#[serde(with = "MessageSince::<4>")] Turn),
+    /// The sender's disk is slow, so other owners should coordinate for this many milliseconds. It is repeated while
+    /// that lasts.
+    SlowDisk(#[serde(with = "MessageSince::<4>")] u32),
 }
 
 /// A member's newest metadata version.

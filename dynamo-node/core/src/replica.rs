@@ -21,6 +21,7 @@ use crate::view::View;
 /// Stores a replicated record, as an owner or as a hint.
 pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
     let Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch } = request;
+    cx.charge_received(op, record.value_bytes());
     let is_holder = view.is_holder(&row, cx.me.node);
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || fallback_for.is_some()) {
         return cx.send(from, refusal);
@@ -55,6 +56,7 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
 /// Stores a pre-encoded record, as an owner.
 pub(crate) fn store_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: ReplicateEncoded) {
     let ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch } = request;
+    cx.charge_received(op, encoded.bytes().len());
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
         return cx.send(from, refusal);
     }

@@ -55,6 +55,10 @@ impl Tally {
         self.awaited.contains(&node)
     }
 
+    pub(crate) fn has_counted(&self, node: NodeId) -> bool {
+        self.counted.contains(&node)
+    }
+
     /// Whether no response is outstanding.
     pub(crate) fn is_complete(&self) -> bool {
         self.awaited.is_empty()

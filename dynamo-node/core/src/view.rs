@@ -127,6 +127,16 @@ impl<'a> View<'a> {
         }
     }
 
+    /// How well a node stands in for an owner; zero is best. One in the owner's zone keeps the copies spread out.
+    pub(crate) fn fallback_rank(&self, owner: NodeId, node: NodeId) -> u8 {
+        let (members, zone_of) =
+            (self.members, |node| self.state().members.get(&node).map(|member| &member.zone));
+        let is_avoided = members.is_draining(node) || members.slow_disks.contains(node);
+        4 * u8::from(!members.is_responsive(node))
+            + 2 * u8::from(is_avoided)
+            + u8::from(zone_of(owner) != zone_of(node))
+    }
+
     /// Builds the store operation that advances a partition's purge epoch.
     pub(crate) fn raise(&self, partition: PartitionId, to: u64) -> Raise {
         let is_owner = self.state().placed(partition).is_holder(self.members.me);

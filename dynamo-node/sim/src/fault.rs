@@ -4,6 +4,7 @@
 //! checked.
 
 use dynamo_core::input::Input;
+use dynamo_core::message::Backlog;
 use shared::wire::control::Command;
 use shared::wire::plan::Author;
 
@@ -56,6 +57,8 @@ pub enum Class {
     Drain,
     /// One or all machines restart at new addresses. Enabled by seed number.
     Move,
+    /// Some send queues are reported full, so writes avoid their links or are refused. Enabled by seed number.
+    Congestion,
     /// A zone and its clients are cut off from the others.
     ZoneCut,
     /// A zone loses power.
@@ -140,6 +143,8 @@ pub enum Fault {
     ClockJump(usize, i64),
     /// A node is drained, then undrained.
     Drain(usize),
+    /// The queues from some machines to others have this backlog.
+    Congestion(Side, Side, Backlog),
 }
 
 /// A fault with its simulated start time and duration.
@@ -244,6 +249,7 @@ impl Schedule {
                 world.coverage.count("clock jumped");
             }
             Fault::Drain(machine) => drain(world, machine, true),
+            Fault::Congestion(from, to, backlog) => world.lanes.congested.push((from, to, backlog)),
         }
     }
 
@@ -272,6 +278,9 @@ impl Schedule {
             Fault::FullDisk(machine) => world.machine_mut(machine).disk.is_full = false,
             Fault::Damage(machine) => world.machine_mut(machine).disk.live.damaged.clear(),
             Fault::Drain(machine) => drain(world, machine, false),
+            Fault::Congestion(from, to, backlog) => {
+                world.lanes.congested.retain(|one| *one != (from, to, backlog))
+            }
             Fault::BackUp(_) | Fault::Freeze(_) | Fault::ClockJump(..) => {}
         }
     }
@@ -280,6 +289,7 @@ impl Schedule {
 /// Ends all faults: restores the network and disks, and starts every machine.
 pub fn heal(world: &mut World) {
     world.network.heal();
+    world.lanes.congested.clear();
     for position in 0..world.machines.len() {
         let machine = world.machine_mut(position);
         machine.disk.slowness = 1;
@@ -374,6 +384,10 @@ fn draw(class: Class, scope: &FaultScope, at_us: u64, rng: &mut Rng) -> Option<F
         }
         Class::Move => Fault::Move(if rng.chance(300) { (0..nodes).collect() } else { vec![machine] }),
         Class::Drain => Fault::Drain(machine),
+        Class::Congestion => {
+            let backlog = Backlog { control_ms: rng.pick(&[0, 1_600]), values_ms: 1_600, bulk_ms: 0 };
+            Fault::Congestion(rng.pick(&[one, Side::ALL]), some, backlog)
+        }
         Class::ZoneCut => Fault::ZoneCut(rng.index(scope.zones)),
         Class::ZoneCrash => Fault::ZoneCrash(rng.index(scope.zones)),
         Class::ZoneLoss => return None,

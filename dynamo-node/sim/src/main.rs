@@ -46,6 +46,9 @@ struct Cli {
     /// Race all kinds of writes in each seed, on a healthy cluster under planned maintenance.
     #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events"])]
     races: bool,
+    /// Overload a link or a disk in each seed, and check that service returns.
+    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events", "races"])]
+    overload: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -111,7 +114,7 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     )?;
     let mut missing = coverage.missing();
     missing.retain(|what| if REQUIRED_IN_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
-    if is_batch && cli.mutant.is_none() && !missing.is_empty() {
+    if is_batch && !cli.overload && cli.mutant.is_none() && !missing.is_empty() {
         writeln!(out, "never happened in this batch: {}", missing.join(", "))?;
         return Ok(ExitCode::FAILURE);
     }
@@ -122,6 +125,7 @@ fn run_one(cli: &Cli, seed: u64) -> Report {
     let mut options = match cli.mutant {
         Some(mutant) => Options::for_mutant(seed, mutant),
         None if cli.races => Options::with_races(seed),
+        None if cli.overload => Options::with_overload(seed, None),
         None if cli.needs_faults() => Options::with_faults(seed),
         None => Options::of_seed(seed),
     };

@@ -7,6 +7,7 @@ mod distance;
 mod exposure;
 mod flaws;
 mod messages;
+mod overload;
 mod races;
 mod replication;
 mod store;
@@ -165,6 +166,10 @@ pub enum Mutant {
     SkipsHandover,
     /// P19: updates run between the two rounds of an outranked put.
     FreesOutrankedTurn,
+    /// All messages on a link share one queue, in which none expires, and nodes do not know its length.
+    UnboundedQueue,
+    /// A node does not tell its peers that its disk is slow.
+    HidesSlowDisk,
     /// P5: a write marks as replaced what lost in its reader's merge. Only a script catches it.
     SupersedesUnshown,
 }
@@ -246,6 +251,8 @@ impl Mutant {
         (Self::PutsSkipQueue, "puts-skip-queue", &[Check::OneOrder]),
         (Self::SkipsHandover, "skips-handover", &[Check::OneOrder]),
         (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
+        (Self::UnboundedQueue, "unbounded-queue", &[Check::Recovery]),
+        (Self::HidesSlowDisk, "hides-slow-disk", &[Check::Recovery]),
     ];
 
     pub fn named(name: &str) -> Option<Self> {

@@ -1,5 +1,6 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
 
+mod overload;
 mod races;
 mod replication;
 mod zones;
@@ -8,6 +9,7 @@ use dynamo_core::ids::ShardCount;
 use shared::quorum::Quorum;
 use shared::wire::Protocol;
 
+pub use self::overload::Overload;
 use crate::administrators::AdminWorkload;
 use crate::client_workload::ClientWorkload;
 use crate::conditional::Profile;
@@ -30,6 +32,8 @@ pub struct Options {
     pub typed: Option<typed::Profile>,
     /// Races on a healthy cluster. They replace all other clients, faults and administrators.
     pub races: Option<crate::races::Profile>,
+    /// Steady load and one overload. It replaces all other clients, faults and administrators.
+    pub overload: Option<Overload>,
     /// The enabled fault classes.
     pub classes: Vec<Class>,
     /// The maximum number of faults per class.
@@ -54,7 +58,11 @@ pub struct Options {
 impl Options {
     /// The default configuration for a seed.
     pub fn of_seed(seed: u64) -> Self {
-        if seed % 11 == 6 { Self::with_races(seed) } else { Self::with_faults(seed) }
+        match seed {
+            _ if seed % 11 == 6 => Self::with_races(seed),
+            _ if seed % 29 == 13 => Self::with_overload(seed, None),
+            _ => Self::with_faults(seed),
+        }
     }
 
     /// A run with faults.
@@ -105,6 +113,9 @@ impl Options {
         }
         if seed % 10 == 7 {
             options.classes.push(Class::Drain);
+        }
+        if seed % 7 == 3 {
+            options.classes.push(Class::Congestion);
         }
         if has_restore {
             options.add_restore(&mut rng);
@@ -213,6 +224,7 @@ impl Options {
             conditional: None,
             typed: None,
             races: None,
+            overload: None,
             classes,
             often: 4,
             admin_workload,
@@ -250,6 +262,9 @@ impl Options {
     pub fn rougher(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x0709_4e55);
         self.is_rough = true;
+        if self.overload.is_some() {
+            return self;
+        }
         if let Some(profile) = &mut self.races {
             *profile = crate::races::Profile::draw(rng.between(4, 10), &mut rng);
             self.setup.delay_max_us = rng.pick(&[900, 5_000, 10_000]);

@@ -6,6 +6,7 @@ mod absence;
 mod conditional;
 mod idle;
 mod listing;
+mod overload;
 mod races;
 mod typed;
 mod zones;
@@ -78,11 +79,12 @@ impl fmt::Display for Report {
         let focus = if options.is_focused { " --conditional" } else { "" };
         let typed = if options.is_focused_on_types { " --typed" } else { "" };
         let races = if options.races.is_some() { " --races" } else { "" };
+        let overload = if options.overload.is_some() { " --overload" } else { "" };
         let zones = if options.setup.wan.is_some() { " --zones" } else { "" };
         let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
         write!(
             f,
-            "\n{options:#?}\nreplay: dynamo-sim --seed {}{races}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
+            "\n{options:#?}\nreplay: dynamo-sim --seed {}{races}{overload}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
             options.seed
         )
     }
@@ -150,6 +152,9 @@ impl Run {
     fn play(&mut self) -> Result<(), Violation> {
         if let Some(profile) = self.options.races.clone() {
             return self.play_races(&profile);
+        }
+        if let Some(overload) = self.options.overload {
+            return self.play_overload(overload);
         }
         self.run_fault_phase()?;
         self.is_over = true;

@@ -50,6 +50,8 @@ pub struct Setup {
     pub lanes: usize,
     /// The maximum message delay without faults.
     pub delay_max_us: u64,
+    /// The maximum transit time of a forwarded request. It shrinks with the timers, as the request's expiry would.
+    pub forward_max_us: u64,
     /// How long each record occupies a link. Later records queue behind it.
     pub record_us: u64,
     /// A node's processing time per input. Other inputs queue meanwhile.
@@ -84,6 +86,7 @@ impl Setup {
             strict: false,
             lanes: 3,
             delay_max_us: 900,
+            forward_max_us: 300_000,
             record_us: 0,
             handle_us: 0,
             zones: 0,

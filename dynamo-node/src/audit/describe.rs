@@ -154,9 +154,13 @@ fn configure_bucket(name: &Name, expects: BucketExpects, patch: &BucketConfigPat
 /// Includes the pacing of background work only if it changes.
 fn set_cluster(before: &ClusterConfig, version: Option<u64>, after: &ClusterConfig) -> Description {
     let changes_pacing = after.background.is_some() && after.background != before.background;
+    let changes_zones = after.no_primary_zones.is_some() && after.no_primary_zones != before.no_primary_zones;
     let [before, after] = [before, after].map(|config| {
         let mut all = json!(config).as_object().cloned().unwrap_or_default();
         all.remove("background");
+        if !changes_zones {
+            all.remove("no_primary_zones");
+        }
         if let Some(background) = config.background.filter(|_| changes_pacing) {
             all.insert("latency_objective_ms".into(), background.latency_objective_ms.into());
             all.insert("background_min_percent".into(), background.min_percent.into());
@@ -244,9 +248,10 @@ mod tests {
         assert_eq!(stage(Some(5)), json!({ "stage": { "changes": [], "replicas": 5 } }));
         let mut before = ClusterConfig::default();
         before.background = Some(BackgroundSettings::default());
-        let (mut after, set) = (before, |after| Command::SetCluster { before, version: None, after });
+        let (mut after, set) =
+            (before.clone(), |after| Command::SetCluster { before: before.clone(), version: None, after });
         after.r = 2;
-        assert_eq!(json(&set(after))["set_cluster"]["after"].as_object().unwrap().len(), 6);
+        assert_eq!(json(&set(after.clone()))["set_cluster"]["after"].as_object().unwrap().len(), 6);
         after.background.as_mut().unwrap().max_percent = 77;
         assert_eq!(json(&set(after))["set_cluster"]["after"]["background_max_percent"], 77);
     }

@@ -1,6 +1,7 @@
 //! The counters of one connection.
 
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -93,6 +94,30 @@ pub(crate) struct Meter {
     /// Unique on this node, from 1.
     pub(crate) number: u64,
     tally: Arc<Mutex<Tally>>,
+    /// The requests to the core that have begun, and those that have ended.
+    begun: AtomicU64,
+    ended: AtomicU64,
+}
+
+/// Counts as a request in flight until it is dropped.
+#[derive(Debug)]
+pub(crate) struct InFlight {
+    meter: Arc<Meter>,
+    /// How many requests had ended when it began.
+    ended_before: u64,
+}
+
+impl InFlight {
+    /// Whether no other request of the connection has overlapped with it so far.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.meter.begun.load(Relaxed) <= self.ended_before + 1
+    }
+}
+
+impl Drop for InFlight {
+    fn drop(&mut self) {
+        self.meter.ended.fetch_add(1, Relaxed);
+    }
 }
 
 impl Clients {
@@ -111,11 +136,22 @@ impl Clients {
         let counts = ledger.ports.entry(port).or_default();
         counts.open += 1;
         counts.accepted += 1;
-        Arc::new(Meter { clients: Arc::clone(self), number, tally })
+        Arc::new(Meter {
+            clients: Arc::clone(self),
+            number,
+            tally,
+            begun: AtomicU64::new(0),
+            ended: AtomicU64::new(0),
+        })
     }
 }
 
 impl Meter {
+    pub(crate) fn begin_request(self: &Arc<Self>) -> InFlight {
+        self.begun.fetch_add(1, Relaxed);
+        InFlight { meter: Arc::clone(self), ended_before: self.ended.load(Relaxed) }
+    }
+
     pub(crate) fn tally(&self) -> MutexGuard<'_, Tally> {
         lock(&self.tally)
     }

@@ -272,8 +272,12 @@ impl Backend {
         let queue =
             if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) { &self.writes } else { &self.reads };
         let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
+        let in_flight = METER.try_with(Meter::begin_request).ok();
+        let is_pipelined = || in_flight.as_ref().is_none_or(|request| !request.is_alone());
         loop {
-            let Ok(permit) = queue.acquire(deadline - ATTEMPT_MIN, self.farthest_rtt_ms()).await else {
+            let Ok(permit) =
+                queue.acquire(deadline - ATTEMPT_MIN, self.farthest_rtt_ms(), is_pipelined()).await
+            else {
                 return Err(retries.give_up(self.busy()));
             };
             let mut request = retries.request(left_ms());
@@ -291,7 +295,13 @@ impl Backend {
             });
             drop(permit);
             match (&result, token) {
-                (Err(Failure::Busy { .. }), _) => queue.record_busy(),
+                (Err(Failure::Busy { .. }), _) => {
+                    retries.waits_while_busy = is_pipelined();
+                    // Retries would only prolong a lasting overload.
+                    if queue.record_busy() && !is_first && !is_pipelined() {
+                        return Err(retries.give_up(self.busy()));
+                    }
+                }
                 (Ok(Answer::Written(_)), Some(token)) if is_first => self.sent_once().add(token, id),
                 _ => {}
             }

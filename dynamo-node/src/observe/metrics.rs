@@ -51,6 +51,12 @@ pub(super) fn node(page: &mut Page, report: &NodeReport) {
     peers.add("rtt_seconds", "Smoothed round-trip time.", |peer| peer.rtt_us.map(seconds));
     peers.add("base_rtt_seconds", "Round-trip time without queueing.", |peer| peer.base_rtt_us.map(seconds));
     peers.add("sent_bytes_total", "UDP payload sent.", |peer| Some(peer.sent_bytes));
+    peers.add("queue_delay_seconds", "Longest recent wait of a request before it was sent.", |peer| {
+        peer.queue.map(|queue| seconds(queue.delay_us))
+    });
+    peers.add("expired_messages_total", "Messages that expired before they were sent.", |peer| {
+        peer.queue.map(|queue| queue.expired)
+    });
     peers.add("mtu_bytes", "Largest UDP payload in use.", |peer| peer.mtu);
     peers.add("packets_sent_total", "Packets sent, outages excluded.", |peer| Some(peer.total.sent));
     peers.add("packets_lost_total", "Packets lost, outages excluded.", |peer| Some(peer.total.lost));

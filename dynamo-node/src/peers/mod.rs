@@ -1,17 +1,19 @@
 //! Maintains an outgoing connection to every known node. Failure detection is the core's job.
 //!
-//! Sending never blocks: without a connection, or with a full queue, a message is dropped and counted. There
+//! Sending never blocks: without a connection, with a full queue or after its expiry, a message is dropped and counted. There
 //! are two exceptions. A few messages are buffered until the first connection to a node, and large messages
 //! wait a bounded time for queue space (`overflow`).
 //!
-//! Gets and puts between two nodes share the connection opened by the node with the lower id, so that QUIC
+//! Gets, puts and background data between two nodes share the connection opened by the node with the lower id, so that QUIC
 //! acknowledgements piggyback on the reverse traffic.
 //!
 //! Members are dialled at their addresses in the cluster metadata, and other nodes at the address that they
 //! announced or the seed where they were found.
 
+mod backlog;
 mod dialer;
 mod distance;
+mod outbox;
 mod overflow;
 mod quality;
 
@@ -20,22 +22,23 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use dynamo_core::message::Envelope;
+use dynamo_core::message::{Backlog, Envelope};
 use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
 use shared::wire::Feature;
 use shared::wire::node::PeerLink;
-use shared::wire::protocol::encode_for;
+use shared::wire::rpc::FAR_RTT_US;
 use shared::wire::status::Liveness;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
-use crate::bundle::Bundles;
 use crate::config::Seed;
 use crate::context::ServerContext;
 use crate::seeds::{Connectivity, Seeds};
+use backlog::BacklogMeter;
 use dialer::Dialer;
 use distance::Distance;
+pub(crate) use outbox::Outbox;
 use overflow::Overflow;
 use quality::Quality;
 
@@ -56,10 +59,6 @@ pub(crate) struct Peers {
     seeds: Seeds,
 }
 
-/// The outgoing messages of one turn, bundled per peer.
-#[derive(Debug, Default)]
-pub(crate) struct Outbox(Vec<(NodeId, Bundles)>);
-
 #[derive(Debug)]
 struct Peer {
     address: watch::Sender<SocketAddr>,
@@ -72,6 +71,7 @@ struct Peer {
     staleness: Staleness,
     quality: Quality,
     distance: Distance,
+    backlog: BacklogMeter,
 }
 
 /// Evidence that a connection leads to the peer's previous process. Both signs are required, in either order.
@@ -173,7 +173,7 @@ impl Peers {
     /// Sends a message without blocking, or counts it as dropped.
     pub(crate) fn send(&self, envelope: &Envelope) {
         let is_queued = match self.table.get(&envelope.to).map(|peer| &peer.link) {
-            Some(Link::Up(connection)) => send_on(&self.overflow, connection, envelope),
+            Some(Link::Up(connection)) => self.send_on(connection, envelope),
             Some(Link::Connecting(buffered)) => {
                 let mut buffered = buffered.lock().unwrap_or_else(PoisonError::into_inner);
                 (buffered.len() < BUFFERED_MAX).then(|| buffered.push_back(envelope.clone())).is_some()
@@ -185,35 +185,8 @@ impl Peers {
         }
     }
 
-    /// Adds a message to the turn's outbox. It is sent by [`Self::flush`] at the latest.
-    pub(crate) fn enqueue(&self, envelope: &Envelope, outbox: &mut Outbox) {
-        let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
-        let bundles = outbox.of(envelope.to);
-        let is_queued = match bundles.add(connection.protocol(), envelope) {
-            Ok(Some(long)) => self.overflow.send(connection, long),
-            added => added.is_ok(),
-        };
-        if !is_queued {
-            self.dropped.fetch_add(1, Relaxed);
-        }
-        if bundles.messages.is_full() {
-            self.flush(outbox);
-        }
-    }
-
-    /// Sends the messages in `outbox`.
-    pub(crate) fn flush(&self, outbox: &mut Outbox) {
-        for (node, Bundles { messages, .. }) in
-            outbox.0.iter_mut().take_while(|(_, bundles)| !bundles.is_empty())
-        {
-            if self
-                .shared_connection(*node)
-                .is_none_or(|connection| connection.try_tell_all(messages).is_err())
-            {
-                self.dropped.fetch_add(messages.count(), Relaxed);
-            }
-            messages.clear();
-        }
+    fn is_far(&self, node: NodeId) -> bool {
+        self.table.get(&node).is_some_and(|peer| peer.distance.base_us() >= Some(FAR_RTT_US))
     }
 
     fn connection(&self, node: NodeId) -> Option<&Connection> {
@@ -240,7 +213,7 @@ impl Peers {
     /// Sends an optional message, which older releases may not support. A failure is not counted as a drop.
     pub(crate) fn send_optional(&self, envelope: &Envelope) {
         if let Some(connection) = self.connection(envelope.to) {
-            send_on(&self.overflow, connection, envelope);
+            self.send_on(connection, envelope);
         }
     }
 
@@ -255,6 +228,7 @@ impl Peers {
             // QUIC's round-trip estimates do not update during an outage.
             peer.distance.measure(minimum.min().zip(smoothed.min()).filter(|_| liveness != Liveness::Down));
             peer.distance.probe(&self.endpoint, *peer.address.borrow());
+            peer.backlog.end_second(liveness == Liveness::Up);
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);
             let is_suspect = has_loss || liveness != Liveness::Up || !peer.is_up();
             peer.quality.probe(&self.endpoint, *peer.address.borrow(), is_suspect);
@@ -269,6 +243,17 @@ impl Peers {
             .collect()
     }
 
+    /// The send queues that have changed since the last call.
+    pub(crate) fn take_backlogs(&mut self) -> Vec<(NodeId, Backlog)> {
+        let delay_to =
+            |&node: &NodeId| self.shared_connection(node).map(Connection::queue_delay).unwrap_or_default();
+        let delays: Vec<_> = self.table.keys().map(delay_to).collect();
+        let changed = self.table.iter_mut().zip(delays).filter_map(|((&node, peer), delay)| {
+            Some((node, peer.backlog.sample(delay, peer.distance.base_us().unwrap_or(0) / 1_000)?))
+        });
+        changed.collect()
+    }
+
     /// Adds the measurements to a report.
     pub(crate) fn describe(&self, link: &mut PeerLink) {
         if let Some(connection) = self.connection(link.node) {
@@ -277,6 +262,7 @@ impl Peers {
         }
         if let Some(peer) = self.table.get(&link.node) {
             peer.quality.describe(link);
+            link.queue = Some(peer.backlog.describe(peer.quality.expired));
             link.base_rtt_us = peer.distance.base_us();
         }
     }
@@ -288,14 +274,14 @@ impl Peers {
 
     /// Installs an outgoing connection, and sends the buffered messages. Returns `false` if the peer has been
     /// removed.
-    pub(crate) fn on_connected(&mut self, node: NodeId, connection: Connection) -> bool {
+    pub(crate) fn on_connected(&mut self, node: NodeId, connection: &Connection) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
-        if let Link::Connecting(buffered) = &mut peer.link {
-            for envelope in buffered.get_mut().unwrap_or_else(PoisonError::into_inner).drain(..) {
-                *self.dropped.get_mut() += u64::from(!send_on(&self.overflow, &connection, &envelope));
+        peer.staleness = Staleness::Fresh;
+        if let Link::Connecting(buffered) = std::mem::replace(&mut peer.link, Link::Up(connection.clone())) {
+            for envelope in buffered.into_inner().unwrap_or_else(PoisonError::into_inner) {
+                self.dropped.fetch_add((!self.send_on(connection, &envelope)).into(), Relaxed);
             }
         }
-        (peer.link, peer.staleness) = (Link::Up(connection), Staleness::Fresh);
         self.seeds.on_connected(node);
         true
     }
@@ -370,32 +356,7 @@ impl Peers {
             staleness: Staleness::NoSign,
             quality: Quality::default(),
             distance: Distance::default(),
-        }
-    }
-}
-
-impl Outbox {
-    /// The bundles for `to`. Entries in use come first, and empty ones are reused for any peer, so there are
-    /// never more than one turn needs.
-    fn of(&mut self, to: NodeId) -> &mut Bundles {
-        let index = self.0.iter().position(|(node, bundles)| *node == to || bundles.is_empty());
-        let index = index.unwrap_or_else(|| {
-            self.0.push((to, Bundles::default()));
-            self.0.len() - 1
-        });
-        let (node, bundles) = self.0.get_mut(index).expect("the entry exists");
-        *node = to;
-        bundles
-    }
-}
-
-/// Sends a message in the peer's protocol version. Returns `false` if it was dropped.
-fn send_on(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bool {
-    match encode_for(connection.protocol(), envelope) {
-        Ok(payload) => overflow.send(connection, payload),
-        Err(too_old) => {
-            tracing::debug!(peer = %envelope.to, %too_old, "message not sent: the peer's protocol is too old");
-            false
+            backlog: BacklogMeter::default(),
         }
     }
 }

@@ -4,19 +4,14 @@
 //! at another owner, and each attempt would leave hints.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
-use dynamo_transport::{Connection, LinkError, QUICK_PAYLOAD_BYTES_MAX};
+use dynamo_transport::{Connection, LinkError, QUICK_PAYLOAD_BYTES_MAX, Urgency};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
 
 /// The limit on waiting bytes, across all connections.
 const BYTES_MAX: usize = 192 << 20;
-
-/// How long a message waits before it is dropped.
-const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct Overflow {
@@ -30,21 +25,21 @@ impl Overflow {
     }
 
     /// Queues a message without blocking. Returns `false` if it was dropped immediately.
-    pub(super) fn send(&self, connection: &Connection, payload: Bytes) -> bool {
+    pub(super) fn send(&self, connection: &Connection, payload: Bytes, urgency: Urgency) -> bool {
         if payload.len() <= QUICK_PAYLOAD_BYTES_MAX {
-            return connection.try_tell(payload).is_ok();
+            return connection.try_send(payload, urgency).is_ok();
         }
-        match connection.try_tell(payload.clone()) {
-            Err(LinkError::Full { .. }) => self.wait(connection.clone(), payload),
+        match connection.try_send(payload.clone(), urgency) {
+            Err(LinkError::Full { .. }) => self.wait(connection.clone(), payload, urgency),
             result => result.is_ok(),
         }
     }
 
-    fn wait(&self, connection: Connection, payload: Bytes) -> bool {
+    fn wait(&self, connection: Connection, payload: Bytes, urgency: Urgency) -> bool {
         let bytes = u32::try_from(payload.len()).unwrap_or(u32::MAX);
         let Ok(permit) = Arc::clone(&self.bytes).try_acquire_many_owned(bytes) else { return false };
         self.runtime.spawn(async move {
-            if let Err(error) = connection.tell(payload, Instant::now() + TIMEOUT).await {
+            if let Err(error) = connection.send(payload, urgency).await {
                 tracing::debug!(%error, "large message dropped");
             }
             drop(permit);

@@ -36,6 +36,8 @@ pub(super) struct Quality {
     seconds: VecDeque<Option<(u64, u64)>>,
     settling: u8,
     sent_bytes: u64,
+    /// Messages that expired before they were sent.
+    pub(super) expired: u64,
     recent_bytes: VecDeque<u64>,
     total: PacketLoss,
     rounds: JoinSet<Probe>,
@@ -50,6 +52,7 @@ impl Quality {
         for path in &paths {
             let before = self.paths.iter().find(|before| before.opened == path.opened);
             bytes += path.sent_bytes.saturating_sub(before.map_or(0, |before| before.sent_bytes));
+            self.expired += path.expired.saturating_sub(before.map_or(0, |before| before.expired));
             // A connection's first reading includes its handshake, which may have begun during an outage.
             let before = before.unwrap_or(path);
             sent += path.sent.saturating_sub(before.sent);

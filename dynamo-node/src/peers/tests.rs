@@ -59,7 +59,7 @@ impl Pair {
         peers.on_message(other, Boot(1));
         let accepted = remote.accept().await.unwrap().connection;
         let Some(NodeEvent::Connected { connection, .. }) = inbox.recv().await else { panic!("no link") };
-        peers.on_connected(other, connection.clone());
+        peers.on_connected(other, &connection);
         Self { authority, peers, inbox, server, remote, outgoing: (connection, accepted), _dir: dir }
     }
 

@@ -51,6 +51,10 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// minutes, and the disk figures are a second old anyway.
 const LOAD_INTERVAL_MS: u64 = 5_000;
 
+/// The shortest interval between two readings of the send queues. Under load, the failure detector wakes the node often
+/// enough for them.
+const BACKLOG_INTERVAL_MS: u64 = 10;
+
 /// Call ids reserved for the runtime's telemetry queries, made once a second. External calls use the ids in
 /// between.
 const TELEMETRY_STATUS_CALL: CallId = CallId(0);
@@ -93,6 +97,7 @@ pub(crate) struct Runtime {
     pub(crate) sent_machine: Machine,
     /// When the next load report is due.
     pub(crate) next_load_report: time::Instant,
+    pub(crate) next_backlog_report: time::Instant,
     /// The deadline for finishing requests in flight, or `None` if no stop was requested.
     pub(crate) stop_deadline: Option<tokio::time::Instant>,
 }
@@ -178,11 +183,22 @@ impl Runtime {
         self.server.farthest_rtt_ms.store(self.node.farthest_rtt_ms(), Relaxed);
     }
 
+    /// Tells the core about changed send queues, if a reading is due.
+    fn report_backlogs(&mut self, now: time::Now) {
+        if now.monotonic >= self.next_backlog_report {
+            self.next_backlog_report = now.monotonic.plus_ms(BACKLOG_INTERVAL_MS);
+            for (node, backlog) in self.peers.take_backlogs() {
+                self.node.handle(now, Input::Backlog(node, backlog), &mut self.effects);
+            }
+        }
+    }
+
     /// Feeds timers, store completions and a batch of events to the core.
     fn handle_events(&mut self, batch: &mut Vec<NodeEvent>) -> Option<StopReason> {
         let now = self.clocks.now();
         self.report_load(now);
         self.report_round_trips(now);
+        self.report_backlogs(now);
         self.monitor.on_turn(now);
         self.check_data_loss(now);
         self.store.throttle_compaction(self.node.background_percent());
@@ -232,7 +248,7 @@ impl Runtime {
             NodeEvent::Messages(all) => all.into_iter().for_each(|one| self.handle_message(now, one)),
             NodeEvent::Request(request) => return self.handle_request(*request),
             NodeEvent::Connected { node, connection } => {
-                if self.peers.on_connected(node, connection) {
+                if self.peers.on_connected(node, &connection) {
                     tracing::info!(peer = %self.name_of(node), "peer connected");
                     self.send_machine_to(node);
                     return Some(Input::Connected(node));

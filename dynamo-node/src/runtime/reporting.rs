@@ -107,7 +107,8 @@ impl Runtime {
         self.server.lifecycle.set_replica(&status);
         self.server.usage.observe(&status);
         self.peers.measure(&status.peers);
-        self.monitor.observe(now, &status, self.store.syncs());
+        let pending_ms = self.node.oldest_store_request().map_or(0, |since| now.monotonic.since_ms(since));
+        self.monitor.observe(now, &status, self.store.syncs(), pending_ms);
         self.broadcast_machine();
         self.add_measurements(&mut status);
         let mut observed = Observed {

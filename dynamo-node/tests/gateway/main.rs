@@ -9,6 +9,7 @@ mod http;
 mod limits;
 mod mass_deletion;
 mod one_order;
+mod overload;
 mod pipelines;
 mod rolling_restart;
 mod transactions;

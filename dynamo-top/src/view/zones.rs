@@ -10,7 +10,7 @@ use crate::model::Model;
 use crate::tui::pane::Pane;
 use crate::tui::widget::table::Column;
 
-const COLUMNS: [(&str, Column); 9] = [
+const COLUMNS: [(&str, Column); 11] = [
     ("from", Column::text("FROM", 10, 24)),
     ("to", Column::text("TO", 10, 24)),
     ("link", Column::text("LINK", 7, 7)),
@@ -20,6 +20,8 @@ const COLUMNS: [(&str, Column); 9] = [
     ("hints", Column::numeric("HINTS", 6)),
     ("hints_age_ms", Column::numeric("OLDEST", 7).drop_order(3)),
     ("catch_up", Column::numeric("CATCH-UP", 8).drop_order(3)),
+    ("queue_us", Column::numeric("QUEUE ms", 8).drop_order(2)),
+    ("loss", Column::numeric("LOSS", 5).drop_order(2)),
 ];
 
 /// The most links that a section takes space for: all those of four zones.
@@ -80,6 +82,12 @@ fn row(link: &ZoneLink) -> Row {
         Value::Count(Some(link.hints)),
         Value::Ms(link.hints_age_ms).or_unset(),
         Value::Count(Some(link.catch_up_partitions)),
+        Value::Us(link.queue_us),
+        Value::Share(
+            link.loss_permille
+                .and_then(|share| u32::try_from(share).ok())
+                .map(|share| f64::from(share) / 1_000.0),
+        ),
     ];
     Row { values, is_problem: link.state != LinkState::Up, details: Vec::new() }
 }

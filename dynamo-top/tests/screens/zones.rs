@@ -50,7 +50,7 @@ fn a_lost_zone_is_one_finding_beside_its_backlog() {
     let lost = model(&app);
     assert_eq!((lost.findings[0].code, lost.findings[1].symptom, lost.head.down), ("zone-down", false, 1));
     let csv = sheet::of(&lost, Pane::Zones).csv(0);
-    assert!(csv.starts_with("0,zone-1,zone-3,down,,80000,25000,180,14500,0\n"), "{csv}");
+    assert!(csv.starts_with("0,zone-1,zone-3,down,,80000,25000,180,14500,0,,\n"), "{csv}");
     snapshot("overview_80x24", &screen_of(&app, 80, 24));
     snapshot("overview_200x60", &screen_of(&app, 200, 60));
     act(&mut app, &[Action::Show(Pane::Zones)]);

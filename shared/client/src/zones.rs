@@ -88,6 +88,10 @@ pub struct ZoneLink {
     pub hints_age_ms: Option<u64>,
     /// Partitions that restarted or new replicas in `to` have yet to synchronize with `from`.
     pub catch_up_partitions: u64,
+    /// The longest that a request has recently waited to be sent, in microseconds.
+    pub queue_us: Option<u64>,
+    /// The packets lost in the last 30 seconds, in thousandths.
+    pub loss_permille: Option<u64>,
 }
 
 /// How many of the connections between two zones work.
@@ -125,6 +129,9 @@ struct Totals {
     hints: u64,
     hints_age_ms: Option<u64>,
     catch_up_partitions: u64,
+    queue_us: Option<u64>,
+    packets_sent: u64,
+    packets_lost: u64,
 }
 
 impl Topology {
@@ -208,6 +215,12 @@ impl Topology {
             hints: totals.hints,
             hints_age_ms: totals.hints_age_ms,
             catch_up_partitions: totals.catch_up_partitions,
+            queue_us: totals.queue_us,
+            loss_permille: totals
+                .packets_lost
+                .saturating_mul(1000)
+                .checked_div(totals.packets_sent)
+                .map(|share| share.min(1000)),
         });
     }
 
@@ -265,6 +278,9 @@ impl Topology {
 impl Totals {
     fn add(&mut self, link: &PeerLink) {
         self.rtts_us.extend(link.rtt_us);
+        self.queue_us = self.queue_us.max(link.queue.map(|queue| queue.delay_us));
+        self.packets_sent = self.packets_sent.saturating_add(link.recent.sent);
+        self.packets_lost = self.packets_lost.saturating_add(link.recent.lost);
         self.base_rtt_us = self.base_rtt_us.into_iter().chain(link.base_rtt_us.or(link.rtt_us)).min();
         self.sent_bytes_per_second =
             Some(self.sent_bytes_per_second.unwrap_or(0).saturating_add(link.sent_bytes_per_second));

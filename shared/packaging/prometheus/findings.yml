@@ -374,3 +374,9 @@ groups:
         annotations:
           summary: "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated."
           runbook: dynamo-ctl explain data-loss
+      - alert: DynamoCongestedLink
+        expr: max by (cluster, node, severity) (dynamo_finding{code="congested-link",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Writes need more than a link between nodes carries, so they become hints or are refused as busy."
+          runbook: dynamo-ctl explain congested-link

@@ -55,6 +55,8 @@ pub struct Node {
     pub spare_bytes: u64,
     /// The part of a partition's requests that it coordinates as a nearby owner, even if it is not the primary.
     pub nearby_permille: u64,
+    /// Whether the search may make it a primary.
+    pub may_be_primary: bool,
 }
 
 /// A gateway's requests for a partition that do not go to its primary.

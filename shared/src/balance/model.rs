@@ -117,9 +117,15 @@ impl<'a> Model<'a> {
             total[Measure::Stored as usize] += load.bytes as f64 * list.len() as f64;
         }
         let shares: f64 = input.nodes.iter().map(|node| node.share.max(1) as f64).sum();
+        let primaries = input.nodes.iter().filter(|node| node.may_be_primary);
+        let primary_shares: f64 = primaries.map(|node| node.share.max(1) as f64).sum();
         let nodes = input.nodes.iter().map(|node| {
             let share = node.share.max(1) as f64 / shares;
-            let fair @ [served, coordinated, stored] = total.map(|total| total.max(1.0) * share);
+            let mut fair = total.map(|total| total.max(1.0) * share);
+            if node.may_be_primary {
+                fair[Measure::Coordinated as usize] *= shares / primary_shares;
+            }
+            let [served, coordinated, stored] = fair;
             let noise = [3.0 / served.sqrt(), 3.0 / coordinated.sqrt(), NOISE_BYTES / stored];
             let zone = input.nodes.iter().take_while(|other| other.zone != node.zone).count();
             let load = [0.0, local.get(&node.id).copied().unwrap_or(0.0), 0.0];
@@ -201,6 +207,11 @@ impl<'a> Model<'a> {
         }
         step.apply_to(&mut self.lists[step.partition]);
         self.add_load(step.partition, 1.0);
+    }
+
+    /// Whether a step leaves the partition with a primary that is allowed, or with the same one.
+    pub(super) fn allows_primary(&self, Step { partition, from, to }: Step) -> bool {
+        self.lists[partition][0] != from || self.input.nodes[to].may_be_primary
     }
 
     /// Whether a replica fits on the target's disk, and keeps or improves the zone spread.

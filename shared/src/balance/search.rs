@@ -144,6 +144,7 @@ impl Search<'_, '_> {
                 );
             }
         }
+        steps.retain(|&step| model.allows_primary(step));
         let work = steps.len() + ranking.len() + model.nodes[from].partitions.len() / 4;
         self.effort = self.effort.saturating_sub(work as u64);
         let evaluate = |step| {

@@ -23,6 +23,7 @@ impl Cluster {
             share: 1,
             spare_bytes: u64::MAX,
             nearby_permille: 0,
+            may_be_primary: true,
         };
         let ring: Vec<_> =
             (0..partitions).map(|p| (p..p + 3).map(|at| NodeId(at % nodes)).collect()).collect();

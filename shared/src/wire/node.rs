@@ -185,6 +185,21 @@ pub struct PeerLink {
     /// Set if the peer's absence held up the last round of tombstone collection.
     #[serde(default, with = "InfoSince::<4>")]
     pub purge_blocker: Option<PurgeBlocker>,
+    /// How long requests wait to be sent to the peer. `None` for older releases.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub queue: Option<SendQueue>,
+}
+
+/// The queue of requests and values for one peer. Background traffic does not count.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SendQueue {
+    /// The longest delay in the last five seconds, in microseconds.
+    pub delay_us: u64,
+    /// In how many of the last 30 seconds the queue was full, so that writes became hints or were refused.
+    pub full_seconds: u64,
+    /// Messages that expired in the queue since this node started.
+    pub expired: u64,
 }
 
 /// How a peer's absence held up tombstone collection.
@@ -220,6 +235,7 @@ impl PeerLink {
             state_version: None,
             machines: None,
             purge_blocker: None,
+            queue: None,
         }
     }
 

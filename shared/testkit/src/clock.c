@@ -1,5 +1,5 @@
 /* With this library in LD_PRELOAD, the wall clock is CLOCK_AHEAD_S seconds ahead, and each sync takes SYNC_MS longer.
-   The monotonic clock is unchanged. */
+   Syncs hang while the file SYNC_HANGS_WHILE exists. The monotonic clock is unchanged. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -19,6 +19,10 @@ int fdatasync(int file) {
     const char *delay = getenv("SYNC_MS");
     if (delay) {
         usleep(atoi(delay) * 1000);
+    }
+    const char *marker = getenv("SYNC_HANGS_WHILE");
+    while (marker && access(marker, F_OK) == 0) {
+        usleep(50000);
     }
     return (int)syscall(SYS_fdatasync, file);
 }

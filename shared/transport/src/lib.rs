@@ -5,13 +5,14 @@
 //! | `pki/` | [`authority`], [`credentials`], [`identity`] | The CA, certificates and TLS configuration |
 //! | `link/` | [`endpoint`], [`connection`], [`incoming`], [`pool`] | Connections, requests and messages |
 //! | `link/` | [`counters`], [`turned_away`] | Metrics and rejected connections |
-//! | top level | [`settings`], [`error`], [`files`] | Limits, errors and file access |
+//! | top level | [`settings`], [`error`], [`files`] | Limits, congestion control, errors and file access |
 //!
 //! Payloads are opaque bytes; `shared::wire` and `dynamo-core` define the protocols. The transport never
 //! retries a request, because only the caller knows whether that is safe.
 
 #![warn(missing_docs)]
 
+mod congestion;
 pub mod error;
 pub mod files;
 mod link;
@@ -30,6 +31,8 @@ pub use error::{By, Distrust, LinkError};
 pub use identity::{Identity, NotAnIdentity, Role};
 pub use incoming::{Incoming, Responder};
 pub use link::batch::MessageBatch;
+#[doc(hidden)]
+pub use link::lane::{QueueDelay, Urgency};
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
 pub use pool::Pool;

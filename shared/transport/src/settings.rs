@@ -8,10 +8,13 @@ use quinn::congestion::CubicConfig;
 use quinn::{AckFrequencyConfig, EndpointConfig, IdleTimeout, MtuDiscoveryConfig, TransportConfig, VarInt};
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
+use shared::wire::frame::SHORT_PAYLOAD_BYTES_MAX;
 use shared::wire::{Plane, Protocol};
 
+use crate::congestion::LossTolerantConfig;
+
 /// The largest payload sent on the quick stream. Larger ones use the lower-priority bulk stream.
-pub const QUICK_PAYLOAD_BYTES_MAX: usize = 64 * 1024;
+pub const QUICK_PAYLOAD_BYTES_MAX: usize = SHORT_PAYLOAD_BYTES_MAX;
 
 /// A source of wall time in Unix seconds, replaceable for tests and simulation.
 #[derive(Clone)]
@@ -108,8 +111,8 @@ impl Default for Settings {
     }
 }
 
-/// The receive window of a stream. Smaller than `SEND_WINDOW_BYTES`, so that a saturated bulk stream leaves
-/// capacity for the quick stream.
+/// The receive window of a stream. A quarter of `SEND_WINDOW_BYTES`, so that the other three lanes together leave
+/// capacity for the quick one.
 pub(crate) const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 
 /// The receive window of a connection.
@@ -118,7 +121,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 /// The limit on unacknowledged bytes buffered for retransmission, per connection.
 const SEND_WINDOW_BYTES: u64 = 32 * 1024 * 1024;
 
-/// The number of streams that the peer may open. Only two long-lived ones are used.
+/// The number of streams that the peer may open. At most five long-lived ones are used.
 const STREAMS_MAX: u32 = 8;
 
 /// The upper bound for MTU discovery. Ten datagrams are sent per system call, which is limited to 64 KiB.
@@ -145,7 +148,7 @@ pub fn economical_transport() -> TransportConfig {
     transport
         .ack_frequency_config(Some(acknowledgements))
         .mtu_discovery_config(Some(discovery))
-        .congestion_controller_factory(Arc::new(congestion));
+        .congestion_controller_factory(Arc::new(LossTolerantConfig(Arc::new(congestion))));
     transport
 }
 

@@ -155,7 +155,7 @@ impl Subcommand for Restore {
         }
         let mut settings = cluster_defaults(&map);
         settings.value_bytes_max = value_limit.normal;
-        if let Some(flags) = cluster_flags(map.quorum.n(), settings, manifest.settings) {
+        if let Some(flags) = cluster_flags(map.quorum.n(), settings, manifest.settings.clone()) {
             app.output.note(&format!(
                 "the cluster's settings differ from the backup's; to apply those, run `dynamo-ctl cluster set {flags}`"
             ));

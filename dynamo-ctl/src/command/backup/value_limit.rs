@@ -66,7 +66,7 @@ impl<'a> ValueLimit<'a> {
 
     async fn set(&self, app: &mut App, value_bytes_max: u64) -> Result<(), Stop> {
         let before = cluster_defaults(&*self.client.refresh().await?);
-        let mut after = before;
+        let mut after = before.clone();
         after.value_bytes_max = value_bytes_max;
         let command = Command::SetCluster { before, version: None, after };
         self.members.apply(app, &command, &["cluster show"]).await?;

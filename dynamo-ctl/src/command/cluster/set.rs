@@ -20,7 +20,7 @@ use crate::prelude::*;
 ///
 /// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may
 /// stay under-replicated until anti-entropy repair. Q cannot be changed. Use `transfer limit` to throttle
-/// ring changes.
+/// background traffic.
 ///
 /// --replicas stages a new replication factor, as `node join` stages a node: no data moves until `plan
 /// commit`. If it needs more nodes, stage their joins first. R and W follow: a majority stays a majority, all
@@ -30,6 +30,9 @@ use crate::prelude::*;
 /// Background work speeds up while requests meet --latency-objective, and slows down to --background-min
 /// while they do not. Changes take effect at once. `background_percent_min` in node.toml raises the minimum
 /// of one node.
+///
+/// A partition's primary coordinates its counters, hashes, sets and conditional writes. --no-primaries-in gives
+/// that role to owners in other zones, at once and in all later plans. It moves no data.
 #[derive(Debug, Args)]
 pub(super) struct ClusterSet {
     /// Read quorum, from 1 to N.
@@ -58,6 +61,9 @@ pub(super) struct ClusterSet {
     siblings_max: Option<u32>,
     #[command(flatten)]
     background: BackgroundArgs,
+    /// Zones whose nodes are not primaries, such as a distant site; without ZONES, no such zone.
+    #[arg(long, value_name = "ZONES", value_delimiter = ',', num_args = 0..)]
+    no_primaries_in: Option<Vec<Name>>,
     /// Apply only if the metadata version, shown by `cluster show`, still matches.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
@@ -74,6 +80,7 @@ impl Subcommand for ClusterSet {
         "dynamo-ctl cluster set --latency-objective 50ms --background-min 40%",
         "dynamo-ctl cluster set --siblings-max 16 --if-version 42",
         "dynamo-ctl cluster set --replicas 2 --dry-run",
+        "dynamo-ctl cluster set --no-primaries-in",
     ];
 
     fn shape(&self) -> Option<&'static str> {
@@ -87,32 +94,48 @@ impl Subcommand for ClusterSet {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let mut before = members.settings().await?;
-        let mut after = self.applied_to(before);
+        let mut after = self.applied_to(before.clone());
         if self.has_no_settings() {
             return Err(Problem::usage("no settings given")
                 .with_hint("see `dynamo-ctl cluster set --help`")
                 .into());
         }
         self.refuse_stale(&map)?;
-        check(after, &map)?;
+        check(&after, &map)?;
+        if let Some(zones) = &self.no_primaries_in {
+            if before.no_primary_zones.is_none() {
+                let error = "--no-primaries-in needs release 0.4 on every node; nothing was changed";
+                return Err(bad_setting(error)
+                    .with_hint("upgrade the nodes, then run `dynamo-ctl upgrade finish`")
+                    .into());
+            }
+            after.no_primary_zones = Some(zones.iter().cloned().collect());
+        }
         after.background = self.background.applied_to(before.background, &members)?;
         let n = map.quorum.n();
         let mut change = SettingsChange {
             dry_run: self.dry_run,
             changed: before != after,
             version: None,
-            before: SettingsForm::new(n, before),
-            after: SettingsForm::new(n, after),
+            before: SettingsForm::new(n, before.clone()),
+            after: SettingsForm::new(n, after.clone()),
         };
         if change.changed && !self.dry_run {
             if before.background == after.background {
                 // A concurrent change of the pacing is then no conflict.
                 (before.background, after.background) = (None, None);
             }
-            let command = Command::SetCluster { before, version: self.if_version, after };
+            if before.no_primary_zones == after.no_primary_zones {
+                (before.no_primary_zones, after.no_primary_zones) = (None, None);
+            }
+            let command = Command::SetCluster {
+                before: before.clone(),
+                version: self.if_version,
+                after: after.clone(),
+            };
             change.version = Some(members.apply(app, &command, &["cluster show"]).await?);
         }
-        warn(&mut app.output, n, before, after);
+        warn(&mut app.output, n, &before, &after);
         let lines = change.lines();
         app.output.summary("cluster-set", change, lines, map.name.as_str())?;
         Ok(Exit::Ok)
@@ -150,6 +173,7 @@ impl ClusterSet {
     fn sets_more_than_quorums(&self) -> bool {
         let Self { strict, sloppy, durability, value_max, siblings_max, .. } = self;
         !self.background.is_empty()
+            || self.no_primaries_in.is_some()
             || *strict
             || *sloppy
             || (durability, value_max, siblings_max) != (&None, &None, &None)
@@ -178,7 +202,7 @@ impl ClusterSet {
 }
 
 /// Validates the settings against the replication factor and the buckets' value size limits.
-fn check(after: ClusterConfig, map: &ClusterMap) -> Result<(), Problem> {
+fn check(after: &ClusterConfig, map: &ClusterMap) -> Result<(), Problem> {
     check_quorums(Some(after.r), Some(after.w), map)?;
     let is_longer = |own: &u64| *own > after.value_bytes_max;
     match map.buckets.values().find(|bucket| bucket.value_bytes_max.as_ref().is_some_and(is_longer)) {
@@ -211,7 +235,7 @@ impl SettingsChange {
 }
 
 /// Warns about consequences of the change that are easy to overlook.
-fn warn(output: &mut Output, n: u8, before: ClusterConfig, after: ClusterConfig) {
+fn warn(output: &mut Output, n: u8, before: &ClusterConfig, after: &ClusterConfig) {
     if let Some(warning) = overlap_warning(n, after.r, after.w) {
         output.note(&warning);
     }

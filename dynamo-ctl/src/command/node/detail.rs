@@ -92,6 +92,8 @@ struct PeerRow {
     /// In the last hour.
     outages: usize,
     crashes: usize,
+    /// The longest that a request waited to be sent in the last five seconds.
+    queue_us: Option<u64>,
 }
 
 impl PeerRow {
@@ -114,6 +116,7 @@ impl PeerRow {
             packets_lost: peer.recent.lost,
             outages: peer.outages_of(OutageKind::Unreachable).count(),
             crashes: peer.outages_of(OutageKind::Crash).count(),
+            queue_us: peer.queue.map(|queue| queue.delay_us),
         }
     }
 }
@@ -134,5 +137,6 @@ impl Item for PeerRow {
             Column::new("MTU", |row| or_dash(row.mtu)),
             Column::new("OUTAGES", |row| cell(row.outages)),
             Column::new("CRASHES", |row| cell(row.crashes)),
+            Column::new("QUEUE", |row| or_dash(row.queue_us.map(|us| format!("{}ms", us / 1_000)))),
         ];
 }

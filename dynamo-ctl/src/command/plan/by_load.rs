@@ -34,6 +34,7 @@ pub(crate) async fn plan(
     let by_requests = measures.contains(&Measure::Served);
     let measurements = Measurements::collect(&mut app.output, members, by_requests).await?;
     let mut load = measurements.by_partition(base.lists.len());
+    let no_primary_zones = members.settings().await?.no_primary_zones.unwrap_or_default();
     let node = |share: &Share| {
         let keeps_share = staged.changes.is_empty() && staged.replicas.is_none();
         let member = members.members().find(|member| keeps_share && member.node == share.node);
@@ -45,6 +46,7 @@ pub(crate) async fn plan(
             // The other half is for compaction and new writes.
             spare_bytes: spare.or(share.disk_free_bytes).unwrap_or(0) / 2,
             nearby_permille: measurements.nearby_permille(share.node, &base.map),
+            may_be_primary: !no_primary_zones.contains(&share.zone),
         }
     };
     let nodes: Vec<Node> = base.plan.shares.iter().filter(|share| share.weight_after > 0).map(node).collect();

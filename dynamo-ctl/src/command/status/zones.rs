@@ -10,7 +10,8 @@ const ZONES_SHOWN: usize = 5;
 /// All the links of three zones.
 const LINKS_SHOWN: usize = 6;
 
-const HEADINGS: [&str; 9] = ["FROM", "TO", "LINK", "RTT", "MIN RTT", "SENT", "HINTS", "OLDEST", "CATCH-UP"];
+const HEADINGS: [&str; 11] =
+    ["FROM", "TO", "LINK", "RTT", "MIN RTT", "QUEUE", "LOSS", "SENT", "HINTS", "OLDEST", "CATCH-UP"];
 
 /// How many nodes are up in each zone. Zones with missing nodes come first.
 pub(super) fn summary(topology: &Topology) -> Option<String> {
@@ -47,6 +48,8 @@ fn row(link: &ZoneLink) -> Vec<String> {
         link.state.as_str().to_owned(),
         time(link.rtt_us),
         time(link.base_rtt_us),
+        known(link.queue_us.map(|us| format!("{}ms", us / 1_000))),
+        known(link.loss_permille.map(|share| format!("{}.{}%", share / 10, share % 10))),
         known(link.sent_bytes_per_second.map(|rate| format!("{}/s", format_bytes(rate)))),
         link.hints.to_string(),
         known(link.hints_age_ms.map(format_duration)),
@@ -92,7 +95,7 @@ mod tests {
             "zones: z9 0/1 up, z1 1/1 up, z2 1/1 up, z3 1/1 up, z4 1/1 up and 4 more"
         );
         let lines = links(&many, false);
-        assert_eq!(lines[2], "z1    z9  down  -    -        -     12     1m1s    0");
+        assert_eq!(lines[2], "z1    z9  down  -    -        -      -     -     12     1m1s    0");
         assert_eq!((lines.len(), &*lines[8]), (9, "58 more links; use -o wide"));
         assert_eq!(links(&many, true).len(), 2 + 64);
     }

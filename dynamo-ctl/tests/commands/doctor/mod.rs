@@ -56,6 +56,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (storage::TRIGGERS, storage::FIXES),
     (zones::TRIGGERS, zones::FIXES),
     (network::TRIGGERS, &[]),
+    (network::CONGESTION_TRIGGERS, &[]),
     (&[], integrity::READ_ONLY_FIXES),
 ];
 

@@ -1,6 +1,6 @@
-//! Packet loss, a small MTU and flapping, through a relay; and crashes, a frozen node and a slow disk.
+//! Packet loss, congestion, a small MTU and flapping, through a relay; and crashes, a frozen node and a slow disk.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use dynamo_client::findings::Check;
 use dynamo_testkit::relay::Relay;
@@ -9,6 +9,7 @@ use dynamo_testkit::{await_until, wait::TIMEOUT};
 use super::fixture::Fixture;
 
 pub(crate) const TRIGGERS: &[Check] = &[Check::LossyLink, Check::MtuBlackHole, Check::Flapping];
+pub(crate) const CONGESTION_TRIGGERS: &[Check] = &[Check::CongestedLink];
 
 /// Longer than it takes to mark a node down.
 const OUTAGE: Duration = Duration::from_secs(7);
@@ -48,6 +49,33 @@ fn network_faults_are_named_first() {
     let flapping = fixture.first(Check::Flapping, "node-3 is flapping: it went down ", |_| ());
     fixture.follow(&flapping, "node-3");
     fixture.end(TRIGGERS, &[]);
+}
+
+#[test]
+fn a_congested_link_is_named_first() {
+    let mut fixture = Fixture::for_incidents("");
+    let relay = Relay::insert(&mut fixture.cluster);
+    fixture.await_healthy();
+
+    // Large packets pass at 100 kB/s.
+    let mut free_at = Instant::now();
+    relay.drop_if(move |nodes, bytes| {
+        let is_limited = nodes == [1, 3] && bytes > 500;
+        let is_dropped = is_limited && free_at > Instant::now() + Duration::from_millis(100);
+        if is_limited && !is_dropped {
+            free_at = free_at.max(Instant::now()) + Duration::from_micros(10 * bytes as u64);
+        }
+        is_dropped
+    });
+    let load = "bench --prefix key: --keys 200 --no-fill --reads 0 --value-size 20KiB --rate 60/s --duration 3s --warm-up 0s";
+    let congestion =
+        fixture.first(Check::CongestedLink, "congested link between node-1 and node-3", |fixture| {
+            _ = fixture.run(load)
+        });
+    fixture.follow(&congestion, "QUEUE");
+    relay.heal();
+    fixture.await_cleared(Check::CongestedLink, None, &[]);
+    fixture.end(CONGESTION_TRIGGERS, &[]);
 }
 
 #[test]

@@ -3,7 +3,10 @@
 //! Changes apply to later requests only: a write acknowledged at a smaller W may stay on that few replicas
 //! until it is repaired. R+W<=N is allowed. N changes through a plan, and Q is fixed.
 
+use std::collections::BTreeSet;
+
 use shared::error::Failure;
+use shared::id::Name;
 use shared::key::VALUE_BYTES_MAX;
 use shared::map::SIBLINGS_MAX_MOST;
 use shared::wire::admin::Done;
@@ -12,8 +15,10 @@ use shared::wire::settings::ClusterConfig;
 use super::refuse;
 use crate::state::ClusterState;
 
-/// Whether the cluster has these settings. A missing pacing matches any.
-pub(super) fn is_current(state: &ClusterState, mut config: ClusterConfig) -> bool {
+/// Whether the cluster has these settings. Those that are `None` match any.
+pub(super) fn is_current(state: &ClusterState, config: &ClusterConfig) -> bool {
+    let mut config = config.clone();
+    config.no_primary_zones.get_or_insert_with(|| state.no_primary_zones.clone());
     config.background.get_or_insert(state.background());
     config == state.config()
 }
@@ -21,9 +26,9 @@ pub(super) fn is_current(state: &ClusterState, mut config: ClusterConfig) -> boo
 /// Changes the settings in the next version by compare-and-set.
 pub(super) fn set(
     next: &mut ClusterState,
-    before: ClusterConfig,
+    before: &ClusterConfig,
     version: Option<u64>,
-    after: ClusterConfig,
+    after: &ClusterConfig,
 ) -> Result<Done, Failure> {
     let current = next.version - 1;
     if let Some(read) = version.filter(|&read| read != current) {
@@ -49,11 +54,37 @@ pub(super) fn set(
         background.validate().or_else(refuse)?;
         next.set_background(background);
     }
+    if let Some(zones) = after.no_primary_zones.as_ref().filter(|zones| **zones != next.no_primary_zones) {
+        set_no_primary_zones(next, zones)?;
+    }
     Ok(Done::Set { version: next.version })
 }
 
-fn check(state: &ClusterState, after: ClusterConfig) -> Result<(), Failure> {
-    let ClusterConfig { value_bytes_max, siblings_max, .. } = after;
+/// Reorders the replica lists at once. Their owners stay the same, so no guarantee depends on who learns of it when.
+fn set_no_primary_zones(next: &mut ClusterState, zones: &BTreeSet<Name>) -> Result<(), Failure> {
+    let has_members = |zone: &Name| next.members.values().any(|member| member.zone == *zone);
+    if let Some(zone) = zones.difference(&next.no_primary_zones).find(|zone| !has_members(zone)) {
+        return refuse(format!("no member is in zone {zone}; see `node list` for the zones"));
+    }
+    if next.members.values().all(|member| zones.contains(&member.zone)) {
+        return refuse("at least one zone must keep its primaries".to_owned());
+    }
+    if next.transition.is_some() {
+        return refuse(
+            "primaries cannot change during a ring change; try again when it has ended".to_owned(),
+        );
+    }
+    let is_in =
+        |zones: &BTreeSet<Name>, node| next.members.get(&node).is_some_and(|one| zones.contains(&one.zone));
+    let ring = next.ring.without_primaries(|node| is_in(zones, node));
+    next.ring = ring.with_primaries(|node| is_in(&next.no_primary_zones, node) && !is_in(zones, node));
+    next.no_primary_zones.clone_from(zones);
+    next.ring_version = next.version;
+    Ok(())
+}
+
+fn check(state: &ClusterState, after: &ClusterConfig) -> Result<(), Failure> {
+    let ClusterConfig { value_bytes_max, siblings_max, .. } = *after;
     if !(1..=VALUE_BYTES_MAX as u64).contains(&value_bytes_max) {
         return refuse(format!(
             "invalid value limit of {value_bytes_max} bytes: must be between 1 and {VALUE_BYTES_MAX}"

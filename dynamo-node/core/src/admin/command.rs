@@ -58,7 +58,7 @@ pub(super) fn draft(
             Done::BucketSet { version, id, is_new }
         }
         &Command::DeleteBucket { bucket } => buckets::delete(next, bucket)?,
-        &Command::SetCluster { before, version, after } => cluster::set(next, before, version, after)?,
+        Command::SetCluster { before, version, after } => cluster::set(next, before, *version, after)?,
         Command::Revoke { certificates } => certificates::revoke(next, author, cx.now.wall, certificates)?,
         Command::IssueToken(token) => access::issue(next, author, cx.now.wall, token)?,
         Command::SetToken { name, options } => {
@@ -84,7 +84,7 @@ pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Comman
             buckets::is_set(state, id, is_new, patch)
         }
         (Command::DeleteBucket { bucket }, _) => state.retired.contains_key(bucket),
-        (&Command::SetCluster { after, .. }, _) => cluster::is_current(state, after),
+        (Command::SetCluster { after, .. }, _) => cluster::is_current(state, after),
         (Command::Revoke { certificates }, _) => certificates::are_revoked(state, certificates),
         (Command::IssueToken((hash, ..)), _) => state.access_tokens.contains_key(hash),
         (Command::SetToken { name, options }, _) => {

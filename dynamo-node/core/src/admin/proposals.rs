@@ -37,6 +37,7 @@ const QUEUED_MAX: usize = 64;
 const CATCH_UP_MS: u64 = 50;
 
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a node has few")]
 enum Proposal {
     Command {
         call: CallId,

@@ -212,6 +212,7 @@ impl Observations {
         PlannerInput {
             cluster: state.cluster,
             ring_version: state.ring_version,
+            no_primary_zones: state.no_primary_zones.clone(),
             quorum: state.quorum,
             replicas: state.replication.staged.as_ref().map(|staged| staged.replicas),
             reassignments: state.reassignments.iter().map(|staged| &staged.change).collect(),

@@ -98,6 +98,10 @@ pub(super) struct Exchange {
     progress: ExchangeProgress,
     /// The memory of completed pages, until the flow-control window accounts for it.
     pub(super) completed_bytes: usize,
+    /// The size of received records, until the transfer limit is charged for it.
+    pub(super) received_bytes: u64,
+    /// The transfer limit; zero for none.
+    pub(super) bytes_per_second: u64,
     started_at: Instant,
     /// The time of the last progress.
     last_progress_at: Instant,
@@ -159,6 +163,8 @@ impl Exchange {
             peer_version: view.version_of(peer),
             progress: ExchangeProgress::default(),
             completed_bytes: 0,
+            received_bytes: 0,
+            bytes_per_second: view.state().limits.bytes_per_second,
             started_at: cx.now.monotonic,
             last_progress_at: cx.now.monotonic,
             timeouts,
@@ -297,8 +303,9 @@ impl Exchange {
             ) => {
                 let is_bulk = matches!(self.purpose, Purpose::CatchUp | Purpose::Fill);
                 // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
-                let saves_round_trips = view.members.is_far(self.peer) && !lacks_data && !self.is_partial();
-                self.streams = streams && (is_bulk || saves_round_trips);
+                // Only its pages have a size that can follow the transfer limit.
+                let is_better = view.members.is_far(self.peer) || self.bytes_per_second > 0;
+                self.streams = streams && (is_bulk || (is_better && !lacks_data && !self.is_partial()));
                 self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
@@ -397,7 +404,7 @@ impl Exchange {
         let missing = wanted.len() as u64;
         *unsynced = taken.len();
         self.progress.records += taken.len() as u64;
-        self.progress.bytes += taken.iter().map(|(_, record)| record.value_bytes() as u64).sum::<u64>();
+        self.received(taken.iter().map(|(_, record)| record.value_bytes() as u64).sum());
         if taken.is_empty() {
             self.note_missing(missing);
             return self.page_done(cx, view);
@@ -407,6 +414,16 @@ impl Exchange {
             cx.lane(view.synced(row, OpKind::Merge { record, purge_epoch }), pending);
         }
         Vec::new()
+    }
+
+    fn received(&mut self, bytes: u64) {
+        self.progress.bytes += bytes;
+        self.received_bytes += bytes;
+    }
+
+    /// Restarts the timeout.
+    pub(super) fn extend(&mut self, now: Instant) {
+        self.last_progress_at = now;
     }
 
     /// Records that the peer did not send `missing` records that this node lacks.
@@ -484,12 +501,16 @@ impl Exchange {
         }
     }
 
-    /// Requests records. A transfer first waits for [`Self::release`].
+    /// Requests records. A transfer, and any exchange under a transfer limit, first waits for [`Self::release`].
     fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
         self.stage = ExchangeState::Held { wanted };
-        if !self.purpose.is_transfer() {
+        if !self.is_paced() {
             self.release(cx);
         }
+    }
+
+    fn is_paced(&self) -> bool {
+        self.purpose.is_transfer() || self.bytes_per_second > 0
     }
 
     /// Lists the next page, or resumes the descent.

@@ -33,6 +33,7 @@ use crate::ids::OpId;
 use crate::in_transit::InTransit;
 use crate::message::{AntiEntropyMessage, Body};
 use crate::pending::{ExchangeStep, Pending};
+use crate::rate_limit::TokenBucket;
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -59,6 +60,8 @@ pub(crate) struct AntiEntropy {
     /// Peers that are known to stream. Only their pages are bounded in bytes, so only they serve several partitions of a rebuild at once.
     streaming: BTreeSet<NodeId>,
     bytes_in_transit: InTransit,
+    /// The transfer limit, which all background traffic into this node shares.
+    rate_limit: TokenBucket,
     /// Unreported catch-up progress.
     received: ExchangeProgress,
     /// Unreported transfer progress.
@@ -96,7 +99,7 @@ impl AntiEntropy {
         let is_transferring =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
         self.catch_up(cx, view, &peers);
-        self.release(cx, || false);
+        self.release(cx, view, false);
         for peer in peers {
             let waits = is_transferring || repairing.contains(&peer) || self.defer.contains(&peer);
             if !waits && self.schedule.may_start(now, peer) {
@@ -176,14 +179,33 @@ impl AntiEntropy {
         self.exchanges.values_mut().for_each(|exchange| exchange.forget(partition));
     }
 
-    /// Lets exchanges request records, oldest first, while their pages fit in memory. Transfers also need
-    /// `may_transfer`.
-    pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_transfer: impl FnMut() -> bool) {
+    /// Charges the transfer limit for bytes that came as hints.
+    pub(crate) fn charge(&mut self, bytes: u64) {
+        self.rate_limit.spend(bytes);
+    }
+
+    /// Whether the transfer limit is holding requests back.
+    pub(crate) fn is_rate_limited(&self) -> bool {
+        self.rate_limit.is_empty()
+    }
+
+    /// Lets exchanges request records, oldest first, while their pages fit in memory and in the transfer limit.
+    /// Those of a ring change also need `may_transfer`.
+    pub(crate) fn release(&mut self, cx: &mut Context<'_>, view: View<'_>, may_transfer: bool) {
+        let bytes_per_second = view.state().limits.bytes_per_second;
+        self.exchanges.values_mut().for_each(|exchange| exchange.bytes_per_second = bytes_per_second);
+        if !self.rate_limit.may_request(cx.now.monotonic, bytes_per_second) {
+            return;
+        }
         let running = self.exchanges.values().filter(|exchange| !exchange.is_held());
         let mut bytes: usize = running.map(Exchange::page_bytes).fold(0, usize::saturating_add);
-        let window = self.bytes_in_transit.window(cx.now.monotonic, STREAM_BYTES, STREAM_BYTES_MAX);
+        let mut window = self.bytes_in_transit.window(cx.now.monotonic, STREAM_BYTES, STREAM_BYTES_MAX);
+        if bytes_per_second > 0 {
+            // Pages are charged when they arrive, so those in flight overdraw the limit.
+            window = window.min(usize::try_from(bytes_per_second).unwrap_or(usize::MAX));
+        }
         for exchange in self.exchanges.values_mut().filter(|exchange| exchange.is_held()) {
-            if exchange.purpose.is_transfer() && !may_transfer() {
+            if exchange.purpose.is_transfer() && !may_transfer {
                 continue;
             }
             let total = bytes.saturating_add(exchange.page_bytes());
@@ -240,7 +262,17 @@ impl AntiEntropy {
         let asked = |exchange: &&mut Exchange| exchange.peer == from && Some(exchange.op) == op;
         let Some(exchange) = self.exchanges.values_mut().find(asked) else { return Vec::new() };
         let id = exchange.id;
+        let (op, has_records) = (
+            exchange.op,
+            matches!(message, AntiEntropyMessage::Records { .. } | AntiEntropyMessage::Page(_)),
+        );
         let compared = exchange.on_message(cx, view, message);
+        if has_records {
+            // Records arrive in order, so the later requests to this peer are queued, not lost.
+            let is_behind =
+                |other: &&mut Exchange| other.peer == from && other.op > op && other.awaits_records();
+            self.exchanges.values_mut().filter(is_behind).for_each(|other| other.extend(cx.now.monotonic));
+        }
         self.record_progress(cx, view, id, compared)
     }
 
@@ -356,6 +388,7 @@ impl AntiEntropy {
                 self.schedule.record_progress(peer, purpose, &compared, progress);
             }
         }
+        self.rate_limit.spend(std::mem::take(&mut exchange.received_bytes));
         self.streaming.extend(exchange.streams.then_some(peer));
         let completed_bytes = std::mem::take(&mut exchange.completed_bytes);
         self.bytes_in_transit.completed(cx.now.monotonic, view.members.round_trip_ms(peer), completed_bytes);
@@ -369,7 +402,7 @@ impl AntiEntropy {
             self.end(cx, id);
         }
         self.parallelise(cx, view);
-        self.release(cx, || false);
+        self.release(cx, view, false);
         sync_transfers(cx, view, result)
     }
 

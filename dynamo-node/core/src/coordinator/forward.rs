@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::client;
+use shared::wire::frame::Traffic;
 use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
 
@@ -16,10 +17,9 @@ use super::order::POLL_MS;
 use super::settings::{Overrides, Settings};
 use super::update::row_of;
 use super::{Event, Step};
-use crate::backoff::transfer_ms;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::message::Body;
+use crate::message::{Body, transfer_ms};
 use crate::ring::preference::PreferenceList;
 use crate::row::Row;
 use crate::time::Instant;
@@ -39,6 +39,7 @@ pub(super) struct Forward {
     last_failure: Option<Failure>,
     /// The start time, if this is a put that takes turns on its key.
     queued_since: Option<Instant>,
+    began: Instant,
     next_at: Instant,
     deadline: Instant,
 }
@@ -94,6 +95,7 @@ impl Forward {
             may_be_applied: false,
             last_failure: None,
             queued_since: None,
+            began: cx.now.monotonic,
             next_at: cx.now.monotonic,
             deadline,
         }
@@ -131,6 +133,9 @@ impl Forward {
                 self.on_response(cx, view, op, from, *response)
             }
             Event::Unreachable { node } if self.current == Some(node) => self.try_next(cx, view, op),
+            Event::Unresponsive { node } if self.current == Some(node) && self.may_fail_over() => {
+                self.try_next(cx, view, op)
+            }
             Event::Timer if now >= self.deadline => self.give_up(cx, view),
             Event::Timer if self.may_be_queued(cx, view) => {
                 self.next_at = now.plus_ms(POLL_MS);
@@ -141,11 +146,19 @@ impl Forward {
         }
     }
 
-    /// A key's turn is kept for up to `suspect_after_ms`, and a stalled coordinator gives way after the same time.
+    /// A trace stays with its coordinator, whose view it reports.
+    fn may_fail_over(&self) -> bool {
+        !self.candidates.is_empty() && !matches!(self.request.verb, Verb::Trace(_))
+    }
+
+    /// Whether a put stays with its coordinator, which may be waiting for the key's turn or for its own links. A turn is
+    /// kept for up to `suspect_after_ms`, and a stalled coordinator gives way after the same time.
     fn may_be_queued(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        let wait_ms = cx.config.suspect_after_ms + cx.config.forward_after_ms;
-        self.queued_since.is_some_and(|since| cx.now.monotonic.since_ms(since) < wait_ms)
-            && self.current.is_some_and(|node| view.members.is_responsive(cx, node))
+        let wait_ms = cx.config.suspect_after_ms + cx.config.forward_after_ms + 4 * cx.farthest_ms;
+        let is_healthy = |node| view.members.is_responsive(node) && !view.members.slow_disks.contains(node);
+        let since = self.queued_since.or(self.value_bytes().map(|_| self.began));
+        since.is_some_and(|since| cx.now.monotonic.since_ms(since) < wait_ms)
+            && self.current.is_some_and(is_healthy)
     }
 
     fn on_response(
@@ -168,8 +181,12 @@ impl Forward {
         if is_full && self.is_last_resort(view) && !flaw!(cx.config, drained_never_coordinates) {
             self.candidates.push(cx.me.node);
         }
+        // The value would cross the network again, to a coordinator that needs the same links and replicas.
+        let is_overloaded = matches!(response.result, Err(Failure::Busy { .. }))
+            && put_of(&self.request.verb).is_some()
+            && !view.members.slow_disks.contains(from);
         match response.result {
-            Err(failure) if failure.is_worth_retrying() && !self.candidates.is_empty() => {
+            Err(failure) if failure.is_worth_retrying() && !self.candidates.is_empty() && !is_overloaded => {
                 self.record_failure(failure);
                 if is_current {
                     return self.try_next(cx, view, op);
@@ -189,14 +206,14 @@ impl Forward {
         }
     }
 
-    /// Whether this node is a draining owner with no candidates left. It then coordinates the put itself.
+    /// Whether this node is a draining or slow owner with no candidates left. It then coordinates the put itself.
     fn is_last_resort(&self, view: View<'_>) -> bool {
         let me = view.members.me;
         let owns =
             |put: &client::Put| view.placed(&Row::new(put.bucket, put.key.clone())).readers().contains(&me);
         self.candidates.is_empty()
             && !self.asked.contains(&me)
-            && view.members.is_draining(me)
+            && (view.members.is_draining(me) || view.members.slow_disks.contains(me))
             && put_of(&self.request.verb).is_some_and(owns)
     }
 
@@ -209,6 +226,12 @@ impl Forward {
     /// its id if it was replicated.
     fn try_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.may_be_applied |= self.current.is_some();
+        if let Some(bytes) = self.value_bytes() {
+            let is_full = |node: &mut NodeId| view.members.is_link_full(*node, Traffic::Values, bytes);
+            while self.candidates.pop_if(is_full).is_some() {
+                self.last_failure.get_or_insert_with(|| Failure::Busy { node: cx.name() });
+            }
+        }
         let Some(node) = self.candidates.pop() else {
             // No candidates are left, but the last one may still respond.
             self.next_at = self.deadline;
@@ -240,15 +263,21 @@ impl Forward {
 
     /// How long a coordinator may take before the next is asked. Even a near one has to wait for far replicas.
     fn wait_ms(&self, cx: &Context<'_>, view: View<'_>, coordinator: NodeId) -> u64 {
+        let wait_ms = cx.config.forward_after_ms
+            + view.members.liveness.jitter_ms()
+            + view.members.queueing_ms(coordinator);
         if cx.farthest_ms == 0 {
-            return cx.config.forward_after_ms;
+            return wait_ms;
         }
-        let verb = &self.request.verb;
         // Consensus has three phases, and a plain request one. One more allows for a lost packet.
-        let round_trips = if row_of(view, Caller::Round, verb).is_some() { 4 } else { 2 };
-        let bytes = put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, shared::key::Value::len);
+        let round_trips = if row_of(view, Caller::Round, &self.request.verb).is_some() { 4 } else { 2 };
         let distance_ms = view.members.round_trip_ms(coordinator) + round_trips * cx.farthest_ms;
-        cx.config.forward_after_ms + distance_ms + transfer_ms(bytes as u64)
+        wait_ms + distance_ms + transfer_ms(self.value_bytes().unwrap_or(0) as u64)
+    }
+
+    /// `None` unless the request is a put.
+    fn value_bytes(&self) -> Option<usize> {
+        put_of(&self.request.verb).map(|put| put.value.as_ref().map_or(0, shared::key::Value::len))
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
@@ -275,14 +304,22 @@ pub(super) fn put_of(verb: &Verb) -> Option<&client::Put> {
     }
 }
 
-/// The given peers that are not down: healthy ones first, then draining, then suspect. Ties go to the
-/// nearest.
+/// The given peers that are not down: healthy ones first, then congested, draining, slow, unresponsive and
+/// suspect. Ties go to the nearest.
 fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
         nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
-    others
-        .sort_by_key(|&node| (!members.is_up(node), members.is_draining(node), members.round_trip_ms(node)));
+    others.sort_by_key(|&node| {
+        (
+            !members.is_up(node),
+            !members.is_responsive(node),
+            members.is_slow_among(node, nodes),
+            members.is_draining(node),
+            members.backlogs.is_congested(node),
+            members.round_trip_ms(node),
+        )
+    });
     others
 }
 
@@ -293,7 +330,9 @@ fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
     if readers.contains(&members.me) || !readers.iter().any(|&owner| members.is_far(owner)) {
         return None;
     }
-    let near = readers.iter().copied().filter(|&owner| members.is_available(owner) && !members.is_far(owner));
+    let near = readers.iter().copied().filter(|&owner| {
+        members.is_available(owner) && members.is_responsive(owner) && !members.is_far(owner)
+    });
     Some(near.chain([members.me]).collect::<Vec<_>>()).filter(|nodes| nodes.len() > 1)
 }
 
@@ -307,12 +346,10 @@ pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<No
 fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
     let me = cx.me.node;
-    // A draining node leaves coordination to the other owners if it can.
+    // A draining or slow node leaves coordination to the other owners if it can.
     let drain_targets = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
         let is_available = |node: &NodeId| *node != me && view.members.is_available(*node);
-        let others = view
-            .members
-            .is_draining(me)
+        let others = (view.members.is_draining(me) || view.members.is_slow_among(me, owners))
             .then(|| reachable(view, owners).into_iter().filter(is_available).collect::<Vec<_>>());
         others.filter(|others| !others.is_empty())
     };

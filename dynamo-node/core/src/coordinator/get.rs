@@ -16,7 +16,6 @@ use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use self::digests::Digests;
-use super::order::is_worth_waiting;
 use super::reading::{Reader, get_response};
 use super::resend::ResendTimer;
 use super::settings::{Overrides, Settings};
@@ -189,7 +188,7 @@ impl Get {
         self.hedge_targets.clear();
         self.others.retain(|target| target.node != me);
         self.resend =
-            ResendTimer::new(cx.now.monotonic, cx.config.forward_after_ms + self.allowance_ms(view));
+            ResendTimer::new(cx.now.monotonic, cx.config.forward_after_ms + self.measured_delay_ms(view));
         self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
         if let Some(own) = own {
             self.log.asked(cx.now, me, own.fallback_for);
@@ -284,6 +283,10 @@ impl Get {
     /// The extra timeout for far replicas.
     fn allowance_ms(&self, view: View<'_>) -> u64 {
         view.members.allowance_ms(self.others.iter().map(|target| target.node))
+    }
+
+    fn measured_delay_ms(&self, view: View<'_>) -> u64 {
+        view.members.measured_delay_ms(self.others.iter().map(|target| target.node))
     }
 
     /// The earliest timer.
@@ -505,17 +508,18 @@ impl Get {
         Step::Wait(self.linger_until)
     }
 
-    /// Until when a quorum that includes a fallback waits for the owners. A fallback's hint may be older than what the owners have.
+    /// Until when a quorum that depends on a fallback waits for responsive owners. A fallback's hint may be older than
+    /// what they have.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> Option<Instant> {
-        let until = self.stopwatch.began.plus_ms(cx.config.reroute_after_ms).min(self.deadline);
-        let is_awaited =
-            |&node: &NodeId| self.tally.awaits(node) && is_worth_waiting(cx, view, &self.row, node);
-        let has_fallback = self.answers.keys().any(|node| !self.list.readers.contains(node));
-        (has_fallback
-            && self.caller.is_some()
-            && cx.now.monotonic < until
-            && self.list.readers.iter().any(is_awaited))
-        .then_some(until)
+        let owners = || self.list.readers.iter().copied();
+        let counted = owners().filter(|&owner| self.tally.has_counted(owner)).count();
+        let is_awaited = |owner| self.tally.awaits(owner) && view.members.is_responsive(owner);
+        if self.caller.is_none() || counted >= usize::from(self.tally.needed()) || !owners().any(is_awaited) {
+            return None;
+        }
+        let wait_ms = cx.config.reroute_after_ms + self.measured_delay_ms(view);
+        Some(self.stopwatch.began.plus_ms(wait_ms).min(self.deadline))
+            .filter(|&until| cx.now.monotonic < until)
     }
 
     /// Sets how long to wait for late responses. A traced get never waits past its deadline.
@@ -561,8 +565,8 @@ fn read_targets(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets 
     let mut asked: Targets = owners.map(|node| Target { node, fallback_for: None }).collect();
     if !strict && !list.readers.iter().all(|&owner| view.members.is_up(owner)) {
         let ring = &view.state().ring;
-        let (is_up, spared) = (|node| view.members.is_up(node), |node| view.members.is_draining(node));
-        let targets = list.sloppy_targets(&list.readers, ring, is_up, spared);
+        let (is_up, rank) = (|node| view.members.is_up(node), |owner, node| view.fallback_rank(owner, node));
+        let targets = list.sloppy_targets(&list.readers, ring, is_up, rank);
         asked.extend(targets.into_iter().filter(|target| target.fallback_for.is_some()));
     }
     asked

@@ -135,6 +135,10 @@ enum Event {
     Unreachable {
         node: NodeId,
     },
+    /// The node has missed its failover timeout. It may still respond.
+    Unresponsive {
+        node: NodeId,
+    },
     /// The cluster metadata has changed.
     MetadataChanged,
     /// This node's copy of the row is corrupt.
@@ -296,6 +300,18 @@ impl Coordinator {
         for op in self.matching_ids(|_| true) {
             self.deliver(cx, view, op, Event::Unreachable { node });
         }
+    }
+
+    /// Lets the operations and claims that wait for a node go on without it.
+    pub(crate) fn unresponsive(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
+        use Operation::{Converge, Delegate, Forward, Get, Put};
+        let fails_over = |operation: &Operation| {
+            matches!(operation, Get(_) | Put(_) | Converge(_) | Forward(_) | Delegate(_))
+        };
+        for op in self.matching_ids(fails_over) {
+            self.deliver(cx, view, op, Event::Unresponsive { node });
+        }
+        self.hand_over_all(cx, view);
     }
 
     /// Applies a change of the cluster metadata to every operation.

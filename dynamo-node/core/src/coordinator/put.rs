@@ -18,22 +18,20 @@ use smallvec::SmallVec;
 
 use super::intake::{RequestIdentity, bounds, check_length, write_of};
 use super::never_retried::NeverRetried;
-use super::order::is_worth_waiting;
 use super::ranking::{FirstRound, SecondRound};
 use super::resend::ResendTimer;
 use super::settings::{Overrides, Settings};
-use super::spread::{Spread, SpreadOptions};
+use super::spread::Spread;
 use super::stopwatch::Stopwatch;
 use super::trace::TraceLog;
 use super::{Event, RequestParams, Step};
-use crate::backoff::transfer_ms;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
-use crate::message::{Body, Replicate, ReplicateEncoded};
+use crate::message::{Body, Replicate, ReplicateEncoded, transfer_ms};
 use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, Record, Write};
-use crate::ring::preference::{PreferenceList, Target};
+use crate::ring::preference::Target;
 use crate::row::Row;
 use crate::store::{Found, HintBody, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
 use crate::tally::Verdict;
@@ -90,24 +88,6 @@ pub(super) struct Put {
     ending: Ending,
 }
 
-fn spread_over(
-    cx: &Context<'_>,
-    view: View<'_>,
-    list: PreferenceList,
-    settings: Settings,
-) -> Result<Spread, Failure> {
-    let (me, state) = (cx.me.node, view.state());
-    let options = SpreadOptions {
-        me,
-        quorums: settings.quorums,
-        has_joiner: state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node)),
-        strict: settings.strict,
-        #[cfg(feature = "flaws")]
-        flaws: cx.config.flaws,
-    };
-    Spread::choose(view, list, options)
-}
-
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
 const PLACEMENT_RETRY_MS: u64 = 25;
 
@@ -136,7 +116,9 @@ impl Put {
         if state.protocol.supports(Feature::NeverRetriedWrites) {
             write.never_retried = never_retried.among(&write.past.requests);
         }
-        let mut put = Self::new(cx, view, params, identity.id, (row, list, settings), value_bytes)?;
+        let is_first_round = !matches!(identity.stamping, Stamping::Above(_));
+        let spread = Spread::plan(cx, view, list, settings, is_first_round.then_some(value_bytes))?;
+        let mut put = Self::new(cx, view, params, identity.id, (row, spread, settings), value_bytes);
         (put.first_round, put.stamping) = (FirstRound::of(cx, identity, &write), identity.stamping);
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
@@ -149,27 +131,28 @@ impl Put {
         view: View<'_>,
         params: RequestParams,
         request: RequestId,
-        (row, list, settings): (Row, PreferenceList, Settings),
+        (row, spread, settings): (Row, Spread, Settings),
         value_bytes: usize,
-    ) -> Result<Box<Self>, Failure> {
+    ) -> Box<Self> {
         let RequestParams { caller, deadline, reader, log } = params;
-        let as_owner = list.readers.contains(&cx.me.node);
+        let as_owner = spread.list.readers.contains(&cx.me.node);
+        let holders = spread.list.holders.iter().copied();
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
-        let (transfer_ms, allowance_ms) =
-            (transfer_ms(value_bytes as u64), view.members.allowance_ms(list.holders.iter().copied()));
-        let hint_after_ms = cx.config.hint_after_ms + allowance_ms + transfer_ms;
+        let (transfer_ms, delay_ms) =
+            (transfer_ms(value_bytes as u64), view.members.measured_delay_ms(holders.clone()));
+        let hint_after_ms = cx.config.hint_after_ms + delay_ms + transfer_ms;
         // Over a far link it needs several round trips to open the congestion window.
-        let reroute_after_ms =
-            cx.config.reroute_after_ms + if allowance_ms > 0 { allowance_ms + transfer_ms } else { 0 };
+        let is_far = view.members.allowance_ms(holders) > 0;
+        let reroute_after_ms = cx.config.reroute_after_ms + delay_ms + if is_far { transfer_ms } else { 0 };
         let partition = view.partition_of(&row);
-        Ok(Box::new(Self {
+        Box::new(Self {
             caller: Some(caller),
             request,
             partition,
             row,
             settings,
             as_owner,
-            spread: spread_over(cx, view, list, settings)?,
+            spread,
             first_round: None,
             second_write: None,
             is_repeated: false,
@@ -189,7 +172,7 @@ impl Put {
             outcome: None,
             stamping: Stamping::Coordinator,
             ending: Ending::Failed,
-        }))
+        })
     }
 
     /// Runs the second round under a new operation id, so that acknowledgements of the first do not count.
@@ -197,7 +180,7 @@ impl Put {
         let (op, list) = (cx.ids.operation(), view.preference_list(&self.row));
         let as_owner = list.readers.contains(&cx.me.node);
         let (Some(write), Ok(spread)) =
-            (self.second_write.take(), spread_over(cx, view, list, self.settings))
+            (self.second_write.take(), Spread::plan(cx, view, list, self.settings, None))
         else {
             self.store_hints(cx, view);
             self.respond(cx, view, Err(Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }));
@@ -261,14 +244,16 @@ impl Put {
         cx.lane(view.lane(self.row.clone(), self.settings.durability, kind), Pending::Coordinator(op));
     }
 
-    /// Returns a fresh actor, whether this node is an owner, and the absent owners without a fallback. The store marks
-    /// those in the same batch.
+    /// Returns a fresh actor, whether this node is an owner, and the owners that are skipped, or absent without a
+    /// fallback. The store marks those in the same batch.
     fn prepare_store(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (Actor, bool, Vec<NodeId>) {
         self.log.absent(cx.now, view, &self.spread.list.holders);
         self.log.asked(cx.now, cx.me.node, self.spread.own_hinted_owner());
         let absent: Vec<NodeId> = if self.as_owner {
-            let unseen =
-                |owner: &NodeId| !view.members.is_up(*owner) && !self.spread.has_fallback_for(*owner);
+            let unseen = |&owner: &NodeId| {
+                self.spread.is_skipped(owner)
+                    || (!view.members.is_up(owner) && !self.spread.has_fallback_for(owner))
+            };
             self.spread.uncovered().filter(unseen).collect()
         } else {
             cx.counters.fallback_puts += 1;
@@ -303,6 +288,7 @@ impl Put {
                 self.spread.discount(node);
                 self.reroute(cx, view, op);
             }
+            Event::Unresponsive { .. } => self.reroute(cx, view, op),
             Event::WrongPlacement { from } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");
                 self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
@@ -339,8 +325,8 @@ impl Put {
         }
         self.record = Some(record);
         let bytes = write_result.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
-        let allowance_ms = view.members.allowance_ms(self.spread.list.holders.iter().copied());
-        self.resend = Some(ResendTimer::for_write(cx, bytes, allowance_ms));
+        let delay_ms = view.members.measured_delay_ms(self.spread.list.holders.iter().copied());
+        self.resend = Some(ResendTimer::for_write(cx, bytes, delay_ms));
         // Release 0.1 does not accept pre-encoded records.
         let encoded =
             write_result.encoded.filter(|_| view.state().protocol.supports(Feature::EncodedRecords));
@@ -425,10 +411,10 @@ impl Put {
         }
     }
 
-    /// Sends the record to one more fallback for each owner that has failed or is late.
+    /// Sends the record to more nodes if an owner has failed or is late.
     fn reroute(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.record.is_some() {
-            let more = self.spread.more_fallbacks(view, cx.now.monotonic >= self.reroute_at);
+            let more = self.spread.more_targets(view, cx.now.monotonic >= self.reroute_at);
             self.send(cx, op, more);
         }
     }
@@ -446,7 +432,7 @@ impl Put {
             }
         }
         if self.caller.is_some() && now < self.deadline {
-            self.resend_if_due(cx, op);
+            self.resend_if_due(cx, view, op);
         }
         if now >= self.reroute_at {
             self.reroute(cx, view, op);
@@ -457,10 +443,10 @@ impl Put {
     }
 
     /// Merging a record twice changes nothing, so this is safe for an increment too.
-    fn resend_if_due(&mut self, cx: &mut Context<'_>, op: OpId) {
+    fn resend_if_due(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let Some(timer) = self.resend.filter(|timer| cx.now.monotonic >= timer.at) else { return };
         let missing =
-            self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, target.node)).collect();
+            self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, view, target.node)).collect();
         self.resend = Some(timer.doubled(cx.now.monotonic));
         self.send(cx, op, missing);
     }
@@ -557,11 +543,10 @@ impl Put {
         Step::Wait(self.next_wake(cx, is_covered))
     }
 
-    /// While an owner restarts, a fallback must not overtake the others, or the next read of two owners could miss the write.
+    /// A fallback must not overtake a healthy owner: the next read of two owners could miss the write, and both copies
+    /// could be at one site.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        cx.now.monotonic < self.reroute_at
-            && self.spread.fallbacks() > 0
-            && self.spread.unresponsive().any(|target| is_worth_waiting(cx, view, &self.row, target.node))
+        cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(view)
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {

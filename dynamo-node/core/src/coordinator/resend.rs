@@ -2,16 +2,17 @@
 //!
 //! A message may be dropped, or ignored by a node that has no cluster metadata yet. It may also just be queued
 //! on a slow link, where a copy would add to the congestion. Links deliver in order, so a write counts as queued
-//! while the node is still acknowledging earlier ones.
+//! while its link has a backlog, or the node is still acknowledging earlier ones.
 
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 
-use crate::backoff::transfer_ms;
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::message::transfer_ms;
 use crate::time::Instant;
+use crate::view::View;
 
 /// The last write that each node has acknowledged to this shard, and when.
 #[derive(Debug, Default)]
@@ -42,15 +43,16 @@ impl ResendTimer {
     }
 
     /// For a record of this size that is sent now. Fallbacks are tried before it expires.
-    pub(super) fn for_write(cx: &Context<'_>, bytes: usize, allowance_ms: u64) -> Self {
-        let wait_ms = 2 * (cx.config.reroute_after_ms + transfer_ms(bytes as u64) + allowance_ms).max(1);
+    pub(super) fn for_write(cx: &Context<'_>, bytes: usize, delay_ms: u64) -> Self {
+        let wait_ms = 2 * (cx.config.reroute_after_ms + transfer_ms(bytes as u64) + delay_ms).max(1);
         Self::new(cx.now.monotonic, wait_ms)
     }
 
-    /// Whether the node has acknowledged an earlier write in the second half of this wait.
-    pub(super) fn is_queued_at(self, cx: &Context<'_>, node: NodeId) -> bool {
+    /// Whether the link has a backlog, or the node has acknowledged an earlier write in the second half of this wait.
+    pub(super) fn is_queued_at(self, cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
         let is_recent = |at| cx.now.monotonic.since_ms(at) <= self.wait_ms / 2;
-        cx.earlier_acknowledgements.iter().any(|&(from, at)| from == node && is_recent(at))
+        view.members.queueing_ms(node) > 0
+            || cx.earlier_acknowledgements.iter().any(|&(from, at)| from == node && is_recent(at))
     }
 
     /// The next wait, which is twice as long.

@@ -5,8 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::wire::frame::Traffic;
 use smallvec::SmallVec;
 
+use super::settings::Settings;
+use crate::context::Context;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::state::ClusterState;
 use crate::state::quorums::Quorums;
@@ -15,15 +18,17 @@ use crate::view::View;
 
 /// The replication options of a write.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct SpreadOptions {
-    pub(super) me: NodeId,
-    pub(super) quorums: Quorums,
+struct SpreadOptions {
+    me: NodeId,
+    quorums: Quorums,
     /// Whether a joining node takes part. It may be dismissed while unreachable, losing data that only it
     /// holds. So the write needs at least the minimum configured W, whatever the client requested.
-    pub(super) has_joiner: bool,
-    pub(super) strict: bool,
+    has_joiner: bool,
+    strict: bool,
+    /// The size of the value. `None` if the write must be sent even over a full link.
+    bytes: Option<usize>,
     #[cfg(feature = "flaws")]
-    pub(super) flaws: crate::flaws::Flaws,
+    flaws: crate::flaws::Flaws,
 }
 
 impl SpreadOptions {
@@ -34,6 +39,13 @@ impl SpreadOptions {
         }
         let quorum = self.quorums.for_list(state, list);
         if self.has_joiner { quorum.w().max(state.min_write_quorum(list)) } else { quorum.w() }
+    }
+
+    /// Whether the owners that count make W in every list.
+    fn is_quorum(self, view: View<'_>, list: &PreferenceList, counts: impl Fn(NodeId) -> bool) -> bool {
+        list.lists.iter().all(|owners| {
+            owners.iter().filter(|&&owner| counts(owner)).count() >= usize::from(self.w(view.state(), owners))
+        })
     }
 }
 
@@ -53,23 +65,56 @@ pub(super) struct Spread {
     misplaced: BTreeSet<NodeId>,
     /// Nodes that rejected the write or became unreachable.
     refused: BTreeSet<NodeId>,
+    /// Owners behind a full link. They get a hint, and the record only if the quorum comes to need them.
+    skipped: Vec<NodeId>,
 }
 
 impl Spread {
-    /// Chooses the targets: the first reachable nodes, plus owners that are only suspect. Fails up front if
-    /// they cannot form a quorum.
-    pub(super) fn choose(
+    /// Plans a write of a value with this size, or with `None` one that has begun and may not be refused as busy.
+    pub(super) fn plan(
+        cx: &Context<'_>,
         view: View<'_>,
         list: PreferenceList,
-        options: SpreadOptions,
+        settings: Settings,
+        bytes: Option<usize>,
     ) -> Result<Self, Failure> {
+        let (me, state) = (cx.me.node, view.state());
+        let options = SpreadOptions {
+            me,
+            quorums: settings.quorums,
+            has_joiner: state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node)),
+            strict: settings.strict,
+            bytes,
+            #[cfg(feature = "flaws")]
+            flaws: cx.config.flaws,
+        };
+        Self::choose(view, list, options)
+    }
+
+    /// Chooses the targets: the first reachable nodes, plus owners that are only suspect. Fails up front if
+    /// they cannot form a quorum, or if that needs a node behind a full link.
+    fn choose(view: View<'_>, list: PreferenceList, options: SpreadOptions) -> Result<Self, Failure> {
         let mut targets = targets(view, &list, options);
         if !list.readers.contains(&options.me) {
             join_as_fallback(view, &list, options, &mut targets)?;
         }
         let mut spread = Self::empty(view, list, options);
+        let is_full =
+            |node| options.bytes.is_some_and(|bytes| view.members.is_link_full(node, Traffic::Values, bytes));
+        let mut has_skipped = false;
         for target in targets {
-            spread.await_target(target);
+            if is_full(target.node) {
+                has_skipped = true;
+                spread.skipped.extend(target.fallback_for.is_none().then_some(target.node));
+            } else {
+                spread.await_target(target);
+            }
+        }
+        // A fallback would hide the overload, and weaken the quorum.
+        let is_usable = |owner| view.members.is_responsive(owner) && !spread.skipped.contains(&owner);
+        let needs_skipped = !spread.skipped.is_empty() && !options.is_quorum(view, &spread.list, is_usable);
+        if has_skipped && (needs_skipped || spread.tallies.verdict() == Verdict::Lost) {
+            return Err(Failure::Busy { node: view.state().name_of(options.me) });
         }
         if spread.tallies.verdict() == Verdict::Lost {
             return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
@@ -90,6 +135,7 @@ impl Spread {
             covered: BTreeSet::default(),
             misplaced: BTreeSet::default(),
             refused: BTreeSet::default(),
+            skipped: Vec::new(),
         }
     }
 
@@ -146,6 +192,19 @@ impl Spread {
         self.asked
             .iter()
             .any(|(node, hinted_owner)| *hinted_owner == Some(owner) && !self.refused.contains(node))
+    }
+
+    /// Whether an owner was left out because of its link.
+    pub(super) fn is_skipped(&self, owner: NodeId) -> bool {
+        self.skipped.contains(&owner)
+    }
+
+    /// Whether the quorum depends on a fallback, although a healthy owner may still acknowledge.
+    pub(super) fn awaits_owner(&self, view: View<'_>) -> bool {
+        let is_healthy = |node| view.members.is_responsive(node) && !view.members.slow_disks.contains(node);
+        self.fallbacks() > 0
+            && !self.options.is_quorum(view, &self.list, |owner| self.confirmed.contains_key(&owner))
+            && self.list.holders.iter().any(|&owner| self.tallies.awaits(owner) && is_healthy(owner))
     }
 
     /// Marks an owner as needing no further hint.
@@ -205,17 +264,40 @@ impl Spread {
         misplaced.iter().filter_map(|&node| self.target_of(node)).collect()
     }
 
-    /// Adds a fallback for each uncovered owner that has failed or is late.
-    pub(super) fn more_fallbacks(&mut self, view: View<'_>, is_slow: bool) -> Vec<Target> {
-        if self.options.strict || self.tallies.verdict() == Verdict::Reached {
+    /// Adds targets for a quorum that is in doubt: the skipped owners, and a fallback for each uncovered owner that has
+    /// failed or is late.
+    pub(super) fn more_targets(&mut self, view: View<'_>, is_late: bool) -> Vec<Target> {
+        if self.tallies.verdict() == Verdict::Reached {
             return Vec::new();
         }
-        let wants = |owner: &NodeId| {
-            !self.covered.contains(owner)
-                && !self.has_fallback_for(*owner)
-                && (is_slow || !self.tallies.awaits(*owner))
+        let members = view.members;
+        let may_count = |owner| {
+            self.confirmed.contains_key(&owner)
+                || (self.tallies.awaits(owner) && members.is_responsive(owner))
         };
-        let owners: Vec<NodeId> = self.list.holders.iter().copied().filter(wants).collect();
+        let lacks_owners = !self.options.is_quorum(view, &self.list, may_count);
+        let mut more =
+            if self.options.strict { Vec::new() } else { self.fallbacks_for(view, is_late, lacks_owners) };
+        if lacks_owners {
+            more.extend(self.skipped.drain(..).map(|node| Target { node, fallback_for: None }));
+        }
+        for target in &more {
+            self.await_target(*target);
+        }
+        more
+    }
+
+    fn fallbacks_for(&self, view: View<'_>, is_late: bool, lacks_owners: bool) -> Vec<Target> {
+        let members = view.members;
+        let has_fallback = |owner| {
+            let mut fallbacks = self.targets().filter(|target| target.fallback_for == Some(owner));
+            fallbacks.any(|Target { node, .. }| !self.refused.contains(&node) && members.is_responsive(node))
+        };
+        let wants = |&owner: &NodeId| {
+            !self.covered.contains(&owner)
+                && !has_fallback(owner)
+                && (is_late || !self.tallies.awaits(owner) || (lacks_owners && !members.is_responsive(owner)))
+        };
         // A fallback whose owner has since acknowledged can cover another.
         let is_idle = |node: NodeId| match self.asked.get(&node) {
             None => true,
@@ -227,14 +309,10 @@ impl Spread {
             Some(None) => false,
         };
         let is_free = |node: NodeId| is_idle(node) && can_take(view, &self.list, node);
-        let spared = |node: NodeId| view.members.is_draining(node);
-        let fallbacks = self.list.reachable_fallbacks(&view.state().ring, &is_free, &spared);
-        let pair = |(owner, node)| Target { node, fallback_for: Some(owner) };
-        let more: Vec<Target> = owners.into_iter().zip(fallbacks).map(pair).collect();
-        for target in &more {
-            self.await_target(*target);
-        }
-        more
+        // The owner's whole site may be cut off, so a near fallback is the better one here.
+        let rank = |_, node| view.fallback_rank(node, node) + u8::from(members.is_far(node));
+        let owners = self.list.holders.iter().copied().filter(wants);
+        self.list.assign_fallbacks(owners, &view.state().ring, is_free, rank)
     }
 
     /// The acknowledgements in the list that is furthest from its quorum.
@@ -263,14 +341,18 @@ impl Spread {
 }
 
 fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
-    if list.holders.iter().all(|&owner| view.members.is_up(owner)) {
+    // An unresponsive owner gets a fallback before it is suspected only if the quorum needs one.
+    let has_quorum = options.is_quorum(view, list, |owner| view.members.is_responsive(owner));
+    let is_trusted = |node| has_quorum || view.members.is_responsive(node) || !list.holders.contains(&node);
+    if has_quorum && list.holders.iter().all(|&owner| view.members.is_up(owner)) {
         return list.holders.iter().map(|&node| Target { node, fallback_for: None }).collect();
     }
     let mut targets: SmallVec<[Target; 4]> = if options.strict {
         SmallVec::new()
     } else {
-        let (takes, spared) = (|node| can_take(view, list, node), |node| view.members.is_draining(node));
-        list.sloppy_targets(&list.holders, &view.state().ring, takes, spared).into()
+        let takes = |node| can_take(view, list, node) && is_trusted(node);
+        let rank = |owner, node| view.fallback_rank(owner, node);
+        list.sloppy_targets(&list.holders, &view.state().ring, takes, rank).into()
     };
     for &node in list.holders.iter().filter(|&&owner| view.members.is_not_down(owner)) {
         if !targets.iter().any(|target| target.node == node) {

@@ -6,6 +6,9 @@ use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 /// The delay before each retry. Their sum is about the time that failure detection takes.
 const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
+/// The delay between the retries of a request that waits out an overload.
+const BUSY_PAUSE_MS: u64 = 100;
+
 /// The action after an attempt.
 #[derive(Debug)]
 pub enum Next {
@@ -21,13 +24,15 @@ pub struct Retries {
     request: Request,
     pauses: usize,
     is_relayed: bool,
+    /// Whether `busy` is retried until the deadline. That suits a client which slows down when it has to wait.
+    pub waits_while_busy: bool,
     /// Set once an attempt may have been written. No later refusal undoes that.
     unknown: Option<Failure>,
 }
 
 impl Retries {
     pub fn new(request: Request) -> Self {
-        Self { request, pauses: 0, is_relayed: false, unknown: None }
+        Self { request, pauses: 0, is_relayed: false, waits_while_busy: false, unknown: None }
     }
 
     /// Builds the next attempt, with the remaining time as its timeout.
@@ -66,6 +71,9 @@ impl Retries {
             Failure::Full { .. } | Failure::StoreFailed { .. } if may_relay => {
                 self.is_relayed = true;
                 return Next::Again(0);
+            }
+            Failure::Busy { .. } if self.waits_while_busy && self.pauses >= 2 && BUSY_PAUSE_MS < left_ms => {
+                return Next::Again(BUSY_PAUSE_MS);
             }
             Failure::Stopping { .. } | Failure::Left { .. } | Failure::Full { .. } => false,
             _ => failure.is_worth_retrying(),

@@ -18,6 +18,7 @@ use crate::ids::OpId;
 use crate::in_transit::InTransit;
 use crate::message::{Body, Replicate, ReplicateEncoded};
 use crate::pending::{HandoffStep, Pending};
+use crate::rate_limit::TokenBucket;
 use crate::record::{Encoded, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
@@ -83,6 +84,10 @@ pub(super) struct Handoff {
     pub(super) bytes_sent: usize,
     records_in_transit: InTransit,
     bytes_in_transit: InTransit,
+    /// This node's share of the transfer limit.
+    rate_limit: TokenBucket,
+    /// What was sent for each hint of the last page, on average.
+    hint_bytes: Option<u64>,
     /// Hints whose deletion is pending in the store.
     deleting: BTreeSet<Row>,
     /// Unreadable hints that have not been deleted.
@@ -104,20 +109,17 @@ pub(super) struct Handoff {
 
 impl Handoff {
     /// Begins by reading the first page.
-    pub(super) fn new(
-        owner: NodeId,
-        partitions: Partitions,
-        discard: Option<Discard>,
-        cx: &mut Context<'_>,
-    ) -> Self {
+    pub(super) fn new(owner: NodeId, view: View<'_>, discard: Option<Discard>, cx: &mut Context<'_>) -> Self {
         let mut handoff = Self {
             owner,
-            partitions,
+            partitions: view.state().partitions,
             cursor: None,
             sent: BTreeMap::new(),
             bytes_sent: 0,
             records_in_transit: InTransit::default(),
             bytes_in_transit: InTransit::default(),
+            rate_limit: TokenBucket::default(),
+            hint_bytes: None,
             deleting: BTreeSet::new(),
             unreadable: BTreeSet::new(),
             is_reading: false,
@@ -128,14 +130,25 @@ impl Handoff {
             last_progress_at: cx.now.monotonic,
             discard,
         };
-        handoff.read_next_page(cx);
+        handoff.read_next_page(cx, view);
         handoff
     }
 
-    pub(super) fn read_next_page(&mut self, cx: &mut Context<'_>) {
+    /// This node's share of the transfer limit, which every other member may be using for the same owner. Zero for none.
+    fn bytes_per_second(&self, view: View<'_>) -> u64 {
+        let senders = view.members.liveness.up().filter(|&peer| peer != self.owner).count() as u64 + 1;
+        if self.discard.is_some() { 0 } else { view.state().limits.bytes_per_second.div_ceil(senders) }
+    }
+
+    pub(super) fn read_next_page(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.is_reading = true;
-        let (owner, after, limit) =
+        let (owner, after, mut limit) =
             (self.owner, self.cursor.clone(), cx.page_records(cx.config.handoff_window));
+        if let rate @ 1.. = self.bytes_per_second(view) {
+            // Half a second's worth. The first page shows how large hints are.
+            let fitting = self.hint_bytes.map_or(1, |bytes| rate / 2 / bytes.max(1));
+            limit = limit.min(usize::try_from(fitting).unwrap_or(usize::MAX)).max(1);
+        }
         let query = StoreQuery::Hints { owner, after, limit, partitions: self.partitions };
         cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
     }
@@ -146,7 +159,8 @@ impl Handoff {
     }
 
     /// Whether to read the next page now.
-    pub(super) fn has_space(&mut self, cx: &Context<'_>) -> bool {
+    pub(super) fn has_space(&mut self, cx: &Context<'_>, view: View<'_>) -> bool {
+        let bytes_per_second = self.bytes_per_second(view);
         let (now, in_flight) = (cx.now.monotonic, self.sent.len() + self.deleting.len());
         let before_page = |pages: usize| cx.config.handoff_window.saturating_mul(pages - 1);
         let (local, max) = (before_page(PAGES_IN_FLIGHT), before_page(PAGES_IN_FLIGHT_MAX));
@@ -154,6 +168,7 @@ impl Handoff {
             && !self.is_at_end
             && self.bytes_sent < self.bytes_in_transit.window(now, BYTES_IN_FLIGHT, BYTES_IN_FLIGHT_MAX)
             && in_flight <= self.records_in_transit.window(now, local, max)
+            && self.rate_limit.may_request(now, bytes_per_second)
     }
 
     /// Delivers a page.
@@ -162,6 +177,7 @@ impl Handoff {
         self.last_progress_at = cx.now.monotonic;
         self.is_at_end = hints.is_empty();
         self.cursor = hints.last().map(|(row, ..)| row.clone()).or(self.cursor.take());
+        let (count, mut page_bytes) = (hints.len() as u64, 0);
         for (row, record, purge_epoch) in hints {
             let Some(record) = record else {
                 self.skip_unreadable(cx, view, row);
@@ -184,6 +200,7 @@ impl Handoff {
             let op = cx.ids.operation();
             let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
             let hash = encoded.hash();
+            page_bytes += encoded.bytes().len() as u64;
             self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, fallbacks, is_rerouted });
             // This saves the owner from encoding and hashing the record. Release 0.1 does not accept
             // pre-encoded records.
@@ -209,6 +226,8 @@ impl Handoff {
                 self.send(cx, view, node, Replicate { fallback_for, ..replicate.clone() });
             }
         }
+        self.rate_limit.spend(page_bytes);
+        self.hint_bytes = page_bytes.checked_div(count);
     }
 
     /// Skips an unreadable hint, and has it repaired from the owners. A mark is deleted anyway. A full hint
@@ -357,7 +376,7 @@ fn leaver_targets(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Targ
         members.is_not_down(node)
             && (is_owner || node != me && members.is_up(node) && !state.is_leaving(node))
     };
-    list.sloppy_targets(&list.holders, &state.ring, takes, |node| members.is_draining(node))
+    list.sloppy_targets(&list.holders, &state.ring, takes, |owner, node| view.fallback_rank(owner, node))
 }
 
 fn route(cx: &Context<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {

@@ -227,6 +227,13 @@ impl Hints {
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         let retry_after_ms = cx.config.retry_after_ms;
+        // An idle handoff is waiting for the transfer limit.
+        let mut paced = Vec::new();
+        for (&owner, handoff) in self.handoffs.iter_mut().filter(|(_, handoff)| handoff.is_idle()) {
+            handoff.last_progress_at = now;
+            paced.push(owner);
+        }
+        paced.into_iter().for_each(|owner| self.advance(cx, view, owner));
         let is_stuck = |owner: NodeId, handoff: &Handoff| {
             now >= handoff.last_progress_at.plus_ms(self.backoff.wait_ms(
                 view,
@@ -250,7 +257,7 @@ impl Hints {
             .filter(|owner| self.may_deliver(view, *owner, cx.me.node) && !self.handoffs.contains_key(owner))
             .collect();
         for owner in ready {
-            let handoff = Handoff::new(owner, view.state().partitions, None, cx);
+            let handoff = Handoff::new(owner, view, None, cx);
             self.handoffs.insert(owner, handoff);
         }
     }
@@ -312,8 +319,8 @@ impl Hints {
                 // Hints may have been added behind the cursor.
                 self.refresh_counts(cx);
             }
-        } else if handoff.has_space(cx) {
-            handoff.read_next_page(cx);
+        } else if handoff.has_space(cx, view) {
+            handoff.read_next_page(cx, view);
         }
     }
 }

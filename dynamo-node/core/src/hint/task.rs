@@ -31,7 +31,7 @@ impl Hints {
         }
         let discard = Discard::begin(cx, view, owner, accepts_loss)?;
         self.finished_drops.remove(&owner);
-        let handoff = Handoff::new(owner, view.state().partitions, Some(discard), cx);
+        let handoff = Handoff::new(owner, view, Some(discard), cx);
         self.handoffs.insert(owner, handoff);
         Ok(())
     }

@@ -1,25 +1,29 @@
-//! This node's observations of the members: liveness, distance, clocks, addresses and catch-up status.
+//! This node's observations of the members: liveness, distance, backlogs, slow disks, clocks, addresses and catch-up status.
 //!
 //! Membership itself is explicit in the cluster metadata (`state`), and is never inferred from these (Dynamo
 //! §4.8.1).
 
 pub(crate) mod addresses;
+mod backlogs;
 pub(crate) mod caught_up;
 mod clocks;
 mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
+mod slow_disks;
 mod timeouts;
 pub(crate) mod unknown_epochs;
 mod voting;
 pub(crate) mod waiting;
 
 pub(crate) use addresses::Addresses;
+pub(crate) use backlogs::Backlogs;
 pub(crate) use caught_up::CaughtUp;
 pub(crate) use clocks::Clocks;
 pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
+pub(crate) use slow_disks::SlowDisks;
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
@@ -27,11 +31,16 @@ use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
+use shared::wire::frame::Traffic;
 
 use crate::context::Context;
 use crate::load::Load;
+use crate::message::Backlog;
 use crate::state::ClusterState;
 use crate::time::Instant;
+
+/// The most that a link's backlog adds to a timeout. A write that waits longer expires.
+const QUEUEING_MAX_MS: u64 = 2_000;
 
 /// What this node observes of all members, itself included.
 #[derive(Debug)]
@@ -39,6 +48,8 @@ pub(crate) struct Members {
     pub(crate) me: NodeId,
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
+    pub(crate) backlogs: Backlogs,
+    pub(crate) slow_disks: SlowDisks,
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
@@ -59,10 +70,31 @@ impl Members {
         node == self.me || self.liveness.is_up(node)
     }
 
-    /// Whether writes should wait for a node as their coordinator. That ends well before it is suspected.
-    pub(crate) fn is_responsive(&self, cx: &Context<'_>, node: NodeId) -> bool {
-        let limit_ms = cx.config.reroute_after_ms + self.allowance_ms([node]);
-        node == self.me || self.liveness.responds_within(node, cx.now.monotonic, limit_ms)
+    /// Whether requests should wait for a node. That ends well before it is suspected.
+    pub(crate) fn is_responsive(&self, node: NodeId) -> bool {
+        node == self.me || self.liveness.is_responsive(node)
+    }
+
+    /// Whether another owner should coordinate because this one's disk is slow. If most are, none is better.
+    pub(crate) fn is_slow_among(&self, node: NodeId, owners: &[NodeId]) -> bool {
+        let slow = owners.iter().filter(|&&owner| self.slow_disks.contains(owner));
+        self.slow_disks.contains(node) && 2 * slow.count() <= owners.len()
+    }
+
+    /// Records the send queue to a peer.
+    pub(crate) fn set_backlog(&mut self, node: NodeId, backlog: Backlog, now: Instant) {
+        self.backlogs.set(node, backlog, self.round_trip_ms(node), now);
+    }
+
+    /// Whether a node is responsive, but such a message could not be sent to it soon.
+    pub(crate) fn is_link_full(&self, node: NodeId, traffic: Traffic, bytes: usize) -> bool {
+        let refuses = |backlog: Backlog| backlog.refuses(traffic, bytes, self.round_trip_ms(node));
+        self.backlogs.of(node).is_some_and(refuses) && self.is_responsive(node)
+    }
+
+    /// The longest that a message to a responsive node waits before it is sent.
+    pub(crate) fn queueing_ms(&self, node: NodeId) -> u64 {
+        self.backlogs.of(node).filter(|_| self.is_responsive(node)).map_or(0, Backlog::longest_ms)
     }
 
     /// Whether a node should be avoided because it is about to stop. Its responses still count.
@@ -107,6 +139,13 @@ impl Members {
             return 0;
         }
         2 * nodes.into_iter().map(|node| self.round_trip_ms(node)).max().unwrap_or(0)
+    }
+
+    /// What distance, send queues and recent delays add to a timeout for the responses of these nodes.
+    pub(crate) fn measured_delay_ms(&self, nodes: impl IntoIterator<Item = NodeId>) -> u64 {
+        let of = |node| 2 * self.round_trip_ms(node) + (2 * self.queueing_ms(node)).min(QUEUEING_MAX_MS);
+        let is_idle_lan = self.farthest_ms() == 0 && self.backlogs.is_empty();
+        self.liveness.jitter_ms() + if is_idle_lan { 0 } else { nodes.into_iter().map(of).max().unwrap_or(0) }
     }
 
     /// Polls each live member until it holds no hints for this node (rule P7).

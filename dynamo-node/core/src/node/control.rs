@@ -102,7 +102,7 @@ impl Node {
         let readings = [
             background::rebuild(view, status),
             background::handoff(view, status),
-            background::transfer(view, status, &mut self.transfers, now),
+            background::transfer(view, status, &self.transfers, self.anti_entropy.is_rate_limited(), now),
             background::repair(view, status, &self.repairs.tasks()),
         ];
         let jobs = self.meter.measure(now, readings.into_iter().flatten().collect());

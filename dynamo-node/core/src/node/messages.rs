@@ -196,6 +196,7 @@ impl Node {
                 let equal = self.anti_entropy.on_message(&mut cx, view, from, message, has_complete_copy);
                 self.on_exchanges_done(now, equal, effects);
             }
+            Body::SlowDisk(for_ms) => self.members.slow_disks.on_notice(&cx, from, for_ms),
             Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
             Body::Clock((op, wall)) => self.members.clocks.on_message(&cx, from, op, wall),
             Body::AskVersion(op) => {

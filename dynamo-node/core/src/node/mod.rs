@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
+use shared::wire::Feature;
 use shared::wire::status::Counters;
 
 use crate::admin::bootstrap::Bootstrap;
@@ -33,7 +34,8 @@ use crate::hint::Hints;
 use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
-    Addresses, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, UnknownEpochs, WaitingNodes,
+    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, SlowDisks,
+    UnknownEpochs, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
@@ -164,6 +166,8 @@ impl Node {
             me: me.node,
             liveness: LivenessTable::default(),
             distances: Distances::default(),
+            backlogs: Backlogs::default(),
+            slow_disks: SlowDisks::default(),
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
@@ -313,7 +317,7 @@ impl Node {
         ];
         let member_only = view!(self).map(|view| {
             [
-                (self.members.liveness.deadline(&self.config), "liveness"),
+                (self.members.liveness.deadline(), "liveness"),
                 (self.hints.deadline(retry_after_ms), "hint"),
                 (self.members.caught_up.deadline(retry_after_ms), "caught_up"),
                 (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
@@ -371,6 +375,7 @@ impl Node {
                 self.on_peer_unreachable(now, node, effects);
             }
             Input::RoundTrip(node, round_trip_us) => self.members.set_round_trip(node, round_trip_us),
+            Input::Backlog(node, backlog) => self.members.set_backlog(node, backlog, now.monotonic),
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
@@ -413,9 +418,7 @@ impl Node {
         if view!(self).is_none() {
             return;
         }
-        for node in self.members.liveness.tick(&mut cx!(self, now, effects), &self.members.distances) {
-            self.on_peer_unreachable(now, node, effects);
-        }
+        self.detect_failures(now, effects);
         let mut cx = cx!(self, now, effects);
         self.members.clocks.tick(&mut cx, &self.members.liveness);
         self.members.request_hint_counts(&mut cx);
@@ -432,6 +435,30 @@ impl Node {
         self.complete_catch_up(now, effects);
         self.advance_transfers(now, effects);
         self.advance_proposals(now, effects);
+    }
+
+    /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
+    fn detect_failures(&mut self, now: Now, effects: &mut Effects) {
+        let failures = self.members.liveness.tick(&mut cx!(self, now, effects), &self.members.distances);
+        for node in failures.down {
+            self.on_peer_unreachable(now, node, effects);
+        }
+        for node in failures.unresponsive {
+            self.for_each_coordinator(now, effects, &|coordinator, cx, view| {
+                coordinator.unresponsive(cx, view, node);
+            });
+        }
+        self.members.backlogs.tick(now.monotonic);
+        // Older releases would go on routing to this node.
+        let can_tell =
+            view!(self).is_some_and(|view| view.state().protocol.supports(Feature::SlowDiskNotices));
+        let oldest = self.oldest_store_request().filter(|_| can_tell);
+        self.members.slow_disks.tick(&mut cx!(self, now, effects), &self.members.liveness, oldest);
+    }
+
+    /// When the oldest store operation that a request still waits for was submitted.
+    pub fn oldest_store_request(&self) -> Option<Instant> {
+        self.shards.iter().filter_map(|shard| shard.pending.oldest_request()).min()
     }
 
     fn gossip_round(&mut self, now: Now, effects: &mut Effects) {
@@ -479,8 +506,7 @@ impl Node {
         for request in requests {
             self.anti_entropy.begin(&mut cx, view, request);
         }
-        let transfers = &mut self.transfers;
-        self.anti_entropy.release(&mut cx, || transfers.may_request(now.monotonic, view.state()));
+        self.anti_entropy.release(&mut cx, view, !view.state().limits.is_paused);
     }
 
     /// Resumes hinted handoff in both directions, and anti-entropy, with a peer that is back up.

@@ -43,7 +43,7 @@ pub(crate) fn status(
         // The token bucket is not empty at every instant of a limited transfer.
         let is_near_limit = bytes_per_second > 0 && job.bytes_per_second >= Some(bytes_per_second / 5 * 4);
         job.limit = match job.kind {
-            JobKind::Transfer if is_near_limit => Limit::TransferRate { bytes_per_second },
+            JobKind::Transfer | JobKind::Rebuild if is_near_limit => Limit::TransferRate { bytes_per_second },
             _ => status.limit.clone(),
         };
     }
@@ -80,7 +80,8 @@ pub(crate) fn handoff(view: View<'_>, status: &NodeReport) -> Option<(Job, Readi
 pub(crate) fn transfer(
     view: View<'_>,
     status: &NodeReport,
-    transfers: &mut Transfers,
+    transfers: &Transfers,
+    is_rate_limited: bool,
     now: Instant,
 ) -> Option<(Job, Reading)> {
     let (state, me) = (view.state(), view.members.me);
@@ -107,7 +108,7 @@ pub(crate) fn transfer(
     }
     if state.limits.is_paused {
         job.limit = Limit::Paused;
-    } else if !transfers.may_request(now, state) {
+    } else if is_rate_limited {
         job.limit = Limit::TransferRate { bytes_per_second: state.limits.bytes_per_second };
     } else if is_blocked && !is_filling {
         job.limit = unreachable(view, &job.senders);

@@ -6,6 +6,7 @@
 pub mod phase;
 pub mod placement;
 pub mod preference;
+mod primaries;
 
 mod places;
 

@@ -52,37 +52,45 @@ impl PreferenceList {
         ring.clockwise(self.partition).take(self.nodes).filter(|node| !self.holders.contains(node))
     }
 
-    /// The reachable fallbacks, with draining nodes last.
-    pub fn reachable_fallbacks<'a>(
-        &'a self,
-        ring: &'a Ring,
-        is_reachable: impl Fn(NodeId) -> bool + Copy + 'a,
-        is_draining: impl Fn(NodeId) -> bool + Copy + 'a,
-    ) -> impl Iterator<Item = NodeId> + 'a {
-        let reachable = move || self.fallbacks(ring).filter(move |&node| is_reachable(node));
-        let draining = reachable().filter(move |&node| is_draining(node));
-        reachable().filter(move |&node| !is_draining(node)).chain(draining)
+    /// Pairs each owner with a different usable fallback: the first one of the lowest `rank(owner, fallback)`. An owner
+    /// gets none if they run out.
+    pub fn assign_fallbacks(
+        &self,
+        owners: impl IntoIterator<Item = NodeId>,
+        ring: &Ring,
+        is_usable: impl Fn(NodeId) -> bool,
+        rank: impl Fn(NodeId, NodeId) -> u8,
+    ) -> Vec<Target> {
+        let mut targets: Vec<Target> = Vec::new();
+        for owner in owners {
+            let is_free = |&node: &NodeId| is_usable(node) && targets.iter().all(|taken| taken.node != node);
+            let mut best: Option<(u8, NodeId)> = None;
+            for node in self.fallbacks(ring).filter(is_free) {
+                let rank = rank(owner, node);
+                best = best.filter(|&(lowest, _)| lowest <= rank).or(Some((rank, node)));
+                if rank == 0 {
+                    break;
+                }
+            }
+            targets.extend(best.map(|(_, node)| Target { node, fallback_for: Some(owner) }));
+        }
+        targets
     }
 
-    /// The targets of a sloppy quorum (Dynamo §4.6): each reachable owner, and the next reachable fallback
-    /// for each unreachable one. An owner has no target if the fallbacks run out. Draining nodes are used
-    /// last.
+    /// The targets of a sloppy quorum (Dynamo §4.6): each reachable owner, and a reachable fallback for each other
+    /// one. See [`Self::assign_fallbacks`].
     pub fn sloppy_targets(
         &self,
         owners: &[NodeId],
         ring: &Ring,
         is_reachable: impl Fn(NodeId) -> bool,
-        is_draining: impl Fn(NodeId) -> bool,
+        rank: impl Fn(NodeId, NodeId) -> u8,
     ) -> Vec<Target> {
-        let (is_reachable, is_draining) = (&is_reachable, &is_draining);
-        let mut reachable_fallbacks = self.reachable_fallbacks(ring, is_reachable, is_draining);
-        let target = |owner: &NodeId| {
-            if is_reachable(*owner) {
-                Some(Target { node: *owner, fallback_for: None })
-            } else {
-                let node = reachable_fallbacks.next()?;
-                Some(Target { node, fallback_for: Some(*owner) })
-            }
+        let absent = owners.iter().copied().filter(|&owner| !is_reachable(owner));
+        let fallbacks = self.assign_fallbacks(absent, ring, &is_reachable, rank);
+        let target = |&owner: &NodeId| {
+            let own = is_reachable(owner).then_some(Target { node: owner, fallback_for: None });
+            own.or_else(|| fallbacks.iter().copied().find(|target| target.fallback_for == Some(owner)))
         };
         owners.iter().filter_map(target).collect()
     }
@@ -106,7 +114,7 @@ mod tests {
         let list = PreferenceList::of(&placed, PartitionId(2), 5);
         let absent = [NodeId(1), NodeId(2), NodeId(4)];
         let reaches = |node: NodeId| !absent.contains(&node);
-        let targets = list.sloppy_targets(&list.holders, &ring, reaches, |_| false);
+        let targets = list.sloppy_targets(&list.holders, &ring, reaches, |_, _| 0);
         let expected = [
             Target { node: NodeId(5), fallback_for: Some(NodeId(1)) },
             Target { node: NodeId(3), fallback_for: None },
@@ -114,7 +122,10 @@ mod tests {
         assert_eq!(targets, expected, "5 stands in for 1; nobody is left for 2");
         let of_1 = |draining: u64| {
             let reaches = |node: NodeId| node != NodeId(1);
-            list.sloppy_targets(&list.holders, &ring, reaches, |node| node == NodeId(draining))[0].node.0
+            list.sloppy_targets(&list.holders, &ring, reaches, |_, node| u8::from(node == NodeId(draining)))
+                [0]
+            .node
+            .0
         };
         assert_eq!((of_1(9), of_1(4)), (4, 5), "4 is spared as long as there is another");
     }

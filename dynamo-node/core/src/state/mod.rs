@@ -11,7 +11,7 @@ pub mod quorums;
 pub mod replication;
 pub mod transition;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -153,6 +153,9 @@ pub struct ClusterState {
     /// Each partition's load at the last rebalance, which later plans keep balanced. Empty before the first.
     #[serde(with = "DemandSince::<4>")]
     pub load: Vec<PartitionLoad>,
+    /// The zones whose nodes are first in no list that has another owner.
+    #[serde(with = "DemandSince::<4>")]
+    pub no_primary_zones: BTreeSet<Name>,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -227,6 +230,7 @@ impl From<InitialState> for ClusterState {
             replication: Replication::default(),
             reassignments: Vec::new(),
             load: Vec::new(),
+            no_primary_zones: BTreeSet::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_total: 0,

@@ -6,7 +6,6 @@
 
 mod fill;
 mod old_copy;
-mod rate_limit;
 
 use std::collections::BTreeMap;
 
@@ -26,7 +25,6 @@ use crate::view::View;
 
 use fill::{Fill, FillOptions};
 use old_copy::{CopyState, OldCopy};
-use rate_limit::TokenBucket;
 
 /// The tick interval while transfers are active.
 const TICK_MS: u64 = 100;
@@ -43,7 +41,6 @@ pub(crate) struct Transfers {
     /// Former owners' requests to repair from their old copies: the id to respond to, and the time of the
     /// last attempt.
     verifications: BTreeMap<(NodeId, PartitionId), (OpId, Option<Instant>)>,
-    rate_limit: TokenBucket,
     /// Whether the search for old copies is still running.
     is_searching: bool,
     last_tick: Option<Instant>,
@@ -169,11 +166,6 @@ impl Transfers {
         }
     }
 
-    /// Whether the pause flag and the bandwidth limit allow requesting more records.
-    pub(crate) fn may_request(&mut self, now: Instant, state: &ClusterState) -> bool {
-        !state.limits.is_paused && self.rate_limit.may_request(now, state.limits.bytes_per_second)
-    }
-
     /// Accounts for the records that an exchange received.
     pub(crate) fn record_progress(
         &mut self,
@@ -183,7 +175,6 @@ impl Transfers {
         purpose: Purpose,
         progress: ExchangeProgress,
     ) {
-        self.rate_limit.spend(progress.bytes);
         cx.counters.transferred_records += progress.records;
         cx.counters.transferred_bytes += progress.bytes;
         if let Some(fill) = self.fills.get_mut(&partition).filter(|_| purpose == Purpose::Fill) {

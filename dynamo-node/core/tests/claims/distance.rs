@@ -2,6 +2,7 @@
 
 mod failures;
 mod reads;
+mod slowness;
 
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;

@@ -6,7 +6,7 @@
 /// A value with some fields changed. Settings are `#[non_exhaustive]`, which rules out struct update syntax.
 macro_rules! changed {
     ($base:expr; $($field:ident: $value:expr),+) => {{
-        let mut value = $base;
+        let mut value = Clone::clone(&$base);
         $(value.$field = $value;)+
         value
     }};

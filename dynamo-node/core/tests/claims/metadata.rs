@@ -29,8 +29,12 @@ fn settings_propagate_and_change_by_compare_and_set() {
     let before = settings(&mut fixture, 1);
     assert_eq!((before.r, before.w, before.siblings_max), (2, 2, 64));
     let after = changed!(before; w: 3, siblings_max: 1, durability: Durability::Buffered);
-    let set = |before, version, after| Command::SetCluster { before, version, after };
-    assert!(matches!(fixture.admin(2, set(before, None, after)), Ok(Done::Set { version: 2 })));
+    let set = |before: &ClusterConfig, version, after: &ClusterConfig| Command::SetCluster {
+        before: before.clone(),
+        version,
+        after: after.clone(),
+    };
+    assert!(matches!(fixture.admin(2, set(&before, None, &after)), Ok(Done::Set { version: 2 })));
     fixture.run_for(2_000);
     for node in 1..=3 {
         assert_eq!(settings(&mut fixture, node), after, "node {node}");
@@ -40,14 +44,14 @@ fn settings_propagate_and_change_by_compare_and_set() {
     let second = fixture.put_with(2, "cart", Some("eggs"), &RequestOptions::default());
     assert!(matches!(second, Err(Failure::TooManySiblings { max: 1, .. })), "{second:?}");
 
-    for stale in [set(before, None, after), set(after, Some(1), before)] {
+    for stale in [set(&before, None, &after), set(&after, Some(1), &before)] {
         let refused = fixture.admin(1, stale);
         assert!(
             matches!(&refused, Err(Failure::Conflict { reason }) if reason.contains("nothing was changed"))
         );
     }
-    let one = set(after, None, changed!(after; r: 1));
-    let other = set(after, None, changed!(after; r: 3));
+    let one = set(&after, None, &changed!(after; r: 1));
+    let other = set(&after, None, &changed!(after; r: 3));
     let results = fixture.admins(&[(1, one), (3, other)]);
     assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 1, "{results:?}");
     let now = settings(&mut fixture, 1);
@@ -57,7 +61,7 @@ fn settings_propagate_and_change_by_compare_and_set() {
         changed!(now; value_bytes_max: 0),
         changed!(now; siblings_max: 0),
     ] {
-        assert!(fixture.admin(1, set(now, None, wrong)).is_err(), "{wrong:?}");
+        assert!(fixture.admin(1, set(&now, None, &wrong)).is_err(), "{wrong:?}");
     }
     assert_eq!(settings(&mut fixture, 1), now);
 }

@@ -90,11 +90,13 @@ fn only_settings_that_the_old_release_lacks_wait_for_the_upgrade() {
         expects: BucketExpects::Either,
         patch: Box::new(patch),
     };
-    fixture.admin(1, cluster(before, after)).unwrap();
+    fixture.admin(1, cluster(before.clone(), after.clone())).unwrap();
     fixture.admin(1, bucket(patch!(w: Some(Some(1))))).unwrap();
 
-    let newer =
-        [cluster(after, changed!(after; background: background)), bucket(patch!(quota_keys: Some(Some(5))))];
+    let newer = [
+        cluster(after.clone(), changed!(after; background: background)),
+        bucket(patch!(quota_keys: Some(Some(5)))),
+    ];
     for command in newer.clone() {
         let refused = fixture.admin(1, command);
         assert!(

@@ -43,10 +43,10 @@ fn an_older_node_gets_the_whole_command_or_nothing() {
     let receive = |protocol, command: &Command| {
         let mut command =
             compat::decode_command(protocol, &compat::encode_command(protocol, command).ok()?).unwrap();
-        // Pacing that does not change need not be sent.
+        // Pacing and zones that do not change need not be sent.
         if let Command::SetCluster { before, after, .. } = &mut command {
             after.background.take_if(|after| *after == before.background.unwrap_or_default());
-            before.background = None;
+            (before.background, before.no_primary_zones) = (None, None);
         }
         Some(command)
     };
@@ -97,7 +97,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         let mut node: NodeReport = any(seed);
         (node.integrity, node.process) = Default::default();
         node.peers = vec![any(seed)];
-        node.peers[0].purge_blocker = None;
+        (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
 

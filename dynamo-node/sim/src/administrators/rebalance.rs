@@ -19,6 +19,7 @@ pub(crate) fn draw(world: &mut World, hot: &[PartitionId]) -> Option<Reassignmen
         share: member.weight.into(),
         spare_bytes: u64::MAX,
         nearby_permille: 0,
+        may_be_primary: true,
     };
     let (nodes, rng): (Vec<Node>, _) = (members.iter().map(node).collect(), &mut world.rng);
     let busy = rng.pick(&nodes).id;

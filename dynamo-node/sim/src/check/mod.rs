@@ -119,6 +119,9 @@ pub enum Check {
     OneTransition,
     /// A ring change completes once all members are up.
     RingRests,
+    /// During a burst, writes succeed or are refused at once, and small requests are not delayed. Service is normal soon
+    /// after it, and soon after one disk becomes slow.
+    Recovery,
     /// A node honours its contract with the runtime, such as sending valid messages and not busy-looping.
     Conduct,
 }

@@ -130,6 +130,7 @@ impl Mutant {
         self.expose_replication(options);
         self.expose_distance(options);
         self.expose_races(options);
+        self.expose_overload(options);
     }
 
     fn classes(self) -> &'static [Class] {
@@ -196,6 +197,8 @@ impl Mutant {
             | Self::PutsSkipQueue
             | Self::SkipsHandover
             | Self::FreesOutrankedTurn
+            | Self::UnboundedQueue
+            | Self::HidesSlowDisk
             | Self::SupersedesUnshown
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],

@@ -14,9 +14,6 @@ use crate::mutant::{self, Mutant};
 use crate::network::{Delivery, Hold};
 use crate::observer::Observer;
 
-/// The maximum transit time of a forwarded request, whose stream has a deadline.
-const FORWARD_MAX_US: u64 = 300_000;
-
 /// How many records a message carries.
 fn records(body: &Body) -> u64 {
     match body {
@@ -78,14 +75,16 @@ impl World {
         // An update must be safe however late it arrives.
         let is_update = matches!(&envelope.body, Body::Forward { request, .. } if matches!(request.verb, Verb::Update(_)));
         let latest_us = match envelope.body {
-            Body::Forward { .. } if !is_update => self.now_us + FORWARD_MAX_US,
+            Body::Forward { .. } if !is_update => self.now_us + self.setup.forward_max_us,
             _ => u64::MAX,
         };
         if self.network.loses_records && records(&envelope.body) > 0 {
             return self.coverage.count("message lost");
         }
         let sent_us = self.leaves_at(from, to, records(&envelope.body));
-        let sent_us = self.crosses_at(from, to, bytes.len(), sent_us);
+        let sent_us = self.crosses_at((from, to), &envelope.body, bytes.len(), sent_us);
+        self.report_backlogs(from);
+        let Some(sent_us) = sent_us else { return };
         self.bytes_sent += bytes.len() as u64;
         match self.network.delivery(from, to, sent_us, &mut self.rng) {
             Delivery::Lost => self.coverage.count("message lost"),

@@ -12,6 +12,7 @@ mod dispatch;
 mod exemptions;
 mod expiry;
 mod joins;
+mod lanes;
 mod lifecycle;
 mod quorums;
 mod replication;
@@ -93,8 +94,7 @@ pub struct World {
     pub bytes_sent: u64,
     /// When each link finishes sending its queued records, by sender and receiver.
     busy_until_us: BTreeMap<(usize, usize), u64>,
-    /// When each link between two zones finishes sending its queued messages.
-    wan_busy_until_us: BTreeMap<(usize, usize), u64>,
+    pub(crate) lanes: lanes::Lanes,
     /// The latency of each open call from another zone, in microseconds.
     far_calls: BTreeMap<CallId, u64>,
     /// The source of all randomness.
@@ -189,7 +189,7 @@ impl World {
             records_sent: 0,
             bytes_sent: 0,
             busy_until_us: BTreeMap::new(),
-            wan_busy_until_us: BTreeMap::new(),
+            lanes: lanes::Lanes::default(),
             far_calls: BTreeMap::new(),
             rng,
             machines,

@@ -58,16 +58,6 @@ impl World {
         owner.or_else(|| local.get(self.rng.index(local.len())).copied())
     }
 
-    /// When a message that is ready at some time has crossed to its receiver's zone.
-    pub(super) fn crosses_at(&mut self, from: usize, to: usize, bytes: usize, ready_us: u64) -> u64 {
-        let (from, to) = (self.setup.zone_of(from), self.setup.zone_of(to));
-        let Some(wan) = self.setup.wan.filter(|_| from != to) else { return ready_us };
-        let busy_until_us = self.wan_busy_until_us.entry((from, to)).or_default();
-        self.coverage.add("message queued between zones", (*busy_until_us > self.now_us).into());
-        *busy_until_us = self.now_us.max(*busy_until_us) + wan.transmission_us(bytes);
-        ready_us.max(*busy_until_us) + wan.latency_us(from, to)
-    }
-
     /// Reports the round-trip time of a link that has just come up, as the daemon does.
     pub(super) fn report_round_trip(&mut self, position: usize, peer: NodeId) {
         let (Some(wan), Some(other)) = (self.setup.wan, self.position_of(peer)) else { return };

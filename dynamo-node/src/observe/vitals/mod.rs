@@ -45,6 +45,8 @@ pub(crate) struct Monitor {
     episodes: VecDeque<Episode>,
     disk: VecDeque<DiskReading>,
     syncs: Syncs,
+    /// The mean time of the last syncs that completed.
+    last_sync_us: u64,
     awake_ms: u64,
     /// When the last process pause ended.
     resumed_ms: u64,
@@ -89,6 +91,7 @@ impl Monitor {
             episodes: VecDeque::new(),
             disk: VecDeque::new(),
             syncs: Syncs::default(),
+            last_sync_us: 0,
             awake_ms: 0,
             resumed_ms: 0,
             adopted_ms: 0,
@@ -168,15 +171,25 @@ impl Monitor {
     }
 
     /// Records one second's readings. `count` and `total_us` are the number and duration of syncs since
-    /// startup.
-    pub(crate) fn observe(&mut self, now: Now, status: &NodeReport, (count, total_us): (u64, u64)) {
+    /// startup, and `pending_ms` is the age of the oldest unfinished store operation.
+    pub(crate) fn observe(
+        &mut self,
+        now: Now,
+        status: &NodeReport,
+        (count, total_us): (u64, u64),
+        pending_ms: u64,
+    ) {
         let (at_ms, store) = (ms(now), &status.store);
         self.observe_peers(at_ms, status);
         if self.machine.loss.is_none() && status.partitions_compared == status.partitions_owned {
             // The node has caught up, so a later loss is unrelated to how the store was opened.
             self.opened = (Recovery::Intact, status.whoami.boot);
         }
-        if let Some(mean_us) = (total_us - self.syncs.total_us).checked_div(count - self.syncs.count) {
+        let completed_us = (total_us - self.syncs.total_us).checked_div(count - self.syncs.count);
+        self.last_sync_us = completed_us.unwrap_or(self.last_sync_us);
+        // A hung disk completes no sync. On a slow one, an operation waits for two.
+        let pending_us = Some(pending_ms * 1_000).filter(|&us| us >= 1_000_000 && us > 2 * self.last_sync_us);
+        if let Some(mean_us) = completed_us.or(pending_us) {
             self.syncs = Syncs { count, total_us, at_ms, mean_us, mean_before_us: self.syncs.mean_us };
         } else if at_ms > self.syncs.at_ms + SYNC_TTL_MS.max(self.syncs.mean_us / 500) {
             self.syncs.mean_us = 0;

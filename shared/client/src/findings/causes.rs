@@ -11,11 +11,11 @@ fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
 
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     use Check::{
-        AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, Connections, CutOff, Descriptors, Disk,
-        Down, EmptyMember, Failures, Hints, HotKey, HotRange, Late, LossyLink, ManySiblings, MtuBlackHole,
-        NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses, RejectedRequests, Restarts,
-        ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair, StalledTransfer, Uncompared,
-        Unreachable, ZoneDown, ZoneIsolated,
+        AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, CongestedLink, Connections, CutOff,
+        Descriptors, Disk, Down, EmptyMember, Failures, Hints, HotKey, HotRange, Late, LossyLink,
+        ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses,
+        RejectedRequests, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair,
+        StalledTransfer, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -40,7 +40,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         (MtuBlackHole, CutOff) => symptom.node.is_none() || mentions(cause, symptom),
 
         // `since_ms` is set only for a slow disk, which packet loss does not explain.
-        (LossyLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
+        (LossyLink | CongestedLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
         (ClientErrors | RejectedRequests, Failures) => cause.severity != Severity::Note,
         (Quota, Failures) => cause.severity == Severity::Critical,
         (Down | CutOff | ZoneDown | ZoneIsolated, Uncompared) => symptom.severity != Severity::Note,
@@ -53,6 +53,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         | (SiblingLimit, ManySiblings | Failures)
         | (Paused | Stalled, StalledTransfer)
         | (SlowReplica | Late | LossyLink, Objective)
+        | (CongestedLink, Objective | Failures | ClientErrors | Hints | StalledRepair | StalledTransfer)
         | (HotKey, HotRange) => true,
         _ => false,
     }

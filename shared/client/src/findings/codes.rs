@@ -291,6 +291,10 @@ checks! {
         "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated.",
         "The finding gives the time and the partitions. The node's log names the corrupt files.",
         "Restore an earlier backup with `dynamo-ctl restore --deleted`. The finding stays until `dynamo-ctl repair verify --acknowledge-loss`.";
+    CongestedLink "congested-link":
+        "Writes need more than a link between nodes carries, so they become hints or are refused as busy.",
+        "`dynamo-ctl status` shows the queueing delay and loss between zones, and `node show NODE` per peer.",
+        "Write less, add bandwidth, or remove the packet loss. `dynamo-ctl client list` shows who writes the most.";
 }
 
 impl fmt::Display for Check {

@@ -123,6 +123,8 @@ criteria! {
         "lossy-link: minimum share of packets lost in the last 30 seconds.";
     packet_loss_for_ms "packet-loss-for" Time 8 * SECOND_MS,
         "lossy-link: for how many of those seconds at least 5% were lost. This excludes bursts.";
+    congested_for_ms "congested-for" Time 5 * SECOND_MS,
+        "congested-link: for how many of the last 30 seconds a link's send queue was full.";
     connections_permille "connections" Share 900,
         "connections: share of a port's connection limit in use.";
     descriptors_permille "descriptors" Share 850,

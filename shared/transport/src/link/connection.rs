@@ -6,18 +6,20 @@
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
 use shared::wire::frame::Kind;
 use shared::wire::{Plane, Protocol};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::error::LinkError;
 use crate::link::batch::MessageBatch;
 use crate::link::closing::Close;
 use crate::link::incoming::Incoming;
-use crate::link::state::{Link, Outgoing, outgoing};
+use crate::link::lane::{LaneId, Outgoing, QueueDelay, Urgency};
+use crate::link::state::{Link, outgoing};
 use crate::link::stream::BATCH_BYTES;
 use crate::pki::identity::Identity;
 
@@ -48,6 +50,8 @@ pub struct PathStats {
     pub min_rtt: Duration,
     /// The smoothed round-trip time, which includes queueing.
     pub rtt: Duration,
+    /// Messages, or batches of them, that expired before they could be sent.
+    pub expired: u64,
 }
 
 /// Closes the connection on drop. Background tasks hold the `Link` instead, so they do not keep it open.
@@ -94,7 +98,7 @@ impl Connection {
     pub async fn ask_without_deadline(&self, payload: Bytes) -> Result<Bytes, LinkError> {
         let link = self.link();
         let mut request = link.pending.register().ok_or_else(|| link.close_reason())?;
-        link.send(Kind::Ask, request.correlation, payload).await?;
+        link.send(outgoing(Kind::Ask, request.correlation, payload)?, None).await?;
         let outcome = (&mut request.outcome).await.map_err(|_| link.close_reason())?;
         outcome.map_err(|reason| LinkError::Declined { addr: link.peer.addr, reason })
     }
@@ -104,21 +108,63 @@ impl Connection {
     /// Messages up to 64 KiB arrive in order. So do longer ones, but short messages may overtake them.
     /// Messages still queued when the connection closes are lost.
     pub fn try_tell(&self, payload: Bytes) -> Result<(), LinkError> {
-        self.link().try_queue(outgoing(Kind::Tell, 0, payload)?)
+        self.link().try_queue(outgoing(Kind::Tell, 0, payload)?, None)
     }
 
     /// Like [`Self::try_tell`], but queues a whole batch or nothing.
     pub fn try_tell_all(&self, batch: &MessageBatch) -> Result<(), LinkError> {
-        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())))
+        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())), None)
     }
 
     /// Like [`Self::try_tell`], but waits for queue capacity until the deadline.
     pub async fn tell(&self, payload: Bytes, deadline: Instant) -> Result<(), LinkError> {
         let link = self.link();
-        match timeout_at(deadline, link.send(Kind::Tell, 0, payload)).await {
+        match timeout_at(deadline, link.send(outgoing(Kind::Tell, 0, payload)?, None)).await {
             Ok(sent) => sent,
             Err(_) => Err(LinkError::Deadline { addr: link.peer.addr }),
         }
+    }
+
+    /// Like [`Self::try_tell`], with a priority and an expiry. Only messages of the same priority stay in order.
+    #[doc(hidden)]
+    pub fn try_send(&self, payload: Bytes, urgency: Urgency) -> Result<(), LinkError> {
+        self.link().try_queue(outgoing(Kind::Tell, 0, payload)?, Some(urgency))
+    }
+
+    /// Like [`Self::try_send`], but queues a whole batch or nothing.
+    #[doc(hidden)]
+    pub fn try_send_all(&self, batch: &MessageBatch, urgency: Urgency) -> Result<(), LinkError> {
+        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(batch.frames())), Some(urgency))
+    }
+
+    /// Like [`Self::try_send`], but waits for queue capacity until the message expires.
+    #[doc(hidden)]
+    pub async fn send(&self, payload: Bytes, urgency: Urgency) -> Result<(), LinkError> {
+        let link = self.link();
+        let sent =
+            timeout(urgency.expires_after, link.send(outgoing(Kind::Tell, 0, payload)?, Some(urgency)));
+        sent.await.unwrap_or(Err(LinkError::Deadline { addr: link.peer.addr }))
+    }
+
+    /// How long a message would wait in its queue, unless it is background traffic.
+    #[doc(hidden)]
+    pub fn queue_delay(&self) -> QueueDelay {
+        let link = self.link();
+        let queued = |id| link.lane(id).delay(&link.quinn);
+        // Without receipts, what QUIC has buffered is unknown.
+        let buffered =
+            |id| if link.has_all_lanes { link.lane(id).buffer_delay(&link.quinn) } else { Duration::ZERO };
+        let [control, values] = [LaneId::Quick, LaneId::Values].map(|id| queued(id) + buffered(id));
+        QueueDelay { control, values: values.max(control), bulk: queued(LaneId::Bulk) }
+    }
+
+    /// Whether so little is outstanding that short values can go with control traffic, without delaying it. With
+    /// an older release they always do.
+    #[doc(hidden)]
+    pub fn is_lightly_loaded(&self) -> bool {
+        let outstanding = |id| self.link().lane(id).outstanding();
+        !self.link().has_all_lanes
+            || outstanding(LaneId::Quick) + outstanding(LaneId::Values) < BATCH_BYTES as u64
     }
 
     /// Receives the next message. Returns `None` once the connection is closed and drained.
@@ -170,6 +216,7 @@ impl Connection {
             sent_bytes: udp_tx.bytes,
             min_rtt: path.min_rtt,
             rtt: path.rtt,
+            expired: LaneId::ALL.iter().map(|&id| self.link().lane(id).expired.load(Relaxed)).sum(),
         }
     }
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use quinn::{EndpointConfig, Runtime, TokioRuntime};
-use shared::wire::Plane;
+use shared::wire::{Feature, Plane};
 use tokio::sync::{Mutex, mpsc};
 
 use crate::error::LinkError;
@@ -183,13 +183,14 @@ impl Endpoint {
             closing::close(&quinn, Close::Refused, &reason);
             LinkError::WrongPeer { addr, reason }
         })?;
-        let streams = Streams::open(&quinn).await.map_err(|error| match error {
-            StreamSetupError::Lost(error) => closing::dial_error(addr, error),
-            StreamSetupError::Protocol(reason) => LinkError::WrongPeer { addr, reason: reason.into() },
-        })?;
         let (_, protocol) = negotiated_protocol(&quinn).ok_or_else(|| {
             let reason = "no protocol version was negotiated".to_owned();
             LinkError::WrongPeer { addr, reason }
+        })?;
+        let all_lanes = plane == Plane::Peer && protocol.supports(Feature::Lanes);
+        let streams = Streams::open(&quinn, all_lanes).await.map_err(|error| match error {
+            StreamSetupError::Lost(error) => closing::dial_error(addr, error),
+            StreamSetupError::Protocol(reason) => LinkError::WrongPeer { addr, reason: reason.into() },
         })?;
         let peer = Peer { identity, plane, protocol, addr, accepted: false };
         let (settings, counters, revoked) = (&inner.settings, &inner.counters, &inner.revoked);

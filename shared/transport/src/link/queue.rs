@@ -152,6 +152,16 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
+    /// The size of the queued messages.
+    pub(crate) fn bytes(&self) -> usize {
+        self.lock().bytes
+    }
+
+    /// Inspects the oldest message.
+    pub(crate) fn front<R>(&self, inspect: impl FnOnce(&T) -> R) -> Option<R> {
+        self.lock().messages.front().map(inspect)
+    }
+
     /// Rejects further pushes. Queued messages remain readable.
     pub(crate) fn close(&self) {
         self.lock().closed = true;

@@ -1,52 +1,31 @@
 //! State shared by the tasks of one connection: queues, pending requests and the close reason.
 //!
-//! Each connection has five tasks: a reader and a writer for each of its two streams, and a supervisor that
+//! Each connection has a reader and a writer task for each of its streams, and a supervisor that
 //! watches for a close, the maximum age and certificate expiry.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::wire::frame::{Frame, Kind, NotAFrame, PAYLOAD_BYTES_MAX};
+use shared::wire::frame::{Frame, Kind, NotAFrame, PAYLOAD_BYTES_MAX, Traffic};
 use shared::wire::{Plane, Protocol};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::error::LinkError;
 use crate::link::closing::{self, Close};
 use crate::link::counters::{Refusal, SharedCounters};
 use crate::link::incoming::{Incoming, Responder};
+use crate::link::lane::{Lane, LaneId, Outgoing, Queued, Urgency};
 use crate::link::pending::Pending;
-use crate::link::queue::{ByteSize, PushError, Queue};
+use crate::link::queue::{PushError, Queue};
 use crate::link::stream::{self, Streams};
 use crate::pki::identity::Identity;
 use crate::pki::revocation::{RevocationList, Watch};
-use crate::settings::{QUICK_PAYLOAD_BYTES_MAX, Settings};
+use crate::settings::Settings;
 
 /// An in-flight request takes one permit, plus one for each multiple of this size.
 const REQUEST_BYTES_PER_PERMIT: usize = 16 * 1024;
-
-/// An entry in a send queue.
-#[derive(Debug)]
-pub(crate) enum Outgoing {
-    Frame {
-        frame: Frame,
-        // A response holds its request's permit until written, so a peer that stops reading responses gets
-        // backpressure.
-        _permit: Option<OwnedSemaphorePermit>,
-    },
-    /// Short, pre-encoded frames.
-    Frames(Bytes),
-}
-
-impl ByteSize for Outgoing {
-    fn bytes(&self) -> usize {
-        match self {
-            Self::Frame { frame, .. } => frame.payload.len() + shared::wire::frame::HEADER_BYTES,
-            Self::Frames(frames) => frames.len(),
-        }
-    }
-}
 
 /// The remote side of a connection.
 #[derive(Debug)]
@@ -74,8 +53,11 @@ pub(crate) struct Link {
     pub(crate) settings: Arc<Settings>,
     pub(crate) pending: Pending,
     pub(crate) inbox: Queue<Incoming>,
-    pub(crate) quick: Queue<Outgoing>,
-    pub(crate) bulk: Queue<Outgoing>,
+    /// Indexed by [`LaneId`].
+    lanes: [Lane; 4],
+    /// Whether the connection has a stream for every lane, and receipts.
+    pub(crate) has_all_lanes: bool,
+    pub(crate) receipt_is_due: Notify,
     in_flight: Arc<Semaphore>,
     in_flight_max: u32,
     close_reason: watch::Sender<Option<LinkError>>,
@@ -93,7 +75,6 @@ impl Link {
     ) -> Arc<Self> {
         let (settings, counters) = (Arc::clone(endpoint.settings), Arc::clone(endpoint.counters));
         let watch = endpoint.revoked.watch();
-        let outgoing = || Queue::new(settings.queue_messages_max, settings.queue_bytes_max);
         let in_flight_max = u32::try_from(settings.asks_in_flight_max.max(1)).unwrap_or(u32::MAX);
         counters.opened(peer.accepted);
         let link = Arc::new(Self {
@@ -102,8 +83,9 @@ impl Link {
             opened: Instant::now(),
             pending: Pending::default(),
             inbox: Queue::new(settings.queue_messages_max, settings.queue_bytes_max),
-            quick: outgoing(),
-            bulk: outgoing(),
+            lanes: LaneId::ALL.map(|_| Lane::new(&settings)),
+            has_all_lanes: streams.has_all_lanes(),
+            receipt_is_due: Notify::new(),
             in_flight: Arc::new(Semaphore::new(in_flight_max as usize)),
             in_flight_max,
             close_reason: watch::Sender::new(None),
@@ -115,17 +97,23 @@ impl Link {
         link
     }
 
-    pub(crate) fn try_queue(&self, outgoing: Outgoing) -> Result<(), LinkError> {
-        self.stream_for(&outgoing).try_push(outgoing).map_err(|error| match error {
+    pub(crate) fn lane(&self, id: LaneId) -> &Lane {
+        self.lanes.get(id as usize).expect("there is a lane for each id")
+    }
+
+    /// Queues a message without blocking. Without an urgency it is control traffic, and never expires.
+    pub(crate) fn try_queue(&self, outgoing: Outgoing, urgency: Option<Urgency>) -> Result<(), LinkError> {
+        let (queue, queued) = self.route(outgoing, urgency);
+        queue.try_push(queued).map_err(|error| match error {
             PushError::Full(_) => LinkError::Full { addr: self.peer.addr },
             PushError::Closed(_) => self.close_reason(),
         })
     }
 
     /// Like [`Self::try_queue`], but waits for capacity.
-    pub(crate) async fn send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
-        let outgoing = outgoing(kind, correlation, payload)?;
-        self.stream_for(&outgoing).push(outgoing).await.map_err(|_| self.close_reason())
+    pub(crate) async fn send(&self, outgoing: Outgoing, urgency: Option<Urgency>) -> Result<(), LinkError> {
+        let (queue, queued) = self.route(outgoing, urgency);
+        queue.push(queued).await.map_err(|_| self.close_reason())
     }
 
     /// Queues a response or rejection, which holds the request's permit until written.
@@ -138,9 +126,9 @@ impl Link {
             (Kind::Refusal, Bytes::from(message))
         };
         let frame = Frame { kind, correlation, payload };
-        let outgoing = Outgoing::Frame { frame, _permit: Some(permit) };
+        let (queue, queued) = self.route(Outgoing::Frame { frame, _permit: Some(permit) }, None);
         // This fails only if the connection is closed. The permits bound the number of queued responses.
-        let _ = self.stream_for(&outgoing).force_push(outgoing);
+        let _ = queue.force_push(queued);
     }
 
     /// Dispatches a received frame, waiting while limits are reached. Returns false if the connection is
@@ -158,7 +146,7 @@ impl Link {
     }
 
     async fn receive_request(self: &Arc<Self>, frame: Frame) -> bool {
-        self.bulk.capacity().await;
+        self.lane(LaneId::Bulk).queue.capacity().await;
         let permits = 1 + frame.payload.len() / REQUEST_BYTES_PER_PERMIT;
         let permits = u32::try_from(permits).unwrap_or(u32::MAX).min(self.in_flight_max);
         // Try without awaiting first, which would use up the task's cooperative budget. Later requests would
@@ -217,17 +205,15 @@ impl Link {
         }
         closing::close(&self.quinn, close, reason);
         self.in_flight.close();
-        self.quick.clear();
-        self.bulk.clear();
+        self.lanes.iter().for_each(|lane| lane.queue.clear());
         self.inbox.close();
         self.pending.close();
     }
 
-    fn stream_for(&self, outgoing: &Outgoing) -> &Queue<Outgoing> {
-        match outgoing {
-            Outgoing::Frame { frame, .. } if frame.payload.len() > QUICK_PAYLOAD_BYTES_MAX => &self.bulk,
-            _ => &self.quick,
-        }
+    fn route(&self, outgoing: Outgoing, urgency: Option<Urgency>) -> (&Queue<Queued>, Queued) {
+        let traffic = urgency.map_or(Traffic::Control, |urgency| urgency.traffic);
+        let lane = self.lane(LaneId::of(traffic, &outgoing, self.has_all_lanes));
+        (&lane.queue, Queued::new(outgoing, urgency.map(|urgency| urgency.expires_after)))
     }
 
     /// Handles connection loss, maximum age, and expiry or revocation of the peer's certificate.

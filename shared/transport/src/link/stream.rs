@@ -1,29 +1,43 @@
-//! The two long-lived streams of a connection, and their reader and writer tasks.
+//! The long-lived streams of a connection, and their reader and writer tasks.
 //!
-//! The connecting end opens both and identifies each by its first byte. Short frames use the quick stream,
-//! long ones the lower-priority bulk stream. Queued frames are coalesced, because a stream or task per
-//! message costs four times as much.
+//! The connecting end opens them all, and identifies each by its first byte. Every connection has the quick and the
+//! bulk lane. One between nodes of protocol 4 has all four, and receipts. Queued frames are coalesced, because a
+//! stream or task per message costs four times as much.
 
 use std::array;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
 use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
 use shared::wire::frame::{FrameDecoder, NotAFrame, PAYLOAD_BYTES_MAX};
+use tokio::time::Instant;
 
 use crate::link::closing::Close;
-use crate::link::queue::Queue;
-use crate::link::state::{Link, Outgoing};
+use crate::link::lane::{LaneId, Outgoing};
+use crate::link::receipts::{self, RECEIPT_BYTES};
+use crate::link::state::Link;
+use crate::link::yielding::{Reading, Yielding};
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
-/// The first byte of each stream, and the server's acknowledgement of admission.
-const QUICK: u8 = b'Q';
-const BULK: u8 = b'B';
+/// The first byte of each stream: the lanes in the order of [`LaneId`], then the receipts.
+const TWO_LANES: &[u8] = b"QB";
+const ALL_LANES: &[u8] = b"qbvgr";
+
+/// The server's acknowledgement of admission.
 const WELCOME: u8 = b'W';
 
-/// quinn sends higher-priority streams first. The default is 0.
-const BULK_PRIORITY: i32 = -1;
+/// quinn sends higher-priority streams first, and takes turns among equal ones. The quick lane has the default, 0.
+const RECEIPTS_PRIORITY: i32 = 1;
+const VALUES_PRIORITY: i32 = -1;
+const BACKGROUND_PRIORITY: i32 = -2;
+
+/// In one of every few time slices, values take turns with background traffic. That leaves it a tenth of a full link,
+/// so that a rebuild still ends.
+const SLICE_MS: u128 = 100;
+const SHARED_SLICE_EVERY: u128 = 5;
 
 /// The target size of a write or receive batch. A single frame may exceed it.
 pub(crate) const BATCH_BYTES: usize = 64 * 1024;
@@ -34,11 +48,8 @@ const COPY_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of chunks per read.
 const CHUNKS: usize = 64;
 
-/// A connection's two bidirectional streams.
-pub(crate) struct Streams {
-    quick: (SendStream, RecvStream),
-    bulk: (SendStream, RecvStream),
-}
+/// A connection's bidirectional streams, in the order of their first bytes above.
+pub(crate) struct Streams(Vec<(SendStream, RecvStream)>);
 
 /// Opening or accepting the streams failed.
 #[derive(Debug)]
@@ -50,51 +61,57 @@ pub(crate) enum StreamSetupError {
 }
 
 impl Streams {
-    /// Opens and identifies both streams, then waits for admission.
-    pub(crate) async fn open(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
-        let mut quick = connection.open_bi().await?;
-        let mut bulk = connection.open_bi().await?;
-        quick.0.write_all(&[QUICK]).await?;
-        bulk.0.write_all(&[BULK]).await?;
+    /// Opens and identifies the streams, then waits for admission.
+    pub(crate) async fn open(
+        connection: &quinn::Connection,
+        all_lanes: bool,
+    ) -> Result<Self, StreamSetupError> {
+        let mut streams = Self(Vec::new());
+        for &kind in if all_lanes { ALL_LANES } else { TWO_LANES } {
+            let mut stream = connection.open_bi().await?;
+            stream.0.write_all(&[kind]).await?;
+            streams.0.push(stream);
+        }
         let mut welcome = [0];
-        quick.1.read_exact(&mut welcome).await?;
+        streams.quick().1.read_exact(&mut welcome).await?;
         if welcome != [WELCOME] {
             return Err(StreamSetupError::Protocol("invalid admission response"));
         }
-        Ok(Self { quick, bulk }.prioritised())
+        Ok(streams)
     }
 
-    /// Accepts both streams, in either order.
+    /// Accepts the streams, in any order. The first shows which set the peer opens.
     pub(crate) async fn accept(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
-        let (mut quick, mut bulk) = (None, None);
-        while quick.is_none() || bulk.is_none() {
+        let (mut streams, mut kinds) = (BTreeMap::new(), TWO_LANES);
+        while streams.len() < kinds.len() {
             let mut stream = connection.accept_bi().await?;
             let mut announced = [0];
             stream.1.read_exact(&mut announced).await?;
-            let slot = match announced {
-                [QUICK] => &mut quick,
-                [BULK] => &mut bulk,
-                _ => return Err(StreamSetupError::Protocol("a stream of an unknown kind was opened")),
+            let [announced] = announced;
+            if streams.is_empty() && ALL_LANES.contains(&announced) {
+                kinds = ALL_LANES;
+            }
+            let Some(place) = kinds.iter().position(|&kind| kind == announced) else {
+                return Err(StreamSetupError::Protocol("a stream of an unknown kind was opened"));
             };
-            if slot.replace(stream).is_some() {
+            if streams.insert(place, stream).is_some() {
                 return Err(StreamSetupError::Protocol("the same kind of stream was opened twice"));
             }
         }
-        match (quick, bulk) {
-            (Some(quick), Some(bulk)) => Ok(Self { quick, bulk }.prioritised()),
-            _ => Err(StreamSetupError::Protocol("a stream is missing")),
-        }
+        Ok(Self(streams.into_values().collect()))
     }
 
     /// Confirms admission to the client.
     pub(crate) async fn welcome(&mut self) -> Result<(), StreamSetupError> {
-        Ok(self.quick.0.write_all(&[WELCOME]).await?)
+        Ok(self.quick().0.write_all(&[WELCOME]).await?)
     }
 
-    fn prioritised(self) -> Self {
-        // This fails only if the stream is closed, which the first write detects.
-        let _ = self.bulk.0.set_priority(BULK_PRIORITY);
-        self
+    pub(crate) fn has_all_lanes(&self) -> bool {
+        self.0.len() == ALL_LANES.len()
+    }
+
+    fn quick(&mut self) -> &mut (SendStream, RecvStream) {
+        self.0.first_mut().expect("every connection has the quick lane")
     }
 }
 
@@ -124,26 +141,61 @@ impl From<ReadExactError> for StreamSetupError {
 
 /// Starts the readers and writers.
 pub(crate) fn spawn(link: &Arc<Link>, streams: Streams) {
-    let Streams { quick, bulk } = streams;
-    tokio::spawn(write(Arc::clone(link), |link| &link.quick, quick.0));
-    tokio::spawn(write(Arc::clone(link), |link| &link.bulk, bulk.0));
-    tokio::spawn(read(Arc::clone(link), quick.1, QUICK_PAYLOAD_BYTES_MAX));
-    tokio::spawn(read(Arc::clone(link), bulk.1, PAYLOAD_BYTES_MAX));
+    let mut streams = streams.0.into_iter();
+    for (id, (send, receive)) in LaneId::ALL.into_iter().zip(&mut streams) {
+        tokio::spawn(write(Arc::clone(link), id, send));
+        tokio::spawn(read(Arc::clone(link), id, receive));
+    }
+    if let Some(stream) = streams.next() {
+        // This fails only if the stream is closed, which the first write detects.
+        let _ = stream.0.set_priority(RECEIPTS_PRIORITY);
+        receipts::spawn(link, stream);
+    }
 }
 
-/// Writes queued frames in batches until the connection closes.
-async fn write(link: Arc<Link>, queue_of: fn(&Link) -> &Queue<Outgoing>, mut stream: SendStream) {
-    let queue = queue_of(&link);
+fn priority_of(link: &Link, id: LaneId) -> i32 {
+    let is_shared = || {
+        link.lane(LaneId::Background).unconfirmed() >= RECEIPT_BYTES
+            && (link.opened.elapsed().as_millis() / SLICE_MS).is_multiple_of(SHARED_SLICE_EVERY)
+    };
+    match id {
+        LaneId::Quick => 0,
+        LaneId::Values | LaneId::Bulk if !is_shared() => VALUES_PRIORITY,
+        _ => BACKGROUND_PRIORITY,
+    }
+}
+
+/// Writes a lane's frames in batches until the connection closes.
+async fn write(link: Arc<Link>, id: LaneId, mut stream: SendStream) {
+    let (lane, mut priority) = (link.lane(id), 0);
     let mut frames = Vec::new();
-    let mut batch = Batch::default();
-    while queue.take(&mut frames, BATCH_BYTES).await {
+    let (mut batch, mut yielding) = (Batch::default(), Yielding::default());
+    loop {
+        let is_limited = link.has_all_lanes && lane.unconfirmed() >= 2 * RECEIPT_BYTES;
+        let window =
+            if is_limited { lane.window(&link.quinn, |_| u64::MAX).await } else { Some(BATCH_BYTES) };
+        let Some(bytes_max) = window.map(|window| window.min(BATCH_BYTES)) else { return };
+        if !lane.queue.take(&mut frames, bytes_max).await {
+            return;
+        }
         reschedule().await;
-        queue.take_more(&mut frames, BATCH_BYTES);
-        if frames.iter().any(|outgoing| batch.add(outgoing).is_err()) {
+        lane.queue.take_more(&mut frames, bytes_max);
+        lane.drop_expired(&mut frames);
+        if frames.iter().any(|queued| batch.add(&queued.outgoing).is_err()) {
             link.close(Close::Done, "a message was too long to send");
             return;
         }
-        let written = stream.write_all_chunks(batch.chunks()).await;
+        let wanted = priority_of(&link, id);
+        if std::mem::replace(&mut priority, wanted) != wanted {
+            // This fails only if the stream is closed, which the write detects.
+            let _ = stream.set_priority(wanted);
+        }
+        let written = if id == LaneId::Background {
+            write_yielding(&link, &mut stream, batch.chunks(), &mut yielding).await
+        } else {
+            lane.count_written(batch.chunks().iter().map(Bytes::len).sum());
+            stream.write_all_chunks(batch.chunks()).await
+        };
         batch.clear();
         frames.clear();
         match written {
@@ -156,6 +208,34 @@ async fn write(link: Arc<Link>, queue_of: fn(&Link) -> &Queue<Outgoing>, mut str
             }
         }
     }
+}
+
+/// Writes background data in pieces, since one page can be larger than its window.
+async fn write_yielding(
+    link: &Link,
+    stream: &mut SendStream,
+    chunks: &mut [Bytes],
+    yielding: &mut Yielding,
+) -> Result<(), WriteError> {
+    let lane = link.lane(LaneId::Background);
+    let mut limit = |path: &quinn::PathStats| {
+        let request_bytes =
+            [LaneId::Quick, LaneId::Values, LaneId::Bulk].map(|id| link.lane(id).written()).iter().sum();
+        let quinn::PathStats { rtt, min_rtt, cwnd: congestion_window, congestion_events, .. } = *path;
+        yielding.window(
+            Instant::now(),
+            Reading { rtt, min_rtt, congestion_window, congestion_events, request_bytes },
+        )
+    };
+    for chunk in chunks {
+        while !chunk.is_empty() {
+            let Some(free) = lane.window(&link.quinn, &mut limit).await else { return Ok(()) };
+            let piece = chunk.split_to(free.min(chunk.len()));
+            lane.count_written(piece.len());
+            stream.write_chunk(piece).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Moves this task to the back of the run queue. A newly woken task runs first, and would write single frames
@@ -214,14 +294,21 @@ impl Batch {
 }
 
 /// Reads frames until the stream or connection closes.
-async fn read(link: Arc<Link>, mut stream: RecvStream, payload_bytes_max: usize) {
-    let mut decoder = FrameDecoder::new(payload_bytes_max);
+async fn read(link: Arc<Link>, id: LaneId, mut stream: RecvStream) {
+    let is_short = matches!(id, LaneId::Quick | LaneId::Values);
+    let mut decoder = FrameDecoder::new(if is_short { QUICK_PAYLOAD_BYTES_MAX } else { PAYLOAD_BYTES_MAX });
+    let mut unconfirmed = 0;
     let mut chunks: [Bytes; CHUNKS] = array::from_fn(|_| Bytes::new());
     loop {
         match stream.read_chunks(&mut chunks).await {
             Ok(Some(arrived)) => {
                 for chunk in chunks.iter_mut().take(arrived) {
+                    unconfirmed += chunk.len() as u64;
                     decoder.push(&std::mem::take(chunk));
+                }
+                if unconfirmed >= RECEIPT_BYTES && link.has_all_lanes {
+                    link.lane(id).read.fetch_add(std::mem::take(&mut unconfirmed), Relaxed);
+                    link.receipt_is_due.notify_one();
                 }
             }
             Ok(None) | Err(ReadError::Reset(_)) => {

@@ -5,6 +5,7 @@ mod conversation;
 mod credentials;
 mod fixture;
 mod garbage;
+mod lanes;
 mod lifetime;
 mod path;
 mod revoked;

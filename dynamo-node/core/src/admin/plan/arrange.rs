@@ -33,9 +33,24 @@ pub(super) fn arrange(
             return Ok((before, ideals));
         }
     }
-    let placement = rearrange(&before, &candidates, n)?;
+    let mut placement = rearrange(&before, &candidates, n)?;
+    if !input.no_primary_zones.is_empty() {
+        // Placement has given the excluded nodes their share of primaries, only for them to be taken away again.
+        let is_same = |old: &[NodeId], new: &[NodeId]| {
+            old.len() == new.len() && new.iter().all(|node| old.contains(node))
+        };
+        let lists = before.lists().iter().zip(placement.ring.lists());
+        let ring =
+            Ring::new(lists.map(|(old, new)| if is_same(old, new) { old } else { new }.clone()).collect());
+        placement.ring = ring.without_primaries(|node| is_excluded(input, draft, node));
+    }
     let ring = by_load(input, &before, &candidates, &placement).unwrap_or(placement.ring);
     Ok((ring, placement.ideal_millireplicas))
+}
+
+/// Whether a node is in a zone without primaries.
+pub(super) fn is_excluded(input: &PlannerInput<'_>, draft: &Draft<'_>, node: NodeId) -> bool {
+    draft.members.get(&node).is_some_and(|member| input.no_primary_zones.contains(&member.zone))
 }
 
 /// Restores the balance of the last rebalance, if there was one. Its measurements may be outdated, so they justify
@@ -56,6 +71,7 @@ fn by_load(
         // Free space is a local observation, which only blockers may use.
         spare_bytes: u64::MAX,
         nearby_permille: 0,
+        may_be_primary: !input.no_primary_zones.contains(&candidate.zone),
     };
     let outcome = balance(&Input {
         nodes: &candidates.iter().map(node).collect::<Vec<_>>(),

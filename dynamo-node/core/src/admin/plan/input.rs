@@ -1,6 +1,6 @@
 //! The inputs of planning: the cluster metadata and this node's observations.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
@@ -27,6 +27,7 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) reassignments: Vec<&'a Reassignment>,
     /// Each partition's load at the last rebalance, or nothing.
     pub(crate) partition_load: &'a [PartitionLoad],
+    pub(crate) no_primary_zones: BTreeSet<Name>,
     /// The quorums for each length of replica list in the ring.
     pub(crate) lists: BTreeMap<usize, ListRules>,
     pub(crate) buckets: &'a BTreeMap<BucketId, Bucket>,

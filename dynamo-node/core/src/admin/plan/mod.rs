@@ -69,6 +69,7 @@ pub(crate) fn make(input: &PlannerInput<'_>, changes: &[Change]) -> Result<Targe
     for (partition, list) in assigned {
         ring.replace(partition, list);
     }
+    let ring = ring.without_primaries(|node| arrange::is_excluded(input, &draft, node));
     let plan = plan(input, changes, &draft, &ring, &ideals);
     let Draft { members, joining, leaving, lost, .. } = draft;
     Ok(Target { members, joining, leaving, lost, ring, plan })

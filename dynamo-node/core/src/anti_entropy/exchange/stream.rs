@@ -3,10 +3,9 @@
 //! A request names the rows that are here already. So a span need not be empty, and no record travels twice.
 
 use super::{Exchange, ExchangeState};
-use crate::backoff::transfer_ms;
 use crate::context::Context;
 use crate::exchange::Compared;
-use crate::message::{AntiEntropyMessage, StreamReply, StreamRequest};
+use crate::message::{AntiEntropyMessage, StreamReply, StreamRequest, transfer_ms};
 use crate::pending::{ExchangeStep, Pending};
 use crate::record::RecordHash;
 use crate::row::Row;
@@ -15,6 +14,10 @@ use crate::view::View;
 
 /// The maximum page size, unless a single record is larger.
 const PAGE_BYTES: usize = 1 << 20;
+
+/// Under a transfer limit, pages shrink so that this many fit in a second.
+const PAGES_PER_SECOND: u64 = 8;
+const PAGE_BYTES_MIN: usize = 16 << 10;
 
 #[derive(Debug)]
 pub(super) enum PageState {
@@ -39,9 +42,7 @@ impl Exchange {
             ExchangeState::Page { state: PageState::Listing, .. } => 0,
             ExchangeState::Page { bytes, .. } => bytes,
             // A fetch has no exact size bound. This estimate allows four concurrent fetches.
-            ExchangeState::Held { .. } | ExchangeState::Records { .. } if self.purpose.is_transfer() => {
-                2 * PAGE_BYTES
-            }
+            ExchangeState::Held { .. } | ExchangeState::Records { .. } if self.is_paced() => 2 * PAGE_BYTES,
             _ => 0,
         }
     }
@@ -49,7 +50,7 @@ impl Exchange {
     /// The extra timeout for an oversized page.
     pub(super) fn oversize_ms(&self) -> u64 {
         let ExchangeState::Page { bytes, .. } = self.stage else { return 0 };
-        transfer_ms((bytes - PAGE_BYTES) as u64)
+        transfer_ms(bytes.saturating_sub(PAGE_BYTES) as u64)
     }
 
     /// Begins a page of the listed spans.
@@ -64,7 +65,10 @@ impl Exchange {
         } else {
             PageState::Held { known: Vec::new(), until: None }
         };
-        self.stage = ExchangeState::Page { state, bytes: bytes_min.max(PAGE_BYTES) };
+        let limited = usize::try_from(self.bytes_per_second / PAGES_PER_SECOND).unwrap_or(usize::MAX);
+        let bytes =
+            if self.bytes_per_second == 0 { PAGE_BYTES } else { limited.clamp(PAGE_BYTES_MIN, PAGE_BYTES) };
+        self.stage = ExchangeState::Page { state, bytes: bytes_min.max(bytes) };
     }
 
     /// Sends the page request that was held back.
@@ -114,7 +118,7 @@ impl Exchange {
         self.stage = ExchangeState::Page { state, bytes: self.page_bytes() };
         for (row, encoded) in records {
             self.progress.records += 1;
-            self.progress.bytes += encoded.bytes().len() as u64;
+            self.received(encoded.bytes().len() as u64);
             let pending = Pending::Exchange(ExchangeStep::Merge { exchange: self.id, row: row.clone() });
             cx.lane(view.synced(row, OpKind::MergeEncoded { encoded, purge_epoch }), pending);
         }

@@ -23,7 +23,7 @@ use shared::token::PartitionId;
 use self::claim::Grants;
 pub(super) use self::puts::row_of_put;
 use self::queue::{KeyQueue, Kind, Queued, Write};
-pub(super) use self::route::{Route, is_worth_waiting, route};
+pub(super) use self::route::{Route, route};
 use self::route::{has_majority, is_stalled};
 use super::update::Waiter;
 use super::{Coordinator, refuse};

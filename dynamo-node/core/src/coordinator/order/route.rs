@@ -37,12 +37,12 @@ pub(in crate::coordinator) fn route(
     let gives_way = is_stalled(cx) && state.is_ordered(row.bucket());
     match caller {
         Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
-            let nodes = candidates(cx, view, (row, verb), gives_way || intake == Intake::Relayed);
+            let nodes = candidates(view, (row, verb), gives_way || intake == Intake::Relayed);
             if nodes.first().is_some_and(|&first| first != me) { Route::Forward(nodes) } else { Route::Here }
         }
         Caller::Node(from, _) if from != me && (gives_way || is_abandoned(cx, request)) => {
             // Only the first owner refuses, so that writes go on if every disk is slow or the sender's clock is wrong.
-            match candidates(cx, view, (row, verb), false).as_slice() {
+            match candidates(view, (row, verb), false).as_slice() {
                 [first, _, ..] if *first == me => Route::Refuse(Failure::StoreFailed {
                     node: cx.name(),
                     reason: "it is stalled".to_owned(),
@@ -61,7 +61,7 @@ fn is_abandoned(cx: &Context<'_>, request: &Request) -> bool {
 }
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
-fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
+fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
     let (members, readers, convergent) = (view.members, view.placed(row).readers(), convergent(view, verb));
     let is_sloppy = |quorums: Convergent| {
         Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
@@ -85,8 +85,10 @@ fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), give
         (
             gives_way && node == members.me,
             !members.is_up(node),
-            !members.is_responsive(cx, node),
+            !members.is_responsive(node),
+            members.is_slow_among(node, readers),
             members.is_draining(node),
+            members.backlogs.is_congested(node),
             moving.is_some_and(|moving| !moving.next.contains(&node)),
         )
     });
@@ -95,7 +97,7 @@ fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), give
 
 /// Whether a member may be coordinating writes. Just after this node's start, that includes owners that have yet to connect.
 pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId, node: NodeId) -> bool {
-    (view.members.is_responsive(cx, node) && view.version_of(node) > 0)
+    (view.members.is_responsive(node) && view.version_of(node) > 0)
         || (view.members.liveness.is_expected(cx, node)
             && view.state().placed(partition).readers().contains(&node))
 }
@@ -103,19 +105,6 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
 pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
     let (partition, owners) = (view.partition_of(row), view.placed(row).readers());
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
-}
-
-/// Whether a quorum that includes a fallback should wait briefly for this node: a responsive owner at the same site.
-pub(in crate::coordinator) fn is_worth_waiting(
-    cx: &Context<'_>,
-    view: View<'_>,
-    row: &Row,
-    node: NodeId,
-) -> bool {
-    view.is_holder(row, node)
-        && view.state().is_ordered(row.bucket())
-        && view.members.is_responsive(cx, node)
-        && !view.members.is_far(node)
 }
 
 /// Whether this node's store is so slow that other owners should take over.

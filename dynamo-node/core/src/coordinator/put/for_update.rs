@@ -6,6 +6,7 @@ use shared::wire::trace::TraceEvent;
 use shared::wire::update::Update;
 
 use super::super::settings::Settings;
+use super::super::spread::Spread;
 use super::super::{RequestParams, Step};
 use super::Put;
 use crate::context::Context;
@@ -33,7 +34,8 @@ impl Put {
         let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
         let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();
         let (params, list) = (RequestParams::for_update(cx, deadline, is_traced), view.preference_list(row));
-        let mut put = Self::new(cx, view, params, batch.request, (row.clone(), list, settings), bytes)?;
+        let spread = Spread::plan(cx, view, list, settings, Some(bytes))?;
+        let mut put = Self::new(cx, view, params, batch.request, (row.clone(), spread, settings), bytes);
         let (fresh, as_owner, absent) = put.prepare_store(cx, view);
         put.submit(cx, view, op, OpKind::Update { batch: Box::new(batch), fresh, as_owner, absent });
         let step = Step::Wait(put.reroute_at.min(deadline));

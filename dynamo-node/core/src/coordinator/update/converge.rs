@@ -10,7 +10,7 @@ use shared::wire::rpc::Answer;
 use shared::wire::update::Updated;
 
 use super::waiter::{Evaluated, Waiter, copies_value};
-use super::{BATCH_MAX, trace};
+use super::{BATCH_MAX, is_queue_full, trace};
 use crate::context::Context;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
@@ -105,6 +105,10 @@ impl Converge {
         self.expire(cx, view);
         let is_starting = matches!(self.phase, Phase::Idle);
         let (op, step) = match event {
+            Event::Submitted(waiter) if is_queue_full(cx, &self.queue) => {
+                waiter.fail(cx, view, &self.row, &Failure::Busy { node: cx.name() });
+                (op, Step::Wait(self.wake))
+            }
             Event::Submitted(waiter) => {
                 self.deadline = self.deadline.min(waiter.deadline);
                 self.queue.push_back(*waiter);

@@ -8,11 +8,11 @@ use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::rpc::{Answer, Request, Response};
 
-use super::{convergent, unavailable, unknown};
+use super::{convergent, unavailable, unknown, value_bytes};
 use crate::context::{Caller, Context};
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
-use crate::message::{Body, KeyVote, Question, VoteRequest};
+use crate::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
 use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -90,6 +90,11 @@ impl Delegate {
                 self.probed.retain(|&probed| probed != node);
                 self.try_next(cx, view, op, false)
             }
+            (Event::Unresponsive { node }, None)
+                if self.probed.last() == Some(&node) && !self.untried.is_empty() =>
+            {
+                self.try_next(cx, view, op, false)
+            }
             (Event::Timer, None) if !self.untried.is_empty() => self.try_next(cx, view, op, false),
             (Event::Timer, _) => self.give_up(cx, view),
             _ => Step::Wait(self.wake),
@@ -119,12 +124,16 @@ impl Delegate {
         let wait_ms =
             if self.untried.is_empty() { cx.config.suspect_after_ms } else { cx.config.reroute_after_ms };
         // Otherwise a nearer owner would overtake the first, and the key would have two coordinators.
-        let allowance_ms = view.members.allowance_ms(self.probed.last().copied());
-        self.wake = cx.now.monotonic.plus_ms(wait_ms + allowance_ms).min(self.deadline);
+        let delay_ms = view.members.measured_delay_ms(self.probed.last().copied());
+        self.wake = cx.now.monotonic.plus_ms(wait_ms + delay_ms).min(self.deadline);
         Step::Wait(self.wake)
     }
 
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, owner: NodeId) -> Step {
+        let bytes = value_bytes(&self.request.verb);
+        if view.members.is_link_full(owner, traffic_by_size(bytes), bytes) {
+            return self.answer(cx, view, Err(Failure::Busy { node: cx.name() }));
+        }
         let mut request = Box::new(self.request.clone());
         // A failure that wrote nothing has to be back in time, or the outcome would be unknown.
         let left_ms = self.deadline.since_ms(cx.now.monotonic).max(1);

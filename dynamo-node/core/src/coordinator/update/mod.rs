@@ -29,13 +29,15 @@ use shared::id::NodeId;
 use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
-use super::forward::Forward;
+use super::forward::{Forward, put_of};
 use super::operation::{Operation, deadline_of};
 use super::order::{Route, route};
 use super::{Coordinator, Entry, Event, Intake, Step, refuse};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::input::key_of;
+use crate::message::traffic_by_size;
+use crate::ring::phase::majority_of;
 use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -48,6 +50,8 @@ pub(super) use waiter::{Waiter, copies_value};
 
 /// The maximum requests in one round.
 const BATCH_MAX: usize = 128;
+
+const QUEUE_DELAY_MAX_MS: u64 = 1_000;
 
 /// An owner that responded this recently gets updates without a probe.
 const ALIVE_FOR_MS: u64 = 20;
@@ -103,6 +107,32 @@ pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
     update.convergent.filter(|_| update.may_converge() && view.state().is_convergent(update.bucket))
 }
 
+/// The size of the values that a request writes.
+fn value_bytes(verb: &Verb) -> usize {
+    match verb {
+        Verb::Update(update) | Verb::TraceUpdate(update) => update.value_bytes(),
+        verb => put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, shared::key::Value::len),
+    }
+}
+
+/// Whether a consensus round would need an owner behind a full link. A convergent update finds out when it writes.
+fn needs_full_link(view: View<'_>, row: &Row, verb: &Verb) -> bool {
+    if view.members.backlogs.is_empty() || convergent(view, verb).is_some() {
+        return false;
+    }
+    let (owners, bytes) = (view.placed(row).readers(), value_bytes(verb));
+    let is_full = |&owner: &NodeId| view.members.is_link_full(owner, traffic_by_size(bytes), bytes);
+    let usable = owners.iter().filter(|owner| view.members.is_responsive(**owner) && !is_full(owner));
+    owners.iter().any(is_full) && usable.count() < majority_of(owners.len())
+}
+
+/// Whether a key's queue is so long that new requests are refused. At its full timeout, every round would start with
+/// requests that are about to expire.
+fn is_queue_full(cx: &Context<'_>, queue: &VecDeque<Waiter>) -> bool {
+    let waited_ms = queue.front().map_or(0, |oldest| cx.now.monotonic.since_ms(oldest.stopwatch.began));
+    queue.len() >= 2 * BATCH_MAX && waited_ms >= QUEUE_DELAY_MAX_MS
+}
+
 /// The size of a majority of a key's owners.
 fn needed(view: View<'_>) -> u8 {
     view.state().key_majority()
@@ -133,6 +163,7 @@ impl Coordinator {
             return refuse(cx, view, caller);
         }
         match route(cx, view, caller, (&row, &request), intake) {
+            Route::Here if needs_full_link(view, &row, &request.verb) => return refuse(cx, view, caller),
             Route::Here => {}
             Route::Forward(owners) => return self.forward_to(cx, view, caller, (row, request), owners),
             Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),

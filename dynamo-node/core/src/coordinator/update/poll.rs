@@ -12,9 +12,8 @@ use smallvec::SmallVec;
 
 use super::trace;
 use super::waiter::Waiter;
-use crate::backoff::transfer_ms;
 use crate::context::Context;
-use crate::message::{Body, Question, VoteRequest};
+use crate::message::{Body, Question, VoteRequest, transfer_ms};
 use crate::record::{Motion, Record};
 use crate::ring::Nodes;
 use crate::ring::phase::majority_of;
@@ -88,7 +87,7 @@ impl Poll {
                 &list.holders,
                 &view.state().ring,
                 |node| view.members.is_up(node),
-                |_| false,
+                |_, _| 0,
             );
             for node in lists.iter_mut().flatten().chain(&mut holders) {
                 *node = targets
@@ -133,7 +132,7 @@ impl Poll {
                 _ => false,
             };
             if is_due {
-                let wait_ms = wait_ms + view.members.allowance_ms([*node]);
+                let wait_ms = wait_ms + view.members.measured_delay_ms([*node]);
                 // The local store always responds.
                 *status = Status::Asked(if *node == me { Instant(u64::MAX) } else { now.plus_ms(wait_ms) });
                 let mut request = Box::new(self.request.clone());

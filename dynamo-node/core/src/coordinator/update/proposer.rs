@@ -12,7 +12,7 @@ use shared::wire::conditional::{RoundPhase, RoundStep};
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
-use super::{BATCH_MAX, needed, trace, unavailable};
+use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
 use crate::context::Context;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
@@ -122,6 +122,10 @@ impl Proposer {
             self.state = State::Idle;
         }
         match (event, std::mem::take(&mut self.state)) {
+            (Event::Submitted(waiter), state) if is_queue_full(cx, &self.queue) => {
+                self.state = state;
+                waiter.fail(cx, view, &self.row, &Failure::Busy { node: cx.name() });
+            }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;
                 (self.deadline, self.state) = (self.deadline.min(waiter.deadline), state);

@@ -15,6 +15,9 @@ use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity};
 use crate::shell::quoted;
 
+/// A disk that takes this long for a sync is reported as stalled.
+const STALLED_SYNC_US: u32 = 5_000_000;
+
 /// A healthy store has one or two journals, and a few more while flushes are behind.
 const JOURNALS_MAX: u32 = 7;
 
@@ -278,13 +281,22 @@ fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 
 fn slow_disk(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
     let since_ms = Some(report.began_ms(EpisodeKind::SlowDisk)?);
-    let sync_us =
-        |report: &Observed| u32::try_from(report.vitals.as_ref()?.sync_us).ok().filter(|us| *us > 0);
+    let sync_us = |report: &Observed| {
+        Some(u32::try_from(report.vitals.as_ref()?.sync_us).unwrap_or(u32::MAX)).filter(|us| *us > 0)
+    };
     let (name, own_us) = (&node.name, sync_us(report)?);
-    let what = format!("the disk of {name} is slow{}: a sync takes {}", snapshot.since(since_ms), ms(own_us));
+    let since = snapshot.since(since_ms);
+    let what = if own_us >= STALLED_SYNC_US {
+        format!(
+            "the disk of {name} is stalled{since}: a sync has been waiting for {}s",
+            report.vitals.as_ref()?.sync_us / 1_000_000
+        )
+    } else {
+        format!("the disk of {name} is slow{since}: a sync takes {}", ms(own_us))
+    };
     let finding = Diagnosis::new(Severity::Warning, Check::SlowReplica, what, "latency --by replica")
         .with_evidence(format!("the fastest member takes {}", ms(snapshot.responding().filter_map(|(_, report)| sync_us(report)).min()?)))
-        .advise("clients are unaffected while the other replicas are healthy; check the device and what else writes to it");
+        .advise("check the device and what else writes to it; until then, requests that need this replica are slow or fail");
     let inspect =
         |machine: &Machine| Some(format!("findmnt -T {}; cat /proc/pressure/io", quoted(&machine.data_dir)));
     Some(finding.of(name).since(since_ms).with_host_command(snapshot, node, inspect))

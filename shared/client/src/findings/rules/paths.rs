@@ -1,4 +1,6 @@
-//! Findings about links that work only in part: MTU black holes and packet loss.
+//! Findings about links that work only in part: MTU black holes, congestion and packet loss.
+
+use std::cmp::Reverse;
 
 use shared::wire::node::PeerLink;
 
@@ -9,8 +11,12 @@ use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
 
 const LINKS_SHOWN: usize = 4;
 
+/// A shorter queue is an ordinary burst.
+const CONGESTED_DELAY_US_MIN: u64 = 250_000;
+
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.extend(black_hole(snapshot));
+    findings.extend(congestion(snapshot));
     findings.extend(loss(snapshot));
 }
 
@@ -45,11 +51,43 @@ fn black_hole(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     Some(finding.with_host_command(snapshot, first.from, |_| ping))
 }
 
+/// A delay that has ended is not reported, although its seconds still count.
+fn is_congested(snapshot: &ClusterSnapshot, link: &PeerLink) -> bool {
+    link.queue.is_some_and(|queue| {
+        queue.full_seconds > 0
+            && queue.full_seconds.saturating_mul(1000) >= snapshot.criteria.congested_for_ms
+            && queue.delay_us >= CONGESTED_DELAY_US_MIN
+    })
+}
+
+fn congestion(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
+    let mut links = snapshot.links_where(|link| is_congested(snapshot, link));
+    links.retain(|link| !is_black_hole(link.from, link.to));
+    let queue = |link: &Link<'_>| link.state.queue.unwrap_or_default();
+    let delay = |link: &Link<'_>| ms(u32::try_from(queue(link).delay_us).unwrap_or(u32::MAX));
+    links.sort_by_key(|link| Reverse(queue(link).delay_us));
+    let worst = delay(links.first()?);
+    let lines = links.iter().take(LINKS_SHOWN).map(|link| {
+        let Link { from, to, state } = link;
+        let (full, rate) = (queue(link).full_seconds, state.sent_bytes_per_second / 1_000);
+        let loss = state.recent.percent();
+        format!("{} to {}: full for {full} of 30s, at {rate} kB/s and {loss:.1}% loss", from.name, to.name)
+    });
+    let what = |ends| format!("congested link between {ends}: writes queue for {worst}");
+    Some(
+        finding(Check::CongestedLink, &links, what)?
+            .with_all_evidence(lines)
+            .involving(links.iter().take(LINKS_SHOWN).flat_map(Link::ends))
+            .advise("writes become hints, or are refused as busy; write less or add bandwidth"),
+    )
+}
+
 fn loss(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let criteria = &snapshot.criteria;
     let is_lossy = |link: &PeerLink| {
         let recent = link.recent;
         recent.lost > 0
+            && !is_congested(snapshot, link)
             && recent.lossy_seconds.saturating_mul(1000) >= criteria.packet_loss_for_ms
             && reaches(recent.lost, recent.sent, criteria.packet_loss_permille)
     };

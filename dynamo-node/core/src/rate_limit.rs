@@ -1,18 +1,20 @@
-//! A token bucket that limits incoming transfer bandwidth. Data in flight may overdraw it, which delays the
+//! A token bucket that limits the bandwidth of background work. Data in flight may overdraw it, which delays the
 //! next request.
 
 use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct TokenBucket {
+pub(crate) struct TokenBucket {
     balance_bytes: i64,
     filled: Option<Instant>,
 }
 
 impl TokenBucket {
     /// Whether more data may be requested. The burst is one second's worth, and a rate of zero is unlimited.
-    pub(super) fn may_request(&mut self, now: Instant, bytes_per_second: u64) -> bool {
+    pub(crate) fn may_request(&mut self, now: Instant, bytes_per_second: u64) -> bool {
         if bytes_per_second == 0 {
+            // What was spent without a limit is not owed under the next one.
+            *self = Self::default();
             return true;
         }
         let burst = i64::try_from(bytes_per_second).unwrap_or(i64::MAX);
@@ -25,8 +27,13 @@ impl TokenBucket {
         self.balance_bytes > 0
     }
 
-    /// Charges received bytes.
-    pub(super) fn spend(&mut self, bytes: u64) {
+    /// Whether the last request was refused, or the next may be.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.filled.is_some() && self.balance_bytes <= 0
+    }
+
+    /// Charges bytes that were transferred.
+    pub(crate) fn spend(&mut self, bytes: u64) {
         self.balance_bytes = self.balance_bytes.saturating_sub(i64::try_from(bytes).unwrap_or(i64::MAX));
     }
 }
@@ -45,5 +52,7 @@ mod tests {
         assert!(!rate_limit.may_request(at(2_000), 1_000));
         assert!(rate_limit.may_request(at(2_100), 1_000));
         assert!(rate_limit.may_request(at(2_100), 0), "zero is no limit");
+        rate_limit.spend(1 << 40);
+        assert!(rate_limit.may_request(at(2_100), 0) && rate_limit.may_request(at(2_100), 1_000));
     }
 }

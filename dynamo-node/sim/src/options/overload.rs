@@ -1,0 +1,44 @@
+//! The options of a run with steady load and one overload.
+
+use dynamo_core::config::Config;
+use dynamo_core::ids::ShardCount;
+
+use super::Options;
+use crate::rng::Rng;
+use crate::setup::Setup;
+use crate::wan::Wan;
+
+/// What overloads the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Overload {
+    /// Writes at this multiple of what the links between zones carry.
+    Burst(u64),
+    /// One disk takes a second or two for each sync.
+    SlowDisk,
+    /// One disk completes no write.
+    HungDisk,
+}
+
+impl Options {
+    /// A run with the shipped timeouts, and this overload or a random one.
+    pub fn with_overload(seed: u64, overload: Option<Overload>) -> Self {
+        use Overload::{Burst, HungDisk, SlowDisk};
+        let mut rng = Rng::new(seed ^ 0x0b0e_57ed);
+        let overload = overload.unwrap_or(rng.pick(&[Burst(2), Burst(2), Burst(5), SlowDisk, HungDisk]));
+        let config = Config { shards: ShardCount::up_to(rng.pick(&[1, 2, 8])), ..Config::default() };
+        let mut setup =
+            Setup { has_updates: true, forward_max_us: 5_000_000, config, ..Setup::of(rng.pick(&[3, 4, 5])) };
+        if let Burst(_) = overload {
+            let latencies_us = [rng.pick(&[5_000, 40_000]); 3];
+            (setup.nodes, setup.zones) = (rng.pick(&[3, 6]), 3);
+            setup.wan = Some(Wan { latencies_us, bytes_per_second: 250_000 });
+        }
+        Self {
+            setup,
+            overload: Some(overload),
+            classes: Vec::new(),
+            admin_workload: None,
+            ..Self::plain(seed).0
+        }
+    }
+}

@@ -1,0 +1,53 @@
+"""Independent clients use half of a 2 Mbit/s link, then three times its capacity, then half again."""
+
+import itertools
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import redis
+from common import eventually, port, same
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+client = redis.Redis(port=port("redis", 1), retry=Retry(NoBackoff(), 0), max_connections=1000)
+pool, numbers, acknowledged = ThreadPoolExecutor(300), itertools.count(), {}
+client.set("small", "1")
+
+
+def write():
+    key, value = f"key-{next(numbers)}", os.urandom(10_000)
+    try:
+        client.set(key, value)
+    except redis.ResponseError as error:
+        return str(error)
+    acknowledged[key] = value
+    return "OK"
+
+
+def offer(per_second, seconds):
+    """Starts writes at a fixed rate, with a small read beside some. Returns the futures of the writes."""
+    began, writes = time.monotonic(), []
+    for number in range(per_second * seconds):
+        time.sleep(max(0, began + number / per_second - time.monotonic()))
+        writes.append(pool.submit(write))
+        if number % 12 == 0:
+            reads.append(pool.submit(client.get, "small"))
+    return writes
+
+
+def has_recovered():
+    writes = offer(12, 3)
+    return all(one.done() and one.result() == "OK" for one in writes[:24])
+
+
+reads = []
+burst = offer(72, 8)
+eventually(has_recovered)
+results = [one.result() for one in burst]
+assert any("overloaded" in result for result in results), set(results)
+assert results.count("OK") >= 8 * 24 // 2, results.count("OK")
+same({one.result() for one in reads}, {b"1"})
+pool.shutdown()
+for key, value in acknowledged.items():
+    same(client.get(key), value)
