@@ -279,7 +279,7 @@ impl Schedule {
             Fault::Damage(machine) => world.machine_mut(machine).disk.live.damaged.clear(),
             Fault::Drain(machine) => drain(world, machine, false),
             Fault::Congestion(from, to, backlog) => {
-                world.lanes.congested.retain(|one| *one != (from, to, backlog))
+                world.lanes.congested.retain(|one| *one != (from, to, backlog));
             }
             Fault::BackUp(_) | Fault::Freeze(_) | Fault::ClockJump(..) => {}
         }

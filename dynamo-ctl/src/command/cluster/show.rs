@@ -4,6 +4,7 @@ use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::background::BackgroundSettings;
 use shared::wire::cluster::TransferLimits;
+use shared::wire::settings::ClusterConfig;
 
 use crate::command::cert::revoke::RevokedRow;
 use crate::command::transfer::limits::line as limits_in_words;
@@ -24,9 +25,9 @@ impl Subcommand for ClusterShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let background = members.settings().await.ok().and_then(|settings| settings.background);
+        let settings = members.settings().await.unwrap_or_default();
         let replication = ReplicationForm::new(&members.replication().await?, &members.view);
-        app.output.document(&document(&map, &members.view, replication, background))?;
+        app.output.document(&document(&map, &members.view, replication, settings))?;
         Ok(Exit::Ok)
     }
 }
@@ -53,6 +54,8 @@ struct ClusterMetadata {
     buckets: Vec<BucketSettings>,
     /// Revoked certificates.
     revoked: Vec<RevokedRow>,
+    /// The zones whose nodes are not primaries.
+    no_primary_zones: Vec<String>,
 }
 
 /// A bucket's settings. Null fields are inherited from the cluster.
@@ -76,7 +79,7 @@ fn document(
     map: &ClusterMap,
     view: &ClusterView,
     replication: ReplicationForm,
-    background: Option<BackgroundSettings>,
+    ClusterConfig { background, no_primary_zones, .. }: ClusterConfig,
 ) -> Document<ClusterMetadata, MemberRow> {
     let buckets: Vec<BucketSettings> = map
         .buckets
@@ -106,6 +109,10 @@ fn document(
             settings.min_percent, settings.max_percent, settings.latency_objective_ms
         )
     }));
+    let no_primary_zones: Vec<String> = no_primary_zones.iter().flatten().map(ToString::to_string).collect();
+    if !no_primary_zones.is_empty() {
+        lines.push(format!("zones without primaries: {}", no_primary_zones.join(", ")));
+    }
     if !view.revoked.is_empty() {
         let revoked = count(view.revoked.len() as u64, "certificate");
         lines.push(format!("{revoked} revoked; see `dynamo-ctl cert list-revoked`"));
@@ -139,6 +146,7 @@ fn document(
         background,
         buckets,
         revoked: view.revoked.iter().map(RevokedRow::new).collect(),
+        no_primary_zones,
     };
     Document { kind: "cluster", head, lines, items }
 }

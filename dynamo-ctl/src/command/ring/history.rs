@@ -64,6 +64,7 @@ impl Item for Version {
         Column::new("MOVED", |row| cell(row.replicas_moved)),
         Column::new("CHANGES", |row| match row.operation {
             Some(_) => cell(describe(&row.changes)),
+            None if row.number > 1 => cell("set the zones without primaries"),
             None => cell("bootstrap"),
         }),
         Column::wide("OPERATION", |row| or_dash(row.operation.as_ref())),

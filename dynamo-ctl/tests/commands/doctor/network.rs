@@ -70,7 +70,7 @@ fn a_congested_link_is_named_first() {
     let load = "bench --prefix key: --keys 200 --no-fill --reads 0 --value-size 20KiB --rate 60/s --duration 3s --warm-up 0s";
     let congestion =
         fixture.first(Check::CongestedLink, "congested link between node-1 and node-3", |fixture| {
-            _ = fixture.run(load)
+            _ = fixture.run(load);
         });
     fixture.follow(&congestion, "QUEUE");
     relay.heal();

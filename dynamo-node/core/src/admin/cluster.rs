@@ -10,10 +10,12 @@ use shared::id::Name;
 use shared::key::VALUE_BYTES_MAX;
 use shared::map::SIBLINGS_MAX_MOST;
 use shared::wire::admin::Done;
+use shared::wire::plan::Author;
 use shared::wire::settings::ClusterConfig;
 
 use super::refuse;
 use crate::state::ClusterState;
+use crate::time::Timestamp;
 
 /// Whether the cluster has these settings. Those that are `None` match any.
 pub(super) fn is_current(state: &ClusterState, config: &ClusterConfig) -> bool {
@@ -29,6 +31,7 @@ pub(super) fn set(
     before: &ClusterConfig,
     version: Option<u64>,
     after: &ClusterConfig,
+    by: (&Author, Timestamp),
 ) -> Result<Done, Failure> {
     let current = next.version - 1;
     if let Some(read) = version.filter(|&read| read != current) {
@@ -55,13 +58,17 @@ pub(super) fn set(
         next.set_background(background);
     }
     if let Some(zones) = after.no_primary_zones.as_ref().filter(|zones| **zones != next.no_primary_zones) {
-        set_no_primary_zones(next, zones)?;
+        set_no_primary_zones(next, zones, by)?;
     }
     Ok(Done::Set { version: next.version })
 }
 
 /// Reorders the replica lists at once. Their owners stay the same, so no guarantee depends on who learns of it when.
-fn set_no_primary_zones(next: &mut ClusterState, zones: &BTreeSet<Name>) -> Result<(), Failure> {
+fn set_no_primary_zones(
+    next: &mut ClusterState,
+    zones: &BTreeSet<Name>,
+    (author, now): (&Author, Timestamp),
+) -> Result<(), Failure> {
     let has_members = |zone: &Name| next.members.values().any(|member| member.zone == *zone);
     if let Some(zone) = zones.difference(&next.no_primary_zones).find(|zone| !has_members(zone)) {
         return refuse(format!("no member is in zone {zone}; see `node list` for the zones"));
@@ -77,9 +84,9 @@ fn set_no_primary_zones(next: &mut ClusterState, zones: &BTreeSet<Name>) -> Resu
     let is_in =
         |zones: &BTreeSet<Name>, node| next.members.get(&node).is_some_and(|one| zones.contains(&one.zone));
     let ring = next.ring.without_primaries(|node| is_in(zones, node));
-    next.ring = ring.with_primaries(|node| is_in(&next.no_primary_zones, node) && !is_in(zones, node));
+    let ring = ring.with_primaries(|node| is_in(&next.no_primary_zones, node) && !is_in(zones, node));
     next.no_primary_zones.clone_from(zones);
-    next.ring_version = next.version;
+    next.reorder(ring, author, now.0);
     Ok(())
 }
 

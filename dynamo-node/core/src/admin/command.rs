@@ -58,7 +58,9 @@ pub(super) fn draft(
             Done::BucketSet { version, id, is_new }
         }
         &Command::DeleteBucket { bucket } => buckets::delete(next, bucket)?,
-        Command::SetCluster { before, version, after } => cluster::set(next, before, *version, after)?,
+        Command::SetCluster { before, version, after } => {
+            cluster::set(next, before, *version, after, (author, cx.now.wall))?
+        }
         Command::Revoke { certificates } => certificates::revoke(next, author, cx.now.wall, certificates)?,
         Command::IssueToken(token) => access::issue(next, author, cx.now.wall, token)?,
         Command::SetToken { name, options } => {

@@ -438,6 +438,22 @@ impl ClusterState {
         });
     }
 
+    /// Adopts a ring that differs only in the order of its lists, without an operation. `self` is the next version.
+    pub(crate) fn reorder(&mut self, ring: Ring, author: &Author, at_ms: u64) {
+        let changed = self.partitions.iter().filter(|&at| self.ring.owners(at) != ring.owners(at));
+        let before = changed.map(|at| (at, self.ring.owners(at).to_vec())).collect();
+        (self.ring, self.ring_version) = (ring, self.version);
+        self.push_history(RingChange {
+            ring_version: self.version,
+            at_ms,
+            author: author.name.clone(),
+            operation: None,
+            changes: Vec::new(),
+            replicas_moved: 0,
+            before,
+        });
+    }
+
     fn push_history(&mut self, change: RingChange) {
         self.history.insert(0, change);
         self.history.truncate(CHANGES_KEPT);

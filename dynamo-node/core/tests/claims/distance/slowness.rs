@@ -198,12 +198,14 @@ fn a_zone_stays_without_primaries_through_a_ring_change_and_gets_them_back() {
     let mut fixture = Fixture::spread(64, 6, 3, 0);
     let state = fixture.metadata(1).unwrap().state.clone();
     let names = [1, 2, 3].map(|node| state.members[&NodeId(node)].zone.clone());
-    let zones = names.each_ref().map(|zone| zone.as_str());
+    let zones = names.each_ref().map(shared::id::Name::as_str);
     assert!(exclude(&mut fixture, &["elsewhere"]).is_err() && exclude(&mut fixture, &zones).is_err());
     exclude(&mut fixture, &zones[2..]).unwrap();
     let counts = zones.map(|zone| primaries(&fixture, zone));
     assert!(counts[2] == 0 && counts[0].abs_diff(counts[1]) <= 4, "{counts:?}");
     assert_eq!(fixture.plan(1).replicas_moved, 0);
+    let former_primaries = state.ring.lists().iter().filter(|list| state.members[&list[0]].zone == names[2]);
+    assert_eq!(fixture.cluster(1).history[0].before.len(), former_primaries.count());
 
     let leaver = state.members[&NodeId(4)].name.clone();
     let operation = fixture.change(1, &[Change::Leave { node: leaver }]);
