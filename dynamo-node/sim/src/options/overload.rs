@@ -25,7 +25,12 @@ impl Options {
         use Overload::{Burst, HungDisk, SlowDisk};
         let mut rng = Rng::new(seed ^ 0x0b0e_57ed);
         let overload = overload.unwrap_or(rng.pick(&[Burst(2), Burst(2), Burst(5), SlowDisk, HungDisk]));
-        let config = Config { shards: ShardCount::up_to(rng.pick(&[1, 2, 8])), ..Config::default() };
+        let config = Config {
+            shards: ShardCount::up_to(rng.pick(&[1, 2, 8])),
+            // Only anti-entropy spreads the promise of an abandoned round, and a run waits 30 s for convergence.
+            repair_interval_ms: 10_000,
+            ..Config::default()
+        };
         let mut setup =
             Setup { has_updates: true, forward_max_us: 5_000_000, config, ..Setup::of(rng.pick(&[3, 4, 5])) };
         if let Burst(_) = overload {
