@@ -12,13 +12,19 @@ const TIME_MAX: Duration = Duration::from_secs(2);
 
 pub(super) struct Budget {
     steps: Cell<usize>,
-    started: Instant,
+    started: Cell<Instant>,
     stopped: OnceCell<Error>,
 }
 
 impl Budget {
     pub(super) fn new() -> Self {
-        Self { steps: Cell::new(0), started: Instant::now(), stopped: OnceCell::new() }
+        Self { steps: Cell::new(0), started: Instant::now().into(), stopped: OnceCell::new() }
+    }
+
+    /// Starts counting for the next script. A budget that was stopped stays stopped.
+    pub(super) fn restart(&self) {
+        self.steps.set(0);
+        self.started.set(Instant::now());
     }
 
     /// A step is about the work of one instruction.
@@ -37,7 +43,7 @@ impl Budget {
 
     /// Why the script may not continue.
     pub(super) fn interruption(&self) -> Option<Error> {
-        let is_late = self.started.elapsed() > TIME_MAX;
+        let is_late = self.started.get().elapsed() > TIME_MAX;
         self.stopped().or_else(|| is_late.then(|| exceeded(&format!("time limit of {TIME_MAX:?}"))))
     }
 

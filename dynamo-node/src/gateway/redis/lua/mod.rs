@@ -1,7 +1,8 @@
-//! Runs a Lua 5.1 script in a sandbox. Every run has its own interpreter, so no state survives it.
+//! Runs a Lua 5.1 script in a sandbox. Nothing that a script changes is visible to the next one.
 
 mod budget;
 mod convert;
+mod interpreter;
 mod json_decode;
 mod json_encode;
 mod pattern;
@@ -11,16 +12,14 @@ mod tests;
 use std::cell::Cell;
 use std::fmt::Write;
 use std::rc::Rc;
-use std::sync::OnceLock;
 
 use bytes::Bytes;
-use mlua::chunk::ChunkMode;
-use mlua::state::{GcIncParams, GcMode};
-use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, VmState};
+use mlua::{Lua, LuaString, Table, Value};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use shared::error::ErrorCode;
 
 use self::budget::Budget;
+use self::interpreter::Interpreter;
 use super::codec::{Error, Outcome, Reply};
 
 /// The compiler cannot be interrupted, so its input is limited.
@@ -28,15 +27,8 @@ const SOURCE_BYTES_MAX: usize = 128 << 10;
 
 const MEMORY_BYTES_MAX: usize = 32 << 20;
 
-/// Lua 5.1 does not collect when an allocation fails, and its incremental steps fall behind large strings. So a whole
-/// collection runs whenever the heap has grown to this percentage.
-const GC_PAUSE: i32 = 125;
-
 /// The deepest nesting of JSON arrays and objects.
 const JSON_DEPTH_MAX: usize = 128;
-
-/// The number of instructions between budget checks. A single one can copy megabytes.
-const HOOK_INTERVAL: u32 = 100;
 
 /// The cost of a caught error, which can hold memory outside the interpreter.
 const ERROR_STEPS: usize = 1000;
@@ -66,25 +58,28 @@ pub(super) fn check_size(source: &[u8]) -> Result<(), Error> {
 }
 
 pub(super) fn check_syntax(source: &[u8]) -> Result<(), Error> {
-    compile(source, StdLib::NONE).map(drop)
+    check_size(source)?;
+    interpreter::check_syntax(source).map_err(|error| not_compiled(&error))
 }
 
 /// An error reply that the script returns is `Ok`: only a script that fails is rolled back.
 pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut Host<'_>) -> Outcome {
-    let (lua, script) = compile(source, StdLib::STRING | StdLib::TABLE | StdLib::MATH)?;
-    let (budget, last_error) = (Rc::new(Budget::new()), Cell::new(None));
+    check_size(source)?;
+    let mut interpreter = Interpreter::take().map_err(|error| failed(&message(&error)))?;
+    let script = interpreter.compile(source).map_err(|error| not_compiled(&error))?;
+    let (Interpreter { lua, budget, natives, start, .. }, last_error) = (&interpreter, Cell::new(None));
+    budget.restart();
     let mut result = lua.scope(|scope| {
         for (name, args) in [("KEYS", keys), ("ARGV", arguments)] {
             lua.globals().raw_set(name, lua.create_sequence_from(args.iter().map(LuaString::wrap))?)?;
         }
-        let natives = natives(&lua, &budget)?;
         let call = scope.create_function_mut(|lua, (args, count): (Table, usize)| {
-            let outcome = match convert::args(lua, &args, count, &budget)? {
-                Some(args) => call_host(lua, &budget, host, &args).map_err(|error| budget.stop(error))?,
+            let outcome = match convert::args(lua, &args, count, budget)? {
+                Some(args) => call_host(lua, budget, host, &args).map_err(|error| budget.stop(error))?,
                 None => Err(Error::new("Lua redis lib command arguments must be strings or integers")),
             };
             let outcome = outcome.inspect_err(|error| last_error.set(Some(error.clone())));
-            convert::to_lua(lua, outcome.unwrap_or_else(Reply::Error), &budget)
+            convert::to_lua(lua, outcome.unwrap_or_else(Reply::Error), budget)
         })?;
         natives.raw_set("call", call)?;
         let unsupported = scope.create_function(|_, message: String| {
@@ -92,14 +87,8 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
             Ok(message)
         })?;
         natives.raw_set("unsupported", unsupported)?;
-        let start: Function = prelude(&lua)?.call(natives)?;
-        lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().pause(GC_PAUSE).step_multiplier(0)));
-        let hooked = Rc::clone(&budget);
-        lua.set_global_hook(HookTriggers::new().every_nth_instruction(HOOK_INTERVAL), move |_, _| {
-            hooked.spend(HOOK_INTERVAL as usize).and_then(|()| hooked.check()).map(|()| VmState::Continue)
-        })?;
-        let (has_returned, value): (bool, Value) = start.call(script)?;
-        Ok(match convert::to_reply(&value, &budget)? {
+        let (has_returned, value): (bool, Value) = start.call((script, getrandom::u32().unwrap_or(0)))?;
+        Ok(match convert::to_reply(&value, budget)? {
             reply if has_returned => Ok(reply),
             Reply::Error(error) => Err(error),
             Reply::Bulk(message) => Err(failed(&convert::line(&message))),
@@ -112,7 +101,14 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
     {
         error.code = cause.code;
     }
-    budget.stopped().map_or_else(|| result.unwrap_or_else(|error| Err(failed(&message(&error)))), Err)
+    match (budget.stopped(), result) {
+        (Some(reason), _) => Err(reason),
+        (None, Err(error)) => Err(failed(&message(&error))),
+        (None, Ok(outcome)) => {
+            interpreter.give_back();
+            outcome
+        }
+    }
 }
 
 fn call_host(lua: &Lua, budget: &Budget, host: &mut Host<'_>, args: &[Bytes]) -> Result<Outcome, Error> {
@@ -123,30 +119,8 @@ fn call_host(lua: &Lua, budget: &Budget, host: &mut Host<'_>, args: &[Bytes]) ->
     })
 }
 
-fn compile(source: &[u8], libraries: StdLib) -> Result<(Lua, Function), Error> {
-    check_size(source)?;
-    let compiled = Lua::new_with(libraries, LuaOptions::new()).and_then(|lua| {
-        lua.set_memory_limit(MEMORY_BYTES_MAX)?;
-        // The parser of Lua 5.1 does not protect the chunk's name from collection.
-        lua.gc_stop();
-        let script = lua.load(source).set_name("@user_script").set_mode(ChunkMode::Text).into_function()?;
-        lua.gc_restart();
-        Ok((lua, script))
-    });
-    compiled.map_err(|error| Error::new(format_args!("Error compiling script: {}", message(&error))))
-}
-
-/// Loads the prelude from cached bytecode, since compiling it takes longer than a typical script.
-fn prelude(lua: &Lua) -> mlua::Result<Function> {
-    static COMPILED: OnceLock<Vec<u8>> = OnceLock::new();
-    lua.gc_stop();
-    let prelude = match COMPILED.get() {
-        Some(compiled) => lua.load(compiled.as_slice()).set_mode(ChunkMode::Binary).into_function()?,
-        None => lua.load(include_str!("prelude.lua")).set_name("@sandbox").into_function()?,
-    };
-    lua.gc_restart();
-    COMPILED.get_or_init(|| prelude.dump(false));
-    Ok(prelude)
+fn not_compiled(error: &mlua::Error) -> Error {
+    Error::new(format_args!("Error compiling script: {}", message(error)))
 }
 
 /// The native functions that the prelude uses.
@@ -169,7 +143,6 @@ fn natives(lua: &Lua, budget: &Rc<Budget>) -> mlua::Result<Table> {
     natives.raw_set("sha1hex", lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?)?;
     natives.raw_set("band", lua.create_function(|_, (left, right): (i32, i32)| Ok(left & right))?)?;
     natives.raw_set("null", Value::NULL)?;
-    natives.raw_set("seed", getrandom::u32().unwrap_or(0))?;
     Ok(natives)
 }
 

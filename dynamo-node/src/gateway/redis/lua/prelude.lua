@@ -1,4 +1,4 @@
--- Sets up the sandbox, and returns the function that starts a script.
+-- Sets up the sandbox, and returns the functions that start a script and that undo its changes.
 -- The instruction hook does not run inside C functions, so those that can run for long are wrapped or replaced.
 local native = ...
 local error, select, tonumber, tostring, type = error, select, tonumber, tostring, type
@@ -128,7 +128,6 @@ function math.randomseed(seed)
   seed = abs(seed) < 2 ^ 63 and truncate(seed) % 2 ^ 32 or 0
   upper, lower = floor(seed / 2 ^ 8), seed % 2 ^ 8 * 2 ^ 16 + 0x330E
 end
-math.randomseed(native.seed)
 
 function math.random(low, high)
   local product = lower * 0xECE66D + 11
@@ -208,7 +207,35 @@ setmetatable(_G, {
   __newindex = function(_, name) error("Script attempted to create global variable '" .. tostring(name) .. "'", 2) end,
 })
 
-return function(script)
+-- Reuse. These are all the tables that a script can reach without creating them.
+
+local next, setmetatable, randomseed, saved = next, setmetatable, math.randomseed, {}
+
+for _, shared in next, { _G, getmetatable(_G), getmetatable(""), string, table, math, bit, cjson, redis } do
+  local fields, count = {}, 0
+  for name, value in next, shared do fields[name], count = value, count + 1 end
+  saved[shared] = { fields = fields, count = count, metatable = getmetatable(shared) }
+end
+
+local function start(script, seed)
+  randomseed(seed)
   local ok, result = try(script)
   return ok, result
 end
+
+-- Assigning to a field that exists calls no metamethod, so no code of the script runs here.
+local function restore()
+  for shared, original in next, saved do
+    setmetatable(shared, original.metatable)
+    local fields, missing = original.fields, original.count
+    for name in next, shared do
+      local value = fields[name]
+      shared[name] = value
+      if value ~= nil then missing = missing - 1 end
+    end
+    if missing > 0 then return false end
+  end
+  return true
+end
+
+return start, restore

@@ -25,10 +25,55 @@ fn only_harmless_globals_exist() {
     assert!(check_syntax(&lua.load("return 1").into_function().unwrap().dump(false)).is_err());
 }
 
+/// Describes every value that a script can reach, with the metatables.
+const REACHABLE: &str = "
+    local seen, lines = {}, {}
+    local function visit(path, value)
+      lines[#lines + 1] = path .. '=' .. (type(value) == 'function' and 'function' or type(value) == 'table' and 'table' or tostring(value))
+      if type(value) ~= 'table' or seen[value] then return end
+      seen[value] = true
+      local names = {}
+      for name in pairs(value) do names[#names + 1] = name end
+      table.sort(names, function(a, b) return tostring(a) < tostring(b) end)
+      for _, name in ipairs(names) do visit(path .. '.' .. tostring(name), rawget(value, name)) end
+      visit(path .. '^', getmetatable(value))
+    end
+    visit('_G', _G) visit('string^', getmetatable(''))";
+
 #[test]
 fn scripts_share_no_state() {
-    eval("rawset(_G, 'left', 1) string.left = 1 getmetatable('').left = 1").unwrap();
-    assert_eq!(eval("return rawget(_G, 'left') or string.left or getmetatable('').left"), Ok(Reply::Null));
+    let describe =
+        format!("{REACHABLE} return table.concat(lines, ' ') .. ('x'):upper() .. cjson.encode({{1}})");
+    let pristine = eval(&describe).unwrap();
+    let in_every_table = |change: &str| {
+        format!("{REACHABLE} local set, meta = rawset, setmetatable for t in pairs(seen) do {change} end")
+    };
+    for script in [
+        in_every_table("set(t, 'left', 1)"),
+        in_every_table("meta(t, { __index = function() return 1 end })"),
+        in_every_table("meta(t, { __metatable = getmetatable(t), __index = function() return 1 end })"),
+        "string.upper = string.lower cjson.encode = tostring redis.LOG_DEBUG = 9 KEYS[1] = 'a' ARGV = 1"
+            .to_owned(),
+        "string.upper = nil".to_owned(),
+        "getmetatable('').__index = { upper = tostring } getmetatable(_G).__newindex = nil left = 1"
+            .to_owned(),
+        "next, setmetatable, math.randomseed = tostring, tostring, tostring string.left = 1".to_owned(),
+        "string.left = 1 error('failed')".to_owned(),
+        "string.left = 1 redis.call('get', 'k')".to_owned(),
+    ] {
+        drop(eval(&script));
+        assert_eq!(eval(&describe).as_ref(), Ok(&pristine), "after {script}");
+    }
+    let draw = |seeding: &str| eval(&format!("{seeding} return tostring(math.random()) .. math.random()"));
+    let after_seeding = [(); 2].map(|()| (draw("math.randomseed(1)"), draw("")));
+    assert!(after_seeding[0].0 == after_seeding[1].0 && after_seeding[0].1 != after_seeding[1].1);
+}
+
+#[test]
+fn an_interpreter_is_reused_with_a_full_budget() {
+    let identity = "for i = 1, 4e6 do end return tostring(redis.call)";
+    let first = eval(identity);
+    assert!(first.is_ok() && (0..3).all(|_| eval(identity) == first));
 }
 
 #[test]
