@@ -28,6 +28,24 @@ pub(crate) fn value(bytes: usize) -> Bytes {
     std::iter::repeat_with(generator()).flat_map(u64::to_le_bytes).take(bytes).collect()
 }
 
+/// Incompressible values of one size. Each starts at another offset of a random buffer: equal values would compress to nothing
+/// in a table.
+#[derive(Debug, Clone)]
+pub(crate) struct Values(Bytes);
+
+impl Values {
+    const OFFSETS: usize = 1 << 20;
+
+    pub(crate) fn new(bytes: usize) -> Self {
+        Self(value(bytes + Self::OFFSETS))
+    }
+
+    pub(crate) fn get(&self, number: usize) -> Bytes {
+        let offset = number.wrapping_mul(7_919) % Self::OFFSETS;
+        self.0.slice(offset..offset + self.0.len() - Self::OFFSETS)
+    }
+}
+
 /// Keys and values of shopping carts, as JSON of about 1 KiB.
 pub(crate) fn documents(count: u32) -> impl Iterator<Item = (String, String)> {
     let mut random = generator();

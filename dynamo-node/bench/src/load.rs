@@ -6,13 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::BoxError;
 use crate::cost::Cost;
-use crate::data;
+use crate::data::Values;
 use crate::options::Options;
 use crate::report::Report;
 use crate::system::{System, WorkerSession};
@@ -137,7 +136,7 @@ async fn run_turn(
     turn: u32,
     gap: Option<Duration>,
 ) -> Result<Turn, BoxError> {
-    let noise = data::value(usize::try_from(cell.value_bytes)? + OFFSETS);
+    let noise = Values::new(usize::try_from(cell.value_bytes)?);
     let sessions =
         system.take_sessions(if gap.is_some() { OPEN_LOOP_WORKERS } else { cell.in_flight }).await?;
     let (duration, start) = (options.duration, Arc::new(SetOnce::new()));
@@ -174,13 +173,10 @@ async fn run_turn(
     Ok(Turn { done, successes, took, used: Cost { memory_bytes, ..used } })
 }
 
-/// Each value starts at another offset of a random buffer: equal values would compress to nothing in a table.
-const OFFSETS: usize = 1 << 20;
-
 async fn work(
     mut session: WorkerSession,
     mut worker: Worker,
-    noise: Bytes,
+    noise: Values,
     window: Window,
     mut schedule: Schedule,
 ) -> (WorkerSession, OperationStats) {
@@ -195,8 +191,7 @@ async fn work(
             *due += *every;
         }
         let operation = worker.next();
-        let offset = ((window.to - began).subsec_nanos() as usize).wrapping_mul(7_919) % OFFSETS;
-        let value = noise.slice(offset..offset + noise.len() - OFFSETS);
+        let value = noise.get((window.to - began).subsec_nanos() as usize);
         let (ended, now) = loop {
             let ended = timeout(TIMEOUT, session.execute(&operation, &value)).await;
             let now = Instant::now();

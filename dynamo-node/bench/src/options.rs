@@ -107,7 +107,7 @@ pub(crate) struct Options {
     /// A directory with another dynamo-node to measure and compare with.
     #[arg(long, value_name = "DIR")]
     pub(crate) before: Option<PathBuf>,
-    /// The workloads to run.
+    /// The workloads to run [default: all but those of YCSB].
     #[arg(long = "workload", value_name = "WORKLOAD", value_delimiter = ',')]
     workloads: Vec<Workload>,
     /// Value sizes, such as 16 or 1KiB.
@@ -116,6 +116,9 @@ pub(crate) struct Options {
     /// How many operations are in flight.
     #[arg(long = "in-flight", value_name = "COUNT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=65_536))]
     in_flights: Vec<u32>,
+    /// The number of keys in the YCSB workloads.
+    #[arg(long, value_name = "COUNT", default_value_t = 1_000_000, value_parser = count())]
+    keys: u32,
     /// After each cell, offer this percentage of its throughput in an open loop: 200 is overload.
     #[arg(long = "offer", value_name = "PERCENT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) offers: Vec<u32>,
@@ -144,16 +147,22 @@ const IN_FLIGHT: u32 = 64;
 impl Options {
     /// The benchmarks to run, in order.
     pub(crate) fn cells(&self) -> Vec<Cell> {
+        let (defaults, keys) = (Workload::defaults(), self.keys);
         if self.workloads.is_empty() && self.value_sizes.is_empty() && self.in_flights.is_empty() {
-            return standard();
+            return standard(keys);
         }
-        let workloads = or_else(&self.workloads, Workload::value_variants());
+        let workloads = or_else(&self.workloads, &defaults);
         let (sizes, in_flights) =
             (or_else(&self.value_sizes, &[SIZE]), or_else(&self.in_flights, &[IN_FLIGHT]));
         let mut cells = Vec::new();
         for &value_bytes in sizes {
             for &in_flight in in_flights {
-                cells.extend(workloads.iter().map(|&workload| Cell { workload, value_bytes, in_flight }));
+                cells.extend(workloads.iter().map(|&workload| Cell {
+                    workload,
+                    value_bytes,
+                    in_flight,
+                    keys,
+                }));
             }
         }
         cells
@@ -161,12 +170,12 @@ impl Options {
 }
 
 /// Every workload at the default settings, then puts and gets with one parameter varied at a time.
-fn standard() -> Vec<Cell> {
-    let middle = Workload::value_variants().iter();
-    let middle = middle.map(|&workload| Cell { workload, value_bytes: SIZE, in_flight: IN_FLIGHT });
+fn standard(keys: u32) -> Vec<Cell> {
+    let middle = Workload::defaults().into_iter();
+    let middle = middle.map(|workload| Cell { workload, value_bytes: SIZE, in_flight: IN_FLIGHT, keys });
     let around = [(16, IN_FLIGHT), (64 * 1024, IN_FLIGHT), (SIZE, 1), (SIZE, 1024)];
     let around = around.into_iter().flat_map(|(value_bytes, in_flight)| {
-        [Workload::New, Workload::Get].map(|workload| Cell { workload, value_bytes, in_flight })
+        [Workload::New, Workload::Get].map(|workload| Cell { workload, value_bytes, in_flight, keys })
     });
     middle.chain(around).collect()
 }
@@ -197,10 +206,10 @@ mod tests {
     #[test]
     fn flags_are_combined_with_defaults() {
         let named = cells(&["--workload", "new,get", "--in-flight", "1,64"]);
-        let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight };
+        let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight, keys: 1_000_000 };
         let (new, get) = (Workload::New, Workload::Get);
         assert_eq!(named, [cell(new, 1), cell(get, 1), cell(new, 64), cell(get, 64)]);
-        assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::value_variants().len());
+        assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::defaults().len());
     }
 
     #[test]
@@ -212,8 +221,8 @@ mod tests {
     #[test]
     fn default_cells_cover_all_workloads_sizes_and_concurrency() {
         let cells = cells(&[]);
-        for workload in Workload::value_variants() {
-            assert!(cells.iter().any(|cell| cell.workload == *workload));
+        for workload in Workload::defaults() {
+            assert!(cells.iter().any(|cell| cell.workload == workload));
         }
         for (value_bytes, in_flight) in [(16, 64), (65_536, 64), (1024, 1), (1024, 1024)] {
             assert!(cells.iter().any(|cell| (cell.value_bytes, cell.in_flight) == (value_bytes, in_flight)));

@@ -38,6 +38,10 @@ pub(crate) enum Workload {
     /// The same with 4,000 members.
     #[value(name = "set-4000")]
     Set4000,
+    /// YCSB A: half gets and half puts, of keys with a Zipf distribution; the last writer wins.
+    YcsbA,
+    /// YCSB B: the same with 95% gets.
+    YcsbB,
 }
 
 /// One benchmark: a workload with its value size and concurrency.
@@ -46,9 +50,20 @@ pub(crate) struct Cell {
     pub(crate) workload: Workload,
     pub(crate) value_bytes: u64,
     pub(crate) in_flight: u32,
+    /// The number of keys in a YCSB workload.
+    pub(crate) keys: u32,
 }
 
 impl Workload {
+    /// Those that run unless some are named. Loading the keys of the others takes minutes.
+    pub(crate) fn defaults() -> Vec<Self> {
+        Self::value_variants().iter().copied().filter(|workload| !workload.is_ycsb()).collect()
+    }
+
+    pub(crate) fn is_ycsb(self) -> bool {
+        matches!(self, Self::YcsbA | Self::YcsbB)
+    }
+
     pub(crate) fn is_conditional(self) -> bool {
         matches!(self, Self::CasNew | Self::CasOverwritten | Self::CasHot)
     }
@@ -84,6 +99,8 @@ impl Workload {
             Self::Set10 => "add and remove, sets of 10",
             Self::Set100 => "add and remove, sets of 100",
             Self::Set4000 => "add and remove, sets of 4,000",
+            Self::YcsbA => "50% gets, Zipf",
+            Self::YcsbB => "95% gets, Zipf",
         }
     }
 }
@@ -97,7 +114,8 @@ impl fmt::Display for Cell {
             bytes if bytes >= 1024 && bytes % 1024 == 0 => format!("{} KiB", bytes / 1024),
             bytes => format!("{bytes} B"),
         };
-        write!(f, "{}, {size}, {} in flight", self.workload.label(), self.in_flight)
+        let keys = if self.workload.is_ycsb() { format!(", {} keys", self.keys) } else { String::new() };
+        write!(f, "{}{keys}, {size}, {} in flight", self.workload.label(), self.in_flight)
     }
 }
 
@@ -145,6 +163,26 @@ pub(crate) fn read_key(value_bytes: u64, number: u64) -> String {
     format!("read:{value_bytes}:{number}")
 }
 
+pub(crate) fn ycsb_key(value_bytes: u64, number: u32) -> String {
+    format!("user:{value_bytes}:{number:010}")
+}
+
+/// YCSB's Zipf exponent.
+const SKEW: f64 = 0.99;
+
+/// Maps a uniform number below 1 to a key number, by inverting the integral of the Zipf weights.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "the rank is between 0 and `keys`"
+)]
+fn zipf(uniform: f64, keys: u32) -> u32 {
+    let integral = |rank: f64| rank.powf(1.0 - SKEW);
+    let (low, high) = (integral(0.5), integral(f64::from(keys) + 0.5));
+    let rank = (low + uniform * (high - low)).powf(1.0 / (1.0 - SKEW));
+    ((rank - 0.5) as u32).min(keys - 1)
+}
+
 /// The set that this worker alone changes.
 pub(crate) fn set_key(workload: Workload, worker: u32) -> String {
     format!("set:{}:{worker}", workload.members().unwrap_or_default())
@@ -168,7 +206,7 @@ pub(crate) struct Worker {
 
 impl Worker {
     pub(crate) fn new(cell: Cell, turn: u32, number: u32) -> Self {
-        Self { cell, turn, number, count: 0, rng_state: u64::from(number) + 1 }
+        Self { cell, turn, number, count: 0, rng_state: (u64::from(turn) << 32) + u64::from(number) + 1 }
     }
 
     pub(crate) fn next(&mut self) -> Operation {
@@ -200,6 +238,8 @@ impl Worker {
                 Operation::Update { key: "counter:hot".into(), change: Change::Increment }
             }
             (Workload::Set10 | Workload::Set100 | Workload::Set4000, _) => self.toggle(),
+            (Workload::YcsbA, _) => self.ycsb(0.5),
+            (Workload::YcsbB, _) => self.ycsb(0.95),
         }
     }
 
@@ -215,11 +255,21 @@ impl Worker {
         format!("new:{turn}:{number}:{count}")
     }
 
-    fn get(&mut self) -> Operation {
-        // Knuth's linear congruential generator: its upper bits are even enough for choosing keys.
+    /// Knuth's linear congruential generator: its upper bits are even enough for choosing keys.
+    fn draw(&mut self) -> u32 {
         self.rng_state =
             self.rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let number = (self.rng_state >> 33) % read_keys(self.cell.value_bytes);
+        (self.rng_state >> 32) as u32
+    }
+
+    fn ycsb(&mut self, get_share: f64) -> Operation {
+        let [choice, rank] = [(); 2].map(|()| f64::from(self.draw()) / (f64::from(u32::MAX) + 1.0));
+        let (key, usage) = (ycsb_key(self.cell.value_bytes, zipf(rank, self.cell.keys)), KeyUsage::Shared);
+        if choice < get_share { Operation::Get { key, usage } } else { Operation::Put { key, usage } }
+    }
+
+    fn get(&mut self) -> Operation {
+        let number = u64::from(self.draw()) % read_keys(self.cell.value_bytes);
         Operation::Get { key: read_key(self.cell.value_bytes, number), usage: KeyUsage::New }
     }
 }
@@ -231,7 +281,8 @@ mod tests {
     use super::*;
 
     fn operations(workload: Workload, turn: u32, worker: u32) -> Vec<Operation> {
-        let mut worker = Worker::new(Cell { workload, value_bytes: 1024, in_flight: 2 }, turn, worker);
+        let mut worker =
+            Worker::new(Cell { workload, value_bytes: 1024, in_flight: 2, keys: 1_000 }, turn, worker);
         (0..100).map(|_| worker.next()).collect()
     }
 
@@ -241,6 +292,14 @@ mod tests {
             [(0, 0), (0, 1), (1, 0)].map(|(turn, worker)| operations(Workload::New, turn, worker)).concat();
         let keys: BTreeSet<String> = all.iter().map(|operation| format!("{operation:?}")).collect();
         assert_eq!(keys.len(), 300);
+    }
+
+    #[test]
+    fn zipf_draws_every_key_and_each_about_inversely_to_its_rank() {
+        let mut counts = [0_u32; 100];
+        (0..100_000).for_each(|step| counts[zipf(f64::from(step) / 100_000.0, 100) as usize] += 1);
+        assert!(counts[99] > 0 && (9..=11).contains(&(counts[0] / counts[9])), "{counts:?}");
+        assert!((9..=10).contains(&(counts[9] / counts[99])), "{counts:?}");
     }
 
     #[test]

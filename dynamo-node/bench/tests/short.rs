@@ -24,6 +24,19 @@ fn baseline_and_store_run_all_their_workloads() {
 }
 
 #[test]
+fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
+    let lab = Lab::new();
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+    bench.args(["--system", "unshared,resp", "--workload", "ycsb-a,ycsb-b", "--keys", "200"]);
+    bench.args(["--rounds", "1", "--duration", "500ms", "--in-flight", "2"]);
+    bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
+    let output = bench.output().unwrap();
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
+    assert_eq!(stdout.matches("Zipf, 200 keys").count(), 2, "{stdout}");
+}
+
+#[test]
 fn the_wide_area_run_fills_its_three_tables() {
     let lab = Lab::new();
     let programs = ["dynamo-node", "dynamo-ctl"].map(|name| lab.bin(name));

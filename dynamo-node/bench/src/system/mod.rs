@@ -17,12 +17,12 @@ use bytes::Bytes;
 use self::servers::{Frozen, Servers};
 use crate::BoxError;
 use crate::cost::Cost;
-use crate::data::value;
+use crate::data::Values;
 use crate::options::{Options, SystemKind};
 use crate::report;
 use crate::workload::{
     Cell, Change, KeyUsage, OVERWRITES, Operation, Workload, member, overwritten_key, read_key, read_keys,
-    set_key,
+    set_key, ycsb_key,
 };
 
 /// The number of concurrent workers that load the initial data.
@@ -37,8 +37,8 @@ pub(crate) struct System {
     servers: Servers,
     connections: Connections,
     sessions: Vec<WorkerSession>,
-    /// The value sizes whose read keys are loaded.
-    filled: BTreeSet<u64>,
+    /// The first key of each data set that is loaded.
+    filled: BTreeSet<String>,
     /// The number of workers whose keys have had their initial overwrites.
     overwritten: u32,
 }
@@ -173,26 +173,37 @@ impl System {
                         change: Change::Add(members.clone()),
                     }]
                 };
-                self.run_workers(cell.in_flight, Bytes::new(), fill).await
+                self.run_workers(cell.in_flight, 0, fill).await
             }
-            Workload::Get | Workload::Mixed => self.fill(cell.value_bytes).await,
+            Workload::Get | Workload::Mixed => {
+                let keys = u32::try_from(read_keys(cell.value_bytes))?;
+                self.fill(cell, keys, |number| read_key(cell.value_bytes, number.into()), KeyUsage::New).await
+            }
+            Workload::YcsbA | Workload::YcsbB => {
+                self.fill(cell, cell.keys, |number| ycsb_key(cell.value_bytes, number), KeyUsage::Shared)
+                    .await
+            }
             Workload::Overwritten => self.overwrite(cell.in_flight).await,
             Workload::Hot => {
-                self.run_workers(1, value(PLACEHOLDER_BYTES), |_| vec![put("hot".into(), KeyUsage::Shared)])
-                    .await
+                self.run_workers(1, PLACEHOLDER_BYTES, |_| vec![put("hot".into(), KeyUsage::Shared)]).await
             }
         }
     }
 
-    async fn fill(&mut self, value_bytes: u64) -> Result<(), BoxError> {
-        if !self.filled.insert(value_bytes) {
+    async fn fill(
+        &mut self,
+        cell: Cell,
+        keys: u32,
+        key: impl Fn(u32) -> String,
+        usage: KeyUsage,
+    ) -> Result<(), BoxError> {
+        if !self.filled.insert(key(0)) {
             return Ok(());
         }
-        let value = value(usize::try_from(value_bytes)?);
-        let keys =
-            |worker: u32| (u64::from(worker)..read_keys(value_bytes)).step_by(PRELOAD_WORKERS as usize);
-        let puts = |worker| keys(worker).map(|key| put(read_key(value_bytes, key), KeyUsage::New)).collect();
-        self.run_workers(PRELOAD_WORKERS, value, puts).await
+        let puts = |worker| {
+            (worker..keys).step_by(PRELOAD_WORKERS as usize).map(|number| put(key(number), usage)).collect()
+        };
+        self.run_workers(PRELOAD_WORKERS, usize::try_from(cell.value_bytes)?, puts).await
     }
 
     async fn overwrite(&mut self, workers: u32) -> Result<(), BoxError> {
@@ -200,22 +211,22 @@ impl System {
         self.overwritten = already.max(workers);
         let times = |worker| if worker < already { 0 } else { 1 + OVERWRITES as usize };
         let puts = |worker| vec![put(overwritten_key(worker), KeyUsage::Overwritten); times(worker)];
-        self.run_workers(workers, value(PLACEHOLDER_BYTES), puts).await
+        self.run_workers(workers, PLACEHOLDER_BYTES, puts).await
     }
 
     /// Runs each worker's operations, with all workers in parallel.
     async fn run_workers(
         &mut self,
         workers: u32,
-        value: Bytes,
+        value_bytes: usize,
         operations: impl Fn(u32) -> Vec<Operation>,
     ) -> Result<(), BoxError> {
-        let mut busy = Vec::new();
+        let (mut busy, values) = (Vec::new(), Values::new(value_bytes));
         for (worker, mut session) in (0..).zip(self.take_sessions(workers).await?) {
-            let (value, operations) = (value.clone(), operations(worker));
+            let (values, operations) = (values.clone(), operations(worker));
             busy.push(tokio::spawn(async move {
-                for operation in operations {
-                    session.execute(&operation, &value).await?;
+                for (number, operation) in (worker as usize..).step_by(workers as usize).zip(operations) {
+                    session.execute(&operation, &values.get(number)).await?;
                 }
                 Ok::<_, BoxError>(session)
             }));
