@@ -74,6 +74,8 @@ pub struct Flaws {
     pub drained_never_coordinates: bool,
     /// A listing with an R of 1 takes a corrupt row for a live key (rule P16).
     pub lists_corrupt_rows: bool,
+    /// A listing takes the first owner's summary of a key, although others disagree (rule P16).
+    pub trusts_one_summary: bool,
     /// An exchange counts although its records are about to be quarantined (rule P9).
     pub compares_before_quarantine: bool,
     /// Only the first metadata version that an empty node receives can show that it was wiped (rule P7).

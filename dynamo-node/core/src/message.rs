@@ -103,6 +103,9 @@ pub enum Body {
         /// The sender expects the value from a nearer replica, so [`Held::Digest`] is enough.
         #[serde(with = "InfoSince::<3>")]
         wants_digest: bool,
+        /// The sender's shortened Merkle leaf at the time of `known`. A replica with the same leaf need not read its record.
+        #[serde(with = "InfoSince::<4>")]
+        known_leaf: Option<u64>,
     },
     /// The response to [`Body::Read`].
     ReadReply {

@@ -108,11 +108,12 @@ pub(crate) struct ReadRequest {
     pub(crate) known: Option<RecordHash>,
     pub(crate) is_poll: bool,
     pub(crate) wants_digest: bool,
+    pub(crate) known_leaf: Option<u64>,
 }
 
 /// Reads a row for a coordinator. An older placement version is rejected (rule P14).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: ReadRequest) {
-    let ReadRequest { op, row, epoch, known, is_poll, wants_digest } = request;
+    let ReadRequest { op, row, epoch, known, known_leaf, is_poll, wants_digest } = request;
     if view.is_retired(&row) {
         return cx.send(from, Body::WrongPlacement { op });
     }
@@ -128,7 +129,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: 
     let partition = view.partition_of(&row);
     let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, validity, is_poll, wants_digest };
     let query = match known {
-        Some(known) => StoreQuery::HeldUnless { row, partition, known },
+        Some(known) => StoreQuery::HeldUnless { row, partition, known, known_leaf },
         None => StoreQuery::Held { row, partition },
     };
     cx.query(query, Pending::Replica(step));
@@ -140,13 +141,13 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
         (ReplicaStep::Read { to, op, row, known, validity, wants_digest, .. }, Outcome::Query(found)) => {
             let (held, purge_epoch) = match found {
                 Found::Same { purge_epoch } => (Held::Same, purge_epoch),
-                Found::Held { record: Some(record), purge_epoch, hash }
+                Found::Held { record: Some(record), purge_epoch, hash, .. }
                     if known.is_some_and(|known| known == hash.unwrap_or_else(|| record.hash())) =>
                 {
                     (Held::Same, purge_epoch)
                 }
                 // A record that holds only votes is a "not found", which a digest would hide.
-                Found::Held { record: Some(record), purge_epoch, hash }
+                Found::Held { record: Some(record), purge_epoch, hash, .. }
                     if *wants_digest && !record.clock.is_empty() =>
                 {
                     (Held::Digest(hash.unwrap_or_else(|| record.hash())), purge_epoch)

@@ -384,6 +384,8 @@ impl Disk {
 
     pub fn wipe(&mut self) {
         self.durable = mutant::empty_store(self.mutant);
+        // This mixes listings from the key index with those from the objects.
+        self.durable.lacks_key_index = true;
         (self.persisted, self.is_known_copy) = (None, false);
         self.journal.clear();
         self.reset_volatile_state();

@@ -33,15 +33,31 @@ impl KeyScanner {
         self
     }
 
+    /// Lists only the keys with this prefix.
+    pub(super) fn with_prefix(mut self, prefix: &[u8]) -> Self {
+        if let Some(scan) = &mut self.0 {
+            scan.prefix = prefix.to_vec();
+        }
+        self
+    }
+
+    /// The first token that is still to be listed.
+    pub(super) fn position(&self) -> Option<Token> {
+        self.0.as_ref().map(|scan| scan.first)
+    }
+
     /// The next page of up to `limit` keys, which may be empty. `None` at the end.
     pub(super) async fn next(&mut self, backend: &Backend, limit: u32) -> Result<Option<Vec<Key>>, Failure> {
         let Some(scan) = &mut self.0 else { return Ok(None) };
         scan.limit = limit;
         let verb = Verb::Scan(scan.clone());
-        let Answer::Scanned(page) = backend.request(verb).await? else {
+        let Answer::Scanned(mut page) = backend.request(verb).await? else {
             return Err(unexpected_response());
         };
-        self.0 = scan.following(&page);
+        let next = scan.following(&page);
+        // A coordinator before protocol 4 ignores the prefix.
+        page.keys.retain(|key| key.as_bytes().starts_with(&scan.prefix));
+        self.0 = next;
         Ok(Some(page.keys))
     }
 }

@@ -76,6 +76,8 @@ pub struct Store {
     queues: Vec<Arc<TaskQueue>>,
     /// Wakes the writer; `None` while the store closes.
     writer: Option<Sender<Vec<Job>>>,
+    /// Dropping this stops the thread that builds the key index.
+    key_build: Option<Sender<()>>,
     usage: UsageReader,
     threads: Vec<JoinHandle<()>>,
 }
@@ -219,7 +221,7 @@ impl Drop for Store {
     fn drop(&mut self) {
         self.throttle_compaction(100);
         self.usage.stop();
-        self.writer = None;
+        (self.key_build, self.writer) = (None, None);
         self.queues.iter().for_each(|queue| queue.close());
         for thread in self.threads.drain(..) {
             // A panic has already been reported as `Poisoned`.
@@ -260,8 +262,9 @@ fn first_token(query: &StoreQuery) -> Token {
         StoreQuery::Lacking { rows } | StoreQuery::Agreed { rows, .. } => {
             rows.first().map_or(start, |(row, _)| row.token())
         }
-
-        StoreQuery::Scan { ranges, .. } => ranges.first().map_or(start, |range| range.first),
+        StoreQuery::Scan { ranges, .. } | StoreQuery::ScanKeys { ranges, .. } => {
+            ranges.first().map_or(start, |range| range.first)
+        }
         StoreQuery::ScanHints { range: arc, .. }
         | StoreQuery::Hashes { arc, .. }
         | StoreQuery::Verify { arc, .. }

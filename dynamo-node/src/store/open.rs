@@ -23,12 +23,14 @@ use super::datadir::unrecovered::Unrecovered;
 use super::error::OpenError;
 use super::format::sizes::Sizes;
 use super::index::epochs::Epochs;
+use super::index::keys::KeyIndex;
 use super::index::merkle::{Leaves, STRIPES};
 use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
 use super::recovery::Recovered;
 use super::recovery::repair::Repair;
 use super::usage::{self, UsageReader};
+use super::write::key_build;
 use super::write::queue::TaskQueue;
 use super::write::shard::StoreShard;
 use super::write::staged::Staged;
@@ -80,6 +82,7 @@ impl Store {
             overlays: (0..lanes).map(|_| RwLock::new(Overlay::default())).collect(),
             row_cache: (0..lanes).map(|_| RowCache::new(row_cache_bytes)).collect(),
             leaves: Leaves::new(index.leaf_log.leaves()),
+            keys: KeyIndex::new(index.keys_built),
             epochs: Epochs::new(index.epochs),
             sizes: Sizes::new(index.leaf_log.sizes()),
             leaf_log: Mutex::new(index.leaf_log),
@@ -127,8 +130,14 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     let (queues, threads) = (Vec::new(), Vec::new());
     let (to_usage, usage_jobs) = channel();
     let usage = UsageReader(to_usage);
-    let mut store =
-        Store { state: Arc::clone(state), queues, writer: Some(to_writer.clone()), usage, threads };
+    let mut store = Store {
+        state: Arc::clone(state),
+        queues,
+        writer: Some(to_writer.clone()),
+        key_build: None,
+        usage,
+        threads,
+    };
     for number in 0..state.overlays.len() {
         let (state, writer) = (Arc::clone(state), to_writer.clone());
         let (minters, completions, jobs, staged) =
@@ -158,6 +167,11 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     store.threads.push(spawn(state, "store-reclaim".to_owned(), move || reclaim.work())?);
     let counted = Arc::clone(state);
     store.threads.push(spawn(state, "store-usage".to_owned(), move || usage::work(&counted, &usage_jobs))?);
+    let ((to_key_build, closing), indexed, queues) = (channel(), Arc::clone(state), store.queues.clone());
+    store.key_build = Some(to_key_build);
+    store
+        .threads
+        .push(spawn(state, "store-keys".to_owned(), move || key_build::work(&indexed, &queues, &closing))?);
     Ok(store)
 }
 

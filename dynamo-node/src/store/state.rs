@@ -16,6 +16,7 @@ use super::files;
 use super::format::sizes::Sizes;
 use super::index::counters::Counters;
 use super::index::epochs::Epochs;
+use super::index::keys::KeyIndex;
 use super::index::leaf_log::LeafLog;
 use super::index::merkle::Leaves;
 use super::index::usage::ShardUsage;
@@ -41,6 +42,7 @@ pub(super) struct StoreState {
     /// One per shard.
     pub(super) row_cache: Vec<RowCache>,
     pub(super) leaves: Leaves,
+    pub(super) keys: KeyIndex,
     pub(super) epochs: Epochs,
     pub(super) sizes: Sizes,
     pub(super) leaf_log: Mutex<LeafLog>,

@@ -7,6 +7,7 @@ mod clients;
 mod fixture;
 mod http;
 mod limits;
+mod listings;
 mod mass_deletion;
 mod one_order;
 mod overload;

@@ -154,7 +154,7 @@ impl Client {
         let (bucket, map) = self.bucket(bucket).await?;
         map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
         let (mut scan, count) = (Scan::new(bucket).after(options.after.clone()), map.partitions.count());
-        scan.r = options.r;
+        (scan.r, scan.prefix) = (options.r, options.prefix.to_vec());
         match options.partition {
             None => Ok(scan),
             Some(partition) if partition.0 < count => Ok(scan.within(map.partitions, partition)),

@@ -6,6 +6,7 @@ use crate::id::BucketId;
 use crate::key::Key;
 use crate::token::{PartitionId, Partitions, Token};
 use crate::wire::client::{Got, KEYS_PAGE_MAX};
+use crate::wire::protocol::InfoSince;
 
 /// Asks for one page of the keys in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,12 +24,16 @@ pub struct Scan {
     pub limit: u32,
     /// The read quorum for each partition. Defaults to the bucket's R, then the cluster's.
     pub r: Option<u8>,
+    /// Only keys with this prefix. Nodes before protocol 4 return the other keys too.
+    #[serde(with = "InfoSince::<4>")]
+    pub prefix: Vec<u8>,
 }
 
 impl Scan {
     /// A scan of a whole bucket.
     pub fn new(bucket: BucketId) -> Self {
-        Self { bucket, first: Token(0), last: Token(u128::MAX), seek: None, limit: KEYS_PAGE_MAX, r: None }
+        let (first, last) = (Token(0), Token(u128::MAX));
+        Self { bucket, first, last, seek: None, limit: KEYS_PAGE_MAX, r: None, prefix: Vec::new() }
     }
 
     /// Restricts the range to one partition.
@@ -48,7 +53,7 @@ impl Scan {
     /// The request for the page after this one; `None` at the end of the range.
     pub fn following(&self, page: &ScanPage) -> Option<Self> {
         let seek = page.keys.last().or(self.seek.as_ref()).cloned();
-        Some(Self { first: page.next?, seek, ..*self })
+        Some(Self { first: page.next?, seek, prefix: self.prefix.clone(), ..*self })
     }
 }
 
@@ -87,6 +92,15 @@ pub struct RecordScan {
     pub r: Option<u8>,
     /// Whether at least a majority must answer, whatever R is. Unlike a number, this stays true when the replication factor changes.
     pub majority: bool,
+    /// Only keys in these ascending, inclusive ranges of Merkle leaves; empty means all. A cluster before protocol 4 returns the
+    /// other keys too.
+    #[doc(hidden)]
+    #[serde(with = "InfoSince::<4>")]
+    pub leaves: Vec<(u32, u32)>,
+    /// Whether a request for digests also wants those of the Merkle leaves.
+    #[doc(hidden)]
+    #[serde(with = "InfoSince::<4>")]
+    pub wants_leaf_digests: bool,
 }
 
 impl RecordScan {
@@ -100,6 +114,8 @@ impl RecordScan {
             limit: KEYS_PAGE_MAX,
             r: None,
             majority: false,
+            leaves: Vec::new(),
+            wants_leaf_digests: false,
         }
     }
 
@@ -166,6 +182,23 @@ impl Digest {
     }
 }
 
+/// The state of adjacent Merkle leaves, according to the members that a scan of records would read.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LeafDigests {
+    /// The first leaf.
+    pub first: u32,
+    /// The last leaf, included.
+    pub last: u32,
+    /// The leaves that are not empty, in order. `None`: the owners differ, or a member holds a hint in it.
+    pub digests: Vec<(u32, Option<u64>)>,
+    /// As in [`Digest`].
+    pub reap_epoch: u64,
+    /// Whether every member that could hold a write has answered, and counts.
+    pub has_all_members: bool,
+}
+
 /// The digests from the start of the range up to `next`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -174,11 +207,15 @@ pub struct DigestPage {
     pub digests: Vec<Digest>,
     /// The first token of the next page; `None` at the end of the range.
     pub next: Option<Token>,
+    /// In ring order, if they were requested. They may leave gaps.
+    #[doc(hidden)]
+    #[serde(with = "InfoSince::<4>")]
+    pub leaves: Vec<LeafDigests>,
 }
 
 impl DigestPage {
     /// A page of these digests.
     pub fn new(digests: Vec<Digest>, next: Option<Token>) -> Self {
-        Self { digests, next }
+        Self { digests, next, leaves: Vec::new() }
     }
 }

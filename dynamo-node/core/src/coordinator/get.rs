@@ -68,6 +68,8 @@ pub(super) struct Get {
     intact_owners: BTreeSet<NodeId>,
     /// The hash of the local record, once it is part of `merged`.
     known: Option<RecordHash>,
+    /// Its Merkle leaf, if the record came from disk.
+    known_leaf: Option<u64>,
     digests: Digests,
     /// The merge of all responses.
     merged: Option<Arc<Record>>,
@@ -139,6 +141,7 @@ impl Get {
             unreadable: BTreeSet::default(),
             intact_owners: BTreeSet::default(),
             known: None,
+            known_leaf: None,
             digests: Digests::default(),
             merged: None,
             purge_epoch: None,
@@ -311,14 +314,17 @@ impl Get {
             self.log.asked(cx.now, target.node, target.fallback_for);
             let (known, is_poll, wants_digest) =
                 (self.known, self.is_poll, self.wants_digest(view, target.node));
-            cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest });
+            // Only a hedged read saves the replica its disk read. The others also find corrupt copies.
+            let known_leaf = known.and(self.known_leaf).filter(|_| !self.hedge_targets.is_empty());
+            cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf });
         }
     }
 
     fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let me = cx.me.node;
         match event {
-            Event::Applied(Outcome::Query(Found::Held { record, hash, purge_epoch })) => {
+            Event::Applied(Outcome::Query(Found::Held { record, hash, leaf, purge_epoch })) => {
+                self.known_leaf = leaf;
                 let held = record.map_or(Held::Nothing, Held::Record);
                 let (validity, is_found) = (view.validity(&self.row), is_found(&held));
                 if self.on_response(cx, view, me, ReadResponse { held, hash, validity, purge_epoch }) {

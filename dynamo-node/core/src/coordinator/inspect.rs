@@ -47,7 +47,18 @@ impl Inspect {
             responses.insert(node, (!is_asked).then_some(Err("down; not contacted")));
             if is_asked {
                 let row = row.clone();
-                cx.send(node, Body::Read { op, row, epoch, known: None, is_poll: true, wants_digest: false });
+                cx.send(
+                    node,
+                    Body::Read {
+                        op,
+                        row,
+                        epoch,
+                        known: None,
+                        is_poll: true,
+                        wants_digest: false,
+                        known_leaf: None,
+                    },
+                );
             }
         }
         // End early enough that an unresponsive member does not time out the whole request.

@@ -1,13 +1,14 @@
 //! The messages between the coordinator of a scan and the other members (rule P16).
 
 use serde::{Deserialize, Serialize};
-use shared::id::BucketId;
 use shared::token::{PartitionId, Token};
+use shared::wire::protocol::{DemandSince, MessageSince};
 
 use super::ReadValidity;
 use crate::ids::OpId;
+use crate::record::Summary;
 use crate::row::Row;
-use crate::store::ScanEntry;
+use crate::store::{ScanEntry, ScanFilter};
 
 /// Asks for the rows in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,21 +23,12 @@ pub struct ScanRead {
     pub source: ScanSource,
     /// The read may stop after this many live keys, or this many hints of any kind.
     pub limit: u32,
-}
-
-/// The buckets and keys of a scan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScanFilter {
-    /// In ascending order.
-    pub buckets: Vec<BucketId>,
-    /// Only keys with this prefix.
-    pub prefix: Vec<u8>,
-}
-
-impl ScanFilter {
-    pub(crate) fn matches(&self, row: &Row) -> bool {
-        self.buckets.binary_search(&row.bucket()).is_ok() && row.key().as_bytes().starts_with(&self.prefix)
-    }
+    /// Only objects in these ascending, inclusive ranges of Merkle leaves; empty means all.
+    #[serde(with = "DemandSince::<4>")]
+    pub leaves: Vec<(u32, u32)>,
+    /// The keys whose summaries were not enough, in ascending order. They are sent as for [`ScanDetail::Keys`].
+    #[serde(with = "DemandSince::<4>")]
+    pub disputed: Vec<Token>,
 }
 
 /// How much a member sends.
@@ -50,6 +42,10 @@ pub enum ScanDetail {
     Values,
     /// The Merkle root of each partition instead of its objects. Hints are sent as for `Keys`.
     Roots,
+    /// Summaries instead of objects. Hints are sent as for `Keys`.
+    Summaries(#[serde(with = "MessageSince::<4>")] ()),
+    /// Like `Roots`, with the Merkle leaves.
+    Leaves(#[serde(with = "MessageSince::<4>")] ()),
 }
 
 /// Which rows a [`ScanRead`] wants.
@@ -80,6 +76,12 @@ pub struct ScanBatch {
     pub until: Token,
     /// The node's status in each partition that it was asked for.
     pub partitions: Vec<ReplicaStatus>,
+    /// The rows that are not among the entries, in token order.
+    #[serde(with = "DemandSince::<4>")]
+    pub summaries: Vec<(Row, Summary)>,
+    /// The shortened Merkle leaves that are not zero, in order.
+    #[serde(with = "DemandSince::<4>")]
+    pub leaves: Vec<(u32, u64)>,
 }
 
 /// Decides whether an owner's answer counts in one partition.

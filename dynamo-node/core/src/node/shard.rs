@@ -273,12 +273,12 @@ fn on_message(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_
     match body {
         Body::Replicate(message) => replica::store(cx, view, from, message),
         Body::ReplicateEncoded(message) => replica::store_encoded(cx, view, from, message),
-        Body::Read { op, row, epoch, known, is_poll, wants_digest } => {
+        Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf } => {
             replica::read(
                 cx,
                 view,
                 from,
-                replica::ReadRequest { op, row, epoch, known, is_poll, wants_digest },
+                replica::ReadRequest { op, row, epoch, known, is_poll, wants_digest, known_leaf },
             );
         }
         Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),

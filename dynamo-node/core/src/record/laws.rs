@@ -50,6 +50,18 @@ proptest! {
     }
 
     #[test]
+    fn records_whose_summaries_agree_merge_into_one_like_them(steps in history(true, 40), now_ms in 0..100_u64) {
+        let (records, wall) = (World::after(&steps, Bounds::NONE).older, Timestamp(now_ms));
+        let summaries: Vec<_> = records.iter().map(|record| (record, record.summary(|| record.hash()))).collect();
+        for &(a, of_a) in &summaries {
+            prop_assert_eq!(of_a.is_visible(wall), a.is_visible(wall));
+            for (b, _) in summaries.iter().filter(|(_, of_b)| of_a.agrees_with(*of_b, wall)) {
+                prop_assert_eq!(merged(a, b).is_visible(wall), a.is_visible(wall), "{:?} and {:?}", a, b);
+            }
+        }
+    }
+
+    #[test]
     fn invariants_hold_and_records_survive_their_encoding(steps in history(true, 40), cuts in any::<bool>()) {
         let bounds = if cuts { TRUNCATING } else { Bounds::NONE };
         for record in World::after(&steps, bounds).older {

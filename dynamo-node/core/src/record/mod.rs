@@ -12,6 +12,7 @@ mod history;
 mod merge;
 mod mint;
 mod propose;
+mod summary;
 mod typed;
 mod votes;
 
@@ -36,6 +37,7 @@ pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use history::History;
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, RecordTooLarge, Write};
+pub use summary::Summary;
 pub(crate) use typed::Author;
 pub use typed::{Applied, Entry, Item, Read, Ttl, Typed, UpdateBatch};
 pub use votes::{Ballot, Motion, Proposal, Votes};
@@ -139,6 +141,11 @@ impl RecordHash {
     pub fn of_bytes(canonical: &[u8]) -> Self {
         let hash = blake3::hash(canonical);
         Self(u128::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
+    }
+
+    /// The upper half, for where a hash is only compared with a few others.
+    pub fn shortened(self) -> u64 {
+        (self.0 >> u64::BITS) as u64
     }
 }
 

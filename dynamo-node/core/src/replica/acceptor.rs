@@ -31,7 +31,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
         (Question::Read, None) => {
             let partition = view.partition_of(&row);
             let query = match known {
-                Some(known) => StoreQuery::HeldUnless { row, partition, known },
+                Some(known) => StoreQuery::HeldUnless { row, partition, known, known_leaf: None },
                 None => StoreQuery::Held { row, partition },
             };
             cx.query(query, Pending::Acceptor(step));

@@ -4,17 +4,23 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::key::Value;
-use shared::token::{PartitionId, Token};
+use shared::token::{PartitionId, Token, leaf_ends, leaf_of};
 
 use crate::context::Context;
 use crate::message::{Body, ReadValidity, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource};
 use crate::pending::{Pending, ScanStep};
 use crate::record::{Content, Record};
-use crate::store::{Found, Outcome, ScanChunk, StoreFailure, StoreQuery, TokenRange};
+use crate::store::{
+    CHUNK_RECORDS_MAX, Found, Outcome, ScanChunk, Span, StoreFailure, StoreQuery, TokenRange, WithRecords,
+};
 use crate::view::View;
 
-/// The maximum rows, and the maximum ranges, in one store read.
-const CHUNK_ROWS_MAX: usize = 128;
+/// The maximum summaries, and the maximum ranges, in one store read.
+const CHUNK_SUMMARIES_MAX: usize = 2_048;
+const CHUNK_RANGES_MAX: usize = 128;
+
+/// A read of the key index covers at most a 16th of the ring, which limits its seeks when few keys match.
+const CHUNK_TOKENS_MASK: u128 = u128::MAX >> 4;
 
 /// A batch ends at this many entries, or after reading this many rows or bytes from any bucket.
 const BATCH_ENTRIES_MAX: usize = 1_024;
@@ -48,10 +54,13 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
         entries: Vec::new(),
         until: asked.last,
         partitions: partitions.iter().map(status).collect(),
+        summaries: Vec::new(),
+        leaves: Vec::new(),
     };
     let mut step = Box::new(ScanStep { to: from, asked, batch, live: 0, rows: 0, bytes: 0 });
     update_validity(view, &mut step.batch);
-    let query = if step.asked.detail == ScanDetail::Roots && !partitions.is_empty() {
+    let wants_roots = matches!(step.asked.detail, ScanDetail::Roots | ScanDetail::Leaves(()));
+    let query = if wants_roots && !partitions.is_empty() {
         StoreQuery::Roots {
             partitions: partitions.iter().map(|&partition| (partition, view.arc(partition))).collect(),
         }
@@ -75,6 +84,15 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
             for (status, (root, purge_epoch)) in step.batch.partitions.iter_mut().zip(roots) {
                 (status.root, status.purge_epoch) = (Some(root), purge_epoch);
             }
+            if step.asked.detail == ScanDetail::Leaves(()) {
+                let spans = owned_ranges(view, &step.asked).map(Span::of).collect();
+                return cx.query(StoreQuery::Leaves { spans }, Pending::Scan(step));
+            }
+            update_validity(view, &mut step.batch);
+            return send(cx, view, *step);
+        }
+        Outcome::Query(Found::Leaves(leaves)) => {
+            step.batch.leaves = leaves;
             update_validity(view, &mut step.batch);
             return send(cx, view, *step);
         }
@@ -159,6 +177,10 @@ fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
         }
         step.batch.entries.push(entry);
     }
+    for (row, summary) in chunk.summaries.into_iter().take_while(|(row, _)| row.token() <= until) {
+        step.live += usize::from(summary.is_visible(cx.now.wall));
+        step.batch.summaries.push((row, summary));
+    }
     until
 }
 
@@ -179,15 +201,18 @@ fn is_for_records(step: &ScanStep) -> bool {
 fn chunk_rows(step: &ScanStep) -> usize {
     let limit = step.asked.limit as usize;
     // A short page starts with a short read. Reads double while they find too few live keys.
+    let wanted = limit.saturating_sub(step.live).max(step.rows.saturating_sub(step.live));
+    if step.asked.detail == ScanDetail::Summaries(()) && step.asked.source != ScanSource::Hints {
+        return wanted.clamp(1, CHUNK_SUMMARIES_MAX);
+    }
     let rows = if is_for_records(step) {
-        let wanted = limit.saturating_sub(step.live).max(step.rows.saturating_sub(step.live));
         let fitting = RECORDS_BYTES.saturating_sub(step.bytes) * step.rows as u64 / step.bytes.max(1);
         let fitting = usize::try_from(fitting).unwrap_or(usize::MAX).min(step.rows * RECORDS_GROWTH);
         wanted.min(fitting + RECORDS_FIRST)
     } else {
         step.rows.max(limit)
     };
-    rows.clamp(1, CHUNK_ROWS_MAX)
+    rows.clamp(1, CHUNK_RECORDS_MAX)
 }
 
 fn is_full(step: &ScanStep) -> bool {
@@ -200,23 +225,51 @@ fn is_full(step: &ScanStep) -> bool {
 
 /// `None`: nothing is left to read.
 fn next_query(view: View<'_>, step: &ScanStep) -> Option<StoreQuery> {
-    let ScanRead { first, last, ref source, .. } = step.asked;
-    let limit = chunk_rows(step);
-    let ScanSource::Objects(owned) = source else {
-        let (range, partitions) = (TokenRange { first, last }, view.state().partitions);
+    let (asked, limit) = (&step.asked, chunk_rows(step));
+    if asked.source == ScanSource::Hints {
+        let (range, partitions) =
+            (TokenRange { first: asked.first, last: asked.last }, view.state().partitions);
         return Some(StoreQuery::ScanHints { range, partitions, limit });
+    }
+    if !asked.leaves.is_empty() {
+        // Leaves are short, so reading all their rows costs less than finding some in the key index.
+        let ranges = joined(owned_ranges(view, asked).flat_map(|range| within_leaves(range, &asked.leaves)));
+        return (!ranges.is_empty()).then_some(StoreQuery::Scan { ranges, limit });
+    }
+    let end = Token(owned_ranges(view, asked).next()?.first.0 | CHUNK_TOKENS_MASK);
+    let near = owned_ranges(view, asked).take_while(|range| range.first <= end);
+    let ranges = joined(near.map(|range| TokenRange { last: range.last.min(end), ..range }));
+    let with_records = match asked.detail {
+        ScanDetail::Summaries(()) => WithRecords::Only(asked.disputed.clone()),
+        _ => WithRecords::All,
     };
+    Some(StoreQuery::ScanKeys { ranges, limit, filter: asked.filter.clone(), with_records })
+}
+
+/// What is left to read of each partition.
+fn owned_ranges<'a>(view: View<'a>, asked: &'a ScanRead) -> impl Iterator<Item = TokenRange> + 'a {
+    let rest = TokenRange { first: asked.first, last: asked.last };
+    asked.source.partitions().iter().filter_map(move |&(partition, _)| view.arc(partition).overlap(rest))
+}
+
+fn within_leaves(range: TokenRange, leaves: &[(u32, u32)]) -> impl Iterator<Item = TokenRange> + '_ {
+    let before = leaves.partition_point(|&(_, last)| last < leaf_of(range.first));
+    leaves.iter().skip(before).map_while(move |&(first, last)| {
+        range.overlap(TokenRange { first: leaf_ends(first).0, last: leaf_ends(last).1 })
+    })
+}
+
+/// The first ranges, with adjacent ones joined.
+fn joined(all: impl Iterator<Item = TokenRange>) -> Vec<TokenRange> {
     let mut ranges: Vec<TokenRange> = Vec::new();
-    for arc in owned.iter().map(|&(partition, _)| view.arc(partition)) {
-        let range = TokenRange { first: arc.first.max(first), last: arc.last.min(last) };
+    for range in all {
         match ranges.last_mut() {
-            _ if range.first > range.last => {}
             Some(before) if before.last.0.checked_add(1) == Some(range.first.0) => before.last = range.last,
             _ => ranges.push(range),
         }
-        if ranges.len() >= CHUNK_ROWS_MAX {
+        if ranges.len() >= CHUNK_RANGES_MAX {
             break;
         }
     }
-    (!ranges.is_empty()).then_some(StoreQuery::Scan { ranges, limit })
+    ranges
 }

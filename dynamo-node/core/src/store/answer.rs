@@ -6,6 +6,7 @@ use shared::id::NodeId;
 use shared::key::VALUE_BYTES_MAX;
 use shared::token::{PartitionId, Partitions};
 
+use super::change::{leaf_of, short_leaf};
 use super::found::{Found, Hint, Purgeable};
 use super::op::Purged;
 use super::page;
@@ -24,10 +25,18 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
         StoreQuery::Held { row, partition } => {
             // Read the epoch first: a record's epoch may be too old, but never too new.
             let purge_epoch = store.epoch(*partition).raised;
-            Found::Held { record: held(store, row)?, hash: None, purge_epoch }
+            Found::Held {
+                record: held(store, row)?,
+                hash: None,
+                leaf: leaf_without_hints(store, row),
+                purge_epoch,
+            }
         }
-        StoreQuery::HeldUnless { row, partition, known } => {
+        StoreQuery::HeldUnless { row, partition, known, known_leaf } => {
             let purge_epoch = store.epoch(*partition).raised;
+            if known_leaf.is_some() && leaf_without_hints(store, row) == *known_leaf {
+                return Ok(Found::Same { purge_epoch });
+            }
             let object = store.object(row)?;
             // The store already knows the hash of a row that it has just read.
             let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
@@ -36,7 +45,7 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             if is_same && is_all {
                 Found::Same { purge_epoch }
             } else {
-                Found::Held { record, hash: None, purge_epoch }
+                Found::Held { record, hash: None, leaf: None, purge_epoch }
             }
         }
         StoreQuery::HeldMany { rows, partition, limit } => {
@@ -45,6 +54,9 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             Found::HeldMany { records, damaged, purge_epoch }
         }
         StoreQuery::Scan { ranges, limit } => Found::Scanned(scan::objects(store, ranges, *limit)?),
+        StoreQuery::ScanKeys { ranges, limit, filter, with_records } => {
+            Found::Scanned(scan::keys(store, ranges, *limit, filter, with_records)?)
+        }
         StoreQuery::ScanHints { range, partitions, limit } => {
             Found::Scanned(scan::hints(store, *range, *partitions, *limit)?)
         }
@@ -60,6 +72,10 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             Found::Roots(partitions.iter().map(read).collect())
         }
         StoreQuery::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
+        StoreQuery::Leaves { spans } => {
+            let leaves = spans.iter().flat_map(|span| span.first..=span.last());
+            Found::Leaves(leaves.filter_map(|leaf| Some((leaf, short_leaf(store.leaf(leaf))?))).collect())
+        }
         StoreQuery::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
         StoreQuery::Page { partition, read } => Found::Page(Box::new(page::read(store, *partition, read)?)),
         StoreQuery::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
@@ -107,6 +123,11 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             Found::Quarantined { rows, next }
         }
     })
+}
+
+/// The row's leaf, if that covers all that the store holds for it. No write of the row runs beside this query.
+fn leaf_without_hints(store: &impl StoreView, row: &Row) -> Option<u64> {
+    short_leaf(store.leaf(leaf_of(row.token()))).filter(|_| store.hinted_owners().is_empty())
 }
 
 /// Whether the live record has seen every write of a quarantined one.

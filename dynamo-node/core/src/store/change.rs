@@ -4,7 +4,8 @@ use std::sync::{Arc, LazyLock};
 
 use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
 use shared::id::NodeId;
-use shared::token::{PartitionId, Token};
+use shared::token::PartitionId;
+pub use shared::token::{LEAF_BITS, leaf_ends, leaf_of};
 use shared::wire::conflict::ConflictNote;
 
 use super::types::{PurgeEpoch, QuarantineEntry};
@@ -12,22 +13,11 @@ use super::view::HintBody;
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
-/// log2 of the number of Merkle leaves, which is the same for every Q (rule P15). 2^18 leaves take 4 MiB, and
-/// have 38 keys each at ten million keys. A partition's leaves are contiguous, like its rows.
-pub const LEAF_BITS: u32 = 18;
-
 pub const LEAVES: u32 = 1 << LEAF_BITS;
 
-/// The leaf that a token falls into.
-pub fn leaf_of(token: Token) -> u32 {
-    u32::try_from(token.0 >> (u128::BITS - LEAF_BITS)).unwrap_or(u32::MAX)
-}
-
-/// The first and the last token of a leaf.
-pub fn leaf_ends(leaf: u32) -> (Token, Token) {
-    let shift = u128::BITS - LEAF_BITS;
-    let first = u128::from(leaf) << shift;
-    (Token(first), Token(first | (u128::MAX >> LEAF_BITS)))
+/// A leaf's value as it is sent; `None` if it is empty.
+pub fn short_leaf(value: u128) -> Option<u64> {
+    Some(RecordHash(value).shortened()).filter(|&short| short != 0)
 }
 
 /// One row's contribution to its leaf, which is the sum of them mod 2^128.

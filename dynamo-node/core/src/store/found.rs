@@ -32,6 +32,8 @@ pub enum Found {
         record: Option<Arc<Record>>,
         /// The record's hash, if the store already knows it.
         hash: Option<RecordHash>,
+        /// The row's [`short_leaf`](super::short_leaf), if the record is the object that this leaf includes.
+        leaf: Option<u64>,
         /// The purge epoch before the read.
         purge_epoch: u64,
     },
@@ -42,7 +44,7 @@ pub enum Found {
         /// The purge epoch before the read.
         purge_epoch: u64,
     },
-    /// For [`StoreQuery::Scan`] and [`StoreQuery::ScanHints`].
+    /// For [`StoreQuery::Scan`], [`StoreQuery::ScanKeys`] and [`StoreQuery::ScanHints`].
     Scanned(ScanChunk),
     /// An unreadable hint has no record. Large records shorten a page, so only an empty page marks the end.
     Hints(Vec<Hint>),
@@ -51,6 +53,7 @@ pub enum Found {
     Roots(Vec<(u128, u64)>),
     /// In request order.
     Sums(Vec<u128>),
+    Leaves(Vec<(u32, u64)>),
     Listed {
         rows: Vec<(Row, RecordHash)>,
         next: Option<Row>,

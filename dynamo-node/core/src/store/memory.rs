@@ -9,8 +9,9 @@ use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
 use super::change::{Change, LEAVES, leaf_of, leaf_share};
+use super::scan::{IndexedKeys, ScanFilter};
 use super::span::Span;
-use super::types::{PurgeEpoch, QuarantineEntry};
+use super::types::{PurgeEpoch, QuarantineEntry, TokenRange};
 use super::view::{Corrupt, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
@@ -32,6 +33,8 @@ pub struct MemoryStore {
     pub damaged: BTreeSet<Row>,
     /// Unreadable hints, by owner and row.
     pub corrupt_hints: BTreeSet<(NodeId, Row)>,
+    /// Whether the key index is still being built.
+    pub lacks_key_index: bool,
     /// Deliberate bug: an unreadable object reads as absent.
     pub corruption_is_absence: bool,
     /// Deliberate bug: Merkle leaves are not updated.
@@ -230,6 +233,14 @@ impl StoreView for MemoryStore {
             record: (!self.damaged.contains(row)).then(|| Arc::clone(record)),
         };
         Ok(self.rows(first, last, after).take(limit).map(stored).collect())
+    }
+
+    fn indexed(&self, filter: &ScanFilter, range: TokenRange, limit: usize, _: bool) -> Option<IndexedKeys> {
+        let selected = self.rows(range.first, range.last, None).filter(|(row, _)| filter.matches(row));
+        let keys = selected.take(limit).map(|(row, record)| {
+            (row.clone(), (!self.damaged.contains(row)).then(|| record.summary(|| record.hash())))
+        });
+        (!self.lacks_key_index).then(|| IndexedKeys::new(keys.collect(), range.last, limit))
     }
 
     fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Corrupt> {

@@ -27,7 +27,7 @@ mod verify;
 pub mod view;
 
 pub use answer::answer;
-pub use change::Change;
+pub use change::{Change, short_leaf};
 pub use epoch::{Raise, Raised, raise};
 pub use found::{Found, Hint, Purgeable};
 #[cfg(feature = "testing")]
@@ -37,7 +37,8 @@ pub use page::{NextPage, PageRead, RecordPage};
 pub use quarantine::{Quarantine, QuarantineProgress, quarantine};
 pub use query::StoreQuery;
 pub use removal::repair_leaf;
-pub use scan::{ScanChunk, ScanEntry};
+pub(crate) use scan::CHUNK_RECORDS_MAX;
+pub use scan::{IndexedKeys, ScanChunk, ScanEntry, ScanFilter, WithRecords};
 pub use space::needs_free_space;
 pub use span::Span;
 pub use sweep::{Sweep, Swept, sweep};

@@ -4,6 +4,7 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Partitions, Token};
 
 use super::page::PageRead;
+use super::scan::{ScanFilter, WithRecords};
 use super::span::Span;
 use super::types::TokenRange;
 use crate::record::RecordHash;
@@ -25,6 +26,8 @@ pub enum StoreQuery {
         partition: PartitionId,
         /// The hash of the requester's record.
         known: RecordHash,
+        /// The requester's [`short_leaf`](super::short_leaf) of the row. Equal leaves have equal records (rule P10).
+        known_leaf: Option<u64>,
     },
     /// Like [`Self::Held`], for several rows of one partition.
     HeldMany { rows: Vec<Row>, partition: PartitionId, limit: usize },
@@ -35,6 +38,8 @@ pub enum StoreQuery {
         /// The maximum rows to read, from any bucket.
         limit: usize,
     },
+    /// Like [`Self::Scan`], but only the selected keys, which the key index finds.
+    ScanKeys { ranges: Vec<TokenRange>, limit: usize, filter: ScanFilter, with_records: WithRecords },
     /// Like [`Self::Scan`], for the hints of all owners.
     ScanHints {
         range: TokenRange,
@@ -50,6 +55,8 @@ pub enum StoreQuery {
     Roots { partitions: Vec<(PartitionId, TokenRange)> },
     /// The sums of several spans of leaves.
     Sums { spans: Vec<Span> },
+    /// The shortened values of the leaves in several spans, without those that are zero.
+    Leaves { spans: Vec<Span> },
     /// The rows and record hashes in several spans, without decoding the values.
     Listed {
         /// In ring order.
@@ -109,7 +116,9 @@ impl StoreQuery {
     /// The first token of the spans that it reads, if it reads any.
     pub fn first_token(&self) -> Option<Token> {
         match self {
-            Self::Sums { spans } | Self::Listed { spans, .. } => spans.first().map(|span| span.ends().0),
+            Self::Sums { spans } | Self::Leaves { spans } | Self::Listed { spans, .. } => {
+                spans.first().map(|span| span.ends().0)
+            }
             Self::Page { read, .. } => read.spans.first().map(|span| span.ends().0),
             _ => None,
         }

@@ -1,14 +1,73 @@
-//! The store's reads for a scan: the rows of a token range, in all buckets.
+//! The store's reads for a scan: the rows of a token range, or those that the key index selects.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use shared::id::BucketId;
 use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
 use super::view::{Corrupt, HintBody, StoreView, Stored};
-use crate::record::Record;
+use crate::record::{Record, Summary};
 use crate::row::Row;
+
+/// The maximum records in one read.
+pub(crate) const CHUNK_RECORDS_MAX: usize = 128;
+
+/// A read of the key index ends with the key that reaches this size.
+const CHUNK_KEY_BYTES_MAX: usize = 512 << 10;
+
+/// The buckets and keys of a scan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScanFilter {
+    /// In ascending order.
+    pub buckets: Vec<BucketId>,
+    /// Only keys with this prefix.
+    pub prefix: Vec<u8>,
+}
+
+impl ScanFilter {
+    pub fn matches(&self, row: &Row) -> bool {
+        self.buckets.binary_search(&row.bucket()).is_ok() && row.key().as_bytes().starts_with(&self.prefix)
+    }
+}
+
+/// Which of the selected keys are read with their records. The others are summarised.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum WithRecords {
+    All,
+    /// In ascending order.
+    Only(Vec<Token>),
+}
+
+impl WithRecords {
+    fn includes(&self, row: &Row) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only(tokens) => tokens.binary_search(&row.token()).is_ok(),
+        }
+    }
+}
+
+/// A page of the key index.
+#[derive(Debug, Clone, PartialEq)]
+pub struct IndexedKeys {
+    /// In ring order. `None`: only the record can tell.
+    pub keys: Vec<(Row, Option<Summary>)>,
+    /// The last token that was covered.
+    pub until: Token,
+}
+
+impl IndexedKeys {
+    /// Sorts the keys, and ends the page at `until` or after `limit` of them.
+    pub fn new(mut keys: Vec<(Row, Option<Summary>)>, until: Token, limit: usize) -> Self {
+        keys.retain(|(row, _)| row.token() <= until);
+        keys.sort_by_key(|(row, _)| row.token());
+        keys.truncate(limit);
+        let until = keys.last().filter(|_| keys.len() == limit).map_or(until, |(row, _)| row.token());
+        Self { keys, until }
+    }
+}
 
 /// One node's version of a row.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -25,6 +84,8 @@ pub struct ScanEntry {
 pub struct ScanChunk {
     /// The rows, in token order.
     pub entries: Vec<ScanEntry>,
+    /// The rows that were read without their records, in token order.
+    pub summaries: Vec<(Row, Summary)>,
     /// The last token that was covered.
     pub until: Token,
     /// How many rows were read, of any bucket.
@@ -33,21 +94,92 @@ pub struct ScanChunk {
     pub bytes: u64,
 }
 
+impl ScanChunk {
+    fn empty(until: Token) -> Self {
+        Self { entries: Vec::new(), summaries: Vec::new(), until, rows: 0, bytes: 0 }
+    }
+
+    fn add(&mut self, Stored { row, bytes, record }: Stored) {
+        self.rows += 1;
+        self.bytes += bytes;
+        self.entries.push(ScanEntry { row, record, hint_purge_epoch: None });
+    }
+
+    /// Adds a page of the key index, or as much of it as fits.
+    fn add_indexed(
+        &mut self,
+        store: &impl StoreView,
+        page: IndexedKeys,
+        with: &WithRecords,
+    ) -> Result<(), Corrupt> {
+        let mut key_bytes = 0;
+        for (row, summary) in page.keys {
+            self.until = row.token();
+            key_bytes += row.key().as_bytes().len();
+            if let Some(summary) = summary.filter(|_| !with.includes(&row)) {
+                self.rows += 1;
+                self.bytes += row.key().as_bytes().len() as u64;
+                self.summaries.push((row, summary));
+            } else if let Some(stored) = store.stored_row(&row)? {
+                self.add(stored);
+            }
+            if self.entries.len() >= CHUNK_RECORDS_MAX || key_bytes >= CHUNK_KEY_BYTES_MAX {
+                return Ok(());
+            }
+        }
+        self.until = page.until;
+        Ok(())
+    }
+
+    /// Adds objects of any bucket, and summarises them as the key index would.
+    fn add_objects(&mut self, objects: Self, filter: &ScanFilter, with: &WithRecords) {
+        for entry in objects.entries.into_iter().filter(|entry| filter.matches(&entry.row)) {
+            match entry.record.as_ref().filter(|_| !with.includes(&entry.row)) {
+                Some(record) => self.summaries.push((entry.row, record.summary(|| record.hash()))),
+                None => self.entries.push(entry),
+            }
+        }
+        self.rows += objects.rows;
+        self.bytes += objects.bytes;
+        self.until = objects.until;
+    }
+}
+
+/// Reads at most `limit` selected keys from ascending ranges. Where the key index cannot serve, the limit counts all objects.
+pub(super) fn keys(
+    store: &impl StoreView,
+    ranges: &[TokenRange],
+    limit: usize,
+    filter: &ScanFilter,
+    with: &WithRecords,
+) -> Result<ScanChunk, Corrupt> {
+    let mut chunk = ScanChunk::empty(Token(0));
+    for (index, &range) in ranges.iter().enumerate() {
+        let left = limit - chunk.rows;
+        let Some(page) = store.indexed(filter, range, left, *with == WithRecords::All) else {
+            let rest = ranges.get(index..).unwrap_or_default();
+            chunk.add_objects(objects(store, rest, left.min(CHUNK_RECORDS_MAX))?, filter, with);
+            break;
+        };
+        chunk.add_indexed(store, page, with)?;
+        if chunk.until < range.last || chunk.rows >= limit {
+            break;
+        }
+    }
+    Ok(chunk)
+}
+
 /// Reads at most `limit` objects from ascending ranges.
 pub(super) fn objects(
     store: &impl StoreView,
     ranges: &[TokenRange],
     limit: usize,
 ) -> Result<ScanChunk, Corrupt> {
-    let mut chunk = ScanChunk { entries: Vec::new(), until: Token(0), rows: 0, bytes: 0 };
+    let mut chunk = ScanChunk::empty(Token(0));
     for range in ranges {
-        for Stored { row, bytes, record } in
-            store.stored(range.first, range.last, None, limit - chunk.rows)?
-        {
-            chunk.until = row.token();
-            chunk.rows += 1;
-            chunk.bytes += bytes;
-            chunk.entries.push(ScanEntry { row, record, hint_purge_epoch: None });
+        for stored in store.stored(range.first, range.last, None, limit - chunk.rows)? {
+            chunk.until = stored.row.token();
+            chunk.add(stored);
         }
         if chunk.rows >= limit {
             break;
@@ -64,7 +196,7 @@ pub(super) fn hints(
     partitions: Partitions,
     limit: usize,
 ) -> Result<ScanChunk, Corrupt> {
-    let mut chunk = ScanChunk { entries: Vec::new(), until: range.last, rows: 0, bytes: 0 };
+    let mut chunk = ScanChunk::empty(range.last);
     for (owner, _) in store.hinted_owners() {
         let hints = store.hints_of(owner, Some(&Row::first_at(range.first)), limit)?;
         chunk.rows += hints.len();

@@ -19,6 +19,12 @@ impl TokenRange {
     pub fn contains(self, token: Token) -> bool {
         self.first <= token && token <= self.last
     }
+
+    /// The tokens that are in both ranges, if any.
+    pub fn overlap(self, other: Self) -> Option<Self> {
+        let (first, last) = (self.first.max(other.first), self.last.min(other.last));
+        (first <= last).then_some(Self { first, last })
+    }
 }
 
 /// A partition's tombstone collection state in one store.

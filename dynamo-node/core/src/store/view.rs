@@ -7,8 +7,9 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
+use super::scan::{IndexedKeys, ScanFilter};
 use super::span::Span;
-use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure};
+use super::types::{PurgeEpoch, QuarantineEntry, StoreFailure, TokenRange};
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
@@ -76,6 +77,22 @@ pub trait StoreView {
         after: Option<&Row>,
         limit: usize,
     ) -> Result<Vec<Stored>, Corrupt>;
+
+    /// Like [`Self::stored`], for one row.
+    fn stored_row(&self, row: &Row) -> Result<Option<Stored>, Corrupt> {
+        Ok(self.stored(row.token(), row.token(), None, 1)?.pop())
+    }
+
+    /// Up to `limit` selected keys from the key index.
+    ///
+    /// `None`: read the objects instead. The index is incomplete, or the caller `wants_records` and most of them are selected.
+    fn indexed(
+        &self,
+        filter: &ScanFilter,
+        range: TokenRange,
+        limit: usize,
+        wants_records: bool,
+    ) -> Option<IndexedKeys>;
 
     /// Like [`Self::stored`], but returns the stored bytes with their hashes verified. `None`: corrupt.
     ///

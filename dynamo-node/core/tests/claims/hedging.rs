@@ -2,7 +2,9 @@
 
 use dynamo_core::config::Config;
 use dynamo_core::message::Body;
+use dynamo_core::store::Change;
 use shared::quorum::Quorum;
+use shared::token::leaf_of;
 
 use crate::fixture::records::record_of;
 use crate::fixture::requests::texts;
@@ -92,9 +94,25 @@ fn a_read_error_hedges_immediately() {
         let mut fixture = hedging_cluster();
         let (asked, _) = first_and_hedge_target(&mut fixture);
         let row = fixture.row("cart");
+        // With another leaf, the replica has to read the record.
+        fixture.store_mut(asked).apply(&Change::Leaf { leaf: leaf_of(row.token()), delta: 1 << 100 });
         fixture.store_mut(if is_here { 1 } else { asked }).damaged.insert(row);
         let before_ms = fixture.now_ms;
         let got = fixture.get_with(1, "cart", &RequestOptions::default()).unwrap();
         assert_eq!((texts(&got), got.replicas, fixture.now_ms), (vec!["milk".to_owned()], 2, before_ms));
     }
+}
+
+#[test]
+fn a_replica_with_the_same_leaf_reads_its_record_only_for_a_sampled_get() {
+    let mut fixture = hedging_cluster();
+    let (asked, _) = first_and_hedge_target(&mut fixture);
+    let row = fixture.row("cart");
+    fixture.store_mut(asked).damaged.insert(row.clone());
+    assert_eq!(get(&mut fixture), (vec!["milk".to_owned()], vec![asked]));
+    assert!(fixture.store_mut(asked).damaged.contains(&row), "it was not read");
+    advance_to_offset(&mut fixture, 0);
+    get(&mut fixture);
+    fixture.run_for(1_000);
+    assert!(!fixture.store_mut(asked).damaged.contains(&row), "it was found and repaired");
 }

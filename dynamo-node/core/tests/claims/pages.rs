@@ -92,7 +92,8 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
         keys.sort();
         keys
     };
-    for limit in [4_096, 1] {
+    for (limit, lacks_key_index) in [(4_096, false), (1, false), (4_096, true), (1, true)] {
+        fixture.store_mut(1).lacks_key_index = lacks_key_index;
         let (mut found, mut next) = (Vec::new(), Some((PartitionId(0), None)));
         while let Some((first, after)) = next {
             let partitions = (first.0..8).map(PartitionId).collect();
@@ -104,6 +105,10 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
             next = page.next;
         }
         assert_eq!(sorted(found), expected, "{limit} a page");
+        assert!(
+            lacks_key_index || fixture.pages(1).iter().max() <= Some(&expected.len()),
+            "it read other keys"
+        );
     }
     assert_eq!(fixture.pages(1).iter().max(), Some(&128));
 

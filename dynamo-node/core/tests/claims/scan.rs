@@ -7,15 +7,17 @@ use dynamo_core::message::{Body, ScanDetail};
 use shared::error::Failure;
 use shared::key::Key;
 use shared::quorum::Quorum;
-use shared::token::{PartitionId, Partitions};
+use shared::token::{LEAF_BITS, PartitionId, Partitions, leaf_of};
 use shared::wire::admin::{Commit, Done};
 use shared::wire::client::{Got, Listing};
 use shared::wire::cluster::Program;
 use shared::wire::control::Command;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Digest, RecordScan, Scan};
+use shared::wire::update::Operation;
 
 use crate::fixture::{Fixture, RequestOptions};
+use crate::types;
 
 type Keys = BTreeSet<String>;
 
@@ -164,6 +166,8 @@ fn a_write_that_only_fallbacks_hold_is_listed() {
     assert!(records.len() == keys.len() && records.iter().all(|(_, got)| is_only(got, "milk")));
     let partition = Partitions::try_from(16).unwrap().of(fixture.row("key-0").token());
     assert!(!digests(&mut fixture, 1).contains_key(&partition), "its owners agree, but a hint is waiting");
+    let leaf = leaf_of(fixture.row("key-0").token());
+    assert_eq!(leaf_digests(&mut fixture, 1).0.get(&leaf), Some(&None));
     assert!(owners.iter().all(|&owner| fixture.object(owner, "key-0").is_none()));
 }
 
@@ -284,4 +288,108 @@ fn a_digest_changes_with_a_write_and_needs_every_owner_to_agree() {
     assert_eq!(digests(&mut fixture, 3).len(), 15);
     fixture.stop(3);
     assert_eq!(digests(&mut fixture, 1).len(), 0);
+}
+
+/// How many records and summaries the owners have sent.
+fn rows_sent(fixture: &Fixture) -> (usize, usize) {
+    let batches = fixture.delivered.iter().filter_map(|message| match &message.body {
+        Body::Scanned((_, Ok(batch))) => Some((batch.entries.len(), batch.summaries.len())),
+        _ => None,
+    });
+    batches.fold((0, 0), |sum, batch| (sum.0 + batch.0, sum.1 + batch.1))
+}
+
+#[test]
+fn owners_send_only_keys_with_the_prefix_and_records_only_where_they_disagree() {
+    for lacks_key_index in [false, true] {
+        let mut fixture = Fixture::of(3);
+        write(&mut fixture, 1, "other");
+        let mut keys = write(&mut fixture, 1, "cart");
+        without_node_3(&mut fixture, |fixture| {
+            fixture.delete(1, "cart-7");
+            fixture.update(1, "cart-8", "eggs");
+            Keys::new()
+        });
+        keys.remove("cart-7");
+        fixture.store_mut(3).lacks_key_index = lacks_key_index;
+        fixture.delivered.clear();
+        let mut scan = Scan::new(fixture.bucket());
+        scan.prefix = b"cart".to_vec();
+        let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, Verb::Scan(scan)) else {
+            panic!("no page")
+        };
+        assert_eq!((page.keys.iter().map(Key::to_string).collect::<Keys>(), page.next), (keys, None));
+        let (records, summaries) = rows_sent(&fixture);
+        assert!(records == 2 && summaries < 2 * 2 * 40, "{records} records, {summaries} summaries");
+    }
+}
+
+#[test]
+fn a_set_that_has_members_on_every_owner_but_none_after_the_merge_is_not_listed() {
+    let (mut fixture, [a, b, c, spare]) = types::cluster();
+    types::run(&mut fixture, a, Operation::AddMembers(vec!["milk".into(), "eggs".into()])).unwrap();
+    fixture.run_for(1_000);
+    let both = fixture.object(a, types::KEY).unwrap();
+    let [without_milk, without_eggs] = ["milk", "eggs"].map(|member| {
+        for node in [a, b, c] {
+            let row = fixture.row(types::KEY);
+            fixture.store_mut(node).objects.insert(row, both.clone());
+        }
+        types::run(&mut fixture, a, Operation::RemoveMembers(vec![member.into()])).unwrap();
+        fixture.run_for(100);
+        fixture.object(a, types::KEY).unwrap()
+    });
+    stop_repairs(&mut fixture);
+    for (node, record) in [(a, &without_milk), (b, &without_eggs), (c, &without_eggs)] {
+        assert!(record.has_value());
+        let row = fixture.row(types::KEY);
+        fixture.store_mut(node).objects.insert(row, record.clone());
+    }
+    assert_eq!(list(&mut fixture, spare, None).unwrap(), Keys::new());
+}
+
+/// The digests of the leaves that are not empty, and whether every member has answered.
+fn leaf_digests(fixture: &mut Fixture, node: u64) -> (BTreeMap<u32, Option<u64>>, bool) {
+    let mut scan = RecordScan::new(vec![fixture.bucket()]);
+    scan.wants_leaf_digests = true;
+    let Ok(Answer::Digests(page)) = fixture.ask_within(4_000, node, None, Verb::Digests(scan)) else {
+        panic!("no page")
+    };
+    assert_eq!(page.leaves.iter().map(|leaves| leaves.last - leaves.first + 1).sum::<u32>(), 1 << LEAF_BITS);
+    let digests = page.leaves.iter().flat_map(|leaves| leaves.digests.clone()).collect();
+    (digests, page.leaves.iter().all(|leaves| leaves.has_all_members))
+}
+
+#[test]
+fn leaf_digests_single_out_the_changed_keys_while_an_owner_is_down_or_stale() {
+    let mut fixture = Fixture::of(3);
+    write(&mut fixture, 1, "key");
+    let (mut expected, has_all_members) = leaf_digests(&mut fixture, 1);
+    assert!(has_all_members && expected.values().flatten().count() == 40);
+    let leaf = leaf_of(fixture.row("key-0").token());
+    without_node_3(&mut fixture, |fixture| {
+        fixture.update(1, "key-0", "eggs");
+        Keys::new()
+    });
+    let before = expected.insert(leaf, None).unwrap();
+    assert_eq!(leaf_digests(&mut fixture, 1), (expected.clone(), true));
+
+    fixture.stop(3);
+    fixture.run_for(6_000);
+    let (digests, has_all_members) = leaf_digests(&mut fixture, 1);
+    assert!(!has_all_members && digests[&leaf].is_some() && digests[&leaf] != before);
+    expected.insert(leaf, digests[&leaf]);
+    assert_eq!(digests, expected);
+
+    let mut scan = RecordScan::new(vec![fixture.bucket()]);
+    scan.leaves = vec![(leaf, leaf)];
+    let Ok(Answer::Records(page)) = fixture.ask_within(4_000, 1, None, Verb::Records(scan.clone())) else {
+        panic!("no page")
+    };
+    assert!(matches!(&page.records[..], [only] if is_only(only.got.as_ref().unwrap(), "eggs")));
+    scan.leaves = vec![(9, 9), (3, 3)];
+    assert!(matches!(
+        fixture.ask_within(4_000, 1, None, Verb::Records(scan)),
+        Err(Failure::Malformed { .. })
+    ));
 }

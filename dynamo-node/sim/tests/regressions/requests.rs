@@ -117,3 +117,26 @@ fn a_corrupt_tombstone_is_not_listed() {
         [false, true]
     );
 }
+
+#[test]
+fn a_key_that_one_owner_has_not_seen_deleted_is_not_listed() {
+    // One of the three is first in the preference list.
+    let is_listed = |t: &mut Cluster| {
+        (1..=3).any(|stale| {
+            let all = || RequestOptions { w: Some(3), ..RequestOptions::default() };
+            t.node(stale).write(KEY, Some("milk"), all()).unwrap();
+            let context = t.node(stale).read(KEY, &RequestOptions::default()).unwrap().context;
+            t.split(&[stale]);
+            t.node(stale % 3 + 1).write(KEY, None, RequestOptions { context: Some(context), ..RequestOptions::default() }).unwrap();
+            t.heal();
+            let scan = Verb::Scan(Scan::new(t.bucket));
+            let is_listed = matches!(t.node(stale).request(None, scan), Ok(Answer::Scanned(page)) if !page.keys.is_empty());
+            t.advance(10_000);
+            is_listed
+        })
+    };
+    assert_eq!(
+        sound_and_flawed(Setup::of(3), |flaws| flaws.trusts_one_summary = true, is_listed),
+        [false, true]
+    );
+}

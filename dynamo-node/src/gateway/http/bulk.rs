@@ -41,8 +41,9 @@ async fn end(call: &Call, output: Lines, result: Result<Value, Problem>) {
 }
 
 pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
-    let scanner =
-        KeyScanner::new(&call.backend, call.bucket.id, call.query.after.clone())?.with_r(call.query.r);
+    let scanner = KeyScanner::new(&call.backend, call.bucket.id, call.query.after.clone())?
+        .with_r(call.query.r)
+        .with_prefix(&call.query.prefix);
     let (mut output, response) = Lines::open(&call.backend.memory.buffers);
     tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
         let call = Arc::new(call);
@@ -54,9 +55,8 @@ pub(super) fn list(call: Call) -> Result<HttpResponse, Problem> {
 
 async fn send_keys(call: &Arc<Call>, mut scanner: KeyScanner, output: &mut Lines) -> Result<Value, Problem> {
     let (pool, mut left) = (&call.backend.memory.buffers, call.query.limit.unwrap_or(usize::MAX));
-    while let Some(mut keys) = output.drive_while(scanner.next(&call.backend, KEYS_PAGE_MAX)).await?? {
+    while let Some(keys) = output.drive_while(scanner.next(&call.backend, KEYS_PAGE_MAX)).await?? {
         output.drive_while(call.caller.pace(&call.backend)).await?;
-        keys.retain(|key| key.as_bytes().starts_with(&call.query.prefix));
         let held = pool.charge();
         output
             .drive_while(held.reserve(keys.iter().map(|key| size_of::<Key>() + key.as_bytes().len()).sum()))

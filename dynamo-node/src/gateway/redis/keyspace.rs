@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::slice;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
@@ -25,6 +26,9 @@ const CURSOR_BITS: u32 = 52;
 
 /// The least `COUNT` across distant zones, where each `SCAN` takes two round trips. Redis treats it as a hint too.
 const FAR_COUNT_MIN: u32 = 250;
+
+/// After this long, a `SCAN` returns what it has. A rare prefix takes that long only while stores lack the key index.
+const SCAN_TIME: Duration = Duration::from_millis(400);
 
 /// Matching costs the pattern length times the key length.
 const PATTERN_BYTES_MAX: usize = 512;
@@ -94,8 +98,9 @@ pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
 pub(super) async fn keys(database: &Database, args: &[Bytes]) -> Outcome {
     let pattern = pattern(args.first().ok_or_else(Error::syntax)?)?;
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };
-    let (mut scanner, mut found, mut bytes) =
-        (KeyScanner::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
+    let mut scanner =
+        KeyScanner::new(&database.backend, bucket.id, None)?.with_prefix(&literal_prefix(pattern));
+    let (mut found, mut bytes) = (Vec::new(), 0);
     let held = database.backend.memory.buffers.charge();
     while let Some(keys) = next_keys(database, &mut scanner, KEYS_PAGE_MAX).await? {
         let before = bytes;
@@ -145,7 +150,7 @@ pub(super) fn parse_scan(args: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
 pub(super) async fn scan(database: &Database, args: &[Bytes]) -> Outcome {
     let ScanArguments { cursor, wanted, count, type_name } = parse_scan(args)?;
     let count = if database.backend.has_far_members() { count.max(FAR_COUNT_MIN) } else { count };
-    let (next, mut keys) = page(database, cursor, count).await?;
+    let (next, mut keys) = page(database, cursor, count, &literal_prefix(wanted)).await?;
     keys.retain(|key| matches(wanted, key.as_bytes()));
     if let Some(name) = type_name {
         keys = filter_by_type(database, &keys, &name).await?;
@@ -166,18 +171,19 @@ async fn filter_by_type(database: &Database, keys: &[Key], name: &str) -> Result
     Ok(found)
 }
 
-/// The next cursor, and about `count` keys. Keys that share a cursor stay in one page, so none is skipped or
+/// The next cursor, and about `count` keys with a prefix. Keys that share a cursor stay in one page, so none is skipped or
 /// repeated.
-async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<Key>), Error> {
+async fn page(database: &Database, cursor: u64, count: u32, prefix: &[u8]) -> Result<(u64, Vec<Key>), Error> {
     let Some(bucket) = database.existing_bucket().await?.map(|bucket| bucket.id) else {
         return Ok((0, Vec::new()));
     };
-    let cursor_of =
-        |key: &Key| u64::try_from(Token::of(bucket, key).0 >> (u128::BITS - CURSOR_BITS)).unwrap_or(0) + 1;
+    let cursor_at = |token: Token| u64::try_from(token.0 >> (u128::BITS - CURSOR_BITS)).unwrap_or(0);
+    let cursor_of = |key: &Key| cursor_at(Token::of(bucket, key)) + 1;
     let Some(first) = u128::from(cursor).checked_mul(1 << (u128::BITS - CURSOR_BITS)) else {
         return Ok((0, Vec::new()));
     };
-    let mut scanner = KeyScanner::starting_at(bucket, Token(first));
+    let (mut scanner, began) =
+        (KeyScanner::starting_at(bucket, Token(first)).with_prefix(prefix), Instant::now());
     let mut found: Vec<Key> = Vec::new();
     while let Some(keys) = next_keys(database, &mut scanner, count + 1).await? {
         for key in keys {
@@ -187,6 +193,13 @@ async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<
                 return Ok((cursor_of(last), found));
             }
             found.push(key);
+        }
+        if let Some(next) = scanner.position().map(cursor_at).filter(|&next| next > cursor)
+            && !prefix.is_empty()
+            && began.elapsed() >= SCAN_TIME
+        {
+            found.retain(|key| cursor_of(key) <= next);
+            return Ok((next, found));
         }
     }
     Ok((0, found))
@@ -274,6 +287,20 @@ pub(super) fn pattern(arg: &[u8]) -> Result<&[u8], Error> {
     }
 }
 
+/// The bytes that every match of a pattern starts with.
+fn literal_prefix(mut pattern: &[u8]) -> Vec<u8> {
+    let mut prefix = Vec::new();
+    loop {
+        match pattern {
+            [] | [b'*' | b'?' | b'[', ..] => return prefix,
+            [b'\\', plain, rest @ ..] | [plain, rest @ ..] => {
+                prefix.push(*plain);
+                pattern = rest;
+            }
+        }
+    }
+}
+
 /// Redis glob matching on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Backtracks only to the last star.
 pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     let mut star = None;
@@ -311,5 +338,33 @@ fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
         };
         is_in |= (from.min(to)..=from.max(to)).contains(&&byte);
         class = rest;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::select;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    #[test]
+    fn the_prefix_ends_at_the_first_wildcard() {
+        for (pattern, prefix) in
+            [("user:*:cart", "user:"), ("a\\*b?c", "a*b"), ("[ab]*", ""), ("end\\", "end\\")]
+        {
+            assert_eq!(literal_prefix(pattern.as_bytes()), prefix.as_bytes());
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 20_000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn every_match_has_the_prefix(pattern in vec(select(&b"ab*?[]^\\"[..]), 0..5), text in vec(select(&b"ab*\\"[..]), 0..3)) {
+            prop_assert!(!matches(&pattern, &text) || text.starts_with(&literal_prefix(&pattern)));
+        }
     }
 }

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use crate::store::StoreState;
-use crate::store::engine::{EngineResult, Plan};
+use crate::store::engine::{EngineResult, MAJOR_BYTES_MAX};
 use crate::store::format::layout::Space;
 use crate::store::format::sizes::RangeSize;
 
@@ -26,8 +26,8 @@ const FEW: u64 = 16;
 /// More than one tombstone in this many records is compacted even while deletions continue.
 const MANY: u64 = 2;
 
-/// Smaller hint tables are not worth a compaction of their own.
-const HINT_BYTES_MIN: u64 = 1024 * 1024;
+/// Smaller hint and index tables are not worth a compaction of their own.
+const BYTES_MIN: u64 = 1024 * 1024;
 
 /// The longest that tombstones wait for compaction.
 const WAIT_MAX: Duration = Duration::from_mins(10);
@@ -84,26 +84,32 @@ impl Reclaim {
             pause = if !self.state.has_space() || self.state.is_stopped() {
                 INTERVAL
             } else if backlog.is_due() {
-                self.reclaim_hints().max(self.reclaim_objects())
+                self.reclaim_hints_and_index().max(self.reclaim_objects())
             } else {
-                self.reclaim_hints()
+                self.reclaim_hints_and_index()
             };
         }
     }
 
-    /// Compacts the hints after a handoff, since no further writes may come to trigger that. Returns how long
-    /// to pause.
-    fn reclaim_hints(&self) -> Duration {
-        let state = &*self.state;
-        let is_worth_it = |due: &Plan| due.bytes >= HINT_BYTES_MIN && state.counters.hint_rows() == 0;
-        if let Some(due) = state.engine.delivered_hints().filter(is_worth_it)
-            && let Some(_claim) = state.claim_space(due.bytes)
-            && let Err(error) = state.engine.compact_all(Space::Hints)
-        {
-            state.compaction_failed(Space::Hints, due, &error);
-            return RETRY;
+    /// Compacts the hints after a handoff, and the index after many deletions, which listings would have to skip. No further
+    /// writes may come to trigger either. Returns how long to pause.
+    fn reclaim_hints_and_index(&self) -> Duration {
+        let (state, begun) = (&*self.state, Instant::now());
+        for space in [Space::Hints, Space::Index] {
+            if let Some(due) = state.engine.mostly_deleted(space).filter(|due| due.bytes >= BYTES_MIN)
+                && if space == Space::Hints {
+                    state.counters.hint_rows() == 0
+                } else {
+                    due.bytes <= MAJOR_BYTES_MAX
+                }
+                && let Some(_claim) = state.claim_space(due.bytes)
+                && let Err(error) = state.engine.compact_all(space)
+            {
+                state.compaction_failed(space, due, &error);
+                return RETRY;
+            }
         }
-        INTERVAL
+        begun.elapsed().saturating_mul(PAUSE_FACTOR).max(INTERVAL)
     }
 
     /// Compacts once and returns how long to pause.

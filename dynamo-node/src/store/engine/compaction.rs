@@ -18,7 +18,7 @@ use shared::wire::status::CompactionStatus;
 const TABLE_BYTES: u64 = 64 * 1024 * 1024;
 
 /// The size limit for a major compaction, which then takes a few seconds.
-const MAJOR_BYTES_MAX: u64 = 256 * 1024 * 1024;
+pub(crate) const MAJOR_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 /// The level 0 threshold, one below that of the engine's workers.
 pub(crate) const LEVEL0_TABLES_MAX: u8 = 3;
@@ -46,9 +46,9 @@ impl Engine {
         self.space(Space::Objects).tree.tombstone_count()
     }
 
-    /// All hint tables, if their tombstones cover a good part of the other rows.
-    pub(crate) fn delivered_hints(&self) -> Option<Plan> {
-        let tree = self.tree(Space::Hints);
+    /// All tables of a keyspace, if their tombstones cover a good part of the other rows.
+    pub(crate) fn mostly_deleted(&self, space: Space) -> Option<Plan> {
+        let tree = self.tree(space);
         let tables = tree.current_version().iter_tables().map(Table::id).collect();
         (tree.tombstone_count() * 4 > tree.approximate_len() as u64)
             .then(|| Plan { tables, bytes: tree.disk_space() })

@@ -58,7 +58,7 @@ use smallvec::SmallVec;
 use super::config::StoreConfig;
 use super::format::layout::Space;
 
-pub(crate) use compaction::{LEVEL0_TABLES_MAX, Plan};
+pub(crate) use compaction::{LEVEL0_TABLES_MAX, MAJOR_BYTES_MAX, Plan};
 pub(crate) use error::{EngineError, EngineResult, catch_panic};
 
 use compaction::Compactions;

@@ -7,11 +7,13 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_core::durable::PersistentState;
-use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
+use dynamo_core::record::{Encoded, Garbage, Record, RecordHash, Summary};
 use dynamo_core::store::{Corrupt, HintBody, PurgeEpoch, QuarantineEntry};
 use dynamo_core::version::Actor;
 use shared::wire::conflict::ConflictNote;
-use shared::wire::protocol::{decode_first, decode_from, decode_plain, encode_oldest, encode_plain};
+use shared::wire::protocol::{
+    decode_first, decode_from, decode_plain, encode_oldest, encode_plain, with_plain,
+};
 use shared::wire::{NotAMessage, Protocol};
 
 use super::sizes::{RANGES_PER_ROW, RangeSize};
@@ -84,6 +86,16 @@ pub(crate) fn decode_note(bytes: &[u8]) -> Result<ConflictNote, Corrupt> {
 /// Decodes an entry of the garbage index.
 pub(crate) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Corrupt> {
     decode_plain("garbage index entry", bytes).map_err(|error| Corrupt(error.to_string()))
+}
+
+/// Encodes an entry of the key index. `None`: the record is corrupt.
+pub(crate) fn encode_summary(summary: Option<Summary>) -> ByteView {
+    summary.map(|summary| with_plain(&summary, ByteView::new)).unwrap_or_default()
+}
+
+/// `None`: only the record can tell.
+pub(crate) fn decode_summary(bytes: &[u8]) -> Option<Summary> {
+    decode_plain("key index entry", bytes).ok()
 }
 
 /// The entry as the first release stores it, followed by the record's typed part if it has one.

@@ -6,6 +6,8 @@
 //! | `hints` | owner 8, token 16, bucket 8, key | record, or a mark that refers to the local object |
 //! | `index` | `c`, token 16, bucket 8, key | conflict summary |
 //! | `index` | `g`, token 16, bucket 8, key | what garbage collection can remove |
+//! | `index` | `k`, bucket 8, segment 2, key | from format 7: summary of the record; empty if that is corrupt |
+//! | `index` | `j` | how many segments of `k` are complete, 2 |
 //! | `index` | `s`, token 16, bucket 8, key | quarantined record |
 //! | `index` | `e`, partition 4 | purge epoch 8, leftovers flag 1 |
 //! | `index` | `a`, sequence 4 | written by release 0.1 only: partition 4, actor 8, incarnation 8 |
@@ -23,7 +25,7 @@ use dynamo_core::row::Row;
 use dynamo_core::store::Corrupt;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;
-use shared::token::PartitionId;
+use shared::token::{PartitionId, Token};
 use smallvec::SmallVec;
 
 /// A keyspace.
@@ -50,6 +52,7 @@ impl Space {
 pub(crate) const LEAF: &[u8] = b"l";
 pub(crate) const CONFLICT: &[u8] = b"c";
 pub(crate) const GARBAGE: &[u8] = b"g";
+pub(crate) const KEY: &[u8] = b"k";
 pub(crate) const QUARANTINE: &[u8] = b"s";
 pub(crate) const EPOCH: &[u8] = b"e";
 pub(crate) const ACTOR: &[u8] = b"a";
@@ -59,6 +62,12 @@ pub(crate) const LEAF_LOG: &[u8] = b"t";
 /// Singleton keys.
 pub(crate) const BOOT: &[u8] = b"mboot";
 pub(crate) const KEPT: &[u8] = b"mkept";
+pub(crate) const KEYS_BUILT: &[u8] = b"j";
+
+/// The key index divides the ring into 2^10 segments. Finding a prefix takes a seek in each, and returning keys in ring order
+/// takes sorting those of one.
+const SEGMENT_BITS: u32 = 10;
+pub(crate) const SEGMENTS: u16 = 1 << SEGMENT_BITS;
 
 /// A key that no row has in any keyspace.
 pub(crate) const UNUSED: &[u8] = &[0];
@@ -102,6 +111,35 @@ pub(crate) fn garbage_key(row: &Row) -> Vec<u8> {
 
 pub(crate) fn quarantine_key(row: &Row) -> Vec<u8> {
     key_after(QUARANTINE, row)
+}
+
+pub(crate) fn segment_of(token: Token) -> u16 {
+    u16::try_from(token.0 >> (u128::BITS - SEGMENT_BITS)).unwrap_or(u16::MAX)
+}
+
+pub(crate) fn segment_start(segment: u16) -> Token {
+    Token(u128::from(segment) << (u128::BITS - SEGMENT_BITS))
+}
+
+/// The length of an entry of the key index, without the key.
+const KEY_FRONT_BYTES: usize = 11;
+
+/// An entry of the key index, or the start of those with a prefix.
+pub(crate) fn key_entry(bucket: BucketId, segment: u16, key: &[u8]) -> ByteView {
+    let ([high, low], mut front) = (segment.to_be_bytes(), [0; KEY_FRONT_BYTES]);
+    let parts = KEY.iter().copied().chain(bucket.0.to_be_bytes()).chain([high, low]);
+    front.iter_mut().zip(parts).for_each(|(byte, part)| *byte = part);
+    ByteView::fused(&front, key)
+}
+
+pub(crate) fn key_entry_of(row: &Row) -> ByteView {
+    key_entry(row.bucket(), segment_of(row.token()), row.key().as_bytes())
+}
+
+/// The segment and key of an entry of the key index. `None` for other rows of the index.
+pub(crate) fn split_key_entry(entry: &[u8]) -> Option<(u16, &[u8])> {
+    let (&[.., high, low], key) = entry.split_first_chunk::<KEY_FRONT_BYTES>()?;
+    entry.starts_with(KEY).then_some((u16::from_be_bytes([high, low]), key))
 }
 
 pub(crate) fn epoch_key(partition: PartitionId) -> Vec<u8> {

@@ -11,6 +11,7 @@ use shared::id::Boot;
 use shared::token::PartitionId;
 
 use super::counters::Counters;
+use super::keys::decode_progress;
 use super::leaf_log::LeafLog;
 use crate::store::engine::Engine;
 use crate::store::format::encoding;
@@ -21,6 +22,8 @@ use crate::store::format::layout::{self, Space};
 pub(crate) struct Index {
     pub(crate) persisted: Option<PersistentState>,
     pub(crate) leaf_log: LeafLog,
+    /// How many segments of the key index are complete; `None` if it has to be built.
+    pub(crate) keys_built: Option<u16>,
     pub(crate) conflicts: u64,
     pub(crate) quarantined: u64,
     pub(crate) epochs: BTreeMap<PartitionId, PurgeEpoch>,
@@ -35,11 +38,11 @@ pub(crate) fn stored_boot(engine: &Engine) -> Result<Option<Boot>, String> {
     Ok(count.map(decode).transpose()?)
 }
 
-/// Reads the index. Garbage entries are skipped, as they may be many and are not needed yet.
+/// Reads the index. Garbage and key entries are skipped, as they may be many and are not needed yet.
 pub(crate) fn read_index(engine: &Engine) -> Result<Index, String> {
     let mut index = Index { leaf_log: LeafLog::read(engine)?, ..Index::default() };
     // Scan the gaps between the skipped prefixes.
-    let skipped = [layout::GARBAGE, layout::LEAF, layout::RANGE, layout::LEAF_LOG];
+    let skipped = [layout::GARBAGE, layout::KEY, layout::LEAF, layout::RANGE, layout::LEAF_LOG];
     let begins = skipped.map(|kind| match layout::beyond(kind) {
         Bound::Excluded(end) => Bound::Included(end),
         other => other,
@@ -62,6 +65,8 @@ impl Index {
             // Read by `stored_boot`.
         } else if key == layout::KEPT {
             self.persisted = Some(encoding::decode_state(value)?);
+        } else if key == layout::KEYS_BUILT {
+            self.keys_built = decode_progress(value);
         } else if key.starts_with(layout::ACTOR) {
             self.actors.push(encoding::decode_actor(value)?);
         } else if let Some(partition) = key.strip_prefix(layout::EPOCH) {

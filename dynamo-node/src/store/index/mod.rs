@@ -2,6 +2,7 @@
 
 pub(super) mod counters;
 pub(super) mod epochs;
+pub(super) mod keys;
 pub(super) mod leaf_log;
 pub(super) mod load;
 pub(super) mod merkle;

@@ -1,4 +1,5 @@
-//! Rebuilds the derived parts of the index from the objects: leaves, sizes, conflicts and garbage.
+//! Rebuilds the derived parts of the index from the objects: leaves, sizes, conflicts and garbage. The key
+//! index is rebuilt later, in the background.
 //!
 //! After data loss the index would describe missing records, and anti-entropy would find nothing to repair.
 
@@ -7,6 +8,7 @@ use dynamo_core::store::change::{LEAVES, leaf_of, leaf_share};
 use shared::level::Durability;
 use shared::wire::telemetry::{RANGES, range_of};
 
+use super::keys;
 use super::leaf_log::LeafLog;
 use super::load::Index;
 use super::recount::entries_of;
@@ -42,7 +44,7 @@ pub(crate) fn readable(engine: &Engine) -> Rows {
 /// replica.
 pub(crate) fn derive(engine: &Engine, forgets_epochs: bool) -> EngineResult<()> {
     tracing::info!("rebuilding the index from the records");
-    let mut writing = Writing { engine, rows: Rows::new() };
+    let mut writing = Writing { engine, rows: Rows::from([keys::invalidation()]) };
     let kinds = [layout::LEAF, layout::CONFLICT, layout::GARBAGE, layout::RANGE, layout::LEAF_LOG];
     for prefix in kinds.into_iter().chain(forgets_epochs.then_some(layout::EPOCH)) {
         for row in engine.range(Space::Index, layout::keys_of(prefix)) {

@@ -1,6 +1,7 @@
 //! The read path: uncommitted writes first, then the row cache, then the engine.
 
 mod cache_lookup;
+mod keys;
 pub(super) mod overlay;
 pub(super) mod row_cache;
 pub(super) mod scan;

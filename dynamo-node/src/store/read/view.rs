@@ -10,7 +10,10 @@ use std::sync::{Arc, PoisonError, RwLockReadGuard};
 use byteview::ByteView;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
-use dynamo_core::store::{Corrupt, HintBody, Hinted, PurgeEpoch, QuarantineEntry, Span, StoreView, Stored};
+use dynamo_core::store::{
+    Corrupt, HintBody, Hinted, IndexedKeys, PurgeEpoch, QuarantineEntry, ScanFilter, Span, StoreView, Stored,
+    TokenRange,
+};
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
@@ -180,6 +183,11 @@ impl ReadSet {
     pub(crate) fn is_corrupt(&self, row: &Row) -> bool {
         self.damaged.contains(row)
     }
+
+    /// The row's object, if that was the last one read.
+    pub(crate) fn object(&self, row: &Row) -> Option<&CachedObject> {
+        self.last.as_ref().filter(|(last, _)| last == row)?.1.as_ref()
+    }
 }
 
 impl<'a> ShardView<'a> {
@@ -273,6 +281,28 @@ impl StoreView for ShardView<'_> {
             rows.iter().filter_map(|(row, (_, record))| Some((row.token(), usage_of(row, record.as_ref()?))));
         self.read_set.borrow_mut().scanned = usages.collect();
         Ok(rows.into_iter().map(|(row, (bytes, record))| Stored { row, bytes, record }).collect())
+    }
+
+    /// Bypasses the row cache, which a scan would only pollute.
+    fn stored_row(&self, row: &Row) -> Result<Option<Stored>, Corrupt> {
+        let stored = |bytes, record| Stored { row: row.clone(), bytes, record };
+        if let Some(last) = self.state.pending_object(row) {
+            return Ok(last.map(|object| stored(object.bytes, Some(object.record))));
+        }
+        Ok(self.state.committed(Space::Objects, &layout::lookup_key(row))?.map(|value| {
+            let record = encoding::decode_record(&value).map_err(|damaged| self.damaged(row, &damaged));
+            stored(encoding::record_bytes(value.len()), record.ok())
+        }))
+    }
+
+    fn indexed(
+        &self,
+        filter: &ScanFilter,
+        range: TokenRange,
+        limit: usize,
+        wants_records: bool,
+    ) -> Option<IndexedKeys> {
+        self.state.indexed(filter, range, limit, wants_records)
     }
 
     fn encoded(

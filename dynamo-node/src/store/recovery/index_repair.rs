@@ -13,6 +13,7 @@ use crate::store::engine::{Engine, EngineResult, Rows};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::RangeSize;
+use crate::store::index::keys;
 use crate::store::index::leaf_log::LeafLog;
 use crate::store::index::recount::{self, Recount, arc_in, leaves_in, part_of};
 
@@ -41,6 +42,7 @@ pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<R
             rows.extend(recount::index_entries(engine, arc)?);
         }
     }
+    rows.extend(have_keys(blocks).then(keys::invalidation));
     if have_part(blocks, layout::KEPT) && !has_kept(engine)? {
         rows.insert((Space::Index, layout::BOOT.into()), None);
     }
@@ -71,6 +73,11 @@ fn have_part(blocks: &Affected, kind: &[u8]) -> bool {
     blocks.iter().any(|(block, _)| part_of(block, kind).is_some())
 }
 
+/// Whether the key index is affected.
+fn have_keys(blocks: &Affected) -> bool {
+    have_part(blocks, layout::KEY) || have_part(blocks, layout::KEYS_BUILT)
+}
+
 /// Whether the node state is still readable.
 fn has_kept(engine: &Engine) -> EngineResult<bool> {
     match engine.get(Space::Index, layout::KEPT) {
@@ -82,6 +89,10 @@ fn has_kept(engine: &Engine) -> EngineResult<bool> {
 impl StoreState {
     /// Rewrites the rows of corrupt index blocks. Shards must be paused.
     pub(crate) fn restore(&self, blocks: &Affected) -> EngineResult<()> {
+        if have_keys(blocks) {
+            self.keys.reset();
+            self.commit_synced(Rows::from([keys::invalidation()]))?;
+        }
         if have_part(blocks, layout::LEAF_LOG) {
             let rows = self.leaf_log().rewrite_all();
             self.commit_synced(rows)?;

@@ -236,7 +236,15 @@ fn with_index(
         }
     };
     if losses.extent() >= Extent::Rows {
-        derive(&engine, losses.extent() == Extent::OldRows).map_err(|error| unreadable(error.to_string()))?;
+        let rebuild = || derive(&engine, losses.extent() == Extent::OldRows);
+        let rebuilt = match rebuild() {
+            // The loss is recorded already, so the node will restore these objects too.
+            Err(error) if error.is_corruption() => {
+                pre_open::discard_corrupt_objects(&engine, &losses.corruptions).and_then(|()| rebuild())
+            }
+            rebuilt => rebuilt,
+        };
+        rebuilt.map_err(|error| unreadable(error.to_string()))?;
     }
     let stored_boot = stored_boot(&engine).map_err(unreadable)?;
     Ok((engine, stored_boot))

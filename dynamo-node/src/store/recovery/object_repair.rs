@@ -18,6 +18,7 @@ use crate::store::engine::{Engine, EngineResult, RowWrite, Rows};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::SizeDelta;
+use crate::store::index::keys;
 use crate::store::index::leaf_log::LeafLog;
 use crate::store::index::recount::{self, Recount};
 use crate::store::read::row_cache::RowCache;
@@ -63,6 +64,7 @@ pub(crate) fn drop_objects(
     let zero: Vec<_> = touched(leaf_log, blocks).into_iter().map(|leaf| (leaf, 0)).collect();
     let mut rows = leaf_log.change(&zero, &[]);
     rows.extend(lacking.map(kept_row));
+    rows.extend([keys::invalidation()]);
     commit(rows)?;
     blocks::patch(engine, Space::Objects, blocks, &commit)?;
     let (mut rows, mut sums) = (Rows::new(), BTreeMap::new());
@@ -89,6 +91,7 @@ impl StoreState {
     pub(crate) fn drop_objects(&self, blocks: &Affected) -> EngineResult<()> {
         let lacking = self.repair.begin_loss();
         self.row_cache.iter().for_each(RowCache::clear);
+        self.keys.reset();
         for (block, _) in blocks {
             // Report first, even if the repair then fails.
             (self.complete)(vec![Completion::Lost(arc_of(block))]);

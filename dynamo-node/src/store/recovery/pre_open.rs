@@ -13,7 +13,7 @@ use shared::level::Durability;
 use super::corruption_log::CorruptionLog;
 use super::{index_repair, object_repair};
 use crate::store::config::StoreConfig;
-use crate::store::engine::blocks::{self, Affected};
+use crate::store::engine::blocks::{self, Affected, Suspect};
 use crate::store::engine::{Engine, EngineResult, verify};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
@@ -69,6 +69,14 @@ fn try_repair(
         arcs: objects.iter().map(|(block, _)| object_repair::arc_of(block)).collect(),
         persisted,
     }))
+}
+
+/// Patches every corrupt block of objects, so that the index can be rebuilt from the others.
+pub(super) fn discard_corrupt_objects(engine: &Engine, found: &CorruptionLog) -> EngineResult<()> {
+    let corruption = blocks::find_corrupt(engine, Space::Objects, &Suspect::Keys(Vec::new(), None))?;
+    let objects = blocks::affected(engine, Space::Objects, corruption.blocks)?;
+    found.add_blocks(Space::Objects, &objects);
+    blocks::patch(engine, Space::Objects, &objects, &|rows| engine.commit(rows, Durability::Synced))
 }
 
 fn corrupt_blocks(engine: &Engine, space: Space, found: &CorruptionLog) -> EngineResult<Affected> {

@@ -3,10 +3,12 @@
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::RecordHash;
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::{MemoryStore, Outcome, Span, StoreFailure, StoreQuery, answer};
+use dynamo_core::store::{
+    MemoryStore, Outcome, Span, StoreFailure, StoreQuery, StoreView, answer, short_leaf,
+};
 use dynamo_core::time::Timestamp;
 use shared::id::Boot;
-use shared::token::{PartitionId, Token};
+use shared::token::{PartitionId, Token, leaf_of};
 use shared::wire::Protocol;
 
 use super::model::partitions;
@@ -32,7 +34,9 @@ fn query(script: &mut Script) -> StoreQuery {
     match script.draw() % 19 {
         0 if script.one_in(2) => {
             let known = script.model.store.objects.get(&row).map_or(RecordHash(0), |record| record.hash());
-            StoreQuery::HeldUnless { row, partition, known }
+            let leaf = script.model.store.leaf(leaf_of(row.token()));
+            let known_leaf = short_leaf(leaf).filter(|_| after.is_some());
+            StoreQuery::HeldUnless { row, partition, known, known_leaf }
         }
         0 => StoreQuery::Held { row, partition },
         1 => StoreQuery::HeldMany {
@@ -45,6 +49,7 @@ fn query(script: &mut Script) -> StoreQuery {
         3 => StoreQuery::Hints { owner: script.owner(), after, limit, partitions: partitions() },
         4 => StoreQuery::HintedOwners,
         5 => StoreQuery::Roots { partitions: vec![(partition, narrow)] },
+        6 if after.is_some() => StoreQuery::Leaves { spans: spans(own) },
         6 => StoreQuery::Sums { spans: spans(own) },
         7 => StoreQuery::Listed { spans: spans(own).into_iter().step_by(2).collect(), after, limit },
         8..10 => StoreQuery::Hashes { arc, after, limit },

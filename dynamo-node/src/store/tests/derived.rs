@@ -27,6 +27,7 @@ impl Fixture {
         assert_eq!(found.garbage, scanned.garbage_by_objects(), "the index of garbage");
         assert_eq!(found.leaves, scanned.leaves_by_objects(), "the leaves");
         self.check_counts(&found, &rows, &scanned);
+        self.check_key_index();
     }
 
     /// Checks derived data against the model instead, since corrupt records cannot be scanned.

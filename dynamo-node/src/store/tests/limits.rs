@@ -83,7 +83,7 @@ fn a_full_disk_rejects_writes_but_allows_reads_and_handoff() {
     }
     let (partition, arc) = arc_of(&row("cart"));
     let held = fixture.ask(StoreQuery::Held { row: row("cart"), partition });
-    assert_eq!(held, Ok(Found::Held { record: Some(record()), hash: None, purge_epoch: 0 }));
+    assert!(matches!(held, Ok(Found::Held { record: Some(found), .. }) if found == record()));
     let forgot = fixture.run_durably(op(OpKind::DeleteHint { owner: ABSENT, hash: record().hash() }));
     assert!(forgot.forgot);
 

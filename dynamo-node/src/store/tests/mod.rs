@@ -14,6 +14,7 @@ mod encoded;
 mod every_file;
 mod failed_sync;
 mod flushing;
+mod key_index;
 mod layering;
 mod leaf_log;
 mod limits;
@@ -103,7 +104,10 @@ fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixtur
             store.state.engine.is_compressing()
         });
     }
-    Ok(Fixture::of(store, durable, completions))
+    let fixture = Fixture::of(store, durable, completions);
+    // Otherwise the background thread would write in the middle of a test.
+    fixture.build_key_index();
+    Ok(fixture)
 }
 
 fn row(key: &str) -> Row {

@@ -1,5 +1,6 @@
 //! The write path: shards apply operations, and one writer commits them in groups.
 
+pub(super) mod key_build;
 pub(super) mod queue;
 pub(super) mod shard;
 pub(super) mod staged;

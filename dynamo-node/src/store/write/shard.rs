@@ -21,6 +21,7 @@ use shared::level::Durability;
 use super::staged::{Job, Staged};
 use crate::store::StoreState;
 use crate::store::completion::Completion;
+use crate::store::engine::RowWrite;
 use crate::store::read::view::ShardView;
 
 pub(crate) enum Task {
@@ -35,7 +36,12 @@ pub(crate) enum Task {
     Answer(Ticket, StoreQuery),
     /// Persists the node state.
     Keep(Ticket, Box<PersistentState>),
+    /// Builds a page of the key index, and signals if it could.
+    BuildKeys(Sender<()>),
 }
+
+/// The ticket of the store's own writes, whose completion is not reported.
+pub(crate) const INTERNAL: Ticket = Ticket(u64::MAX);
 
 pub(crate) struct StoreShard {
     pub(crate) state: Arc<StoreState>,
@@ -70,6 +76,7 @@ impl StoreShard {
                 self.dispatch();
             }
             match refusal(state, &task) {
+                Some(_) if task.ticket() == INTERNAL => {}
                 Some(failure) => self.fail(task.ticket(), failure),
                 None => running = self.work_on(state, task, running),
             }
@@ -155,6 +162,11 @@ impl StoreShard {
                 self.close_staged();
                 self.jobs.push(Job::Keep(ticket, persisted));
             }
+            Task::BuildKeys(done) => {
+                if state.build_keys(self.staged.shard, |rows| self.write_internal(rows)) {
+                    _ = done.send(());
+                }
+            }
         }
         running
     }
@@ -178,6 +190,15 @@ impl StoreShard {
                 }
             }
             Err(failure) => self.fail(ticket, failure),
+        }
+    }
+
+    fn write_internal(&mut self, rows: Vec<RowWrite>) {
+        if !rows.is_empty() {
+            self.staged.generation += 1;
+            self.staged.waiting.push((INTERNAL, Durability::Buffered));
+            self.staged.rows.extend(rows);
+            self.dispatch();
         }
     }
 
@@ -299,7 +320,7 @@ impl Task {
     fn may_take_long(&self) -> bool {
         match self {
             Self::Answer(_, query) => is_scan(query),
-            Self::Sweep(..) | Self::Quarantine(..) | Self::RepairLeaf(..) => true,
+            Self::Sweep(..) | Self::Quarantine(..) | Self::RepairLeaf(..) | Self::BuildKeys(_) => true,
             _ => false,
         }
     }
@@ -315,6 +336,7 @@ impl Task {
             | Self::Barrier(ticket)
             | Self::Answer(ticket, _)
             | Self::Keep(ticket, _) => *ticket,
+            Self::BuildKeys(_) => INTERNAL,
         }
     }
 }

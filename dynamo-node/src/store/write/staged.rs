@@ -84,6 +84,7 @@ impl StoreState {
                 let value = encoded.into_row();
                 staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
                 let object = CachedObject { record, hash, bytes };
+                self.stage_key(staged, &row, Some(&object), read_set);
                 self.row_cache(&row).put(&row, Some(&object));
                 overlay().objects.put(generation, row, Some(object));
             }
@@ -92,6 +93,7 @@ impl StoreState {
                 self.counters.removed_bytes.fetch_add(bytes, Relaxed);
                 staged.grow(self, SizeDelta::of(row.token(), Some(bytes), None));
                 staged.put(Space::Objects, layout::row_key(&row), None);
+                self.stage_key(staged, &row, None, read_set);
                 self.evict_cached(&row);
                 overlay().objects.put(generation, row, None);
             }
@@ -139,6 +141,19 @@ impl StoreState {
         }
     }
 
+    /// Updates the key index, unless the summary stays the same.
+    fn stage_key(&self, staged: &mut Staged, row: &Row, object: Option<&CachedObject>, read_set: &ReadSet) {
+        if !self.keys.is_maintained(self.directory.protocol()) {
+            return;
+        }
+        let summarise = |object: &CachedObject| object.record.summary(|| object.hash);
+        let summary = object.map(summarise);
+        if summary.is_none() || read_set.object(row).map(summarise) != summary {
+            let value = summary.map(|summary| encoding::encode_summary(Some(summary)));
+            staged.rows.push(((Space::Index, layout::key_entry_of(row)), value));
+        }
+    }
+
     /// The size of the record being replaced, if it is corrupt. The core cannot know it then.
     fn corrupt_record_bytes(&self, row: &Row, read_set: &ReadSet) -> Option<u64> {
         read_set.is_corrupt(row).then(|| self.object_bytes(row))
@@ -154,7 +169,7 @@ impl Staged {
     /// Reserves capacity for this many object writes.
     pub(crate) fn reserve(&mut self, operations: usize) {
         self.waiting.reserve(operations);
-        self.rows.reserve(operations);
+        self.rows.reserve(2 * operations);
         self.leaves.reserve(operations);
         self.deltas.reserve(operations);
     }

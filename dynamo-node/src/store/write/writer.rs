@@ -20,6 +20,7 @@ use shared::level::Durability;
 use shared::wire::Protocol;
 
 use super::queue::{TaskQueue, WriterTurn};
+use super::shard::INTERNAL;
 use super::staged::{Job, Staged};
 use crate::store::StoreState;
 use crate::store::completion::Completion;
@@ -27,6 +28,7 @@ use crate::store::engine::{EngineResult, RowWrite};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::{self, SizeDelta};
+use crate::store::index::keys::IndexChanges;
 use crate::store::index::merkle::STRIPES as SHARDS_MAX;
 
 /// Larger batches would only add latency.
@@ -166,8 +168,9 @@ impl Writer {
             self.state.directory.raise_format(batch.protocol)?;
             let mode = if wants_sync { Durability::Synced } else { Durability::Buffered };
             self.state.directory.watermark.record_batch(&self.state.engine, &batch.rows);
-            let began = Instant::now();
+            let (index_changes, began) = (IndexChanges::of(&batch.rows), Instant::now());
             self.state.engine.commit_distinct(&mut batch.rows.drain(..), mode)?;
+            self.state.keys.committed(&index_changes);
             // A large batch takes long on a good disk, too.
             if wants_sync && batch.bytes < BATCH_BYTES_MAX / 4 {
                 let took_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(0);
@@ -241,7 +244,8 @@ impl Writer {
         if !unsynced {
             self.state.directory.watermark.record_synced(&self.state.engine);
         }
-        let synced = waiting.iter().map(|&(ticket, _)| Completion::Synced(ticket, reached));
+        let reported = waiting.iter().filter(|&&(ticket, _)| ticket != INTERNAL);
+        let synced = reported.map(|&(ticket, _)| Completion::Synced(ticket, reached));
         (self.state.complete)(synced.collect());
     }
 

@@ -9,7 +9,7 @@ use shared::key::Key;
 use shared::token::Token;
 use shared::wire::client::{Get, Got};
 use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Digest, RecordPage, RecordScan, Scan, ScannedRecord};
+use shared::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScannedRecord};
 use tokio::time::Instant;
 
 use super::page::hit_old_node;
@@ -135,6 +135,7 @@ impl RecordCursor {
     async fn list(&self, bucket: BucketId, last: Token) -> Result<Vec<ScannedRecord>, ClientError> {
         let mut scan = Scan::new(bucket);
         (scan.first, scan.last, scan.r) = (self.scan.first, last, self.r_of(bucket));
+        scan.prefix.clone_from(&self.scan.prefix);
         let (mut next, mut records) = (Some(scan), Vec::new());
         while let Some(scan) = next {
             let page = self.client.scan_page(&scan, self.options.timeout).await?;
@@ -165,10 +166,20 @@ impl Client {
     /// for expiry. While a member runs a release before 0.3 there are no digests.
     pub async fn digests(
         &self,
-        mut scan: RecordScan,
+        scan: RecordScan,
         timeout: Option<Duration>,
     ) -> Result<Vec<Digest>, ClientError> {
-        let (mut digests, deadline) = (Vec::new(), self.deadline(timeout));
+        Ok(self.digest_pages(scan, timeout).await?.digests)
+    }
+
+    /// Like [`Self::digests`], with the digests of the Merkle leaves if the scan asks for them.
+    #[doc(hidden)]
+    pub async fn digest_pages(
+        &self,
+        mut scan: RecordScan,
+        timeout: Option<Duration>,
+    ) -> Result<DigestPage, ClientError> {
+        let (mut all, deadline) = (DigestPage::new(Vec::new(), None), self.deadline(timeout));
         while !self.dispatcher().scans.legacy.holds() {
             let page = match self
                 .ask_any(self.coordinators(scan.first)?, Verb::Digests(scan.clone()), deadline)
@@ -179,10 +190,11 @@ impl Client {
                 Err(error) if hit_old_node(&error) => break,
                 Err(error) => return Err(error),
             };
-            digests.extend(page.digests);
+            all.digests.extend(page.digests);
+            all.leaves.extend(page.leaves);
             let Some(next) = page.next.filter(|&next| next > scan.first) else { break };
             scan.first = next;
         }
-        Ok(digests)
+        Ok(all)
     }
 }

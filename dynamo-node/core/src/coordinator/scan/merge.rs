@@ -1,16 +1,14 @@
 //! Merges the scan responses for one partition, and decides which of them count.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
-use shared::wire::scan::Digest;
 use smallvec::SmallVec;
 
 use super::round::{Reply, Round};
 use crate::message::{ReadValidity, ReplicaStatus};
-use crate::record::{Content, Record, Sibling};
+use crate::record::{Content, Record, Sibling, Summary};
 use crate::row::Row;
 use crate::store::{ScanEntry, TokenRange};
 use crate::time::Timestamp;
@@ -18,12 +16,23 @@ use crate::time::Timestamp;
 /// The hints that members reported, each member's in token order.
 pub(super) type Hints = Vec<(NodeId, Vec<ScanEntry>)>;
 
+/// What one member has sent for a row.
+#[derive(Debug, Clone, Copy)]
+enum Sent<'a> {
+    Entry { node: NodeId, entry: &'a ScanEntry, counts: bool, has_values: bool },
+    Summary(&'a Summary),
+    Key,
+}
+
 /// The merged responses for one row.
 #[derive(Debug, Default)]
 pub(super) struct Versions {
     record: Option<Arc<Record>>,
     /// The records that came with their values.
     whole: SmallVec<[Arc<Record>; 1]>,
+    /// The first summary, and whether another one disagrees with it.
+    summary: Option<Summary>,
+    has_other_summary: bool,
     /// An owner before protocol 3 has listed the key.
     is_listed: bool,
     /// A node whose copy is corrupt.
@@ -46,6 +55,28 @@ impl Versions {
         Some(record)
     }
 
+    /// Whether only the owners' records can tell if the key has a value.
+    pub(super) fn is_disputed(&self) -> bool {
+        self.has_other_summary || (self.summary.is_some() && self.record.is_some())
+    }
+
+    fn of(copies: &[(&Row, Sent<'_>)], wall: Timestamp) -> Self {
+        let mut versions = Self::default();
+        for (_, sent) in copies {
+            match *sent {
+                Sent::Entry { node, entry, counts, has_values } => {
+                    versions.add(node, entry, counts, has_values);
+                }
+                Sent::Summary(summary) => {
+                    versions.has_other_summary |=
+                        !versions.summary.get_or_insert(*summary).agrees_with(*summary, wall);
+                }
+                Sent::Key => versions.is_listed = true,
+            }
+        }
+        versions
+    }
+
     fn add(&mut self, node: NodeId, entry: &ScanEntry, counts: bool, has_values: bool) {
         self.whole.extend(entry.record.as_ref().filter(|_| has_values).cloned());
         match (&mut self.record, &entry.record) {
@@ -63,7 +94,10 @@ impl Versions {
 /// The merged answers for a range within one partition.
 #[derive(Debug, Default)]
 pub(super) struct Merged<'a> {
-    pub(super) rows: BTreeMap<&'a Row, Versions>,
+    /// In ring order.
+    copies: Vec<(&'a Row, Sent<'a>)>,
+    /// The owners whose answers were merged.
+    pub(super) current: Vec<NodeId>,
     /// The owners whose answers count.
     pub(super) counted: Vec<NodeId>,
     /// How many of them sent no versions.
@@ -102,19 +136,20 @@ impl<'a> Merged<'a> {
                 (Some(Reply::Batch(batch)), Some(status)) if is_current(status.purge_epoch) => {
                     let counts = status.validity == ReadValidity::CaughtUp
                         || (status.validity == ReadValidity::CatchingUp && has_everything);
+                    merged.current.push(node);
                     merged.counted.extend(counts.then_some(node));
                     merged.uncompared += u8::from(!counts);
                     let has_values = round.value_sources.contains(&node);
                     for entry in within(&batch.entries, range, token_of) {
-                        merged.rows.entry(&entry.row).or_default().add(node, entry, counts, has_values);
+                        merged.copies.push((&entry.row, Sent::Entry { node, entry, counts, has_values }));
                     }
+                    let summaries = within(&batch.summaries, range, |(row, _)| row.token()).iter();
+                    merged.copies.extend(summaries.map(|(row, summary)| (row, Sent::Summary(summary))));
                 }
                 (Some(Reply::Keys { rows, .. }), _) => {
                     merged.counted.push(node);
                     merged.unversioned += 1;
-                    for row in within(rows, range, Row::token) {
-                        merged.rows.entry(row).or_default().is_listed = true;
-                    }
+                    merged.copies.extend(within(rows, range, Row::token).iter().map(|row| (row, Sent::Key)));
                 }
                 (Some(Reply::Batch(_) | Reply::CatchingUp), _) => merged.uncompared += 1,
                 (Some(Reply::Failed(_)) | None, _) => {}
@@ -122,18 +157,17 @@ impl<'a> Merged<'a> {
         }
         for (node, entry) in hinted().filter(|(_, entry)| entry.hint_purge_epoch.is_some_and(is_current)) {
             // A scan of records reads every hint with its values.
-            merged.rows.entry(&entry.row).or_default().add(node, entry, false, true);
+            merged.copies.push((&entry.row, Sent::Entry { node, entry, counts: false, has_values: true }));
         }
+        // Each member's rows are in order already, so this only merges a few runs.
+        merged.copies.sort_by_key(|(row, _)| row.token());
         merged
     }
 
-    /// The partition's digest, if every owner counts and has the same root, and no hint was reported.
-    pub(super) fn digest(&self, round: &Round, owners: &[NodeId], partition: PartitionId) -> Option<Digest> {
-        let statuses = || owners.iter().filter_map(|node| status(round.replies.get(node)?, partition));
-        let (root, reap_epoch) =
-            (statuses().next()?.root?, statuses().map(|status| status.purge_epoch).max()?);
-        let agree = self.counted == owners && statuses().all(|status| status.root == Some(root));
-        (agree && self.rows.is_empty()).then(|| Digest::new(partition, root, reap_epoch))
+    /// The rows in ring order.
+    pub(super) fn rows(&self, wall: Timestamp) -> impl Iterator<Item = (&'a Row, Versions)> {
+        let of_row = self.copies.chunk_by(|(left, _), (right, _)| left == right);
+        of_row.filter_map(move |copies| Some((copies.first()?.0, Versions::of(copies, wall))))
     }
 
     /// Whether a row has a live value according to `needed` owners. If a corrupt copy prevents a decision,
@@ -145,18 +179,19 @@ impl<'a> Merged<'a> {
         wall: Timestamp,
     ) -> Result<bool, NodeId> {
         let intact = self.counted.len().saturating_sub(versions.corrupt_votes);
-        let is_known = versions.record.is_some() || versions.is_listed;
+        let is_known = versions.record.is_some() || versions.summary.is_some() || versions.is_listed;
         if let Some(node) = versions.corrupt_at.filter(|_| intact < needed || !is_known) {
             return Err(node);
         }
         // A key without versions may be newer than a tombstone. Only a quorum of versions overrules it.
         let is_overruled = versions.record.is_some() && intact >= needed + self.unversioned;
         Ok(versions.record.as_ref().is_some_and(|record| record.is_visible(wall))
+            || versions.summary.is_some_and(|summary| summary.is_visible(wall))
             || (versions.is_listed && !is_overruled))
     }
 }
 
-fn status(reply: &Reply, partition: PartitionId) -> Option<ReplicaStatus> {
+pub(super) fn status(reply: &Reply, partition: PartitionId) -> Option<ReplicaStatus> {
     let Reply::Batch(batch) = reply else { return None };
     let at = batch.partitions.binary_search_by_key(&partition, |status| status.partition).ok()?;
     batch.partitions.get(at).copied()

@@ -4,6 +4,7 @@
 //! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
 
 mod compat;
+mod digest;
 mod merge;
 mod page;
 mod round;
@@ -22,6 +23,7 @@ use super::settings::{Overrides, Settings};
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
+use crate::message::ScanDetail;
 use crate::state::quorums::Quorums;
 use crate::store::TokenRange;
 use crate::time::Instant;
@@ -65,6 +67,8 @@ pub(super) struct Scan {
     is_local: bool,
     /// One owner sends a partition's values, until it turns out to lack one.
     wants_all_values: bool,
+    /// The keys for which the owners send records, because their summaries disagreed.
+    disputed: Vec<Token>,
     window: usize,
     hints: Hints,
     /// The last token that `hints` covers; `None` before they are read.
@@ -90,7 +94,7 @@ impl Scan {
     ) -> Result<(Box<Self>, Step), Failure> {
         let (RequestParams { caller, deadline, reader, .. }, state, now) =
             (params, view.state(), cx.now.monotonic);
-        let page = Page::new(state.partitions, verb)?;
+        let page = Page::new(state.partitions, state.protocol, verb)?;
         compat::check(cx, view, page.kind)?;
         let overrides = Overrides { r: page.rest.r, ..Overrides::default() };
         let mut quorums = Vec::new();
@@ -111,6 +115,7 @@ impl Scan {
             quorums,
             is_local,
             wants_all_values: false,
+            disputed: Vec::new(),
             window: first_window(view, &page),
             hints: Hints::new(),
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
@@ -202,7 +207,7 @@ impl Scan {
     }
 
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.round.ask(cx, view, &self.page.filter, self.page.kind.detail());
+        self.round.ask(cx, view, &self.page, &self.disputed);
         self.resend_at = cx.now.monotonic.plus_ms(self.resend_after_ms);
     }
 
@@ -298,18 +303,27 @@ impl Scan {
                 return Ok(());
             }
             let owners = view.state().placed(partition).readers();
-            let mut merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
+            let merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
             let needed =
                 self.quorum(view, &merged, partition, owners).map_err(|failure| (partition, failure))?;
             if self.page.kind == RequestKind::Digests {
-                if has_all_hints && range == view.arc(partition) {
-                    self.page.digests.extend(merged.digest(&self.round, owners, partition));
+                let has_all_members = has_all_hints && merged.counted == owners;
+                if has_all_members && range == view.arc(partition) {
+                    self.page.digests.extend(digest::of_partition(&self.round, &merged, partition));
                 }
-                merged.rows.clear();
+                if self.page.detail == ScanDetail::Leaves(()) {
+                    let leaves = digest::of_leaves(&self.round, &merged, (partition, range), has_all_members);
+                    self.page.leaf_digests.extend(leaves);
+                }
             }
             let replicas = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
-            for (row, versions) in &merged.rows {
-                let verdict = merged.is_live(versions, needed, self.reader.wall);
+            let lists_rows = self.page.kind != RequestKind::Digests;
+            for (row, versions) in merged.rows(self.reader.wall).filter(|_| lists_rows) {
+                if versions.is_disputed() && !flaw!(cx.config, trusts_one_summary) {
+                    self.disputed = self.find_disputed(view, until);
+                    return Ok(());
+                }
+                let verdict = merged.is_live(&versions, needed, self.reader.wall);
                 let is_live = match verdict {
                     Ok(is_live) => is_live,
                     // No other owner can repair the row. List it so that the scan can continue; reading the
@@ -347,6 +361,19 @@ impl Scan {
         }
         self.window = self.window.saturating_mul(WINDOW_GROWTH);
         Ok(())
+    }
+
+    /// The keys in the rest of the round whose summaries do not tell whether they have a value.
+    fn find_disputed(&self, view: View<'_>, until: Token) -> Vec<Token> {
+        let mut disputed = Vec::new();
+        for &(partition, _) in &self.round.window {
+            let (owners, rest) = (view.state().placed(partition).readers(), self.page.range_of(partition));
+            let range = TokenRange { last: rest.last.min(until), ..rest };
+            let merged = Merged::of(&self.round, &self.hints, false, owners, (partition, range));
+            let rows = merged.rows(self.reader.wall).filter(|(_, versions)| versions.is_disputed());
+            disputed.extend(rows.map(|(row, _)| row.token()));
+        }
+        disputed
     }
 
     /// The highest R of the buckets, for these owners.

@@ -9,11 +9,15 @@ use shared::key::{Key, Value};
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::client::{Got, KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
 use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord};
+use shared::wire::scan::{
+    Digest, DigestPage, LeafDigests, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord,
+};
+use shared::wire::{Feature, Protocol};
 
-use crate::message::{ScanDetail, ScanFilter};
+use crate::message::ScanDetail;
 use crate::row::Row;
-use crate::store::TokenRange;
+use crate::store::change::LEAVES;
+use crate::store::{ScanFilter, TokenRange};
 
 /// A page ends with the key that reaches this size.
 const BYTES_MAX: usize = 1 << 20;
@@ -41,15 +45,6 @@ impl RequestKind {
     pub(super) fn is_legacy(self) -> bool {
         matches!(self, Self::Keys | Self::Listing)
     }
-
-    /// What a member sends unless it is asked for values.
-    pub(super) fn detail(self) -> ScanDetail {
-        match self {
-            Self::Scan | Self::Keys | Self::Listing => ScanDetail::Keys,
-            Self::Records => ScanDetail::Versions,
-            Self::Digests => ScanDetail::Roots,
-        }
-    }
 }
 
 /// A page under construction.
@@ -57,6 +52,10 @@ impl RequestKind {
 pub(super) struct Page {
     pub(super) kind: RequestKind,
     pub(super) filter: ScanFilter,
+    /// What a member sends unless it is asked for values.
+    pub(super) detail: ScanDetail,
+    /// Only records in these ranges of Merkle leaves; empty means all.
+    pub(super) leaves: Vec<(u32, u32)>,
     /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
     pub(super) rest: Scan,
     /// Whether R is raised to a majority of each partition's owners.
@@ -67,14 +66,15 @@ pub(super) struct Page {
     rows: Vec<Row>,
     records: Vec<ScannedRecord>,
     pub(super) digests: Vec<Digest>,
+    pub(super) leaf_digests: Vec<LeafDigests>,
     bytes: usize,
     is_at_end: bool,
     has_progress: bool,
 }
 
 impl Page {
-    /// An empty page for a listing request of any protocol.
-    pub(super) fn new(partitions: Partitions, verb: Verb) -> Result<Self, Failure> {
+    /// An empty page for a listing request of any protocol, in a cluster that speaks `protocol`.
+    pub(super) fn new(partitions: Partitions, protocol: Protocol, verb: Verb) -> Result<Self, Failure> {
         let filter = match &verb {
             Verb::Records(request) | Verb::Digests(request) => {
                 let mut buckets = request.buckets.clone();
@@ -83,6 +83,17 @@ impl Page {
                 Some(ScanFilter { buckets, prefix: request.prefix.clone() })
             }
             _ => None,
+        };
+        let has_leaves = protocol.supports(Feature::LeafDigests);
+        let (detail, leaves) = match &verb {
+            Verb::Records(request) if has_leaves => (ScanDetail::Versions, checked(&request.leaves)?),
+            Verb::Records(_) => (ScanDetail::Versions, Vec::new()),
+            Verb::Digests(request) if has_leaves && request.wants_leaf_digests => {
+                (ScanDetail::Leaves(()), Vec::new())
+            }
+            Verb::Digests(_) => (ScanDetail::Roots, Vec::new()),
+            _ if protocol.supports(Feature::KeyIndex) => (ScanDetail::Summaries(()), Vec::new()),
+            _ => (ScanDetail::Keys, Vec::new()),
         };
         let needs_majority =
             matches!(&verb, Verb::Records(request) | Verb::Digests(request) if request.majority);
@@ -103,11 +114,14 @@ impl Page {
         rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
         remaining.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
         let is_at_end = remaining.is_empty();
-        let filter = filter.unwrap_or_else(|| ScanFilter { buckets: vec![rest.bucket], prefix: Vec::new() });
-        let (rows, records, digests) = Default::default();
+        let filter = filter
+            .unwrap_or_else(|| ScanFilter { buckets: vec![rest.bucket], prefix: take(&mut rest.prefix) });
+        let (rows, records, digests, leaf_digests) = Default::default();
         Ok(Self {
             kind,
             filter,
+            detail,
+            leaves,
             rest,
             needs_majority,
             remaining,
@@ -115,6 +129,7 @@ impl Page {
             rows,
             records,
             digests,
+            leaf_digests,
             bytes: 0,
             is_at_end,
             has_progress: false,
@@ -192,7 +207,11 @@ impl Page {
         match self.kind {
             RequestKind::Scan => Answer::Scanned(ScanPage::new(keys(&self.rows), token)),
             RequestKind::Records => Answer::Records(RecordPage::new(take(&mut self.records), token)),
-            RequestKind::Digests => Answer::Digests(DigestPage::new(take(&mut self.digests), token)),
+            RequestKind::Digests => {
+                let mut page = DigestPage::new(take(&mut self.digests), token);
+                page.leaves = take(&mut self.leaf_digests);
+                Answer::Digests(page)
+            }
             RequestKind::Keys => {
                 Answer::Keys(KeysPage { keys: keys(&self.rows), next: next.and_then(|(_, key)| key) })
             }
@@ -204,6 +223,14 @@ impl Page {
             }
         }
     }
+}
+
+fn checked(leaves: &[(u32, u32)]) -> Result<Vec<(u32, u32)>, Failure> {
+    let are_valid = leaves.iter().all(|&(first, last)| first <= last && last < LEAVES);
+    if are_valid && leaves.is_sorted_by(|before, after| before.1 < after.0) {
+        return Ok(leaves.to_vec());
+    }
+    Err(Failure::Malformed { reason: format!("ranges of leaves must be ascending and below {LEAVES}") })
 }
 
 fn of_range(partitions: Partitions, scan: Scan) -> (Scan, VecDeque<PartitionId>) {

@@ -9,9 +9,10 @@ use shared::wire::rpc::Response;
 use shared::wire::scan::Scan;
 
 use super::compat::{self, LegacyRead};
+use super::page::Page;
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, ScanBatch, ScanDetail, ScanFilter, ScanRead, ScanSource};
+use crate::message::{Body, ScanBatch, ScanDetail, ScanRead, ScanSource};
 use crate::row::Row;
 use crate::store::TokenRange;
 use crate::time::Timestamp;
@@ -49,7 +50,7 @@ pub(super) struct Round {
     /// The members that are asked for values.
     pub(super) value_sources: BTreeSet<NodeId>,
     scan: Scan,
-    reads_at: Timestamp,
+    pub(super) reads_at: Timestamp,
 }
 
 impl Round {
@@ -108,13 +109,7 @@ impl Round {
     }
 
     /// Sends the request to every member that has not responded and is not down.
-    pub(super) fn ask(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        filter: &ScanFilter,
-        detail: ScanDetail,
-    ) {
+    pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, page: &Page, disputed: &[Token]) {
         let (op, &Scan { first, last, limit, .. }) = (self.op, &self.scan);
         for (&node, awaited) in self.awaited.iter_mut().filter(|(node, _)| view.members.is_not_down(**node)) {
             let body = match awaited.source.partitions().first() {
@@ -124,9 +119,21 @@ impl Round {
                     read.request(op, self.reads_at)
                 }
                 _ => {
-                    let detail = if self.value_sources.contains(&node) { ScanDetail::Values } else { detail };
-                    let (filter, source) = (filter.clone(), awaited.source.clone());
-                    Body::Scan(Box::new(ScanRead { op, filter, detail, first, last, source, limit }))
+                    let detail =
+                        if self.value_sources.contains(&node) { ScanDetail::Values } else { page.detail };
+                    let (filter, source) = (page.filter.clone(), awaited.source.clone());
+                    let (leaves, disputed) = (page.leaves.clone(), disputed.to_vec());
+                    Body::Scan(Box::new(ScanRead {
+                        op,
+                        filter,
+                        detail,
+                        first,
+                        last,
+                        source,
+                        limit,
+                        leaves,
+                        disputed,
+                    }))
                 }
             };
             cx.send(node, body);

@@ -33,7 +33,22 @@ impl Record {
         self.deadline().map(|deadline| deadline.at)
     }
 
-    /// The stamp that the key is reset to then.
+    /// The deadline that leaves a typed key without a value; zero if it has none now.
+    pub(crate) fn last_deadline(&self) -> Option<Timestamp> {
+        let (mut record, mut last) = (Cow::Borrowed(self), Timestamp(0));
+        while record.has_value() {
+            let Deadline { at, reset } = record.deadline()?;
+            last = last.max(at);
+            // The usual case needs no copy.
+            if record.entries().iter().all(|entry| entry.stamp < reset.0) {
+                break;
+            }
+            record.to_mut().reset_to(reset);
+        }
+        Some(last)
+    }
+
+    /// The stamp that the key is reset to when it next expires.
     pub(crate) fn expiry_stamp(&self) -> Option<Stamp> {
         self.deadline().map(|deadline| deadline.reset.0)
     }

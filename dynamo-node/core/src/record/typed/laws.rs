@@ -97,6 +97,19 @@ proptest! {
     }
 
     #[test]
+    fn summaries_tell_what_a_reader_finds(history in history(), picked in any::<[Index; 2]>(), now_ms in 0..170_u64) {
+        let (states, wall) = (states(&history), Timestamp(now_ms));
+        let summary = |record: &Record| record.summary(|| record.hash());
+        for record in &states {
+            prop_assert_eq!(summary(record).is_visible(wall), record.is_visible(wall));
+        }
+        let [a, b] = picked.map(|index| &**index.get(&states));
+        if summary(a).agrees_with(summary(b), wall) {
+            prop_assert_eq!(merged(a, b).is_visible(wall), a.is_visible(wall));
+        }
+    }
+
+    #[test]
     fn records_keep_their_invariants_and_survive_their_encoding(history in history()) {
         for record in states(&history) {
             prop_assert_eq!(record.broken_invariant(), None);
