@@ -209,34 +209,36 @@ fn prune_removes_only_what_it_announces() {
     ctl(&lab, 0, "backup prune b --keep-last 3 && dynamo-ctl backup verify b");
 }
 
+/// Takes a backup, compares it with the cluster, and returns how many keys it read.
+fn checked_backup(lab: &Lab) -> u32 {
+    let stderr = ctl(lab, 0, "backup create backups -v").stderr;
+    let [saved, live] = ["backup cat backups", "export --all-buckets"].map(|line| {
+        sorted_lines(records(lab, line).iter().map(|record| {
+            let values: Vec<_> = siblings(record).map(|one| &one["value"]).collect();
+            json!([record["bucket"], record["key"], values])
+        }))
+    });
+    assert_eq!(saved, live);
+    assert_eq!(
+        rows(lab, 0, "backup list backups").as_array().unwrap().last().unwrap()["keys"],
+        saved.lines().count()
+    );
+    stderr.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
+}
+
 #[test]
 fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "4", "--partitions", "256"]);
     fill(&lab);
     ctl(&lab, 0, "bucket set carts --create && dynamo-ctl put -b carts old v --w 3");
-    // Takes a backup, compares it with the cluster, and returns how many keys it read.
-    let backup = || -> u32 {
-        let stderr = ctl(&lab, 0, "backup create backups -v").stderr;
-        let [saved, live] = ["backup cat backups", "export --all-buckets"].map(|line| {
-            sorted_lines(records(&lab, line).iter().map(|record| {
-                let values: Vec<_> = siblings(record).map(|one| &one["value"]).collect();
-                json!([record["bucket"], record["key"], values])
-            }))
-        });
-        assert_eq!(saved, live);
-        assert_eq!(
-            rows(&lab, 0, "backup list backups").as_array().unwrap().last().unwrap()["keys"],
-            saved.lines().count()
-        );
-        stderr.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
-    };
+    let backup = || checked_backup(&lab);
     assert_eq!(backup(), 401);
     assert!(await_until(TIMEOUT, || backup() == 0));
 
     ctl(&lab, 0, "delete k1 && dynamo-ctl put k2 other --update && dynamo-ctl put k3 sibling");
     ctl(&lab, 0, "bucket delete carts --confirm carts && dynamo-ctl bucket set carts --create");
-    ctl(&lab, 0, "put -b carts new v");
+    ctl(&lab, 0, r#"put -b carts 'new,"siblings":' v"#);
     assert!(backup() >= 3);
 
     ctl(&lab, 0, "put brief v --ttl 3s --w 3 && dynamo-ctl backup create backups");
@@ -248,4 +250,46 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     )
     .expect_code(0);
     assert_eq!(backup(), 400);
+}
+
+#[test]
+fn an_incremental_backup_reads_only_changed_keys_under_writes_and_with_a_node_down() {
+    for nodes in ["3", "4"] {
+        let lab = Lab::new();
+        let mut cluster = lab.dev(&["--nodes", nodes, "--partitions", "16"]);
+        let import = |keys: &str, value: &str| {
+            lab.bash(&format!(
+                r#"seq -f '{{"key":"k%g","value":"{value}"}}' {keys} | dynamo-ctl import -b carts --update"#
+            ))
+            .expect_code(0);
+        };
+        ctl(&lab, 0, "bucket set carts --create --conflicts lww");
+        import("3000", "old");
+        ctl(&lab, 0, "put -b carts brief v --ttl 5s");
+        assert!(await_until(TIMEOUT, || ctl(&lab, 0, "backup create backups -v")
+            .stderr
+            .contains("read 0 keys")));
+        assert!(await_until(TIMEOUT, || lab.bash("dynamo-ctl get -b carts brief").code == 4));
+        assert!(checked_backup(&lab) < 5, "an expired key does not cost its slice");
+
+        cluster.kill9(2);
+        import("1 50 3000", "new");
+        ctl(&lab, 0, "delete -b carts k2");
+        let read = checked_backup(&lab);
+        assert!((60..150).contains(&read), "{read}");
+
+        // Keys change while the backup reads them, and the next one must notice.
+        let script = r#"for i in $(seq 15); do seq -f '{"key":"k%g","value":"'$i'"}' 1 50 3000 | dynamo-ctl import -b carts --update; done &
+            while kill -0 $! 2>/dev/null; do dynamo-ctl backup create backups || exit; done; wait $!"#;
+        lab.bash(script).expect_code(0);
+        checked_backup(&lab);
+        cluster.restart(2);
+        assert!(await_until(TIMEOUT, || checked_backup(&lab) == 0));
+
+        let digests = lab.path().join("backups/digests");
+        assert_eq!(fs::read_dir(&digests).unwrap().count(), 16, "only those of the newest backup stay");
+        lab.bash("for file in backups/digests/*; do echo rotten >$file; done").expect_code(0);
+        ctl(&lab, 0, "delete -b carts k3 && dynamo-ctl backup verify backups");
+        checked_backup(&lab);
+    }
 }

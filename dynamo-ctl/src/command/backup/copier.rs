@@ -1,20 +1,21 @@
-//! Copies one slice of the ring for a backup, and skips the partitions that have not changed.
+//! Copies one slice of the ring for a backup, and skips what has not changed (rule P16).
 //!
-//! A partition's Merkle root is recorded only if its digest was the same before and after the read. The saved keys are then exactly
-//! those behind that root, and stay current for as long as all owners have it and no hint exists.
+//! The digest of a partition or a Merkle leaf is recorded only if it was the same before and after the read. The saved keys are then
+//! exactly those behind that digest, and stay current for as long as the cluster reports it.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::sync::Arc;
 
-use shared::token::PartitionId;
+use shared::token::{PartitionId, Token, leaf_ends, leaf_of};
 use shared::wire::scan::Digest;
 use tokio::sync::Semaphore;
 
 use super::delta::{Delta, Unchanged};
 use super::folder::{BackupDir, Roots, Slice};
-use super::source::Source;
+use super::leaves::{LeafSet, Leaves, leaves_of, runs};
+use super::source::{Digests, Source};
 use super::throttle::Throttle;
 use crate::prelude::*;
 
@@ -38,6 +39,8 @@ pub(super) struct Copied {
     /// incomplete.
     pub(super) slices: HashMap<String, (Slice, u64)>,
     pub(super) roots: Roots,
+    /// The slice's index, and the name of its file of digests.
+    pub(super) digests: Option<(usize, String)>,
 }
 
 pub(super) struct Copier<'a> {
@@ -45,9 +48,11 @@ pub(super) struct Copier<'a> {
     pub(super) source: Source<'a>,
     /// Only the partitions that this node owns.
     pub(super) node: Option<NodeId>,
-    /// The last backup of the same scope: its slices by bucket id, and its roots.
+    /// The last backup of the same scope: its slices by bucket id, its roots and its files of digests.
     pub(super) base: HashMap<String, Vec<Slice>>,
     pub(super) base_roots: Roots,
+    pub(super) base_digests: BTreeMap<usize, String>,
+    pub(super) backup_id: String,
     /// How many slices are read at once, and a permit for each. Others may wait for digests meanwhile.
     pub(super) readers: usize,
     pub(super) permits: Semaphore,
@@ -61,37 +66,92 @@ impl Copier<'_> {
         let is_owned =
             |&partition: &PartitionId| self.node.is_none_or(|node| map.owners(partition).contains(&node));
         let owned: Vec<_> = task.partitions.iter().copied().filter(is_owned).collect();
-        let before = self.source.digests(&task.buckets, &owned).await;
-        let (same, changed): (Vec<_>, Vec<_>) = owned.iter().partition(|partition| {
-            before
-                .get(partition)
-                .is_some_and(|digest| self.base_roots.get(&partition.0) == Some(&Some(root(digest))))
-        });
+        let (before, is_idle) = self.digests_before(&task, &owned).await;
+        let saved = self.saved_leaves(task.index).filter(|_| !is_idle).unwrap_or_default();
+        let all: LeafSet = owned.iter().flat_map(|&partition| leaves_of(map.partitions, partition)).collect();
+        let changed = self.changed(&task, &owned, &before, &saved);
         let in_base = task.partitions.iter().filter(|partition| self.base_roots.contains_key(&partition.0));
-        let is_all = changed.is_empty() && in_base.eq(&same);
         let unchanged =
-            Unchanged { ring: map.partitions, partitions: same.iter().copied().collect(), is_all };
+            Unchanged { leaves: Arc::new(&all - &changed), is_all: changed.is_empty() && in_base.eq(&owned) };
 
         let named = task.buckets.iter().filter_map(|id| Some((*id, map.buckets.get(id)?.name.clone())));
-        let (mut copied, mut has_read) = (Copied::default(), !changed.is_empty());
+        let (mut copied, mut read) = (Copied::default(), LeafSet::new());
         let permit = self.permits.acquire().await;
         for buckets in named.collect::<Vec<_>>().chunks((FILES_MAX / self.readers).clamp(1, BUCKETS_MAX)) {
             let deltas = self.open(task.index, buckets, unchanged.clone()).await?;
-            has_read |= deltas.values().any(|delta| !delta.skips_unchanged);
-            let deltas = self.read(deltas, &changed, |_| true).await?;
-            let deltas = self.read(deltas, &same, |delta| !delta.skips_unchanged).await?;
+            let expired = deltas.values().flat_map(|delta| &delta.expired);
+            let stale: LeafSet = changed.iter().chain(expired).copied().collect();
+            read.extend(if deltas.values().all(Delta::skips_unchanged) { &stale } else { &all });
+            let deltas = self.read(deltas, &stale, Delta::skips_unchanged).await?;
+            let deltas = self.read(deltas, &all, |delta| !delta.skips_unchanged()).await?;
             let finished = deltas.into_iter().map(|(id, delta)| Ok((id.to_string(), delta.finish()?)));
             copied.slices.extend(self.blocking(|| finished.collect::<io::Result<Vec<_>>>()).await?);
         }
         drop(permit);
 
-        let mut stable = before;
-        if has_read && !stable.is_empty() {
-            let after = self.source.digests(&task.buckets, &owned).await;
-            stable.retain(|partition, digest| after.get(partition) == Some(digest));
+        let (mut stable, has_leaves) = (before.partitions, !before.leaves.is_empty());
+        let mut after = Digests::default();
+        // A root is read before its leaves, so it is confirmed even if they show no change.
+        if (!stable.is_empty() && (has_leaves || !read.is_empty())) || (has_leaves && !read.is_empty()) {
+            after = self.source.digests(&task.buckets, &owned, has_leaves && !read.is_empty()).await;
+            stable.retain(|partition, digest| after.partitions.get(partition) == Some(digest));
         }
         copied.roots.extend(owned.iter().map(|partition| (partition.0, stable.get(partition).map(root))));
+        let name = if has_leaves {
+            let bytes = before
+                .leaves
+                .settled(&saved, &unchanged.leaves, &read, &after.leaves)
+                .encode(&self.backup_id);
+            let dir = Arc::clone(&self.folder);
+            Some(self.blocking(move || dir.write_digests(&bytes)).await?)
+        } else {
+            let is_same = unchanged.is_all && stable.len() == owned.len();
+            self.base_digests.get(&task.index).filter(|_| is_same).cloned()
+        };
+        copied.digests = name.map(|name| (task.index, name));
         Ok(copied)
+    }
+
+    /// Also returns whether no partition has changed. Their roots show that, at a fraction of the traffic of their leaves.
+    async fn digests_before(&self, task: &Task<'_>, owned: &[PartitionId]) -> (Digests, bool) {
+        if owned.iter().all(|partition| self.base_roots.get(&partition.0).is_some_and(Option::is_some)) {
+            let digests = self.source.digests(&task.buckets, owned, false).await;
+            if owned.iter().all(|&partition| self.has_same_root(&digests, partition)) {
+                return (digests, true);
+            }
+        }
+        (self.source.digests(&task.buckets, owned, true).await, false)
+    }
+
+    fn has_same_root(&self, digests: &Digests, partition: PartitionId) -> bool {
+        let digest = digests.partitions.get(&partition);
+        digest.is_some_and(|digest| self.base_roots.get(&partition.0) == Some(&Some(root(digest))))
+    }
+
+    fn saved_leaves(&self, index: usize) -> Option<Leaves> {
+        Leaves::decode(&self.folder.read_digests(self.base_digests.get(&index)?)?)
+    }
+
+    /// The leaves to read again.
+    fn changed(&self, task: &Task<'_>, owned: &[PartitionId], now: &Digests, saved: &Leaves) -> LeafSet {
+        let ring = self.source.map.partitions;
+        let whole = |partition: &PartitionId| leaves_of(ring, *partition);
+        if now.leaves.is_empty() {
+            return owned
+                .iter()
+                .filter(|&&partition| !self.has_same_root(now, partition))
+                .flat_map(whole)
+                .collect();
+        }
+        let changed: LeafSet =
+            owned.iter().flat_map(whole).filter(|&leaf| !now.leaves.is_unchanged(saved, leaf)).collect();
+        let slices = task.buckets.iter().filter_map(|id| self.base.get(&id.to_string())?.get(task.index));
+        if slices.map(|slice| slice.keys).sum::<u64>() >= changed.len() as u64 {
+            return changed;
+        }
+        // Leaves cover all buckets. These have few keys, which the key index finds without reading the others.
+        let partitions: BTreeSet<_> = changed.iter().map(|&leaf| ring.of(leaf_ends(leaf).0)).collect();
+        partitions.iter().flat_map(whole).collect()
     }
 
     async fn open(
@@ -106,8 +166,8 @@ impl Copier<'_> {
         let open = move || {
             let (mut deltas, mut problems) = (Deltas::new(), Vec::new());
             for (id, name, base) in buckets {
-                let mut delta = Delta::new(&dir, name);
-                problems.extend(base.and_then(|base| delta.build_on(&dir, id, &base, &unchanged).err()));
+                let mut delta = Delta::new(&dir, id, name);
+                problems.extend(base.and_then(|base| delta.build_on(&dir, &base, &unchanged).err()));
                 deltas.insert(id, delta);
             }
             Ok((deltas, problems))
@@ -119,18 +179,25 @@ impl Copier<'_> {
         Ok(deltas)
     }
 
-    /// Reads partitions into the deltas that want them.
+    /// Reads leaves into the deltas that want them.
     async fn read(
         &self,
         mut deltas: Deltas,
-        partitions: &[PartitionId],
+        leaves: &LeafSet,
         wants: fn(&Delta) -> bool,
     ) -> Result<Deltas, Stop> {
         let buckets: Vec<_> = deltas.iter().filter(|(_, delta)| wants(delta)).map(|(&id, _)| id).collect();
-        for run in partitions.chunk_by(|left, right| left.0 + 1 == right.0) {
-            let Some(mut pages) = self.source.pages(&buckets, run) else { continue };
-            while let Some(records) = pages.next().await? {
+        let partition_leaves = leaves_of(self.source.map.partitions, PartitionId(0)).end() + 1;
+        let (long, short): (Vec<_>, Vec<_>) =
+            runs(leaves).into_iter().partition(|(first, last)| last - first + 1 >= partition_leaves);
+        // Short runs share their pages. A long one has its own scan, which may use the key index.
+        for runs in long.chunks(1).chain([short.as_slice()]) {
+            let Some(mut pages) = self.source.pages(&buckets, runs) else { continue };
+            while let Some(mut records) = pages.next().await? {
                 let keys = records.len() as u64;
+                records.retain(|(bucket, key, _)| {
+                    runs.len() == 1 || contains(runs, leaf_of(Token::of(*bucket, key)))
+                });
                 let write = move || {
                     let mut bytes = 0;
                     for (bucket, key, got) in records {
@@ -155,6 +222,10 @@ impl Copier<'_> {
         let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(error.into()));
         done.map_err(|error| self.folder.write_error(&error))
     }
+}
+
+fn contains(runs: &[(u32, u32)], leaf: u32) -> bool {
+    runs.get(runs.partition_point(|&(_, last)| last < leaf)).is_some_and(|&(first, _)| first <= leaf)
 }
 
 fn root(digest: &Digest) -> String {

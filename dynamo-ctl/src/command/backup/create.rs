@@ -33,8 +33,8 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// Take an online backup.
 ///
 /// A backup contains every key with all its siblings, and the bucket settings. It is not a point-in-time
-/// snapshot: each key is read with a quorum at some time during the run. Later backups are incremental, and
-/// skip a partition if its Merkle root is unchanged on all replicas and it has no pending hints.
+/// snapshot: each key is read with a quorum at some time during the run. Later backups are incremental: they
+/// compare the replicas' Merkle trees with those of the last backup, and read only the leaves that differ.
 ///
 /// A backup is listed only once it is complete. To resume an interrupted backup, run the same command within
 /// six hours; keys already copied are not read again. A bucket deleted during the backup is skipped, or fails
@@ -98,11 +98,13 @@ impl Subcommand for BackupCreate {
             .rev()
             .filter_map(|id| dir.manifest(id).ok())
             .find(|last| last.scope == manifest.scope);
-        let (base, mut base_roots, base_ended_ms) =
-            last.map(|last| (last.buckets, last.roots, last.ended_ms)).unwrap_or_default();
+        let (base, mut base_roots, mut base_digests, base_ended_ms) =
+            last.map(|last| (last.buckets, last.roots, last.digests, last.ended_ms)).unwrap_or_default();
+        let mut obsolete: HashSet<String> = base_digests.values().cloned().collect();
         if base_ended_ms > now_ms() {
             // A clock that was ahead may have hidden values as expired.
             base_roots.clear();
+            base_digests.clear();
         }
 
         let all: Vec<PartitionId> = map.partitions.iter().collect();
@@ -118,6 +120,8 @@ impl Subcommand for BackupCreate {
             node: node.map(|node| node.node),
             base: base.into_iter().map(|bucket| (bucket.id, bucket.slices)).collect(),
             base_roots,
+            base_digests,
+            backup_id: manifest.id.clone(),
             readers: window.requests,
             permits: Semaphore::new(window.requests),
             throttle: RefCell::new(Throttle::new("backup", &self.limits, &app.output)),
@@ -143,6 +147,8 @@ impl Subcommand for BackupCreate {
         app.output.detail(&format!("read {read} from the cluster"));
         manifest.ended_ms = now_ms();
         dir.save(&manifest, true)?;
+        manifest.digests.values().for_each(|name| _ = obsolete.remove(name));
+        dir.remove_digests(|name| obsolete.contains(name));
         app.if_interrupted = None;
         announce(app, &members, &manifest).await;
         app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
@@ -198,9 +204,11 @@ fn append(manifest: &mut Manifest, mut copied: Copied) {
         } else {
             // An older release, which goes bucket by bucket, saved this slice under other roots.
             copied.roots.clear();
+            copied.digests = None;
         }
     }
     manifest.roots.extend(copied.roots);
+    manifest.digests.extend(copied.digests);
 }
 
 /// Returns the manifest of the interrupted backup if it is resumable, or else a new one.
@@ -254,5 +262,6 @@ fn resume_or_start(
         settings: cluster_defaults(map),
         buckets,
         roots: Roots::new(),
+        digests: BTreeMap::new(),
     })
 }

@@ -1,13 +1,16 @@
 //! Writes what has changed in one slice of one bucket. Everything here blocks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 
-use shared::token::{PartitionId, Partitions, Token};
+use serde::Deserialize;
+use shared::token::{Token, leaf_of};
 use shared::wire::client::Got;
 use shared::wire::types::DataType;
 
 use super::folder::{BackupDir, LayerWriter, Slice};
+use super::leaves::LeafSet;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
 use crate::prelude::*;
@@ -15,36 +18,41 @@ use crate::prelude::*;
 /// A slice is rewritten in full once it has this many layers, or once its deltas outweigh its base layer.
 const LAYERS_MAX: usize = 32;
 
-/// The partitions of a slice that have the same Merkle root as in the last backup.
+/// The Merkle leaves of a slice that are the same as in the last backup.
 #[derive(Debug, Clone)]
 pub(super) struct Unchanged {
-    pub(super) ring: Partitions,
-    pub(super) partitions: BTreeSet<PartitionId>,
-    /// Whether neither backup covers any other partition of the slice.
+    pub(super) leaves: Arc<LeafSet>,
+    /// Whether neither backup covers any other leaf of the slice.
     pub(super) is_all: bool,
 }
 
 /// A slice under construction.
 pub(super) struct Delta {
+    bucket: BucketId,
     name: Name,
     slice: Slice,
     layer: LayerWriter,
     /// The saved keys that were not read again yet, with the hashes of their lines.
     known: BTreeMap<Key, blake3::Hash>,
-    /// Whether the base already has the keys of the unchanged partitions.
-    pub(super) skips_unchanged: bool,
+    /// The leaves whose keys the base already has, except for those in `known`.
+    skipped: Arc<LeafSet>,
+    /// The skipped leaves in which a value has expired. Expiry changes no digest.
+    pub(super) expired: LeafSet,
 }
 
 impl Delta {
     /// A slice without a base.
-    pub(super) fn new(dir: &BackupDir, name: Name) -> Self {
-        Self {
-            name,
-            slice: Slice::default(),
-            layer: dir.new_layer(),
-            known: BTreeMap::new(),
-            skips_unchanged: false,
-        }
+    pub(super) fn new(dir: &BackupDir, bucket: BucketId, name: Name) -> Self {
+        let (slice, known, skipped, expired) = Default::default();
+        Self { bucket, name, slice, layer: dir.new_layer(), known, skipped, expired }
+    }
+
+    pub(super) fn skips_unchanged(&self) -> bool {
+        !self.skipped.is_empty()
+    }
+
+    fn leaf_of(&self, key: &Key) -> u32 {
+        leaf_of(Token::of(self.bucket, key))
     }
 
     /// Builds on the last backup's slice if that is worthwhile. Fails without side effects if that slice is
@@ -52,46 +60,50 @@ impl Delta {
     pub(super) fn build_on(
         &mut self,
         dir: &BackupDir,
-        bucket: BucketId,
         base: &Slice,
         unchanged: &Unchanged,
     ) -> Result<(), Problem> {
-        // Expiry changes no Merkle root.
-        let skips = !unchanged.partitions.is_empty() && base.expires_ms.is_none_or(|at| at > now_ms());
-        let is_same = skips && (unchanged.is_all || base.layers.is_empty());
+        let (skips, now_ms) = (!unchanged.leaves.is_empty(), now_ms());
+        let has_expired = |expires_ms: Option<u64>| expires_ms.is_some_and(|at| at <= now_ms);
+        let is_same = skips && !has_expired(base.expires_ms) && (unchanged.is_all || base.layers.is_empty());
         let mut sizes = base.layers.iter().map(|layer| layer.bytes);
         let is_compact = base.layers.len() < LAYERS_MAX && sizes.next() > Some(sizes.sum());
         if !is_same && !is_compact {
             return Ok(());
         }
         let layers = base.layers.iter().map(|layer| dir.recheck(layer)).collect::<Result<_, _>>()?;
-        let mut slice = Slice {
-            keys: base.keys,
-            layers,
-            expires_ms: base.expires_ms.filter(|_| skips),
-            has_collections: base.has_collections && skips,
-        };
-        let mut known = BTreeMap::new();
+        let mut slice = Slice { layers, has_collections: base.has_collections && skips, ..*base };
+        let (mut known, mut expired) = (BTreeMap::new(), LeafSet::new());
         if !is_same {
             let (records, corruption) = dir.records(&slice);
             corruption.map_or(Ok(()), Err)?;
-            slice.keys = 0;
+            (slice.keys, slice.expires_ms) = (0, None);
             for record in records {
                 let (key, line) = record?;
-                if skips && unchanged.partitions.contains(&unchanged.ring.of(Token::of(bucket, &key))) {
-                    slice.keys += 1;
-                } else {
-                    known.insert(key, blake3::hash(&line));
+                let leaf = self.leaf_of(&key);
+                if unchanged.leaves.contains(&leaf) {
+                    let expires_ms = base.expires_ms.and_then(|_| first_expiry(&line));
+                    if !has_expired(expires_ms) {
+                        slice.keys += 1;
+                        slice.expires_ms = expires_ms.into_iter().chain(slice.expires_ms).min();
+                        continue;
+                    }
+                    expired.insert(leaf);
                 }
+                known.insert(key, blake3::hash(&line));
             }
         }
-        (self.slice, self.known, self.skips_unchanged) = (slice, known, skips);
+        (self.slice, self.known, self.skipped, self.expired) =
+            (slice, known, Arc::clone(&unchanged.leaves), expired);
         Ok(())
     }
 
     /// Saves a key unless the base has an identical record. Returns the size of its line.
     pub(super) fn add(&mut self, key: &Key, got: &Got) -> io::Result<u64> {
-        if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
+        let is_skipped = self.skips_unchanged()
+            && !self.known.contains_key(key)
+            && self.skipped.contains(&self.leaf_of(key));
+        if is_skipped || got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Ok(0);
         }
         let siblings = got.siblings.iter().map(SiblingOut::without_writer).collect();
@@ -115,4 +127,18 @@ impl Delta {
         self.slice.layers.extend(layer);
         Ok((self.slice, added_bytes))
     }
+}
+
+/// When the first value of a saved record expires. An unreadable line counts as expired, so its key is read again.
+fn first_expiry(line: &[u8]) -> Option<u64> {
+    #[derive(Deserialize)]
+    struct Record {
+        siblings: Vec<Sibling>,
+    }
+    #[derive(Deserialize)]
+    struct Sibling {
+        expires_ms: Option<u64>,
+    }
+    let expiry = |record: Record| record.siblings.iter().filter_map(|sibling| sibling.expires_ms).min();
+    serde_json::from_slice(line).map_or(Some(0), expiry)
 }

@@ -3,14 +3,15 @@
 //! ```text
 //! backups/ID.json        a manifest: the buckets with their settings, and the layers of each slice; then a line with its hash
 //! layers/HASH.jsonl.gz   records as `export` writes them, and {"gone": KEY}; HASH is the BLAKE3 of the text
+//! digests/HASH           the Merkle leaves of a slice in the newest backup; without it, the next one reads more
 //! unfinished.json        the manifest of a backup that was interrupted
 //! ```
 //!
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
 //! manifest refers to another.
 //!
-//! Releases before 0.3 ignore `roots`, `expires_ms` and `checksum`, and write manifests without them. They cannot
-//! restore a set or a map, so a manifest that may have one has format 2, which they refuse.
+//! Releases before 0.4 ignore `digests`, and those before 0.3 also `roots`, `expires_ms` and `checksum`. They write manifests
+//! without them. Releases before 0.3 cannot restore a set or a map, so a manifest that may have one has format 2, which they refuse.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs::{self, DirBuilder, File};
@@ -55,6 +56,9 @@ pub(super) struct Manifest {
     pub(super) buckets: Vec<SavedBucket>,
     #[serde(default)]
     pub(super) roots: Roots,
+    /// By slice, the name of its file in `digests/`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) digests: BTreeMap<usize, String>,
 }
 
 /// The data that a backup covers. Backups with the same scope form a series.
@@ -221,6 +225,30 @@ impl BackupDir {
         fs::remove_file(&path).map_err(|error| Problem::file("remove", &path, &error))
     }
 
+    /// A file of `digests/`; `None` if it is missing or corrupt.
+    pub(super) fn read_digests(&self, name: &str) -> Option<Vec<u8>> {
+        let hash = blake3::Hash::from_hex(name).ok()?;
+        fs::read(self.path.join("digests").join(name)).ok().filter(|bytes| blake3::hash(bytes) == hash)
+    }
+
+    /// Returns the file's name. It is not synced, since a backup is complete without it.
+    pub(super) fn write_digests(&self, bytes: &[u8]) -> io::Result<String> {
+        let (folder, name) = (self.path.join("digests"), blake3::hash(bytes).to_string());
+        DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+        let mut file = NamedTempFile::new_in(self.path.join("layers"))?;
+        file.write_all(bytes)?;
+        file.persist(folder.join(&name))?;
+        Ok(name)
+    }
+
+    /// Removes the files of `digests/` that are obsolete. One that stays does no harm.
+    pub(super) fn remove_digests(&self, is_obsolete: impl Fn(&String) -> bool) {
+        let names = self.names("digests").unwrap_or_default();
+        for name in names.iter().filter(|name| blake3::Hash::from_hex(name).is_ok() && is_obsolete(name)) {
+            _ = fs::remove_file(self.path.join("digests").join(name));
+        }
+    }
+
     pub(super) fn new_layer(&self) -> LayerWriter {
         LayerWriter { folder: self.path.join("layers"), file: None }
     }
@@ -242,7 +270,7 @@ impl BackupDir {
     fn unpacked(&self, layer: &Layer) -> Result<(PathBuf, BufReader<GzDecoder<File>>), Problem> {
         let path = self.path_of(layer);
         let file = File::open(&path).map_err(|error| corrupt(&path, error))?;
-        Ok((path, BufReader::new(GzDecoder::new(file))))
+        Ok((path, BufReader::with_capacity(64 << 10, GzDecoder::new(file))))
     }
 
     /// Reads a layer, and compares it with its hash.
@@ -272,7 +300,7 @@ impl BackupDir {
         }
         let named = |line: io::Result<Vec<u8>>| -> Result<_, Box<dyn std::error::Error>> {
             let line = line?;
-            let Named { key, gone } = serde_json::from_slice(&line)?;
+            let Named { key, gone } = serde_json::from_slice(&without_siblings(&line))?;
             let line = key.is_some().then_some(line);
             Ok((Key::new(key.or(gone).ok_or("a line has no key")?.into_bytes()?)?, line))
         };
@@ -290,6 +318,13 @@ impl BackupDir {
         });
         (records, corruption)
     }
+}
+
+/// A line up to its values, which take far longer to parse than its key. In a string, the quotes would be escaped.
+fn without_siblings(line: &[u8]) -> Vec<u8> {
+    const FIELD: &[u8] = br#","siblings":"#;
+    let head = line.windows(FIELD.len()).position(|bytes| bytes == FIELD).and_then(|end| line.get(..end));
+    head.map_or_else(|| line.to_vec(), |head| [head, b"}"].concat())
 }
 
 fn checksum(path: &Path) -> io::Result<String> {

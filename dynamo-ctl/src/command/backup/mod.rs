@@ -8,6 +8,7 @@ mod delta;
 mod differences;
 mod folder;
 mod inspect;
+mod leaves;
 mod loader;
 mod lock;
 mod prune;

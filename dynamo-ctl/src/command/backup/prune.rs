@@ -131,6 +131,13 @@ impl Subcommand for BackupPrune {
             pruned.iter().try_for_each(|backup| dir.remove(&format!("backups/{}.json", backup.id)))?;
             dir.sync().map_err(|error| dir.write_error(&error))?;
             files.iter().try_for_each(|name| dir.remove(&format!("layers/{name}")))?;
+            let digests: BTreeSet<_> = retained
+                .iter()
+                .copied()
+                .chain(&unfinished)
+                .flat_map(|backup| backup.digests.values())
+                .collect();
+            dir.remove_digests(|name| !digests.contains(name));
         }
         let gone = if self.dry_run { "would go" } else { "removed" };
         let items = all

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use dynamo_client::keys::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
 use shared::map::Bucket;
-use shared::token::PartitionId;
+use shared::token::{PartitionId, leaf_ends};
 use shared::wire::client::Got;
-use shared::wire::scan::{Digest, RecordScan};
+use shared::wire::scan::{Digest, DigestPage, RecordScan};
 
+use super::leaves::{Leaves, leaves_of};
 use crate::poll::Poller;
 use crate::prelude::*;
 
@@ -23,6 +24,13 @@ pub(super) fn read_quorum(map: &ClusterMap, bucket: &Bucket) -> u8 {
     bucket.r.unwrap_or(map.quorum.r()).max(map.quorum.n() / 2 + 1)
 }
 
+/// The state of a slice at one moment.
+#[derive(Default)]
+pub(super) struct Digests {
+    pub(super) partitions: BTreeMap<PartitionId, Digest>,
+    pub(super) leaves: Leaves,
+}
+
 /// The cluster that is being backed up.
 pub(super) struct Source<'a> {
     pub(super) client: &'a Client,
@@ -33,13 +41,10 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// A scan from the first to the last of these partitions; `None` if there is nothing to read.
-    fn scan(&self, buckets: &[BucketId], partitions: &[PartitionId]) -> Option<RecordScan> {
-        let mut scan = RecordScan::new(buckets.to_vec()).over(
-            self.map.partitions,
-            *partitions.first()?,
-            *partitions.last()?,
-        );
+    /// A scan from one leaf to another; `None` if there is nothing to read.
+    fn scan(&self, buckets: &[BucketId], first: u32, last: u32) -> Option<RecordScan> {
+        let mut scan = RecordScan::new(buckets.to_vec());
+        (scan.first, scan.last) = (leaf_ends(first).0, leaf_ends(last).1);
         // A fixed R would go stale if the replication factor changed during the backup.
         scan.majority = true;
         self.drop_deleted(&mut scan);
@@ -53,23 +58,41 @@ impl Source<'_> {
         scan.buckets.len() < before
     }
 
-    /// The digests that are available now. A partition without one has to be read.
+    /// The digests that are available now. What has none has to be read.
     pub(super) async fn digests(
         &self,
         buckets: &[BucketId],
         partitions: &[PartitionId],
-    ) -> BTreeMap<PartitionId, Digest> {
-        let Some(scan) = self.scan(buckets, partitions) else {
-            return BTreeMap::new();
+        with_leaves: bool,
+    ) -> Digests {
+        let Some((&first, &last)) = partitions.first().zip(partitions.last()) else {
+            return Digests::default();
         };
+        let (first, last) =
+            (*leaves_of(self.map.partitions, first).start(), *leaves_of(self.map.partitions, last).end());
+        let Some(mut scan) = self.scan(buckets, first, last) else { return Digests::default() };
+        scan.wants_leaf_digests = with_leaves;
         let timeout = DIGEST_TIMEOUT + DIGEST_ROUND_TRIPS * self.client.farthest_rtt();
-        let digests = self.client.digests(scan, Some(timeout)).await.unwrap_or_default();
-        digests.into_iter().map(|digest| (digest.partition, digest)).collect()
+        let Ok(DigestPage { digests, leaves, .. }) = self.client.digest_pages(scan, Some(timeout)).await
+        else {
+            return Digests::default();
+        };
+        Digests {
+            partitions: digests.into_iter().map(|digest| (digest.partition, digest)).collect(),
+            leaves: if leaves.is_empty() {
+                Leaves::default()
+            } else {
+                Leaves::reported(first..=last, &leaves)
+            },
+        }
     }
 
-    /// The records of adjacent partitions; `None` if there is nothing to read.
-    pub(super) fn pages(&self, buckets: &[BucketId], partitions: &[PartitionId]) -> Option<Pages<'_>> {
-        let mut scan = self.scan(buckets, partitions)?;
+    /// The records in ascending ranges of leaves; `None` if there is nothing to read. Older nodes return those in between too.
+    pub(super) fn pages(&self, buckets: &[BucketId], leaves: &[(u32, u32)]) -> Option<Pages<'_>> {
+        let mut scan = self.scan(buckets, leaves.first()?.0, leaves.last()?.1)?;
+        if leaves.len() > 1 {
+            scan.leaves = leaves.to_vec();
+        }
         scan.limit = self.page_keys.into();
         Some(Pages { source: self, cursor: self.client.records(scan.clone(), &GetOptions::default()), scan })
     }
