@@ -33,8 +33,8 @@ pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<R
     }
     for (block, _) in blocks {
         if let Some(leaves) = leaves_in(block) {
-            let arc = TokenRange { first: leaf_ends(*leaves.start()).0, last: leaf_ends(*leaves.end()).1 };
-            let sums: Vec<_> = recount::count(engine, arc)?.leaves.into_iter().collect();
+            let recounts = count_readable(engine, *leaves.start(), *leaves.end())?;
+            let sums: Vec<_> = recounts.into_iter().flat_map(|recount| recount.leaves).collect();
             leaf_log.set(&sums, &[]);
             rows.extend(leaf_log.plain_rows(sums.iter().map(|&(leaf, _)| leaf), std::iter::empty()));
         }
@@ -49,19 +49,23 @@ pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<R
     Ok(rows)
 }
 
-/// Skips leaves with unreadable objects. Their repair counts them.
-fn count_range(engine: &Engine, range: u8, leaf_log: &mut LeafLog) -> EngineResult<()> {
-    let readable = |arc| match recount::count(engine, arc) {
-        Err(error) if error.is_corruption() => Ok(None),
-        result => result.map(Some),
-    };
-    let arc = recount::tokens_of_range(range);
-    let mut recounts: Vec<Recount> = readable(arc)?.into_iter().collect();
-    if recounts.is_empty() {
-        for (first, last) in (leaf_of(arc.first)..=leaf_of(arc.last)).map(leaf_ends) {
-            recounts.extend(readable(TokenRange { first, last })?);
+/// Counts an inclusive range of leaves, and skips those with unreadable objects. Their repair counts them.
+fn count_readable(engine: &Engine, first: u32, last: u32) -> EngineResult<Vec<Recount>> {
+    match recount::count(engine, TokenRange { first: leaf_ends(first).0, last: leaf_ends(last).1 }) {
+        Err(error) if error.is_corruption() && first < last => {
+            let middle = first.midpoint(last);
+            let mut recounts = count_readable(engine, first, middle)?;
+            recounts.extend(count_readable(engine, middle + 1, last)?);
+            Ok(recounts)
         }
+        Err(error) if error.is_corruption() => Ok(Vec::new()),
+        counted => Ok(vec![counted?]),
     }
+}
+
+fn count_range(engine: &Engine, range: u8, leaf_log: &mut LeafLog) -> EngineResult<()> {
+    let arc = recount::tokens_of_range(range);
+    let recounts = count_readable(engine, leaf_of(arc.first), leaf_of(arc.last))?;
     let size = RangeSize::sum(&recounts.iter().map(|recount| recount.size).collect::<Vec<_>>());
     let leaves: Vec<_> = recounts.into_iter().flat_map(|recount| recount.leaves).collect();
     leaf_log.set(&leaves, &[(range, size)]);

@@ -293,8 +293,8 @@ fn a_store_opens_with_corrupt_leaf_log_and_objects() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     corrupt(&tables(dir.path(), OBJECTS)[0], 50);
-    // Stay near the start: most of the smallest table is metadata, without which it does not open.
-    tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 5));
+    // Stay near the start: almost half of the smallest table is metadata, without which it does not open.
+    tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 30));
     let mut fixture = open(dir.path(), config()).unwrap();
     assert!(list(&mut fixture, RING).is_ok());
     assert_lost_little(&fixture, &before);
