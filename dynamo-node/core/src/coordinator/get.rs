@@ -55,6 +55,8 @@ pub(super) struct Get {
     /// Owners that are queried only if needed, at `hedge_targets_at` at the latest.
     hedge_targets: Targets,
     hedge_targets_at: Instant,
+    /// Whether it began with hedge targets.
+    is_hedged: bool,
     /// A replica that responded early when all were queried. The coordinator takes it to rank replicas.
     fast_replica: Option<NodeId>,
     tally: Tally,
@@ -134,6 +136,7 @@ impl Get {
             others: Targets::new(),
             hedge_targets: Targets::new(),
             hedge_targets_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
+            is_hedged: false,
             fast_replica: None,
             tally,
             uncompared: 0,
@@ -315,7 +318,7 @@ impl Get {
             let (known, is_poll, wants_digest) =
                 (self.known, self.is_poll, self.wants_digest(view, target.node));
             // Only a hedged read saves the replica its disk read. The others also find corrupt copies.
-            let known_leaf = known.and(self.known_leaf).filter(|_| !self.hedge_targets.is_empty());
+            let known_leaf = known.and(self.known_leaf).filter(|_| self.is_hedged);
             cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest, known_leaf });
         }
     }

@@ -23,7 +23,7 @@ impl Get {
             self.others.sort_by_key(|target| {
                 (view.members.is_far(target.node), Reverse(hedging.last_fast_at(target.node)))
             });
-            self.hedge_targets = self.others.drain(asked..).collect();
+            (self.hedge_targets, self.is_hedged) = (self.others.drain(asked..).collect(), true);
             // A round trip and a quarter for jitter: a hedge is cheaper than waiting for a retransmission.
             self.hedge_targets_at = self.hedge_targets_at.plus_ms(self.allowance_ms(view) * 5 / 8);
         }
