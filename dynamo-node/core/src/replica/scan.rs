@@ -177,10 +177,10 @@ fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
         }
         step.batch.entries.push(entry);
     }
-    for (row, summary) in chunk.summaries.into_iter().take_while(|(row, _)| row.token() <= until) {
-        step.live += usize::from(summary.is_visible(cx.now.wall));
-        step.batch.summaries.push((row, summary));
-    }
+    let mut summaries = chunk.summaries;
+    summaries.truncate(summaries.partition_point(|(row, _)| row.token() <= until));
+    step.live += summaries.iter().filter(|(_, summary)| summary.is_visible(cx.now.wall)).count();
+    step.batch.summaries.append(&mut summaries);
     until
 }
 

@@ -113,6 +113,9 @@ impl ScanChunk {
         with: &WithRecords,
     ) -> Result<(), Corrupt> {
         let mut key_bytes = 0;
+        if *with != WithRecords::All {
+            self.summaries.reserve(page.keys.len());
+        }
         for (row, summary) in page.keys {
             self.until = row.token();
             key_bytes += row.key().as_bytes().len();

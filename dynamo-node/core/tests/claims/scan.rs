@@ -393,3 +393,32 @@ fn leaf_digests_single_out_the_changed_keys_while_an_owner_is_down_or_stale() {
         Err(Failure::Malformed { .. })
     ));
 }
+
+#[test]
+fn a_page_reads_records_once_its_summaries_keep_changing() {
+    let mut fixture = Fixture::of(3);
+    let mut keys = Vec::from_iter(write(&mut fixture, 1, "key"));
+    keys.sort_by_key(|key| fixture.row(key).token());
+    without_node_3(&mut fixture, |fixture| {
+        fixture.delete(1, &keys[0]);
+        fixture.delete(1, &keys[2]);
+        Keys::new()
+    });
+    // The second round is held up, and another key changes meanwhile.
+    fixture.is_lost = |body| match body {
+        Body::Scan(read) => !read.disputed.is_empty(),
+        other => matches!(other, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_)),
+    };
+    let call = fixture.begin(4_000, 1, None, Verb::Scan(Scan::new(fixture.bucket())));
+    let context = Some(fixture.context(1, &keys[1]));
+    let delete =
+        fixture.put_of(&keys[1], None, &RequestOptions { context, w: Some(1), ..RequestOptions::default() });
+    fixture.ask_within(4_000, 2, None, Verb::Put(delete)).unwrap();
+    stop_repairs(&mut fixture);
+    let Ok(Answer::Scanned(page)) = fixture.await_reply(call) else { panic!("no page") };
+    assert_eq!(page.keys.iter().map(Key::to_string).collect::<Vec<_>>(), keys[3..]);
+    assert!(
+        fixture.count_delivered(|body| matches!(body, Body::Scan(read) if read.detail == ScanDetail::Keys))
+            > 0
+    );
+}

@@ -3,6 +3,7 @@
 //! Entries are written in the batch of their objects. Whatever changes objects in another way must commit [`invalidation`] first.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicU16, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -174,6 +175,18 @@ impl KeyIndex {
 }
 
 impl Segment {
+    /// Some of its keys. They are copied only if the segment is cached.
+    pub(crate) fn take(segment: Arc<Self>, range: Range<usize>) -> Vec<(Row, Option<Summary>)> {
+        match Arc::try_unwrap(segment) {
+            Ok(Self { mut keys, .. }) => {
+                keys.truncate(range.end);
+                keys.drain(..range.start);
+                keys
+            }
+            Err(cached) => cached.keys.get(range).unwrap_or_default().to_vec(),
+        }
+    }
+
     fn is(&self, bucket: BucketId, prefix: &[u8], number: u16) -> bool {
         (self.number, self.bucket) == (number, bucket) && self.prefix == prefix
     }

@@ -10,6 +10,7 @@ use dynamo_core::row::Row;
 use dynamo_core::store::{IndexedKeys, ScanFilter, TokenRange};
 use shared::id::BucketId;
 use shared::key::Key;
+use shared::token::Token;
 
 use super::scan::ScanRange;
 use crate::store::StoreState;
@@ -21,6 +22,8 @@ use crate::store::index::keys::Segment;
 
 /// A seek costs about as much as skipping this many entries.
 const SKIPS_MAX: usize = 32;
+
+const LONG_SEGMENT_KEYS: usize = 512;
 
 /// Reading all records of a range is cheaper than looking them up, once one in this many is wanted.
 const DENSE: u64 = 4;
@@ -50,18 +53,21 @@ impl StoreState {
         for &bucket in &filter.buckets {
             let found =
                 self.committed_keys(bucket, &filter.prefix, TokenRange { last: until, ..range }, limit)?;
-            until = found.last().filter(|_| found.len() >= limit).map_or(until, |(row, _)| row.token());
-            keys.extend(found.into_iter().filter(|(row, _)| !overlaid.contains_key(row)));
+            until = found.until;
+            keys = concatenated(keys, found.keys);
+        }
+        if !overlaid.is_empty() {
+            keys.retain(|(row, _)| !overlaid.contains_key(row));
         }
         for (row, object) in overlaid {
             keys.extend(object.map(|object| (row, Some(object.record.summary(|| object.hash)))));
         }
         let page = IndexedKeys::new(keys, until, limit);
         // A prefix may select most keys too. It shows in how little of the ring they take.
-        let is_dense = page.keys.len() >= limit
+        let span = page.until.0 - range.first.0;
+        let is_dense = page.until < range.last
             && population.is_some_and(|population| {
-                let span = page.until.0 - range.first.0;
-                span / population.gap() <= u128::from(DENSE) * limit as u128
+                span / population.gap() <= u128::from(DENSE) * page.keys.len() as u128
             });
         (!is_dense).then_some(page)
     }
@@ -91,7 +97,7 @@ impl StoreState {
         prefix: &[u8],
         range: TokenRange,
         limit: usize,
-    ) -> Option<Keys> {
+    ) -> Option<IndexedKeys> {
         let (first, last) = (segment_of(range.first), segment_of(range.last));
         let end = layout::beyond(&layout::key_entry(bucket, last, prefix));
         let read_at = self.keys.commits();
@@ -120,18 +126,35 @@ impl StoreState {
                 Arc::new(Segment { bucket, prefix: prefix.to_vec(), number, read_at, keys })
             };
             let start = segment.keys.partition_point(|(row, _)| row.token() < range.first);
-            let wanted = segment.keys.iter().skip(start).take_while(|(row, _)| row.token() <= range.last);
-            let before = found.len();
-            found.extend(wanted.take(limit - before).cloned());
-            if !is_cached && start + (found.len() - before) < segment.keys.len() {
-                self.keys.keep(segment);
+            let stop = segment.keys.partition_point(|(row, _)| row.token() <= range.last);
+            let (stop, length) = (stop.min(start.saturating_add(limit - found.len())), segment.keys.len());
+            if !is_cached && stop < length {
+                self.keys.keep(Arc::clone(&segment));
             }
+            found = concatenated(found, Segment::take(segment, start..stop));
             if found.len() >= limit {
                 break;
             }
+            // Writes wait for this read, so it takes on no further long segment.
+            if !is_cached && length >= LONG_SEGMENT_KEYS && number < last {
+                return Some(IndexedKeys {
+                    keys: found,
+                    until: Token(layout::segment_start(number + 1).0 - 1),
+                });
+            }
         }
-        Some(found)
+        let until = found.last().filter(|_| found.len() >= limit).map_or(range.last, |(row, _)| row.token());
+        Some(IndexedKeys { keys: found, until })
     }
+}
+
+/// Avoids a copy in the usual case of a single part.
+fn concatenated(mut first: Keys, second: Keys) -> Keys {
+    if first.is_empty() {
+        return second;
+    }
+    first.extend(second);
+    first
 }
 
 /// The keys of a partition.
@@ -169,7 +192,8 @@ impl<F: Fn(&[u8]) -> I, I: Iterator<Item = EngineResult<(ByteView, ByteView)>>> 
             let key = layout::split_key_entry(&entry).and_then(|(_, key)| Key::copy_of(key).ok());
             keys.extend(key.map(|key| (Row::new(bucket, key), encoding::decode_summary(&value))));
         }
-        keys.sort_unstable_by_key(|(row, _)| row.token());
+        // Entries are large, so this moves each only once.
+        keys.sort_by_cached_key(|(row, _)| row.token());
         Ok(keys)
     }
 }

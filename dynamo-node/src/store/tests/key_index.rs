@@ -150,6 +150,21 @@ fn a_page_sees_writes_to_a_segment_that_an_earlier_page_has_cached() {
 }
 
 #[test]
+fn a_long_segment_ends_a_read_but_not_the_listing() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let is_in_first_two =
+        |key: &String| layout::segment_of(Token::of(BucketId(1), &Key::new(key.clone()).unwrap())) < 2;
+    fixture.write_keys(1, (0..).map(|number: u32| number.to_string()).filter(is_in_first_two).take(1_200));
+    let (rows, all) = (fixture.rows(), filter(&[1], ""));
+    let first_read = fixture.store.state.indexed(&all, RING, 2_000, false).unwrap();
+    assert!(first_read.keys.iter().all(|(row, _)| layout::segment_of(row.token()) == 0));
+    for limit in [2_000, 700, 100] {
+        assert_eq!(fixture.summaries(&all, limit).0, expected(&rows, &all));
+    }
+}
+
+#[test]
 fn an_upgraded_store_lists_correctly_while_it_builds_the_index_under_writes_and_restarts() {
     let (dir, mut script, old) = (fresh_dir(), Script::new(12), Protocol::numbered(3));
     let mut fixture = open_in(old, dir.path(), unlimited()).unwrap();

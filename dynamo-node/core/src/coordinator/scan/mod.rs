@@ -320,6 +320,10 @@ impl Scan {
             let lists_rows = self.page.kind != RequestKind::Digests;
             for (row, versions) in merged.rows(self.reader.wall).filter(|_| lists_rows) {
                 if versions.is_disputed() && !flaw!(cx.config, trusts_one_summary) {
+                    if self.disputed.last().is_some_and(|&last| row.token() < last) {
+                        // Writes cause new disputes as fast as rounds settle the old ones.
+                        self.page.detail = ScanDetail::Keys;
+                    }
                     self.disputed = self.find_disputed(view, until);
                     return Ok(());
                 }
