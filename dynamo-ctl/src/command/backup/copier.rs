@@ -23,6 +23,9 @@ use crate::prelude::*;
 const BUCKETS_MAX: usize = 48;
 const FILES_MAX: usize = 384;
 
+/// A leaf costs about this many times as much alone as within a whole partition.
+const SEEK_COST: usize = 2;
+
 type Deltas = BTreeMap<BucketId, Delta>;
 
 /// One slice to copy.
@@ -146,10 +149,11 @@ impl Copier<'_> {
         let changed: LeafSet =
             owned.iter().flat_map(whole).filter(|&leaf| !now.leaves.is_unchanged(saved, leaf)).collect();
         let slices = task.buckets.iter().filter_map(|id| self.base.get(&id.to_string())?.get(task.index));
-        if slices.map(|slice| slice.keys).sum::<u64>() >= changed.len() as u64 {
+        // Leaves cover all buckets. If these have few keys, the key index finds them without reading the others.
+        let has_few_keys = slices.map(|slice| slice.keys).sum::<u64>() < changed.len() as u64;
+        if !has_few_keys && changed.len() * SEEK_COST < owned.iter().flat_map(whole).count() {
             return changed;
         }
-        // Leaves cover all buckets. These have few keys, which the key index finds without reading the others.
         let partitions: BTreeSet<_> = changed.iter().map(|&leaf| ring.of(leaf_ends(leaf).0)).collect();
         partitions.iter().flat_map(whole).collect()
     }
