@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_client::near::{free_name, near};
+use dynamo_client::near::near;
 use shared::id::Name;
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::plan::Change;
@@ -33,10 +33,10 @@ impl Candidates {
     /// Among nodes with the same name, the lowest rank wins.
     fn rank(self, status: Status) -> u8 {
         match (self, status) {
+            (Self::Members | Self::Any, Status::Left) => 1,
             (Self::Any, _)
             | (Self::Members, Status::Joining | Status::Active | Status::Leaving | Status::Lost)
             | (Self::Pending, Status::Waiting) => 0,
-            (Self::Members, Status::Left) => 1,
             _ => 2,
         }
     }
@@ -105,7 +105,10 @@ fn zones(nodes: &[NodeView]) -> Vec<&Name> {
 
 /// An identifier that selects `node` in any command: its name, or its id if the name is ambiguous.
 pub fn unique_name(nodes: &[NodeView], node: &NodeView) -> String {
-    let is_unique = nodes.iter().filter(|other| other.name == node.name).count() <= 1;
+    let is_namesake = |other: &NodeView| other.name == node.name && other.node != node.node;
+    let is_unique = !nodes
+        .iter()
+        .any(|other| is_namesake(other) && (other.status != Status::Left || node.status == Status::Left));
     if is_unique { node.name.to_string() } else { node.node.to_string() }
 }
 
@@ -118,10 +121,10 @@ pub fn newcomer(nodes: &[NodeView], node: &NodeView) -> Name {
     node.node.to_string().parse().expect("sixteen digits are a name")
 }
 
-/// The current or former member that has a pending node's name. No other node can join under that name.
+/// The member that has a pending node's name. No other node can join under that name.
 pub fn owner_of_name<'a>(nodes: &'a [NodeView], newcomer: &NodeView) -> Option<&'a NodeView> {
     let namesakes = nodes.iter().filter(|other| other.name == newcomer.name && other.node != newcomer.node);
-    namesakes.into_iter().find(|other| other.status != Status::Waiting)
+    namesakes.into_iter().find(|other| !matches!(other.status, Status::Waiting | Status::Left))
 }
 
 /// Fails if a pending node cannot join because its name is taken.
@@ -130,23 +133,12 @@ pub fn check_name_is_free(nodes: &[NodeView], newcomer: &NodeView) -> Result<(),
         return Ok(());
     };
     let name = &newcomer.name;
-    let problem = |error: String| {
-        Problem::new(Exit::Conflict, "name-taken", error).because(describe(&[owner, newcomer]))
-    };
-    let issue = "dynamo-ctl cert issue --dir authority --role node --name";
-    Err(if owner.status == Status::Left {
-        let known: Vec<&Name> = nodes.iter().map(|node| &node.name).collect();
-        let free = free_name(name, &known);
-        problem(format!("{name} is the name of a former member and cannot be reused")).with_hint(format!(
-            "run `{issue} {free} --out {free}` to issue the new node a certificate with an unused name"
-        ))
-    } else {
-        problem(format!("the name {name} is already used by a member")).with_hint(format!(
-            "to rebuild that member on the new machine, issue a certificate with its id: `{issue} \
-             {name} --node-id {} --out {name}`",
-            owner.node
-        ))
-    })
+    let error = format!("the name {name} is already used by a member");
+    Err(Problem::new(Exit::Conflict, "name-taken", error).because(describe(&[owner, newcomer])).with_hint(format!(
+        "to rebuild that member on the new machine, issue a certificate with its id: `dynamo-ctl cert issue --dir authority \
+         --role node --name {name} --node-id {} --out {name}`",
+        owner.node
+    )))
 }
 
 /// Whether a staged change affects `node`.
@@ -156,7 +148,7 @@ pub fn is_about(change: &Change, node: &NodeView) -> bool {
         (Change::Join { node: named, .. } | Change::Replace { by: named, .. }, Status::Waiting) => {
             is_node(named)
         }
-        (Change::Join { .. }, _) | (_, Status::Waiting) => false,
+        (Change::Join { .. }, _) | (_, Status::Waiting | Status::Left) => false,
         (other, _) => is_node(other.node()),
     }
 }
@@ -285,6 +277,6 @@ mod tests {
             hint(&nodes)
         );
         nodes[2].status = Status::Left;
-        assert!(hint(&nodes).contains("--name node-3b --out node-3b`"), "{}", hint(&nodes));
+        assert_eq!(check_name_is_free(&nodes, &nodes[4]), Ok(()), "the name of a former member is free");
     }
 }

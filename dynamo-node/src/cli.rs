@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 
-use crate::config::Advertise;
+use crate::config::{Advertise, Config, ConfigError, DEFAULT_PATH, Environment};
 use crate::dev::DevArgs;
 use crate::help::TEMPLATE;
 
@@ -14,7 +14,7 @@ Exit status:
   1  unexpected failure
   2  invalid command line, configuration or certificate
   3  the data directory cannot be used
-  4  an address is in use, or cannot be bound or resolved
+  4  an address is in use, or cannot be bound
   5  the store failed at run time; restart the node
 
 Signals:
@@ -50,12 +50,22 @@ pub enum Command {
     ///
     /// Checks the configuration file, certificates, listen addresses, data directory and pid file. Changes
     /// nothing, and works while the node is running. Exits with 0 if the node could start, and otherwise with
-    /// the status that `run` would return.
+    /// the status that `run` would return. An advertised name that does not resolve, for which `run` waits, gives 4.
     #[command(
         help_template = TEMPLATE,
         before_help = "Examples:\n  dynamo-node check\n  dynamo-node check && systemctl restart dynamo-node"
     )]
     Check(ConfigArgs),
+    /// Install a bundle from `dynamo-ctl cluster prepare`, and start the service.
+    ///
+    /// Sets the node's addresses, seeds, zone and certificates, and keeps all other settings and comments. It first runs the
+    /// checks of `check`, and changes nothing if one fails. It can be repeated: a certificate or CA that is newer than the
+    /// bundle's is kept, and a running node is never restarted.
+    #[command(
+        help_template = TEMPLATE,
+        before_help = "Examples:\n  dynamo-node install node-a.bundle\n  ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle"
+    )]
+    Install(InstallArgs),
     /// Run a development cluster on this machine.
     ///
     /// Creates a CA and certificates, starts the nodes, bootstraps the cluster, and writes a profile for
@@ -95,7 +105,7 @@ pub struct ConfigArgs {
         long,
         value_name = "FILE",
         env = "DYNAMO_NODE_CONFIG",
-        default_value = "/etc/dynamo/node.toml"
+        default_value = DEFAULT_PATH
     )]
     pub config: PathBuf,
     /// Address advertised to peers and clients: an IP address or a host name, with an optional port.
@@ -103,6 +113,26 @@ pub struct ConfigArgs {
     /// Overrides `advertise` in the configuration. The port defaults to that of `listen`.
     #[arg(long, value_name = "ADDRESS", env = "DYNAMO_NODE_ADVERTISE")]
     pub advertise: Option<Advertise>,
+}
+
+impl ConfigArgs {
+    pub(crate) fn read(&self) -> Result<Config, ConfigError> {
+        Config::read_with(&self.config, self.advertise.clone(), &Environment::new(std::env::vars_os()))
+    }
+}
+
+/// Arguments of `dynamo-node install`.
+#[derive(Debug, Args)]
+pub struct InstallArgs {
+    /// The node's bundle; `-` for standard input.
+    #[arg(value_name = "BUNDLE")]
+    pub bundle: PathBuf,
+    /// The configuration file to create or update. Its directory gets the certificates.
+    #[arg(short, long, value_name = "FILE", env = "DYNAMO_NODE_CONFIG", default_value = DEFAULT_PATH)]
+    pub config: PathBuf,
+    /// Do not start the service, for hosts without systemd.
+    #[arg(long)]
+    pub no_start: bool,
 }
 
 #[cfg(test)]

@@ -10,13 +10,13 @@ use crate::fatal::{Exit, FatalError};
 use crate::pid_file::PidFile;
 use crate::preflight::{self, Checked};
 use crate::signals::Signals;
-use crate::{Config, Daemon, logging};
+use crate::{Daemon, logging};
 
 /// Runs a node until a signal stops it.
 pub fn run(args: &RunArgs) -> Result<(), FatalError> {
-    let config = Config::read_with(&args.source.config, args.source.advertise.clone())?;
+    let config = args.source.read()?;
     logging::start(args.log_level.as_deref(), &config.log)?;
-    if let Some(warning) = config.memory_warning() {
+    for warning in config.environment.warning().into_iter().chain(config.memory_warning()) {
         tracing::warn!("{warning}");
     }
     // The allocator leaves much of each huge page unused.
@@ -51,7 +51,7 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
 
 /// Runs the preflight checks and prints the result.
 pub fn check(args: &ConfigArgs) -> Result<(), FatalError> {
-    let config = Config::read_with(&args.config, args.advertise.clone())?;
+    let config = args.read()?;
     let Checked { credentials, gateway, advertised } = preflight::check(&config)?;
     let identity = credentials.identity();
     let cas = credentials.authorities().iter().map(|authority| ["  trusted CA: ", authority, "\n"]);
@@ -61,6 +61,7 @@ pub fn check(args: &ConfigArgs) -> Result<(), FatalError> {
     let details = [
         config.advertise.as_ref().map(|_| format!("  advertised address: {advertised}\n")),
         gateway.certificate.map(|certificate| format!("  gateway certificate: {certificate}\n")),
+        config.environment.warning().map(|warning| format!("  warning: {warning}\n")),
         config.memory_warning().map(|warning| format!("  warning: {warning}\n")),
     ];
     let details: String = details.into_iter().flatten().collect();

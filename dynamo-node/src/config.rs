@@ -4,6 +4,7 @@
 //! Neither is configured here.
 
 mod advertise;
+pub(crate) mod environment;
 mod error;
 pub mod log_level;
 mod memory;
@@ -18,11 +19,13 @@ use std::path::{Path, PathBuf};
 use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
 use shared::id::Name;
+use toml::de::DeTable;
 
 use crate::gateway::GatewayConfig;
 use crate::observe::process::cgroup_limit;
 use crate::store::StoreConfig;
 pub use advertise::Advertise;
+pub use environment::Environment;
 pub use error::ConfigError;
 use error::Document;
 pub use seed::Seed;
@@ -38,7 +41,7 @@ pub struct Config {
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
     /// Address advertised to peers and clients: an IP address or a host name, with an optional port (by
-    /// default that of `listen`). A name is resolved once, at startup. `--advertise` overrides it.
+    /// default that of `listen`). A name is resolved at startup, which waits until it resolves. `--advertise` overrides it.
     ///
     /// Default: `listen`. Required if `listen` is a wildcard address (`0.0.0.0` or `[::]`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -102,7 +105,16 @@ pub struct Config {
     /// The memory limit of the process's cgroup, in bytes.
     #[serde(skip)]
     pub memory_limit: Option<u64>,
+    /// The variables that override the file.
+    #[serde(skip)]
+    pub environment: Environment,
 }
+
+/// The default path of the configuration file.
+pub const DEFAULT_PATH: &str = "/etc/dynamo/node.toml";
+
+/// Only the settings that have no default.
+const MINIMAL: &str = "data_dir = '-'\ntls = { ca = '-', cert = '-', key = '-' }";
 
 /// Prometheus metrics and health checks, over plain HTTP.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -176,36 +188,71 @@ impl Config {
 
     /// Reads and validates a configuration file. Relative paths in it are resolved against its directory.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        Self::read_with(path, None)
+        Self::read_with(path, None, &Environment::default())
     }
 
-    /// Like `read`, with an address that overrides the file's `advertise`.
-    pub fn read_with(path: &Path, advertise: Option<Advertise>) -> Result<Self, ConfigError> {
-        let text = files::read_text(path)
-            .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
-        let mut config = Self { file: Some(path.to_owned()), ..Self::parse_with(&text, path, advertise)? };
+    /// Like `read`, with an address and variables that override the file. With `data_dir` among them, the default file is optional.
+    pub fn read_with(
+        path: &Path,
+        advertise: Option<Advertise>,
+        environment: &Environment,
+    ) -> Result<Self, ConfigError> {
+        let is_optional = path == Path::new(DEFAULT_PATH) && environment.variable(&["data_dir"]).is_some();
+        let text = match files::read_text(path) {
+            Err(error) if is_optional && error.kind() == std::io::ErrorKind::NotFound => String::new(),
+            read => read.map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?,
+        };
+        let mut config = Self {
+            file: Some(path.to_owned()),
+            ..Self::parse_with(&text, path, advertise, environment.clone())?
+        };
         if let Some(limit) = cgroup_limit(Path::new("/")) {
-            config.fit_memory(limit, &Document::new(&text, path));
+            config.fit_memory(limit, &Document::new(&text, path).with_environment(environment));
         }
         Ok(config)
     }
 
     /// Parses and validates `text`. `path` is used in error messages and to resolve relative paths.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ConfigError> {
-        Self::parse_with(text, path, None)
+        Self::parse_with(text, path, None, Environment::default())
     }
 
-    fn parse_with(text: &str, path: &Path, advertise: Option<Advertise>) -> Result<Self, ConfigError> {
-        let document = Document::new(text, path);
+    pub(crate) fn parse_with(
+        text: &str,
+        path: &Path,
+        advertise: Option<Advertise>,
+        environment: Environment,
+    ) -> Result<Self, ConfigError> {
+        let document = Document::new(text, path).with_environment(&environment);
+        let overrides =
+            environment.variables.iter().map(Self::checked_line).collect::<Result<Vec<_>, _>>()?;
         let numbers = quantities::as_numbers(text, &document)?;
-        let mut config: Self =
-            toml::from_str(&numbers).map_err(|error| Document::new(&numbers, path).toml_error(&error))?;
+        let mut config = Self::merged(&numbers, &overrides)
+            .map_err(|error| Document::new(&numbers, path).toml_error(&error))?;
         config.is_advertise_overridden = advertise.is_some();
         config.advertise = advertise.or(config.advertise);
         config.check(&document)?;
         let dir = path.parent().unwrap_or(Path::new(""));
         config.resolve_paths(&document, dir)?;
-        Ok(config)
+        Ok(Self { environment, ..config })
+    }
+
+    fn merged(text: &str, overrides: &[String]) -> Result<Self, toml::de::Error> {
+        let mut table = DeTable::parse(text)?;
+        for line in overrides {
+            environment::merge(table.get_mut(), DeTable::parse(line)?.into_inner());
+        }
+        Self::deserialize(toml::de::Deserializer::from(table))
+    }
+
+    /// A variable's setting in TOML. Each is checked alone, so that any later type error is in the file.
+    fn checked_line(variable: &environment::Variable) -> Result<String, ConfigError> {
+        let (line, path) = (variable.line(), Path::new(&variable.name));
+        let line =
+            quantities::as_numbers(&line, &Document::new(&line, path)).map_err(ConfigError::without_line)?;
+        let alone = Self::merged(MINIMAL, std::slice::from_ref(&line));
+        alone.map_err(|error| Document::new(&line, path).toml_error(&error).without_line())?;
+        Ok(line)
     }
 
     /// Validates the constraints that types cannot express, including those between settings.
@@ -277,7 +324,8 @@ impl Config {
             (&["gateway", "key"], self.gateway.key.as_mut()),
         ];
         for (key, path) in paths {
-            let Some(path) = path else { continue };
+            // A path in a variable is relative to the working directory.
+            let Some(path) = path.filter(|_| document.variable(key).is_none()) else { continue };
             let Some(below) = path.strip_prefix("~").ok().filter(|_| !dir.join("~").exists()) else {
                 *path = dir.join(&path);
                 continue;

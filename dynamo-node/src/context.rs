@@ -1,7 +1,8 @@
 //! The state that the connections, the gateway and the runtime share.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use dynamo_core::state::ClusterMetadata;
@@ -14,10 +15,12 @@ use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
 use crate::clients::Clients;
+use crate::failing::Failing;
 use crate::inbox::Dispatcher;
 use crate::lifecycle::Lifecycle;
 use crate::observe::backups::Backups;
 use crate::observe::usage::UsageService;
+use crate::tls_state::TlsState;
 
 #[derive(Debug)]
 pub(crate) struct ServerContext {
@@ -41,6 +44,10 @@ pub(crate) struct ServerContext {
     pub(crate) backups: Backups,
     pub(crate) configuration: watch::Sender<ConfigurationReport>,
     pub(crate) usage: Arc<UsageService>,
+    pub(crate) failing: Arc<Failing>,
+    pub(crate) tls: TlsState,
+    /// What the gateway serves, for comparison with other nodes.
+    pub(crate) services: OnceLock<BTreeMap<String, String>>,
 }
 
 impl ServerContext {
@@ -61,6 +68,9 @@ impl ServerContext {
             backups: Backups::default(),
             configuration: watch::Sender::default(),
             usage: Arc::default(),
+            failing: auditor.failing(),
+            tls: TlsState::default(),
+            services: OnceLock::new(),
             auditor,
         }
     }

@@ -21,10 +21,12 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 use crate::audit::Audit;
+use crate::certificate::files::CertificateFiles;
+use crate::certificate::{expiry, renewal};
 use crate::clocks::Clocks;
 use crate::config::{Advertise, Config, Tls};
 use crate::context::ServerContext;
-use crate::control::PendingCommand;
+use crate::control::ReloadRequest;
 use crate::fatal::{Exit, FatalError};
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
 use crate::inbox::{self, Dispatcher, NodeEvent};
@@ -37,7 +39,7 @@ use crate::peers::Peers;
 use crate::reload::LiveConfig;
 use crate::runtime::{Runtime, StopReason, Worker};
 use crate::store::{OpenError, Opened, Store, files};
-use crate::{certificate, clone_check, machine, server};
+use crate::{clone_check, machine, server};
 
 /// How long in-flight responses get to be sent before connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
@@ -47,6 +49,8 @@ const DRAIN_MIN: Duration = Duration::from_millis(100);
 
 /// How long to wait for the remote ends to acknowledge that connections are closing.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+
+const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A startup failure. Any resources already opened are released.
 #[derive(Debug, thiserror::Error)]
@@ -168,6 +172,7 @@ impl From<StartError> for FatalError {
 #[derive(Debug)]
 pub struct Daemon {
     tls: Tls,
+    pub(crate) certificate_files: Arc<CertificateFiles>,
     gateway_config: GatewayConfig,
     identity: Identity,
     /// Publishes the current certificate to the expiry monitor.
@@ -176,7 +181,7 @@ pub struct Daemon {
     pub(crate) server: Arc<ServerContext>,
     pub(crate) config: LiveConfig,
     /// Reload commands. The signal loop takes the receiver.
-    pub(crate) reloads: Option<mpsc::UnboundedReceiver<PendingCommand>>,
+    pub(crate) reloads: Option<mpsc::UnboundedReceiver<ReloadRequest>>,
     /// Accepts QUIC connections.
     accept_task: JoinHandle<()>,
     /// Records connections that the transport rejects in the audit log.
@@ -203,6 +208,7 @@ impl Drop for Daemon {
 impl Daemon {
     /// Loads certificates, binds the listeners, opens the store and starts serving. Requires a tokio runtime.
     pub async fn start(config: Config) -> Result<Self, StartError> {
+        let certificate_files = CertificateFiles::new(&config);
         let (credentials, node) = credentials(&config.tls)?;
         let gateway_tls =
             GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
@@ -215,8 +221,7 @@ impl Daemon {
                 _ => error.into(),
             }
         })?;
-        let (advertise, listen) = (config.advertise.clone(), endpoint.local_addr());
-        let address = blocking(move || advertised(advertise.as_ref(), listen)).await??;
+        let address = await_advertised(config.advertise.as_ref(), endpoint.local_addr()).await?;
         let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::up_to(config.threads()));
         let opened = open(&config, &identity, node, dispatcher.clone()).await?;
         let me = NodeIdentity {
@@ -241,10 +246,11 @@ impl Daemon {
             "node {} is ready", me.name,
         );
         let (certificate_updates, watched) = watch::channel(identity.clone());
-        tokio::spawn(certificate::watch(watched, Clock::system()));
+        tokio::spawn(expiry::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
         server.lifecycle.watch_outdated(opened.store.outdated_flag());
+        server.tls.set(&credentials, gateway_tls.certificate.as_ref());
         process::prepare();
         server.backups.load(&config.data_dir);
         let live = LiveConfig::new(&config, &server);
@@ -257,7 +263,7 @@ impl Daemon {
         server.metadata.send_replace(runtime.node.metadata().cloned());
         let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?).await;
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
-        tokio::spawn(certificate::watch(gateway.watch_tls(), Clock::system()));
+        tokio::spawn(expiry::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {
             gateway,
             config: live,
@@ -265,6 +271,7 @@ impl Daemon {
             drain: Duration::from_millis(config.drain_ms),
             gateway_config: config.gateway,
             tls: config.tls,
+            certificate_files,
             identity,
             certificate_updates,
             accept_task: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&server))),
@@ -295,19 +302,30 @@ impl Daemon {
 
     /// Reloads the CA, and the certificates and keys of the node and the gateway; an error changes nothing.
     pub async fn reload(&self) -> Result<(), StartError> {
-        let tls = self.tls.clone();
-        let (credentials, _) = blocking(move || credentials(&tls)).await??;
+        let (tls, files) = (self.tls.clone(), Arc::clone(&self.certificate_files));
+        let read = move || {
+            files.loading();
+            credentials(&tls)
+        };
+        let (credentials, _) = blocking(read).await??;
         let (config, own) = (self.gateway_config.clone(), credentials.clone());
         let gateway_tls = blocking(move || GatewayTls::read(&config, &own))
             .await?
             .map_err(StartError::GatewayCertificate)?;
         self.endpoint.reload(&credentials)?;
+        self.server.tls.set(&credentials, gateway_tls.certificate.as_ref());
         self.gateway.reload(gateway_tls);
         let renewed = NodeEvent::CertificateRenewed(summary(credentials.identity()));
         // Fails only if the runtime has exited.
         _ = self.server.dispatcher.control.send(renewed);
         self.certificate_updates.send_replace(credentials.identity().clone());
         Ok(())
+    }
+
+    /// Stores a certificate for the key that the node has generated. [`Self::reload`] puts it to use.
+    pub(crate) async fn store_certificate(&self, pem: String) -> Result<(), String> {
+        let (tls, own, key) = (self.tls.clone(), self.identity.clone(), self.server.tls.take_next_key());
+        blocking(move || renewal::store(&tls, &own, pem, key)).await.map_err(|error| error.to_string())?
     }
 
     /// Waits for a fatal error. Must not be called again once it has returned.
@@ -372,6 +390,25 @@ pub(crate) fn advertised(
     name.resolve(listen).map_err(|source| StartError::Advertise { name: name.clone(), source })
 }
 
+/// An orchestrator may publish a name only after its container has started.
+async fn await_advertised(
+    advertise: Option<&Advertise>,
+    listen: SocketAddr,
+) -> Result<SocketAddr, StartError> {
+    let mut logged = String::new();
+    loop {
+        let advertise = advertise.cloned();
+        match blocking(move || advertised(advertise.as_ref(), listen)).await? {
+            Ok(address) => return Ok(address),
+            Err(error) if std::mem::replace(&mut logged, error.to_string()) != logged => {
+                tracing::warn!("{error}; waiting for the name to resolve");
+            }
+            Err(_) => {}
+        }
+        tokio::time::sleep(RESOLVE_INTERVAL).await;
+    }
+}
+
 async fn start_http(config: &Config, runtime: &Runtime) -> Result<Option<MetricsServer>, StartError> {
     let Some(address) = config.http.listen else { return Ok(None) };
     let http = MetricsServer::start(address, runtime.archiver.clone(), Arc::clone(&runtime.server.lifecycle));
@@ -403,7 +440,7 @@ fn build_runtime(
     Opened { store, durable }: Opened,
     endpoint: &Endpoint,
     server: &Arc<ServerContext>,
-    reloads: mpsc::UnboundedSender<PendingCommand>,
+    reloads: mpsc::UnboundedSender<ReloadRequest>,
 ) -> Result<Runtime, StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)?;

@@ -5,9 +5,9 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`commands`], [`cli`], [`dev`], `help` | the command line and its subcommands |
+//! | [`commands`], [`cli`], [`dev`], [`install`], `help` | the command line and its subcommands |
 //! | [`signals`], `preflight`, `daemon`, `clone_check` | startup and its checks, signals and graceful shutdown |
-//! | `reload`, `certificate`, `machine` | live configuration, certificate expiry and the host's description |
+//! | `reload`, `certificate`, `machine` | live configuration and certificates, and the host's description |
 //! | `runtime` | the tasks that drive the core and its shards |
 //! | `peers`, `seeds` | outgoing connections and discovery |
 //! | [`pid_file`], `systemd`, [`fatal`], `logging` | process supervision, exit statuses and the log |
@@ -20,9 +20,10 @@
 //! | [`observe`] | telemetry, metrics, health endpoints, bucket usage and diagnostics |
 //! | `clients` | per-client accounting, rate limits and the slow log |
 //! | `audit` | the audit log |
-//! | `lifecycle` | liveness and readiness |
+//! | `lifecycle`, `tls_state` | liveness and readiness, and the certificates in use |
 //! | `descriptors` | the share of the open file limit that sockets may use |
 //! | [`store`] | storage |
+//! | `failing` | operations whose last attempt failed |
 //! | `clocks`, `prometheus`, [`stderr`] | time, the metrics format and non-blocking output |
 
 mod audit;
@@ -40,10 +41,12 @@ mod control;
 mod daemon;
 mod descriptors;
 pub mod dev;
+mod failing;
 pub mod fatal;
 pub mod gateway;
 mod help;
 mod inbox;
+pub mod install;
 mod lifecycle;
 mod logging;
 mod machine;
@@ -60,6 +63,7 @@ pub mod signals;
 pub mod stderr;
 pub mod store;
 mod systemd;
+mod tls_state;
 
 pub use config::{Config, ConfigError};
 pub use daemon::{Daemon, Fault, StartError};

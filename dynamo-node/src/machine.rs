@@ -19,6 +19,14 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     {
         start.extend(["--advertise".into(), advertise.to_string()]);
     }
+    if let Some(start) = start.as_mut().filter(|_| !config.environment.variables.is_empty()) {
+        let variables = config
+            .environment
+            .variables
+            .iter()
+            .map(|variable| format!("{}={}", variable.name, variable.value));
+        start.splice(..0, std::iter::once("env".to_owned()).chain(variables));
+    }
     // Children of other services have their cgroup too, such as a node that was started over SSH.
     let is_service = env::var("SYSTEMD_EXEC_PID").is_ok_and(|pid| pid == std::process::id().to_string());
     let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();

@@ -6,7 +6,7 @@ use clap::{CommandFactory, FromArgMatches};
 use dynamo_handouts::environment;
 use dynamo_node::cli::{Cli, Command};
 use dynamo_node::fatal::Exit;
-use dynamo_node::{commands, dev, stderr};
+use dynamo_node::{commands, dev, install, stderr};
 use mimalloc::MiMalloc;
 
 /// A put makes around a hundred allocations on four threads, and often frees them on a different thread.
@@ -22,6 +22,7 @@ fn main() -> ExitCode {
     let result = match cli.unwrap_or_else(|error| error.exit()).command {
         Command::Run(args) => commands::run(&args),
         Command::Check(args) => commands::check(&args),
+        Command::Install(args) => install::run(&args),
         Command::Dev(args) => dev::run(&args),
         Command::Version => {
             commands::version();

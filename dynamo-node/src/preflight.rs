@@ -7,6 +7,7 @@ use std::path::Path;
 
 use dynamo_transport::{Credentials, LinkError};
 use rustix::fs::{Access, access};
+use shared::id::NodeId;
 
 use crate::config::Config;
 use crate::daemon::{StartError, advertised, credentials};
@@ -25,6 +26,15 @@ pub(crate) struct Checked {
 /// Fails with the same error as startup would.
 pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
     let (credentials, node) = credentials(&config.tls)?;
+    check_with(config, credentials, node)
+}
+
+/// Like [`check`], with credentials that are not on disk yet.
+pub(crate) fn check_with(
+    config: &Config,
+    credentials: Credentials,
+    node: NodeId,
+) -> Result<Checked, FatalError> {
     let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
     let advertised = advertised(config.advertise.as_ref(), config.listen)?;
     // A running node holds its own addresses.

@@ -51,12 +51,13 @@ impl LiveConfig {
     async fn read(&self) -> Result<Config, String> {
         let Some(path) = self.file.file.clone() else { return Ok(self.file.clone()) };
         let advertise = self.file.advertise.clone().filter(|_| self.file.is_advertise_overridden);
+        let environment = self.file.environment.clone();
         let read = tokio::task::spawn_blocking(move || {
             // Reading a pipe again could block forever.
             if path.metadata().is_ok_and(|metadata| !metadata.is_file()) {
                 return Err(format!("{} is not a regular file", path.display()));
             }
-            Config::read_with(&path, advertise).map_err(|error| error.to_string())
+            Config::read_with(&path, advertise, &environment).map_err(|error| error.to_string())
         });
         read.await.map_err(|error| error.to_string())?
     }

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use shared::error::Failure;
+use shared::wire::control::Command;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
@@ -62,7 +63,8 @@ impl Signals {
 
     /// Runs the daemon until a stop signal or a fatal error.
     ///
-    /// SIGTERM and SIGINT stop it. SIGHUP and `dynamo-ctl node reload` reload its configuration and certificates.
+    /// SIGTERM and SIGINT stop it. SIGHUP and `dynamo-ctl node reload` reload its configuration and certificates. Changed
+    /// certificate files are reloaded by themselves.
     pub async fn run(mut self, mut daemon: Daemon) -> Result<(), FatalError> {
         let mut reporting = pin!(systemd::report(daemon.server.lifecycle.clone()));
         let mut reloads = daemon.reloads.take().expect("this function consumes the daemon");
@@ -72,10 +74,14 @@ impl Signals {
                 _ = self.terminate.recv() => self.is_stop_requested = true,
                 _ = self.interrupt.recv() => self.is_stop_requested = true,
                 _ = self.hang_up.recv() => drop(reload(&mut daemon).await),
-                Some(pending) = reloads.recv() => {
-                    let result = reload(&mut daemon).await;
+                Some((command, pending)) = reloads.recv() => {
+                    let result = match command {
+                        Command::InstallCertificate(pem) => install_certificate(&daemon, pem).await,
+                        _ => reload(&mut daemon).await,
+                    };
                     pending.finish_local(&daemon.server, result);
                 }
+                () = daemon.certificate_files.clone().changed() => drop(reload_certificates(&daemon).await),
                 fault = daemon.failed() => return Err(fault.into()),
             }
         }
@@ -97,20 +103,37 @@ async fn reload(daemon: &mut Daemon) -> Result<(), Failure> {
     systemd::notify(&[sd_notify::NotifyState::Reloading]);
     let mut errors = Vec::new();
     if let Some(error) = daemon.config.reload(&daemon.gateway).await {
-        errors.push(format!("configuration reload failed, so no setting was changed: {error}"));
-    }
-    match daemon.reload().await {
-        Ok(()) => tracing::info!("certificates reloaded"),
-        Err(error) => {
-            errors.push(format!("certificate reload failed; keeping the current certificates: {error}"));
-        }
-    }
-    for error in &errors {
+        let error = format!("configuration reload failed, so no setting was changed: {error}");
         tracing::error!("{error}");
         daemon.server.auditor.note(error.clone());
+        errors.push(error);
     }
+    errors.extend(reload_certificates(daemon).await.err());
     systemd::notify(&[sd_notify::NotifyState::Ready]);
     if errors.is_empty() { Ok(()) } else { Err(Failure::Refused { reason: errors.join("; ") }) }
+}
+
+async fn reload_certificates(daemon: &Daemon) -> Result<(), String> {
+    const OPERATION: &str = "load its certificates";
+    let Err(error) = daemon.reload().await else {
+        daemon.server.failing.succeeded(OPERATION);
+        tracing::info!("certificates reloaded");
+        return Ok(());
+    };
+    daemon.certificate_files.rejected();
+    let message = format!("certificate reload failed; keeping the current certificates: {error}");
+    if daemon.server.failing.record(OPERATION, &error, true) {
+        tracing::error!("{message}");
+        daemon.server.auditor.note(message.clone());
+    }
+    Err(message)
+}
+
+async fn install_certificate(daemon: &Daemon, pem: String) -> Result<(), Failure> {
+    daemon.store_certificate(pem).await.map_err(|reason| Failure::Refused { reason })?;
+    reload_certificates(daemon)
+        .await
+        .map_err(|error| Failure::Refused { reason: format!("the certificate was stored, but {error}") })
 }
 
 fn signal_error(error: &std::io::Error) -> FatalError {

@@ -22,7 +22,7 @@ const EXIT_STATUS: Section = Section::Terms(
         ("1", "Unexpected failure."),
         INVALID,
         DATA_DIRECTORY,
-        ("4", "An address is in use or cannot be bound or resolved, or the node is already running."),
+        ("4", "An address is in use or cannot be bound, or the node is already running."),
         ("5", "The store failed at run time. Restart the node."),
     ],
 );
@@ -35,6 +35,7 @@ const ENVIRONMENT: Section = Section::Terms(
             "DYNAMO_NODE_ADVERTISE",
             "The advertised address, unless `--advertise` is given. Overrides the configuration.",
         ),
+        ("DYNAMO_NODE_TABLE_KEY", "Any other setting; see `dynamo-node.toml`(5)."),
         ("DYNAMO_LOG", "Log level, unless `--log-level` is given. Overrides the configuration."),
     ],
 );
@@ -70,6 +71,7 @@ const PROGRAM: &[Section] = &[
     Section::SeeAlso(&[
         "dynamo-node-run",
         "dynamo-node-check",
+        "dynamo-node-install",
         "dynamo-node-dev",
         "dynamo-node.toml(5)",
         "dynamo(7)",
@@ -82,7 +84,7 @@ const PROGRAM: &[Section] = &[
 const RUN: &[Section] = &[
     Section::Examples(&[
         ("Run a node with a custom configuration file:", "dynamo-node run --config /srv/dynamo/node.toml"),
-        ("Reload renewed certificates:", "kill -HUP \"$(cat /run/dynamo/node.pid)\""),
+        ("Reload the configuration:", "kill -HUP \"$(cat /run/dynamo/node.pid)\""),
     ]),
     Section::Terms(
         "SIGNALS",
@@ -108,6 +110,26 @@ const RUN: &[Section] = &[
         ],
     ),
     Section::SeeAlso(&["dynamo-node-check", "dynamo-node.toml(5)", "dynamo-ctl"]),
+];
+
+const INSTALL: &[Section] = &[
+    Section::Examples(&[(
+        "Install a node from your workstation:",
+        "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle",
+    )]),
+    Section::Terms(
+        "EXIT STATUS",
+        &[
+            SUCCESS,
+            ("1", "A file cannot be written, or the service did not start."),
+            INVALID,
+            DATA_DIRECTORY,
+            ("4", "An address is in use, or cannot be bound or resolved."),
+        ],
+    ),
+    ENVIRONMENT,
+    CONFIGURATION,
+    Section::SeeAlso(&["dynamo-first-cluster(7)", "dynamo-node-check", "dynamo-node.toml(5)"]),
 ];
 
 const CHECK: &[Section] = &[
@@ -256,6 +278,7 @@ fn handouts() -> Handouts {
             let sections = match page {
                 "dynamo-node-run" => RUN,
                 "dynamo-node-check" => CHECK,
+                "dynamo-node-install" => INSTALL,
                 "dynamo-node-dev" => DEV,
                 "dynamo-node-version" => VERSION,
                 _ if page.starts_with("dynamo-node-dev-") => DEV_ZONES,

@@ -12,6 +12,7 @@ mod completion;
 mod config;
 pub(crate) mod conflict;
 mod delete;
+mod deploy;
 mod doctor;
 pub(crate) mod explain;
 mod export;
@@ -91,6 +92,7 @@ const DIAGNOSTIC: &[Entry] = &[
 ];
 
 const CLUSTER: &[Entry] = &[
+    subcommand::<deploy::apply::Apply>("apply"),
     cluster::GROUP,
     node::GROUP,
     subcommand::<rebalance::Rebalance>("rebalance"),

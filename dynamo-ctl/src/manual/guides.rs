@@ -36,7 +36,7 @@ const GUIDES: &[Guide] = &[
         summary: "set up a cluster on three machines",
         file: "first-cluster.md",
         text: FIRST_CLUSTER,
-        see_also: "`dynamo-node-run`(1), `dynamo-ctl-cluster-init`(1), `dynamo-ctl-plan`(1)",
+        see_also: "`dynamo-ctl-cluster-prepare`(1), `dynamo-node-install`(1), `dynamo-ctl-apply`(1)",
     },
     Guide {
         name: "dynamo-applications",

@@ -21,6 +21,7 @@ pub(super) const MANUAL: &[File] = files![
     "dynamo-node-dev-cut.1",
     "dynamo-node-dev-heal.1",
     "dynamo-node-dev-zones.1",
+    "dynamo-node-install.1",
     "dynamo-node-run.1",
     "dynamo-node-version.1",
     "dynamo-node.toml.5",

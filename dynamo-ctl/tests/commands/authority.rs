@@ -2,7 +2,7 @@
 //! write and a read after every command.
 
 use crate::site::Site;
-use dynamo_ctl::manual::{AUTHORITY, FIRST_CLUSTER};
+use dynamo_ctl::manual::AUTHORITY;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
@@ -18,37 +18,68 @@ fn check_read_write(site: &Site, step: &Step, number: usize) {
 
 /// Restarts a node, which forces new handshakes on all its connections.
 fn restart(site: &Site, machine: &str) {
-    site.restart(machine);
+    site.expect(machine, 0, "systemctl restart dynamo-node");
     let healthy = ["status", "--until", ".health == \"healthy\"", "--timeout", "50s"];
     site.lab.ctl(&healthy).expect_code(0);
 }
 
 #[test]
 fn documented_ca_rotation_causes_no_downtime() {
-    let site = Site::new();
-    let of_three = |step: &Step| step.machine != "d" && !step.command.contains("node-d");
-    steps(FIRST_CLUSTER).iter().take_while(|step| of_three(step)).for_each(|step| site.follow(step));
-    let refused_later = site.lab.shell("cp -r admin/alice old-alice");
-    refused_later.expect_code(0);
-    let page = steps(AUTHORITY);
-    assert!(page.len() > 25, "the page has lost its commands");
+    let site = Site::with_three_nodes();
+    site.lab.shell("cp -r admin/admin old-admin").expect_code(0);
+    let page: Vec<Step> = steps(AUTHORITY).into_iter().filter(|step| step.machine != "ca").collect();
+    assert!(page.len() > 10, "the page has lost its commands");
     for (number, step) in page.iter().enumerate() {
         site.follow(step);
         check_read_write(&site, step, number);
-        // At this point, the nodes have certificates from both CAs.
-        if step.machine == "b" && step.command.starts_with("systemctl") {
+        if step.command.contains("--successor-of") {
+            let early = site.admin(9, "dynamo-ctl cert renew --nodes --dir successor");
+            assert!(early.stderr.contains("does not trust the CA"), "{}", early.stderr);
+        }
+        if step.command.contains("--nodes") {
             restart(&site, "b");
         }
     }
+    // A bundle from before the rotation does not undo it.
+    site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
     ["a", "b", "c"].iter().for_each(|machine| restart(&site, machine));
     assert_eq!(site.lab.ctl(&["get", "greeting"]).expect_code(0).text(), "hello");
     let shown = site.lab.ctl(&["profile", "show", "-o", "json"]).expect_code(0);
     let addresses: Value = serde_json::from_slice(&shown.stdout).unwrap();
     let address = addresses["addresses"][0].as_str().unwrap_or_else(|| panic!("{addresses}"));
-    let add = ["profile", "add", "late", "--cert", "old-alice/alice.pem", "--address", address];
+    let add = ["profile", "add", "late", "--cert", "old-admin/admin.pem", "--address", address];
     site.lab.ctl(&add).expect_code(0);
     let late = site.lab.ctl(&["--profile", "late", "get", "greeting"]).expect_code(13);
     assert!(late.stderr.contains("not signed by the cluster's CA"), "{}", late.stderr);
+}
+
+#[test]
+fn certificates_from_openssl_work_and_a_missing_name_is_caught() {
+    let site = Site::new();
+    if !site.lab.has("type openssl") {
+        return;
+    }
+    steps(AUTHORITY).iter().filter(|step| step.machine == "ca").for_each(|step| site.follow(step));
+    let run = |code, line: &str| site.expect("ca", code, line);
+    let node = "DYNAMO_NODE_LISTEN=192.0.2.1:7400 DYNAMO_NODE_DATA_DIR=data DYNAMO_NODE_TLS_CA=ca.pem DYNAMO_NODE_CONFIG=/dev/null \
+        DYNAMO_NODE_TLS_CERT=node-a.pem DYNAMO_NODE_TLS_KEY=node-a.key dynamo-node";
+    for (names, usage, missing) in
+        [("", "serverAuth,clientAuth", "DNS:dynamo"), (",DNS:dynamo", "clientAuth", "serverAuth")]
+    {
+        run(
+            0,
+            &format!("sh issue bad URI:dynamo://$(cat cluster-id)/node/00000000000000aa/bad{names} {usage}"),
+        );
+        let refused = run(2, &format!("{} check", node.replace("node-a.", "bad.")));
+        assert!(refused.stderr.contains(missing), "{}", refused.stderr);
+    }
+    run(0, &format!("{node} check && ({node} run > node.log 2>&1 &)"));
+    run(0, "dynamo-ctl profile add own --address 192.0.2.1:7400 --cert alice.pem");
+    run(
+        0,
+        r#"printf 'name = "own"\nreplicas = 1\npartitions = 8\nnode.node-a.address = "192.0.2.1:7400"' | dynamo-ctl apply - --yes --timeout 1m"#,
+    );
+    assert_eq!(run(0, "dynamo-ctl put greeting hello >&2 && dynamo-ctl get greeting").text(), "hello");
 }
 
 fn expect(lab: &Lab, code: i32, line: &str) -> Output {

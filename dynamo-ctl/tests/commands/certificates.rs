@@ -50,7 +50,7 @@ fn encrypted_ca_requires_its_passphrase() {
     assert_eq!(issued["san"], serde_json::json!(["n1.example", "192.0.2.1"]));
 
     let inspected = expect(&lab, 0, "cert inspect n1/n1.pem -o json");
-    assert!(inspected.stderr.contains("expires in"), "{}", inspected.stderr);
+    assert_eq!(inspected.stderr, "", "a short-lived certificate is not due while it is new");
     let renew = "cert renew n1/n1.pem --dir ca --passphrase-file secret -o json";
     let planned = json(&expect(&lab, 0, &format!("{renew} --dry-run")));
     assert_eq!(planned["dry_run"], true);

@@ -14,6 +14,7 @@ mod cluster;
 mod conditional_api;
 mod conflict;
 mod data;
+mod deploy;
 mod doctor;
 mod dump;
 mod encodings;

@@ -56,7 +56,8 @@ fn remote_paths_are_refused() {
     let lab = Lab::new();
     let _cluster = lab.dev(ONE_NODE);
     for line in [
-        "backup create s3://made-up.invalid/path",
+        "backup create gs://made-up.invalid/path",
+        "export --to s3://made-up.invalid/path",
         "backup create ada@host.invalid:/path",
         "backup create host.invalid:backups",
         r"backup create '\\host.invalid\share'",

@@ -97,9 +97,14 @@ impl ShapeRegistry {
     /// Runs a command with `-o json`, and records the shape of its output under `name`.
     pub(crate) fn record(&mut self, lab: &Lab, name: &str, code: i32, line: &[&str]) -> Value {
         let output = lab.ctl(&[line, &["-o", "json"]].concat()).expect_code(code);
+        self.record_document(name, &output)
+    }
+
+    /// Records the JSON output of a command that has already run.
+    pub(crate) fn record_document(&mut self, name: &str, output: &Output) -> Value {
         let text = if output.stdout.is_empty() { output.stderr.as_bytes() } else { &output.stdout };
         let value: Value =
-            serde_json::from_slice(text).unwrap_or_else(|error| panic!("{line:?}: {error}: {output:?}"));
+            serde_json::from_slice(text).unwrap_or_else(|error| panic!("{name}: {error}: {output:?}"));
         self.observe(name, &value);
         self.columns.observe(name, &value);
         value

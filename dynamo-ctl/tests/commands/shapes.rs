@@ -12,7 +12,11 @@ use crate::shape_registry::ShapeRegistry;
 const LONG_TIMEOUT: &str = "10m";
 
 /// Commands covered by other tests, which set up the state that they need.
-const COVERED_ELSEWHERE: [&str; 6] = [
+const COVERED_ELSEWHERE: [&str; 10] = [
+    "apply",
+    "cert renew --nodes",
+    "cluster prepare",
+    "node restart",
     "client list",
     "client errors",
     "slowlog",
@@ -175,6 +179,7 @@ fn monitoring_and_admin(lab: &Lab, registry: &mut ShapeRegistry) {
     registry.record(lab, "doctor", 0, &["doctor", "--except", "late,slow-replica,objective,lossy-link"]);
     registry.record(lab, "doctor --thresholds", 0, &["doctor", "--thresholds"]);
     registry.record(lab, "cluster show", 0, &["cluster", "show"]);
+    registry.record(lab, "cluster export", 0, &["cluster", "export"]);
     registry.record(lab, "node list", 0, &["node", "list", "--all"]);
     registry.record(lab, "node config", 0, &["node", "config", "node-1"]);
     registry.record(lab, "node reload", 0, &["node", "reload", "node-1"]);

@@ -123,6 +123,14 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
             (format!("{verb} this node"), json!({ "drain": { "drain": drain } }))
         }
         Command::AcknowledgeLoss => ("acknowledge data loss".to_owned(), json!({ "acknowledge_loss": {} })),
+        Command::InstallCertificate(pem) => {
+            let serial =
+                dynamo_transport::Identity::from_pem(pem).map(|identity| identity.serial).unwrap_or_default();
+            (
+                format!("install the certificate {serial}"),
+                json!({ "install_certificate": { "serial": serial } }),
+            )
+        }
         Command::Reload => ("reload the configuration".to_owned(), json!({ "reload": {} })),
         _ => (format!("{command:?}"), json!(command)),
     }

@@ -39,6 +39,7 @@ use shared::wire::audit::{AuditEvent, AuditKind, AuditLine};
 use shared::wire::control::Command;
 use tokio::sync::oneshot;
 
+use crate::failing::Failing;
 use files::Files;
 use log::Log;
 use writer::{AuditWriter, Job};
@@ -103,6 +104,7 @@ pub(crate) struct Auditor {
     jobs: Sender<Job>,
     backlog: Arc<Backlog>,
     files: Arc<Files>,
+    failing: Arc<Failing>,
 }
 
 /// Counts the refusals queued for the writer.
@@ -129,9 +131,10 @@ impl Audit {
         }
         let (jobs, inbox) = mpsc::channel();
         let backlog = Arc::<Backlog>::default();
-        let writer = AuditWriter::new(log, inbox, Arc::clone(&backlog));
+        let failing = Arc::<Failing>::default();
+        let writer = AuditWriter::new(log, inbox, Arc::clone(&backlog), Arc::clone(&failing));
         let writer = std::thread::Builder::new().name("audit".into()).spawn(move || writer.run())?;
-        Ok(Self { auditor: Auditor { jobs, backlog, files }, writer })
+        Ok(Self { auditor: Auditor { jobs, backlog, files, failing }, writer })
     }
 
     pub(crate) fn auditor(&self) -> Auditor {
@@ -153,6 +156,11 @@ fn is_full(error: &io::Error) -> bool {
 }
 
 impl Auditor {
+    /// The failing operations of the daemon. The audit log is the first to need them.
+    pub(crate) fn failing(&self) -> Arc<Failing> {
+        Arc::clone(&self.failing)
+    }
+
     /// Logs an admin request, and returns once the entry is synced.
     pub(crate) async fn log_request(
         &self,

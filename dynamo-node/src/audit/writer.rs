@@ -10,6 +10,7 @@ use shared::id::Name;
 use super::coalesce::Coalescer;
 use super::log::Log;
 use super::{AuditError, Backlog, Event, Refusal};
+use crate::failing::Failing;
 
 /// The maximum number of jobs per sync.
 const BATCH_MAX: usize = 256;
@@ -39,19 +40,12 @@ pub(super) struct AuditWriter {
     backlog: Arc<Backlog>,
     coalescer: Coalescer,
     is_closing: bool,
-    last_error: String,
+    failing: Arc<Failing>,
 }
 
 impl AuditWriter {
-    pub(super) fn new(log: Log, inbox: Receiver<Job>, backlog: Arc<Backlog>) -> Self {
-        Self {
-            log,
-            inbox,
-            backlog,
-            coalescer: Coalescer::default(),
-            is_closing: false,
-            last_error: String::new(),
-        }
+    pub(super) fn new(log: Log, inbox: Receiver<Job>, backlog: Arc<Backlog>, failing: Arc<Failing>) -> Self {
+        Self { log, inbox, backlog, coalescer: Coalescer::default(), is_closing: false, failing }
     }
 
     /// Runs until `Job::Close` arrives or all senders are dropped.
@@ -115,19 +109,8 @@ impl AuditWriter {
     }
 
     fn append(&mut self, events: Vec<Event>) -> Result<Vec<u64>, AuditError> {
-        match self.log.append(events) {
-            Ok(numbers) => {
-                self.last_error.clear();
-                Ok(numbers)
-            }
-            Err(error) => {
-                let message = error.to_string();
-                if message != self.last_error {
-                    tracing::error!(%error, "cannot write the audit log");
-                    self.last_error.clone_from(&message);
-                }
-                Err(AuditError(message))
-            }
-        }
+        let appended = self.log.append(events);
+        self.failing.track("write the audit log", &appended);
+        appended.map_err(|error| AuditError(error.to_string()))
     }
 }

@@ -7,7 +7,7 @@ use shared::id::Name;
 use shared::wire::clients::{ClientId, Credential, Port, Traffic};
 
 use super::counts::Counts;
-use super::top::{Key, Top};
+use super::top::{Key, TRACKED_MAX, Top};
 use super::window::{Moment, Window};
 use super::{ErrorKey, Tally};
 
@@ -24,6 +24,8 @@ const BYTES_PER_REQUEST: u64 = 16 << 10;
 pub(super) struct Ledger {
     pub(super) clients: Top<ClientId, Counts>,
     pub(super) errors: Top<(ClientId, ErrorKey), u64>,
+    /// The last message of each key in `errors`.
+    pub(super) messages: BTreeMap<(ClientId, ErrorKey), String>,
     pub(super) ports: BTreeMap<Port, PortCounts>,
     pub(super) tokens_used: BTreeMap<Name, u64>,
     /// Traffic per metric label, with the uptime at its last use. Separate from `clients`, whose evictions
@@ -77,12 +79,17 @@ impl Ledger {
         }
         let port = self.ports.entry(id.port).or_default();
         port.traffic.absorb(&traffic);
-        for (error, count) in tally.errors.drain(..) {
+        for (error, count, message) in tally.errors.drain(..) {
+            self.messages.extend(message.map(|message| ((id.clone(), error), message)));
             self.errors.add(&(id.clone(), error), &count, count, now);
             *port.errors.entry(error.code.as_str()).or_default() += count;
             if let (ErrorCode::RefusedCommand, Some(command)) = (error.code, error.command) {
                 *self.refused_commands.entry(command).or_default() += count;
             }
+        }
+        if self.messages.len() > 2 * TRACKED_MAX {
+            self.messages =
+                self.errors.iter().filter_map(|(key, _)| self.messages.remove_entry(key)).collect();
         }
         self.labelled(id, now).absorb(&traffic);
     }

@@ -1,5 +1,6 @@
 //! The counters of one connection.
 
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -16,6 +17,8 @@ use crate::clocks::wall;
 
 /// Distinct errors that a tally holds before it is flushed early.
 const ERRORS_MAX: usize = 8;
+
+const MESSAGE_CHARS_MAX: usize = 200;
 
 /// The errors of operations that ran, which the coordinator's own metrics count too.
 const COORDINATED: [ErrorCode; 7] = [
@@ -40,6 +43,23 @@ impl ErrorKey {
     pub(crate) fn new(code: ErrorCode, bucket: Option<BucketId>) -> Self {
         Self { code, bucket, command: None }
     }
+
+    pub(crate) fn with_message(self, message: &dyn Display) -> ClientError<'_> {
+        ClientError { key: self, message: Some(message) }
+    }
+}
+
+/// An error to count. Its message is formatted only for the first of its kind in a tally.
+#[derive(Clone, Copy)]
+pub(crate) struct ClientError<'a> {
+    key: ErrorKey,
+    message: Option<&'a dyn Display>,
+}
+
+impl From<ErrorKey> for ClientError<'_> {
+    fn from(key: ErrorKey) -> Self {
+        Self { key, message: None }
+    }
 }
 
 /// The connection state shown by `CLIENT LIST`.
@@ -61,7 +81,7 @@ pub(crate) struct Tally {
     pub(crate) active_ms: u64,
     pub(crate) redis: RedisSession,
     pub(super) counts: Counts,
-    pub(super) errors: Vec<(ErrorKey, u64)>,
+    pub(super) errors: Vec<(ErrorKey, u64, Option<String>)>,
 }
 
 impl Tally {
@@ -72,17 +92,19 @@ impl Tally {
     }
 
     /// Counts requests that succeeded or failed together.
-    pub(super) fn count(&mut self, requests: u64, error: Option<ErrorKey>) {
+    pub(super) fn count(&mut self, requests: u64, error: Option<ClientError<'_>>) {
         let traffic = &mut self.counts.traffic;
         traffic.requests += requests;
-        let Some(error) = error else { return };
+        let Some(ClientError { key: error, message }) = error else { return };
         traffic.errors += requests;
         if !COORDINATED.contains(&error.code) {
             traffic.rejected += requests;
         }
-        match self.errors.iter_mut().find(|(known, _)| *known == error) {
-            Some((_, count)) => *count += requests,
-            None => self.errors.push((error, requests)),
+        if let Some((_, count, _)) = self.errors.iter_mut().find(|(known, ..)| *known == error) {
+            *count += requests;
+        } else {
+            let sample = message.map(|message| message.to_string().chars().take(MESSAGE_CHARS_MAX).collect());
+            self.errors.push((error, requests, sample));
         }
     }
 }
@@ -180,11 +202,11 @@ impl Meter {
         }
     }
 
-    pub(crate) fn count(&self, requests: u64, error: Option<ErrorKey>) {
+    pub(crate) fn count(&self, requests: u64, error: Option<ClientError<'_>>) {
         self.count_in(&mut self.tally(), requests, error);
     }
 
-    pub(super) fn count_in(&self, tally: &mut Tally, requests: u64, error: Option<ErrorKey>) {
+    pub(super) fn count_in(&self, tally: &mut Tally, requests: u64, error: Option<ClientError<'_>>) {
         tally.count(requests, error);
         if tally.errors.len() >= ERRORS_MAX {
             self.clients.flush(tally, self.clients.now());

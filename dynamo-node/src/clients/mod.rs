@@ -135,7 +135,17 @@ impl Clients {
     }
 
     fn bucket_name(&self, bucket: Option<BucketId>) -> Option<Name> {
-        Some(self.metadata.borrow().as_ref()?.state.buckets.get(&bucket?)?.name.clone())
+        let (metadata, id) = (self.metadata.borrow(), bucket?);
+        let state = &metadata.as_ref()?.state;
+        state.buckets.get(&id).map(|bucket| &bucket.name).or_else(|| state.retired.get(&id)).cloned()
+    }
+
+    /// The bucket of this name, or else a deleted one.
+    pub(crate) fn bucket_id(&self, name: &str) -> Option<BucketId> {
+        let metadata = self.metadata.borrow();
+        let state = &metadata.as_ref()?.state;
+        let mut names = state.buckets.iter().map(|(id, bucket)| (id, &bucket.name)).chain(&state.retired);
+        names.find(|(_, known)| known.as_str() == name).map(|(id, _)| *id)
     }
 
     pub(crate) fn listens_on(&self, port: Port) {
@@ -154,7 +164,7 @@ impl Clients {
 
     pub(crate) fn refused_connection(&self, port: Port, from: SocketAddr) {
         let (mut tally, now) = (Tally::new(Credential::Anonymous, from, port), self.now());
-        tally.count(1, Some(ErrorKey::new(ErrorCode::ConnectionLimit, None)));
+        tally.count(1, Some(ErrorKey::new(ErrorCode::ConnectionLimit, None).into()));
         let mut ledger = lock(&self.ledger);
         ledger.take(&mut tally, now);
         ledger.ports.entry(port).or_default().refused.add(&1, now);

@@ -18,8 +18,8 @@ use crate::clocks::wall;
 /// The slow log and the key sample truncate keys to this length.
 const KEY_BYTES_MAX: usize = 128;
 
-/// The response (`None` for a script), or an error code.
-type Outcome<'a> = Result<Option<&'a Answer>, ErrorCode>;
+/// The response, or an error code and the failure. A script has neither a response nor a failure.
+type Outcome<'a> = Result<Option<&'a Answer>, (ErrorCode, Option<&'a Failure>)>;
 
 #[derive(Debug)]
 pub(crate) struct Operation {
@@ -61,7 +61,7 @@ impl Operation {
     }
 
     pub(crate) fn end_script(self, error: Option<ErrorCode>) {
-        self.record(error.map_or(Ok(None), Err), Timing::default(), false, 0);
+        self.record(error.map_or(Ok(None), |code| Err((code, None))), Timing::default(), false, 0);
     }
 
     /// Ends an operation that is part of a gateway request, which is counted separately.
@@ -87,8 +87,10 @@ impl Operation {
 
     fn outcome<'a>(&self, result: &'a Result<Answer, Failure>) -> Outcome<'a> {
         result.as_ref().map(Some).map_err(|failure| match failure.kind() {
-            ErrorCode::ValueTooLong if self.is_typed && self.value_bytes > 0 => ErrorCode::CollectionTooLarge,
-            code => code,
+            ErrorCode::ValueTooLong if self.is_typed && self.value_bytes > 0 => {
+                (ErrorCode::CollectionTooLarge, Some(failure))
+            }
+            code => (code, Some(failure)),
         })
     }
 
@@ -102,7 +104,10 @@ impl Operation {
             tally.counts.time(self.bucket, total_us);
         }
         if is_request {
-            let error = result.err().map(|code| ErrorKey::new(code, self.bucket));
+            let error = result.err().map(|(code, failure)| {
+                let key = ErrorKey::new(code, self.bucket);
+                failure.map_or(key.into(), |failure| key.with_message(failure))
+            });
             self.meter.count_in(&mut tally, 1, error);
         }
         drop(tally);
@@ -145,7 +150,7 @@ impl Operation {
         entry.queue_us = total_us - entry.disk_us - entry.network_us;
         entry.replica = timing.replica.filter(|_| result.is_ok()).map(name_of);
         entry.forwarded_to = timing.forwarded_to.map(name_of);
-        entry.error = result.err().map(|code| code.to_string());
+        entry.error = result.err().map(|(code, _)| code.to_string());
         entry
     }
 }

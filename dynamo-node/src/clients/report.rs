@@ -26,7 +26,11 @@ impl Clients {
         let mut clients: BTreeMap<_, _> = {
             let ledger = lock(&self.ledger);
             report.tokens_used = ledger.tokens_used.clone().into_iter().collect();
-            report.errors = ledger.errors.iter().map(|(key, window)| self.errors(key, window, now)).collect();
+            report.errors = ledger
+                .errors
+                .iter()
+                .map(|(key, window)| self.errors(key, window, ledger.messages.get(key), now))
+                .collect();
             ledger.clients.iter().map(|(id, window)| (id.clone(), self.stats(window, now))).collect()
         };
         holders.sort_by_key(|(_, open)| Reverse(*open));
@@ -89,10 +93,12 @@ impl Clients {
         &self,
         (client, key): &(ClientId, ErrorKey),
         window: &Window<u64>,
+        message: Option<&String>,
         now: Moment,
     ) -> ClientErrors {
         let mut errors = ClientErrors::default();
         errors.client = client.clone();
+        errors.message = message.cloned();
         errors.code = key.code.to_string();
         errors.bucket = self.bucket_name(key.bucket);
         errors.command = key.command.map(str::to_lowercase);

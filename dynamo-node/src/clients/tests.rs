@@ -20,11 +20,11 @@ fn among_10000_clients_the_heavy_ones_are_named_and_the_totals_are_exact() {
     let mut open: Vec<_> = (0..50).map(|_| connect("leak", 0)).collect();
     for number in 0..10_000 {
         let light = format!("light-{number}");
-        connect(&light, number).count(2, Some(ErrorKey::new(ErrorCode::Malformed, None)));
+        connect(&light, number).count(2, Some(ErrorKey::new(ErrorCode::Malformed, None).into()));
         open.push(connect(&light, number));
         // The heavy client starts late, and sends fewer requests per connection than the others.
         if number >= 5_000 && number % 5 == 0 {
-            connect("heavy", 0).count(1, Some(ErrorKey::new(ErrorCode::Busy, None)));
+            connect("heavy", 0).count(1, Some(ErrorKey::new(ErrorCode::Busy, None).into()));
         }
     }
     let report = clients.report();
@@ -54,7 +54,7 @@ fn an_application_on_10000_addresses_keeps_its_name() {
     for meter in &open {
         meter.count(
             1,
-            Some(ErrorKey { code: ErrorCode::RefusedCommand, bucket: None, command: Some("hset") }),
+            Some(ErrorKey { code: ErrorCode::RefusedCommand, bucket: None, command: Some("hset") }.into()),
         );
     }
     let report = clients.report();

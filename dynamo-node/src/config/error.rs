@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use toml::de::{DeTable, DeValue};
 
-use super::{Http, Log};
+use super::{Environment, Http, Log};
 use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 
@@ -30,6 +30,13 @@ pub enum ConfigError {
 }
 
 impl ConfigError {
+    pub(super) fn without_line(mut self) -> Self {
+        if let Self::Invalid { line, .. } = &mut self {
+            *line = None;
+        }
+        self
+    }
+
     /// The suggested fix.
     pub fn hint(&self) -> String {
         match self {
@@ -64,16 +71,29 @@ const EXAMPLES: [(&str, &str); 14] = [
 pub(super) struct Document<'a> {
     text: &'a str,
     path: &'a Path,
+    environment: Option<&'a Environment>,
 }
 
 impl<'a> Document<'a> {
     pub(super) fn new(text: &'a str, path: &'a Path) -> Self {
-        Self { text, path }
+        Self { text, path, environment: None }
+    }
+
+    pub(super) fn with_environment(self, environment: &'a Environment) -> Self {
+        Self { environment: Some(environment), ..self }
+    }
+
+    /// The name of the variable that sets `key`.
+    pub(super) fn variable(&self, key: &[&str]) -> Option<&'a str> {
+        Some(&self.environment?.variable(key)?.name)
     }
 
     /// An error in the value of `key`, with its line if the file sets it.
     pub(super) fn invalid(&self, key: &[&str], reason: &str, hint: &str) -> ConfigError {
-        self.error(self.line_of(key), reason.to_owned(), hint.to_owned())
+        match self.variable(key) {
+            Some(name) => Document::new("", Path::new(name)).error(None, reason.to_owned(), hint.to_owned()),
+            None => self.error(self.line_of(key), reason.to_owned(), hint.to_owned()),
+        }
     }
 
     /// An error in the value at `span`.

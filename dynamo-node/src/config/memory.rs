@@ -17,7 +17,7 @@ impl Config {
             (["store", "memtable_bytes"], &mut self.store.memtable_bytes),
             (["gateway", "memory_bytes_max"], &mut self.gateway.memory_bytes_max),
         ] {
-            if document.line_of(&key).is_none() {
+            if document.line_of(&key).is_none() && document.variable(&key).is_none() {
                 *bytes = *bytes * limit.clamp(DEFAULT_MEMORY_BUDGET / 8, DEFAULT_MEMORY_BUDGET)
                     / DEFAULT_MEMORY_BUDGET;
             }

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 use shared::wire::node::Setting;
 
-use super::Config;
+use super::{Config, MINIMAL};
 
 macro_rules! reloadable {
     ($($table:ident . $key:ident,)*) => {
@@ -55,9 +55,6 @@ const PER_NODE: &[&str] = &[
     "tls.key",
     "zone",
 ];
-
-/// Only the settings that have no default.
-const MINIMAL: &str = "data_dir = '-'\ntls = { ca = '-', cert = '-', key = '-' }";
 
 impl Config {
     /// The settings in effect, with the values in `file` that wait for a restart.

@@ -20,6 +20,9 @@ pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
     match query {
         Query::Clients => to.send(Ok(Report::Clients(server.clients.report()))),
         Query::SlowLog(query) => to.send(Ok(Report::SlowLog(server.clients.slow_log.page(query)))),
+        Query::Renewal => to.send(
+            server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
+        ),
         &Query::Audit { after, limit } => {
             let auditor = server.auditor.clone();
             spawn_blocking(move || {

@@ -117,6 +117,9 @@ pub(crate) async fn audit(
 #[derive(Debug)]
 pub(crate) struct PendingCommand(pub(crate) PendingEntry, pub(crate) ReplyTo);
 
+/// A command for the task that also handles SIGHUP.
+pub(crate) type ReloadRequest = (Command, PendingCommand);
+
 impl PendingCommand {
     /// Responds once the result is synced to the audit log.
     pub(crate) fn finish(self, server: &ServerContext, result: &AdminResult) {
@@ -135,7 +138,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) server: &'a Arc<ServerContext>,
     pub(crate) store: &'a Store,
     pub(crate) archiver: &'a Archiver,
-    pub(crate) reloads: &'a UnboundedSender<PendingCommand>,
+    pub(crate) reloads: &'a UnboundedSender<ReloadRequest>,
     pub(crate) measure: &'a dyn Fn() -> NodeReport,
     pub(crate) has_left: bool,
 }
@@ -151,7 +154,9 @@ impl Turn<'_> {
                 _ => self.report(query, to),
             },
             NodeRequest::Command(audited, to) => match table::command(&audited.command) {
-                CommandHandler::Reload => _ = self.reloads.send(PendingCommand(audited.entry, to)),
+                CommandHandler::Reload => {
+                    _ = self.reloads.send((audited.command, PendingCommand(audited.entry, to)));
+                }
                 CommandHandler::AcknowledgeLoss => self.acknowledge_loss(PendingCommand(audited.entry, to)),
                 // A node responds once it has stored the change, so this one never would. `Busy` makes tools try
                 // the next node.

@@ -62,6 +62,8 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::Tokens => (NotClient("listing tokens"), Core),
         // `LargestKeys` and `SlowLog` reveal keys, but every role already sees those with conflicts.
         Query::BucketUsage | Query::PartitionUsage(_) | Query::LargestKeys(_) => (All, DaemonUntilLeft),
+        // The response is a public key, and only an administrator can install a certificate for it.
+        Query::Renewal => (AdminOrOperator("renewing a certificate"), Connection),
         Query::Clients | Query::SlowLog(_) => (NotClient("status"), Connection),
         Query::Background | Query::Conditional | Query::Load { .. } => (NotClient("status"), DaemonUntilLeft),
         Query::Node | Query::Configuration => (NotClient("status"), Daemon),
@@ -77,7 +79,7 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
 /// Every command is audited, and requires the admin role: the transport admits no other to the admin plane.
 pub(super) fn command(command: &Command) -> CommandHandler {
     match command {
-        Command::Reload => CommandHandler::Reload,
+        Command::Reload | Command::InstallCertificate(_) => CommandHandler::Reload,
         Command::AcknowledgeLoss => CommandHandler::AcknowledgeLoss,
         Command::Repair(_)
         | Command::Verify(_)

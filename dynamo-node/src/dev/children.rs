@@ -141,7 +141,12 @@ fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
         .arg("run")
         .arg("--config")
         .arg(node.config())
-        .env_remove("DYNAMO_NODE_ADVERTISE")
+        // Node settings in the environment would apply to all nodes alike.
+        .env_clear()
+        .envs(
+            std::env::vars_os()
+                .filter(|(name, _)| !name.to_string_lossy().starts_with(crate::config::environment::PREFIX)),
+        )
         .stdin(Stdio::null())
         .stdout(log)
         .stderr(errors)

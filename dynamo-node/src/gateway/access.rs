@@ -43,7 +43,10 @@ pub(super) enum Auth {
     Anonymous,
     Token(SecretHash),
     /// Already verified by TLS.
-    Certificate(Arc<Identity>),
+    Certificate {
+        identity: Arc<Identity>,
+        is_reader: bool,
+    },
 }
 
 /// The kind of access that a request needs.
@@ -70,7 +73,7 @@ impl Caller {
             (Auth::Token(_), Ok(metadata)) => {
                 self.grant(&metadata.state).inspect(|grant| self.meter.identify_token(&grant.name)).is_some()
             }
-            (Auth::Certificate(identity), Ok(metadata)) => {
+            (Auth::Certificate { identity, .. }, Ok(metadata)) => {
                 self.meter.identify_certificate(&identity.name);
                 identity.cluster == metadata.state.cluster
                     && identity.role.may_use(Plane::Client)
@@ -88,7 +91,7 @@ impl Caller {
         let may_be_stale = match self.auth {
             Auth::Anonymous => false,
             Auth::Token(_) => backend.is_starting() || !self.is_admitted(backend),
-            Auth::Certificate(_) => backend.is_starting(),
+            Auth::Certificate { .. } => backend.is_starting(),
         };
         if may_be_stale { Box::pin(backend.confirm_metadata()).await } else { Ok(()) }
     }
@@ -155,6 +158,9 @@ impl Caller {
         let metadata = backend.metadata();
         self.admit(backend)?;
         let state = &metadata?.state;
+        if let (Auth::Certificate { identity, is_reader: true }, Access::Write) = (&self.auth, access) {
+            return Err(self.refuse(backend, format!("certificate {} is read-only", identity.name)));
+        }
         match self.grant(state) {
             Some(Grant { name, .. }) if !self.can_access(state, bucket) => {
                 Err(self.refuse(backend, format!("token {name} has no access to bucket {bucket}")))
@@ -188,7 +194,7 @@ impl Caller {
     pub(super) fn for_audit(&self, backend: &Backend) -> audit::Caller {
         match &self.auth {
             Auth::Anonymous => audit::Caller::new(None, self.from),
-            Auth::Certificate(identity) => audit::Caller::new(Some(identity), self.from),
+            Auth::Certificate { identity, .. } => audit::Caller::new(Some(identity), self.from),
             Auth::Token(hash) => {
                 let name = backend
                     .metadata()

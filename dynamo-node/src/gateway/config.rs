@@ -1,5 +1,6 @@
 //! The `[gateway]` table of a node's configuration.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -23,7 +24,7 @@ pub struct GatewayConfig {
     pub redis_listen: Option<SocketAddr>,
     /// The server certificate for both ports, followed by its intermediates, in PEM: RSA, ECDSA (P-256, P-384) or Ed25519, from any CA.
     ///
-    /// Default: the node's own Ed25519 certificate, which browsers do not accept. Reloaded on SIGHUP.
+    /// Default: the node's own Ed25519 certificate, which browsers do not accept. Reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cert: Option<PathBuf>,
     /// The private key for `cert`, in PEM, with mode 0640 or stricter.
@@ -94,6 +95,24 @@ impl Default for GatewayConfig {
 }
 
 impl GatewayConfig {
+    /// What applications would notice if nodes differed in it. The settings of a closed port do not matter.
+    pub(super) fn services(&self) -> BTreeMap<String, String> {
+        let port = |address: Option<SocketAddr>| if address.is_some() { "open" } else { "closed" }.to_owned();
+        let mut services =
+            vec![("the HTTP port", port(self.http_listen)), ("the Redis port", port(self.redis_listen))];
+        if self.redis_listen.is_some() {
+            let databases: Vec<&str> = self.databases.iter().map(Name::as_str).collect();
+            services.extend([
+                (
+                    "gateway.databases",
+                    if databases.is_empty() { "the default".to_owned() } else { databases.join(",") },
+                ),
+                ("gateway.multi_key_transactions", self.multi_key_transactions.to_string()),
+            ]);
+        }
+        services.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+
     /// The configured listen addresses.
     pub fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
         self.http_listen.into_iter().chain(self.redis_listen)

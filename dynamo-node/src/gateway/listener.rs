@@ -284,15 +284,25 @@ impl Listener {
             self.handshake(stream, from).await.inspect_err(|error| {
                 // A TCP health check that just disconnects is not a failure.
                 if error.kind() == io::ErrorKind::InvalidData {
-                    meter.count(1, Some(ErrorKey::new(ErrorCode::Unauthenticated, None)));
+                    meter.count(1, Some(ErrorKey::new(ErrorCode::TlsHandshake, None).with_message(error)));
                 }
             })?
         } else if config.plain_text {
             (Box::new(stream), Auth::Anonymous)
         } else {
+            // A TCP health check closes without sending anything.
+            if stream.peek(&mut [0]).await? > 0 {
+                meter.count(
+                    1,
+                    Some(
+                        ErrorKey::new(ErrorCode::TlsHandshake, None)
+                            .with_message(&"the client does not use TLS"),
+                    ),
+                );
+            }
             return reply_and_close(Box::new(stream), self.protocol.tls_required()).await;
         };
-        if let Auth::Certificate(identity) = &auth {
+        if let Auth::Certificate { identity, .. } = &auth {
             meter.identify_certificate(&identity.name);
         }
         let (backend, caller) =
@@ -315,10 +325,13 @@ impl Listener {
         })?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let identity =
-            certificate.map(|der| Identity::from_der(der)).transpose().map_err(io::Error::other)?;
+            certificate.map(|der| Identity::with_access(der)).transpose().map_err(io::Error::other)?;
         Ok((
             Box::new(stream),
-            identity.map_or(Auth::Anonymous, |identity| Auth::Certificate(Arc::new(identity))),
+            identity.map_or(Auth::Anonymous, |(identity, is_reader)| Auth::Certificate {
+                identity: Arc::new(identity),
+                is_reader,
+            }),
         ))
     }
 }

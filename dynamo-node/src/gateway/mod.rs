@@ -78,11 +78,13 @@ impl Gateway {
                     gateway.listeners.spawn(listener.accept(socket));
                 }
                 Err(error) if config.optional => {
-                    tracing::warn!(%address, ?protocol, %error, "cannot bind an optional gateway port; change its address in [gateway]");
+                    let error = format!("{error}; change its address in [gateway], and restart the node");
+                    server.failing.failed(&format!("bind an optional gateway port to {address}"), &error);
                 }
                 Err(error) => return Err((address, error)),
             }
         }
+        server.services.get_or_init(|| config.services());
         Ok(gateway)
     }
 

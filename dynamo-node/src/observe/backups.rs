@@ -61,10 +61,9 @@ impl Backups {
             record.keys,
             record.bytes
         );
+        let failing = auditor.failing();
         auditor.note_by(caller, what, move || {
-            if let Err(error) = save(&file, &records) {
-                tracing::warn!(%error, "cannot write backups.json; a restart will lose the time of this backup");
-            }
+            failing.track("save the times of backups", &save(&file, &records));
         });
         Ok(())
     }

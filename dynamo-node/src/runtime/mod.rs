@@ -85,7 +85,7 @@ pub(crate) struct Runtime {
     /// The requests that await the core's reply.
     pub(crate) queries: HashMap<CallId, ReportTo>,
     pub(crate) commands: HashMap<CallId, PendingCommand>,
-    pub(crate) reloads: mpsc::UnboundedSender<PendingCommand>,
+    pub(crate) reloads: mpsc::UnboundedSender<crate::control::ReloadRequest>,
     pub(crate) calls: u64,
     /// Marks the end of each second. The workers' recorders hold the measurements.
     pub(crate) recorder: Recorder,

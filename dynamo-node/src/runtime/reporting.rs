@@ -66,6 +66,9 @@ impl Runtime {
             self.monitor.describe_outages(now, link);
         }
         report.integrity = self.store.integrity();
+        report.failing = [self.store.failing(), self.server.failing.list()].concat();
+        report.services = self.server.services.get().cloned().unwrap_or_default();
+        self.server.tls.describe(report);
         report.backups = self.server.backups.records();
         let configuration = self.server.configuration.borrow();
         let pending = configuration.settings.iter().filter(|setting| setting.pending.is_some());

@@ -1,6 +1,6 @@
 //! The client plane: get, put, delete, keys, map.
 //!
-//! Only the size of a batch is checked here: other limits, quorums and contexts are the core's.
+//! Only a reader's permission and the size of a batch are checked here: other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
@@ -9,7 +9,7 @@ use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::clients::{Credential, Port};
 use shared::wire::protocol::decode_from;
-use shared::wire::rpc::{BATCH_ITEMS_MAX, Request, Response, Verb};
+use shared::wire::rpc::{BATCH_ITEMS_MAX, BatchItem, Request, Response, Verb};
 use shared::wire::{Feature, Protocol};
 
 use super::batch;
@@ -21,7 +21,7 @@ use crate::inbox::{ClientCall, Intake, ReplyTo, send_response};
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let credential = Credential::Certificate(connection.identity().name.clone());
     let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
-    let protocol = connection.protocol();
+    let (protocol, is_reader) = (connection.protocol(), connection.is_reader());
     let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Unlimited };
     let (mut received, mut is_open) = (Vec::new(), true);
     while is_open && connection.take_incoming(&mut received).await {
@@ -32,7 +32,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
                 break;
             };
             bytes += payload.len();
-            match decode(server, protocol, &payload) {
+            match decode(server, protocol, is_reader, &payload) {
                 Ok(request) if matches!(request.verb, Verb::Batch(_)) => {
                     batch::split(server, &meter, request, responder, &mut requests);
                 }
@@ -45,7 +45,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
                 }
                 Err(failure) => {
                     if server.rejected(connection, "request", &failure) {
-                        meter.count(1, Some(ErrorKey::new(failure.kind(), None)));
+                        meter.count(1, Some(ErrorKey::new(failure.kind(), None).with_message(&failure)));
                     }
                     send_response(
                         responder,
@@ -60,7 +60,12 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     }
 }
 
-fn decode(server: &ServerContext, protocol: Protocol, payload: &[u8]) -> Result<Request, Failure> {
+fn decode(
+    server: &ServerContext,
+    protocol: Protocol,
+    is_reader: bool,
+    payload: &[u8],
+) -> Result<Request, Failure> {
     let request: Request = server.admit(decode_from(protocol, "request", payload))?;
     match &request.verb {
         // Clients move on to another node. With this one's metadata, a backup would omit newer buckets.
@@ -68,6 +73,25 @@ fn decode(server: &ServerContext, protocol: Protocol, payload: &[u8]) -> Result<
         Verb::Batch(items) if items.len() > BATCH_ITEMS_MAX => {
             Err(Failure::Malformed { reason: format!("a batch is limited to {BATCH_ITEMS_MAX} items") })
         }
+        verb if is_reader && !only_reads(verb) => Err(Failure::NotAuthorised {
+            reason: "the certificate's role is reader, which may not write".to_owned(),
+        }),
         _ => Ok(request),
+    }
+}
+
+fn only_reads(verb: &Verb) -> bool {
+    match verb {
+        Verb::Get(_)
+        | Verb::Inspect(_)
+        | Verb::Map { .. }
+        | Verb::Keys(_)
+        | Verb::Listing(_)
+        | Verb::Scan(_)
+        | Verb::Records(_)
+        | Verb::Digests(_) => true,
+        Verb::Batch(items) => items.iter().all(|item| matches!(item, BatchItem::Get(_))),
+        Verb::Update(update) => !update.may_write(),
+        _ => false,
     }
 }

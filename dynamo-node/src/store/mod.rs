@@ -177,6 +177,11 @@ impl Store {
         self.state.counters.damaged.load(Relaxed) + self.state.corruptions.summary().0
     }
 
+    /// The background work whose last attempt failed.
+    pub(crate) fn failing(&self) -> Vec<shared::wire::node::FailingOperation> {
+        self.state.engine.failing.list()
+    }
+
     /// Missing files, corruption and unacknowledged loss.
     pub fn integrity(&self) -> StoreIntegrity {
         let mut integrity = StoreIntegrity::default();

@@ -69,7 +69,11 @@ pub(crate) fn page() -> Page {
             text.push_str(&entry(table, setting, &defaults));
         }
     }
-    text += "\n## Reload\n\nSIGHUP or `dynamo-ctl node reload` rereads the CA, certificates and keys, and applies these settings: `";
+    text += "\n## Environment\n\nA variable overrides the file. Its name is `DYNAMO_NODE_`, the table and the key in upper case, as in `DYNAMO_NODE_ZONE` or \
+        `DYNAMO_NODE_GATEWAY_REDIS_LISTEN`. Values have no quotes, lists are separated by commas, and paths are relative to the working \
+        directory. An empty variable counts as unset, and an unknown one is ignored with a warning. With `DYNAMO_NODE_DATA_DIR`, \
+        `/etc/dynamo/node.toml` need not exist.\n";
+    text += "\n## Reload\n\nChanged certificate files are loaded within seconds. SIGHUP or `dynamo-ctl node reload` rereads the CA, certificates and keys, and applies these settings: `";
     text += &dynamo_node::config::RELOADABLE.join("`, `");
     text += "`.\n\nOther changes need a restart; the log, the audit log and `dynamo-ctl node config` name them. An invalid file changes no setting.\n";
     let minimal = format!("A minimal configuration:\n\n```toml\n{MINIMAL}```\n");

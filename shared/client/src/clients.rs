@@ -28,6 +28,9 @@ pub fn merge_errors<'a>(reports: impl IntoIterator<Item = &'a ClientsReport>) ->
             .and_modify(|sum| {
                 sum.total = sum.total.saturating_add(errors.total);
                 sum.recent = sum.recent.saturating_add(errors.recent);
+                if errors.message.is_some() && (sum.message.is_none() || errors.last_ms > sum.last_ms) {
+                    sum.message.clone_from(&errors.message);
+                }
                 sum.last_ms = sum.last_ms.max(errors.last_ms);
             })
             .or_insert_with(|| errors.clone());

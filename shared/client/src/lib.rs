@@ -91,6 +91,8 @@ pub mod largest;
 pub mod look;
 pub mod near;
 #[doc(hidden)]
+pub mod node_bundle;
+#[doc(hidden)]
 pub mod observe;
 pub mod options;
 pub mod profile;

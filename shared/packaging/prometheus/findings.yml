@@ -120,7 +120,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="stranger",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A pending node has the name of a current or former member but a different node id, usually after a host was reinstalled."
+          summary: "A pending node has the name of a member but a different node id, usually after a host was reinstalled."
           runbook: dynamo-ctl explain stranger
       - alert: DynamoStaged
         expr: max by (cluster, node, severity) (dynamo_finding{code="staged",severity!="note",symptom="false"})
@@ -380,3 +380,15 @@ groups:
         annotations:
           summary: "Writes need more than a link between nodes carries, so they become hints or are refused as busy."
           runbook: dynamo-ctl explain congested-link
+      - alert: DynamoFailing
+        expr: max by (cluster, node, severity) (dynamo_finding{code="failing",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "An operation of a node failed, and has not succeeded since."
+          runbook: dynamo-ctl explain failing
+      - alert: DynamoMixedServices
+        expr: max by (cluster, node, severity) (dynamo_finding{code="mixed-services",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Nodes differ in what they serve, so an application gets different results from different nodes."
+          runbook: dynamo-ctl explain mixed-services

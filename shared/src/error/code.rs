@@ -73,6 +73,8 @@ error_codes! {
     BucketKeepsSiblings = "bucket-keeps-siblings",
     /// A script ran out of time or memory, or used a second key.
     ScriptLimit = "script-limit",
+    /// A gateway connection did not complete a TLS handshake, or did not attempt one.
+    TlsHandshake = "tls-handshake",
     /// Any other error. In statistics, also the sum of those that are not tracked individually.
     Other = "other",
 }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::protocol::InfoSince;
 use super::telemetry::Histogram;
 pub use crate::compat::error::code;
 use crate::id::Name;
@@ -182,7 +183,7 @@ pub struct ClientErrors {
     pub client: ClientId,
     /// A [`Failure::code`](crate::error::Failure::code), or one of [`code`].
     pub code: String,
-    /// The bucket, if the request named one that exists.
+    /// The bucket, if the request named one that exists or was deleted.
     pub bucket: Option<Name>,
     /// The Redis command in lower case; `unknown` for a name that Redis does not have.
     pub command: Option<String>,
@@ -192,6 +193,9 @@ pub struct ClientErrors {
     pub recent: u64,
     /// When it last happened, in Unix milliseconds.
     pub last_ms: u64,
+    /// The start of one recent error message. `None` if it might quote a secret or a value.
+    #[serde(default, with = "InfoSince::<4>")]
+    pub message: Option<String>,
 }
 
 /// The connections of one port.

@@ -26,7 +26,7 @@ pub enum Status {
     Leaving,
     /// An administrator has declared the node lost. It is being replaced or removed.
     Lost,
-    /// A former member. Its name and id cannot be reused.
+    /// A former member. Its id cannot be reused.
     Left,
 }
 

@@ -16,7 +16,7 @@ use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
 use super::conflict::{ConflictsAsked, ConflictsPage};
 use super::hint::HintsView;
-use super::node::{BackupRecord, ConfigurationReport, NodeReport};
+use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest};
 use super::operation::Transfer;
 use super::options::TokenOptions;
 use super::plan::{Change, Objective, Plan, Proposal};
@@ -146,6 +146,10 @@ pub enum Query {
         #[serde(with = "MessageSince::<4>")]
         seconds: u32,
     },
+    /// The public key for the node's next certificate. It stays the same until that is installed or the node restarts.
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<4>")]
+    Renewal,
 }
 
 /// The result of a [`Query`].
@@ -217,6 +221,9 @@ pub enum Report {
     /// The response to [`Query::Load`].
     #[doc(hidden)]
     Load(#[serde(with = "MessageSince::<4>")] LoadReport),
+    /// The response to [`Query::Renewal`].
+    #[doc(hidden)]
+    Renewal(#[serde(with = "MessageSince::<4>")] RenewalRequest),
 }
 
 /// The response to a [`Query`].
@@ -244,7 +251,7 @@ from_report! { |contents| contents;
     LargestKeys: LargestKeysPage, Conditional: ConditionalReport, Configuration: ConfigurationReport,
     Clients: ClientsReport, SlowLog: SlowLogPage, Replication: ReplicationReport, Proposals: Vec<Proposal>,
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
-    Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>,
+    Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
 }
 
 from_report! { |boxed| *boxed;
@@ -405,6 +412,9 @@ pub enum Command {
     FinishUpgrade(#[serde(with = "MessageSince::<4>")] Protocol),
     /// Revokes the access token with this name.
     RevokeToken(#[serde(with = "MessageSince::<4>")] Name),
+    /// Makes the node store and use this PEM certificate, with the key of [`Query::Renewal`].
+    #[doc(hidden)]
+    InstallCertificate(#[serde(with = "MessageSince::<4>")] String),
 }
 
 impl Command {

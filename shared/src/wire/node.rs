@@ -2,6 +2,7 @@
 //!
 //! Times are milliseconds since 1970, by the clock of the node that reports them.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -89,6 +90,79 @@ pub struct NodeReport {
     /// Host details and recent events. `None` for older releases.
     #[serde(default, with = "InfoSince::<4>")]
     pub vitals: Option<Box<Vitals>>,
+    /// Operations that failed and have not succeeded since.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub failing: Vec<FailingOperation>,
+    /// What the node offers to applications: its open gateway ports, and the settings that change their behaviour.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub services: BTreeMap<String, String>,
+    /// The validity of the node's certificate.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub certificate: Option<ValidityPeriod>,
+    /// The validity of the gateway's certificate, if it has its own.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub gateway_certificate: Option<ValidityPeriod>,
+}
+
+/// An operation whose last attempt failed.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailingOperation {
+    /// Completes "the node cannot ...".
+    pub operation: String,
+    /// The last error.
+    pub error: String,
+    /// The time of the first failure.
+    pub since_ms: u64,
+    /// The number of failures in a row.
+    pub attempts: u64,
+    /// Whether startup would fail in the same way.
+    pub prevents_start: bool,
+}
+
+/// When a certificate is valid.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ValidityPeriod {
+    pub since_ms: u64,
+    pub until_ms: u64,
+}
+
+impl ValidityPeriod {
+    /// Converts from Unix seconds.
+    pub fn from_seconds(not_before: u64, not_after: u64) -> Self {
+        Self { since_ms: not_before.saturating_mul(1000), until_ms: not_after.saturating_mul(1000) }
+    }
+
+    pub fn lifetime_ms(self) -> u64 {
+        self.until_ms.saturating_sub(self.since_ms)
+    }
+
+    /// How long before expiry to warn: `most_ms`, or less for a short-lived certificate. Automation usually renews when a third is left.
+    pub fn warning_ms(self, most_ms: u64) -> u64 {
+        most_ms.min(self.lifetime_ms() / 4)
+    }
+
+    /// Like [`Self::warning_ms`], for the time when renewal is urgent.
+    pub fn urgent_ms(self, most_ms: u64) -> u64 {
+        most_ms.min(self.lifetime_ms() / 10)
+    }
+}
+
+/// What a CA needs to renew a node's certificate. The private key stays on the node.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RenewalRequest {
+    /// The certificate in use.
+    pub certificate_pem: String,
+    /// The new Ed25519 public key.
+    pub public_key: Vec<u8>,
+    /// The subjects of the CAs that the node trusts.
+    pub trusted: Vec<String>,
 }
 
 impl NodeReport {

@@ -268,7 +268,7 @@ fn joined(directories: Vec<PathBuf>) -> OsString {
 /// Whether a variable would change what the programs do.
 fn is_a_setting(variable: &OsStr) -> bool {
     let Some(variable) = variable.to_str() else { return false };
-    ["DYNAMO_", "XDG_"].iter().any(|prefix| variable.starts_with(prefix))
+    ["AWS_", "DYNAMO_", "XDG_"].iter().any(|prefix| variable.starts_with(prefix))
         || ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE", "RUST_LOG", "COLUMNS", "LINES"].contains(&variable)
 }
 

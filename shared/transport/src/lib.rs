@@ -33,6 +33,8 @@ pub use incoming::{Incoming, Responder};
 pub use link::batch::MessageBatch;
 #[doc(hidden)]
 pub use link::lane::{QueueDelay, Urgency};
+#[doc(hidden)]
+pub use pki::renewal::NewKey;
 pub use pki::revocation::serial_in_certificate;
 pub use pki::server_certificate::ServerCertificate;
 pub use pool::Pool;

@@ -15,8 +15,8 @@ use super::copier::{Copied, Copier, Task};
 use super::differences::cluster_defaults;
 use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
-use super::lock::Locking;
 use super::source::Source;
+use super::storage::Locking;
 use super::throttle::{Limits, Throttle};
 use crate::command::place::unknown_bucket;
 use crate::prelude::*;
@@ -44,7 +44,7 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// The nodes record each completed backup in their audit logs and metrics.
 #[derive(Debug, Args)]
 pub(super) struct BackupCreate {
-    /// The backup directory, on a local or mounted file system; created if missing.
+    /// The backup directory, created if missing; or s3://BUCKET/PREFIX (see dynamo-backup(7)).
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Only these buckets [default: all].
@@ -81,8 +81,8 @@ impl Subcommand for BackupCreate {
             return Err(unknown_bucket(&map, name).into());
         }
         let dir = Arc::new(BackupDir::open_to_write(&self.folder, &self.locking)?);
-        if self.no_resume && dir.unfinished().is_some() {
-            dir.remove("unfinished.json")?;
+        if self.no_resume {
+            dir.discard_unfinished()?;
         }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
         let mut manifest = resume_or_start(
@@ -230,15 +230,13 @@ fn resume_or_start(
             slices: Vec::new(),
         })
         .collect();
-    let ids = dir.ids()?;
     let is_resumable = |left: &Manifest| {
         left.scope == scope
             && now_ms().abs_diff(left.ended_ms) < RESUME_WITHIN_MS
-            && !ids.contains(&left.id)
             && left.buckets.iter().map(|bucket| &bucket.id).eq(buckets.iter().map(|bucket| &bucket.id))
             && left.layers().all(|layer| dir.recheck(layer).is_ok())
     };
-    if let Some(left) = dir.unfinished().filter(is_resumable) {
+    if let Some(left) = dir.unfinished()?.filter(is_resumable) {
         output.note(&format!(
             "resuming the backup started at {}; use --no-resume to start over",
             format_timestamp(left.began_ms)

@@ -5,6 +5,7 @@
 //! layers/HASH.jsonl.gz   records as `export` writes them, and {"gone": KEY}; HASH is the BLAKE3 of the text
 //! digests/HASH           the Merkle leaves of a slice in the newest backup; without it, the next one reads more
 //! unfinished.json        the manifest of a backup that was interrupted
+//! lock, locks/           the writer's lock, on a file system and in object storage
 //! ```
 //!
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
@@ -14,22 +15,22 @@
 //! without them. Releases before 0.3 cannot restore a set or a map, so a manifest that may have one has format 2, which they refuse.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
+use std::sync::Arc;
 
-use dynamo_transport::files::sync_directory;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::Deserialize;
 use shared::wire::settings::{BucketConfig, ClusterConfig};
-use tempfile::NamedTempFile;
 
 use super::compat;
-use super::lock::Locking;
+use super::storage::{self, Locking, Staged, Storage, failed_request};
 use crate::dump::sibling::InputBytes;
 use crate::prelude::*;
+
+const UNFINISHED: &str = "unfinished.json";
 
 pub(super) const FORMAT: u32 = 1;
 pub(super) const FORMAT_WITH_COLLECTIONS: u32 = 2;
@@ -120,15 +121,21 @@ fn corrupt(path: &Path, why: impl std::fmt::Display) -> Problem {
         )
 }
 
+/// Whether a problem is about a file's contents. Otherwise the storage failed, and the file may well be intact.
+pub(super) fn is_about_file(problem: &Problem) -> bool {
+    problem.code != "storage"
+}
+
 /// A backup directory. Opening it for writing locks out other writers.
 pub(super) struct BackupDir {
     path: PathBuf,
-    _lock: Option<File>,
+    storage: Arc<dyn Storage>,
 }
 
 impl BackupDir {
     pub(super) fn open(path: &Path) -> Result<Self, Problem> {
-        if !path.join("backups").is_dir() {
+        let dir = Self { path: path.to_owned(), storage: storage::at(path)?.into() };
+        if !dir.storage.exists().map_err(|error| dir.read_error("backups", &error))? {
             let problem = Problem::new(
                 Exit::NotFound,
                 "unknown-backup",
@@ -136,25 +143,40 @@ impl BackupDir {
             );
             return Err(problem.with_hint("create one with `dynamo-ctl backup create`"));
         }
-        Ok(Self { path: path.to_owned(), _lock: None })
+        Ok(dir)
     }
 
     /// Opens and locks the directory, creating it with owner-only permissions if it is missing.
     pub(super) fn open_to_write(path: &Path, locking: &Locking) -> Result<Self, Problem> {
-        let created = ["backups", "layers"]
-            .iter()
-            .try_for_each(|subdir| DirBuilder::new().recursive(true).mode(0o700).create(path.join(subdir)));
-        created.map_err(|error| Problem::file("write", path, &error))?;
-        Ok(Self { path: path.to_owned(), _lock: locking.lock(path)? })
+        let mut storage = storage::at(path)?;
+        locking.apply(storage.as_mut())?;
+        Ok(Self { path: path.to_owned(), storage: storage.into() })
     }
 
     /// Lists the file names in a subdirectory.
     pub(super) fn names(&self, subdir: &str) -> Result<BTreeSet<String>, Problem> {
-        let path = self.path.join(subdir);
-        let names = fs::read_dir(&path).and_then(|entries| {
-            entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
-        });
-        names.map_err(|error| Problem::unreadable(&path, &error))
+        self.storage.names(subdir).map_err(|error| {
+            failed_request(&error).unwrap_or_else(|| Problem::unreadable(&self.path.join(subdir), &error))
+        })
+    }
+
+    fn read_error(&self, name: &str, error: &io::Error) -> Problem {
+        failed_request(error).unwrap_or_else(|| corrupt(&self.path.join(name), error))
+    }
+
+    fn read(&self, name: &str) -> Result<Vec<u8>, Problem> {
+        let mut bytes = Vec::new();
+        self.storage
+            .read(name)
+            .and_then(|mut file| file.read_to_end(&mut bytes))
+            .map_err(|error| self.read_error(name, &error))?;
+        Ok(bytes)
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        let mut file = self.storage.stage()?;
+        file.write_all(bytes)?;
+        self.storage.put(name, file)
     }
 
     /// Lists the backup ids, oldest first.
@@ -178,40 +200,54 @@ impl BackupDir {
     }
 
     pub(super) fn manifest(&self, id: &str) -> Result<Manifest, Problem> {
-        let manifest = read_manifest(&self.path.join(format!("backups/{id}.json")))?;
-        Ok(Manifest { id: id.to_owned(), ..manifest })
+        Ok(Manifest { id: id.to_owned(), ..self.read_manifest(&format!("backups/{id}.json"))? })
     }
 
-    pub(super) fn unfinished(&self) -> Option<Manifest> {
-        read_manifest(&self.path.join("unfinished.json")).ok()
+    fn read_manifest(&self, name: &str) -> Result<Manifest, Problem> {
+        parse_manifest(&self.path.join(name), &String::from_utf8_lossy(&self.read(name)?))
+    }
+
+    /// The manifest of an interrupted backup, if there is an intact one.
+    pub(super) fn unfinished(&self) -> Result<Option<Manifest>, Problem> {
+        match self.read_manifest(UNFINISHED) {
+            Err(problem) if !is_about_file(&problem) => Err(problem),
+            // A crash may have come between the commit and the removal of the checkpoint.
+            read => Ok(read.ok().filter(|left| !self.ids().is_ok_and(|ids| ids.contains(&left.id)))),
+        }
+    }
+
+    pub(super) fn discard_unfinished(&self) -> Result<(), Problem> {
+        match self.storage.remove(UNFINISHED) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(self.write_error(&error)),
+            _ => Ok(()),
+        }
     }
 
     /// Checkpoints or commits a manifest, after syncing the layers that it references.
     pub(super) fn save(&self, manifest: &Manifest, is_finished: bool) -> Result<(), Problem> {
+        let name = if is_finished { format!("backups/{}.json", manifest.id) } else { UNFINISHED.to_owned() };
         let save = || {
-            sync_directory(&self.path.join("layers"))?;
-            let (text, mut file) =
-                (serde_json::to_string(manifest)?, NamedTempFile::new_in(self.path.join("layers"))?);
-            writeln!(file, "{text}\n\"{}\"", blake3::hash(text.as_bytes()))?;
-            file.as_file().sync_all()?;
-            let unfinished = self.path.join("unfinished.json");
-            file.persist(&unfinished)?;
-            if is_finished {
-                fs::rename(unfinished, self.path.join(format!("backups/{}.json", manifest.id)))?;
-                self.sync()?;
-            }
-            Ok(())
+            self.sync()?;
+            let text = serde_json::to_string(manifest)?;
+            self.write(&name, format!("{text}\n\"{}\"\n", blake3::hash(text.as_bytes())).as_bytes())?;
+            // After a long pause, a prune may have removed the layers before the manifest arrived.
+            self.storage.check_lock()
         };
-        save().map_err(|error| self.write_error(&error))
+        save().map_err(|error| self.write_error(&error))?;
+        if is_finished {
+            self.sync().map_err(|error| self.write_error(&error))?;
+            // The backup is complete even if the checkpoint stays.
+            _ = self.discard_unfinished();
+        }
+        Ok(())
     }
 
     pub(super) fn sync(&self) -> io::Result<()> {
-        sync_directory(&self.path.join("backups"))?;
-        sync_directory(&self.path)
+        self.storage.sync()
     }
 
     pub(super) fn write_error(&self, error: &io::Error) -> Problem {
-        let problem = Problem::file("write", &self.path, error);
+        let problem = failed_request(error).unwrap_or_else(|| Problem::file("write", &self.path, error));
         if error.kind() == io::ErrorKind::Unsupported {
             return problem.with_hint(
                 "the file system must support renaming; back up to a local directory and copy that",
@@ -221,23 +257,22 @@ impl BackupDir {
     }
 
     pub(super) fn remove(&self, name: &str) -> Result<(), Problem> {
-        let path = self.path.join(name);
-        fs::remove_file(&path).map_err(|error| Problem::file("remove", &path, &error))
+        let removed = self.storage.remove(name);
+        removed.map_err(|error| {
+            failed_request(&error).unwrap_or_else(|| Problem::file("remove", &self.path.join(name), &error))
+        })
     }
 
     /// A file of `digests/`; `None` if it is missing or corrupt.
     pub(super) fn read_digests(&self, name: &str) -> Option<Vec<u8>> {
         let hash = blake3::Hash::from_hex(name).ok()?;
-        fs::read(self.path.join("digests").join(name)).ok().filter(|bytes| blake3::hash(bytes) == hash)
+        self.read(&format!("digests/{name}")).ok().filter(|bytes| blake3::hash(bytes) == hash)
     }
 
-    /// Returns the file's name. It is not synced, since a backup is complete without it.
+    /// Returns the file's name.
     pub(super) fn write_digests(&self, bytes: &[u8]) -> io::Result<String> {
-        let (folder, name) = (self.path.join("digests"), blake3::hash(bytes).to_string());
-        DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-        let mut file = NamedTempFile::new_in(self.path.join("layers"))?;
-        file.write_all(bytes)?;
-        file.persist(folder.join(&name))?;
+        let name = blake3::hash(bytes).to_string();
+        self.write(&format!("digests/{name}"), bytes)?;
         Ok(name)
     }
 
@@ -245,43 +280,49 @@ impl BackupDir {
     pub(super) fn remove_digests(&self, is_obsolete: impl Fn(&String) -> bool) {
         let names = self.names("digests").unwrap_or_default();
         for name in names.iter().filter(|name| blake3::Hash::from_hex(name).is_ok() && is_obsolete(name)) {
-            _ = fs::remove_file(self.path.join("digests").join(name));
+            _ = self.storage.remove(&format!("digests/{name}"));
         }
     }
 
     pub(super) fn new_layer(&self) -> LayerWriter {
-        LayerWriter { folder: self.path.join("layers"), file: None }
+        LayerWriter { storage: Arc::clone(&self.storage), file: None }
     }
 
-    fn path_of(&self, layer: &Layer) -> PathBuf {
-        self.path.join(format!("layers/{}.jsonl.gz", layer.hash))
-    }
-
-    /// Checks a layer, without unpacking it if the file still has its checksum. Returns it with the current checksum.
+    /// Checks a layer as cheaply as its storage allows, and returns it with its current checksum. Object storage guards the contents
+    /// itself, so there only the size is compared.
     pub(super) fn recheck(&self, layer: &Layer) -> Result<Layer, Problem> {
-        let path = self.path_of(layer);
-        let checksum = Some(checksum(&path).map_err(|error| corrupt(&path, error))?);
-        if checksum != layer.checksum {
-            self.check(layer)?;
+        let name = file_of(&layer.hash);
+        if self.storage.remote_size(&name).map_err(|error| self.read_error(&name, &error))?
+            == Some(layer.bytes)
+        {
+            return Ok(layer.clone());
         }
-        Ok(Layer { checksum, ..layer.clone() })
+        Ok(Layer { checksum: Some(self.verified(layer)?.1), ..layer.clone() })
     }
 
-    fn unpacked(&self, layer: &Layer) -> Result<(PathBuf, BufReader<GzDecoder<File>>), Problem> {
-        let path = self.path_of(layer);
-        let file = File::open(&path).map_err(|error| corrupt(&path, error))?;
-        Ok((path, BufReader::with_capacity(64 << 10, GzDecoder::new(file))))
+    /// Opens and checks a layer, without unpacking it if the file still has its checksum. Also returns that.
+    fn verified(&self, layer: &Layer) -> Result<(File, String), Problem> {
+        let name = file_of(&layer.hash);
+        let verify = || {
+            let mut file = self.storage.read(&name)?;
+            let checksum = blake3::Hasher::new().update_reader(&file)?.finalize().to_string();
+            file.rewind()?;
+            if layer.checksum.as_ref() != Some(&checksum) {
+                check_text(&file, layer)?;
+                file.rewind()?;
+            }
+            Ok((file, checksum))
+        };
+        verify().map_err(|error| self.read_error(&name, &error))
     }
 
     /// Reads a layer, and compares it with its hash.
     pub(super) fn check(&self, layer: &Layer) -> Result<(), Problem> {
-        let ((path, text), mut hasher) = (self.unpacked(layer)?, blake3::Hasher::new());
-        hasher.update_reader(text).map_err(|error| corrupt(&path, error))?;
-        if hasher.finalize().to_string() == layer.hash {
-            Ok(())
-        } else {
-            Err(corrupt(&path, "checksum mismatch"))
-        }
+        let name = file_of(&layer.hash);
+        self.storage
+            .read(&name)
+            .and_then(|file| check_text(&file, layer))
+            .map_err(|error| self.read_error(&name, &error))
     }
 
     /// Returns the newest line of each key in a slice, without the newline, and the error of the newest
@@ -304,9 +345,12 @@ impl BackupDir {
             let line = key.is_some().then_some(line);
             Ok((Key::new(key.or(gone).ok_or("a line has no key")?.into_bytes()?)?, line))
         };
-        let layers =
-            slice.layers.iter().rev().map(|layer| self.recheck(layer).and_then(|_| self.unpacked(layer)));
-        let mut corruption = None;
+        let layers = slice
+            .layers
+            .iter()
+            .rev()
+            .map(|layer| Ok((self.path.join(file_of(&layer.hash)), unpacked(self.verified(layer)?.0))));
+        let mut corruption: Option<Problem> = None;
         let intact: Vec<_> =
             layers.map_while(|layer| layer.map_err(|problem| corruption = Some(problem)).ok()).collect();
         let lines = intact.into_iter().flat_map(move |(path, text)| {
@@ -316,7 +360,8 @@ impl BackupDir {
         let records = lines.filter_map(move |line| {
             line.map(|(key, line)| seen.insert(key.clone()).then_some(key).zip(line)).transpose()
         });
-        (records, corruption)
+        let failed_request = corruption.take_if(|problem| !is_about_file(problem));
+        (failed_request.into_iter().map(Err).chain(records), corruption)
     }
 }
 
@@ -327,12 +372,20 @@ fn without_siblings(line: &[u8]) -> Vec<u8> {
     head.map_or_else(|| line.to_vec(), |head| [head, b"}"].concat())
 }
 
-fn checksum(path: &Path) -> io::Result<String> {
-    Ok(blake3::Hasher::new().update_reader(File::open(path)?)?.finalize().to_string())
+fn file_of(hash: &str) -> String {
+    format!("layers/{hash}.jsonl.gz")
 }
 
-fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
-    let text = fs::read_to_string(path).map_err(|error| corrupt(path, error))?;
+fn unpacked<R: Read>(file: R) -> BufReader<GzDecoder<R>> {
+    BufReader::with_capacity(64 << 10, GzDecoder::new(file))
+}
+
+fn check_text(file: &File, layer: &Layer) -> io::Result<()> {
+    let hash = blake3::Hasher::new().update_reader(unpacked(file))?.finalize();
+    if hash.to_string() == layer.hash { Ok(()) } else { Err(io::Error::other("checksum mismatch")) }
+}
+
+fn parse_manifest(path: &Path, text: &str) -> Result<Manifest, Problem> {
     let mut lines = text.lines();
     let whole =
         lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
@@ -371,8 +424,8 @@ type HashedWriter<W> = BufWriter<Hashed<W>>;
 
 /// A layer that is being written. It has no file before its first line.
 pub(super) struct LayerWriter {
-    folder: PathBuf,
-    file: Option<Box<HashedWriter<GzEncoder<HashedWriter<NamedTempFile>>>>>,
+    storage: Arc<dyn Storage>,
+    file: Option<Box<HashedWriter<GzEncoder<HashedWriter<Staged>>>>>,
 }
 
 impl LayerWriter {
@@ -380,7 +433,7 @@ impl LayerWriter {
         if let Some(file) = &mut self.file {
             return file.write_all(line);
         }
-        let file = Hashed::buffered(NamedTempFile::new_in(&self.folder)?);
+        let file = Hashed::buffered(self.storage.stage()?);
         self.file
             .insert(Box::new(Hashed::buffered(GzEncoder::new(file, Compression::fast()))))
             .write_all(line)
@@ -395,8 +448,8 @@ impl LayerWriter {
         let Hashed(encoder, text) = file.into_inner()?;
         let Hashed(file, packed) = encoder.finish()?.into_inner()?;
         let hash = text.finalize().to_string();
-        file.as_file().sync_all()?;
-        let bytes = file.persist(self.folder.join(format!("{hash}.jsonl.gz")))?.metadata()?.len();
+        let bytes = file.size()?;
+        self.storage.put(&file_of(&hash), file)?;
         Ok(Some(Layer { hash, bytes, checksum: Some(packed.finalize().to_string()) }))
     }
 }

@@ -1,9 +1,10 @@
 //! `backup list`, `verify` and `cat`. None of them needs a cluster.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::io::{self, BufWriter, Write};
 
-use super::folder::{BackupDir, Layer, Manifest};
+use super::folder::{BackupDir, Manifest, is_about_file};
 use super::salvage::Reader;
 use super::selection::Selection;
 use crate::prelude::*;
@@ -67,15 +68,22 @@ fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> R
     for id in ids {
         match dir.manifest(&id) {
             Ok(manifest) if verifies => {
-                let mut is_intact = |layer: &Layer| {
-                    *checked
-                        .entry(layer.hash.clone())
-                        .or_insert_with(|| dir.check(layer).map_err(|problem| problems.push(problem)).is_ok())
-                };
-                let corrupt_layers = manifest.layers().filter(|layer| !is_intact(layer)).count();
-                items.push(BackupRow::new(&manifest, if corrupt_layers == 0 { "whole" } else { "damaged" }));
+                for layer in manifest.layers() {
+                    if let Entry::Vacant(unchecked) = checked.entry(layer.hash.clone()) {
+                        match dir.check(layer) {
+                            Err(problem) if !is_about_file(&problem) => return Err(problem.into()),
+                            result => {
+                                _ = unchecked
+                                    .insert(result.map_err(|problem| problems.push(problem)).is_ok());
+                            }
+                        }
+                    }
+                }
+                let is_whole = manifest.layers().all(|layer| checked.get(&layer.hash) == Some(&true));
+                items.push(BackupRow::new(&manifest, if is_whole { "whole" } else { "damaged" }));
             }
             Ok(manifest) => items.push(BackupRow::new(&manifest, "taken")),
+            Err(problem) if !is_about_file(&problem) => return Err(problem.into()),
             Err(problem) => {
                 items.push(BackupRow { id, state: "damaged", ..BackupRow::default() });
                 problems.push(problem);
@@ -94,7 +102,7 @@ fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> R
 /// is its start time in UTC.
 #[derive(Debug, Args)]
 pub(super) struct BackupList {
-    /// The backup directory.
+    /// The backup directory, or s3://BUCKET/PREFIX.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
@@ -117,7 +125,7 @@ impl Subcommand for BackupList {
 /// than --max-age.
 #[derive(Debug, Args)]
 pub(super) struct BackupVerify {
-    /// The backup directory.
+    /// The backup directory, or s3://BUCKET/PREFIX.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Verify only the newest backup with this id prefix, such as a date [default: all].

@@ -10,13 +10,13 @@ mod folder;
 mod inspect;
 mod leaves;
 mod loader;
-mod lock;
 mod prune;
 pub(super) mod restore;
 mod salvage;
 mod selection;
 mod settings;
 mod source;
+mod storage;
 pub(super) mod throttle;
 mod value_limit;
 

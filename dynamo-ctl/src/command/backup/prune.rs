@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder::{BackupDir, Manifest};
 use super::inspect::BackupRow;
-use super::lock::Locking;
+use super::storage::Locking;
 use crate::consent::confirm_or_prompt;
 use crate::prelude::*;
 
@@ -18,7 +18,7 @@ use crate::prelude::*;
 /// directory that is still being copied: its manifests may arrive last.
 #[derive(Debug, Args)]
 pub(super) struct BackupPrune {
-    /// The backup directory.
+    /// The backup directory, or s3://BUCKET/PREFIX.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     #[command(flatten)]
@@ -90,7 +90,7 @@ impl Subcommand for BackupPrune {
             |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
         let (retained, pruned): (Vec<_>, Vec<_>) = all.iter().partition(is_retained);
         // Select the files before prompting, so that files that arrive in the meantime are kept.
-        let unfinished = dir.unfinished();
+        let unfinished = dir.unfinished()?;
         let files = unused(dir.names("layers")?, retained.iter().copied().chain(&unfinished));
         let unlisted = unused(files.clone(), pruned.iter().copied());
         let layers = count(files.len() as u64, "layer file");

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
 
-use super::folder::{BackupDir, Manifest};
+use super::folder::{BackupDir, Manifest, is_about_file};
 use crate::prelude::*;
 
 // Selects a backup and a subset of its keys.
 #[derive(Debug, Args)]
 pub(super) struct Selection {
-    /// The backup directory.
+    /// The backup directory, or s3://BUCKET/PREFIX.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Use the newest backup with this id prefix, such as a date. Required if DIR has backups of several
@@ -59,6 +59,9 @@ impl Selection {
     /// replacement cluster or of a single bucket.
     fn choose(&self, dir: &BackupDir, output: &mut Output) -> Result<Manifest, Problem> {
         let newest = dir.manifest(&dir.find(self.backup.as_deref())?).map_err(|problem| {
+            if !is_about_file(&problem) {
+                return problem;
+            }
             problem.with_hint("fetch the file from another copy, or choose another backup from `dynamo-ctl backup list` with --backup")
         })?;
         let (mut series, start) = (BTreeMap::new(), self.backup.as_deref().unwrap_or_default());
@@ -75,6 +78,8 @@ impl Selection {
                     }
                     series.insert(scope, manifest);
                 }
+                // Skipping it could select an older backup.
+                Err(problem) if !is_about_file(&problem) => return Err(problem),
                 Err(problem) => output.note(&format!("{}; that backup was not considered", problem.error)),
             }
         }

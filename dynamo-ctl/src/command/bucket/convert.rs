@@ -8,7 +8,7 @@ use crate::prelude::*;
 use crate::survey::Survey;
 
 /// Consensus starts from what a majority of a key's owners holds. That has to be one value, and include every acknowledged write.
-pub(super) async fn check(
+pub(in crate::command) async fn check(
     app: &mut App,
     members: &Members,
     id: BucketId,

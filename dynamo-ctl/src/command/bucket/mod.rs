@@ -1,6 +1,6 @@
 //! The `bucket` commands.
 
-mod convert;
+pub(super) mod convert;
 mod delete;
 mod largest;
 mod list;

@@ -10,16 +10,16 @@ use crate::command::cert::sealed;
 use crate::prelude::*;
 
 /// The paths of the CA certificate and key in a directory.
-pub(super) fn ca_paths(folder: &Path) -> (PathBuf, PathBuf) {
+pub(in crate::command) fn ca_paths(folder: &Path) -> (PathBuf, PathBuf) {
     (folder.join("ca.pem"), folder.join("ca.key"))
 }
 
-pub(super) fn read_pem(file: &Path) -> Result<String, Problem> {
+pub(in crate::command) fn read_pem(file: &Path) -> Result<String, Problem> {
     files::read_pem(file).map_err(|error| Problem::unreadable(file, &error))
 }
 
 /// Loads the CA from a directory, decrypting its key if necessary.
-pub(super) async fn authority(
+pub(in crate::command) async fn authority(
     output: &mut Output,
     folder: &Path,
     passphrase: &PassphraseArgs,
@@ -39,7 +39,7 @@ pub(super) async fn authority(
 
 /// The validity period of a certificate issued now for `days`. It is capped at the CA's expiry, with a note.
 /// Fails if the CA has expired.
-pub(super) fn window(
+pub(in crate::command) fn window(
     output: &mut Output,
     authority: &Authority,
     days: u32,

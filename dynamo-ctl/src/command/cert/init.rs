@@ -8,6 +8,9 @@ use crate::command::cert::passphrase::{PassphraseArgs, passphrase_error};
 use crate::command::cert::sealed;
 use crate::prelude::*;
 
+/// The default validity period of a CA.
+pub(in crate::command) const CA_DAYS: u32 = 3650;
+
 /// Create a cluster's certificate authority (CA).
 ///
 /// Generates the cluster id and writes ca.pem and ca.key. Every node and client needs ca.pem. Keep ca.key on
@@ -26,7 +29,7 @@ pub(super) struct CertInit {
     #[arg(long, value_name = "FILE")]
     successor_of: Option<PathBuf>,
     /// Validity period of the CA.
-    #[arg(long, value_name = "DAYS", default_value_t = 3650, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "DAYS", default_value_t = CA_DAYS, value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
     #[command(flatten)]
     passphrase: PassphraseArgs,
@@ -56,31 +59,10 @@ impl Subcommand for CertInit {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (certificate, key) = ca_paths(&self.dir);
-        refuse_to_replace(&certificate)?;
-        refuse_to_replace(&key)?;
         let before = self.successor_of.as_deref().map(read_pem).transpose()?;
-        if !self.no_passphrase && !self.passphrase.is_given() && !app.output.is_interactive {
-            return Err(passphrase_error("cannot prompt for a passphrase without a terminal")
-                .with_hint("use --passphrase-file FILE, or --no-passphrase to store the key unencrypted")
-                .into());
-        }
-        let passphrase = if self.no_passphrase {
-            None
-        } else {
-            Some(self.passphrase.read_new(&mut app.output, &key).await?)
-        };
-        let clock = Clock::system();
-        let window = Window::days_from(clock.now(), self.days);
-        let authority = match &before {
-            Some(before) => Authority::succeed(before, window, &clock)?,
-            None => Authority::create(ClusterId(u128::from_be_bytes(random()?)), window)?,
-        };
-        let cluster = authority.cluster();
-        if let Some(passphrase) = &passphrase {
-            authority.write_with_key(&certificate, &key, &sealed::seal(&authority.key_pem(), passphrase)?)?;
-        } else {
-            authority.write(&certificate, &key)?;
-        }
+        let passphrase = Some(&self.passphrase).filter(|_| !self.no_passphrase);
+        let cluster =
+            create(&mut app.output, &self.dir, before.as_deref(), self.days, passphrase).await?.cluster();
         let encrypted = passphrase.is_some();
         let head = Created { cluster: cluster.to_string(), certificate, key, encrypted };
         let state = if encrypted {
@@ -102,4 +84,33 @@ impl Subcommand for CertInit {
         }
         Ok(Exit::Ok)
     }
+}
+
+/// Creates a CA, or the successor of the one in the PEM text `before`. Without a passphrase, its key is not encrypted.
+pub(in crate::command) async fn create(
+    output: &mut Output,
+    dir: &Path,
+    before: Option<&str>,
+    days: u32,
+    passphrase: Option<&PassphraseArgs>,
+) -> Result<Authority, Problem> {
+    let (certificate, key) = ca_paths(dir);
+    refuse_to_replace(&certificate)?;
+    refuse_to_replace(&key)?;
+    if passphrase.is_some_and(|passphrase| !passphrase.is_given()) && !output.is_interactive {
+        return Err(passphrase_error("cannot prompt for a passphrase without a terminal")
+            .with_hint("use --passphrase-file FILE, or --no-passphrase to store the key unencrypted"));
+    }
+    let clock = Clock::system();
+    let window = Window::days_from(clock.now(), days);
+    let authority = match before {
+        Some(before) => Authority::succeed(before, window, &clock)?,
+        None => Authority::create(ClusterId(u128::from_be_bytes(random()?)), window)?,
+    };
+    let key_pem = match passphrase {
+        Some(passphrase) => sealed::seal(&authority.key_pem(), &passphrase.read_new(output, &key).await?)?,
+        None => authority.key_pem(),
+    };
+    authority.write_with_key(&certificate, &key, &key_pem)?;
+    Ok(authority)
 }

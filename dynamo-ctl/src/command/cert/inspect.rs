@@ -44,10 +44,10 @@ impl Subcommand for CertInspect {
         }
         let identity = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
-        let head = CertificateOutput::new(&identity, &Clock::system(), &names);
+        let head = CertificateOutput::new(&identity, &Clock::system(), &names).of_pem(&pem);
         if !head.valid {
             app.output.note("the certificate is expired or not yet valid");
-        } else if let Some(warning) = expiry::warning("the", identity.not_after, &Clock::system()) {
+        } else if let Some(warning) = expiry::warning("the", &identity, &Clock::system()) {
             app.output.note(&warning);
         }
         let lines = head.lines();

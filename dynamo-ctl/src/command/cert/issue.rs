@@ -1,4 +1,4 @@
-//! `cert issue`: a certificate for a node, an administrator, an operator or a client.
+//! `cert issue`: a certificate for a node, an administrator, an operator, a client or a reader.
 
 use std::net::IpAddr;
 
@@ -54,6 +54,8 @@ enum RoleName {
     Operator,
     /// Can read and write data.
     Client,
+    /// Can read data and take backups, but not write.
+    Reader,
 }
 
 /// Machine-readable result of `cert issue`.
@@ -90,7 +92,11 @@ impl Subcommand for CertIssue {
         let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
         let clock = Clock::system();
         let window = window(&mut app.output, &authority, self.days, &clock)?;
-        let issued = authority.issue_for(&subject, window, &self.names)?;
+        let issued = if self.role == RoleName::Reader {
+            authority.issue_reader(self.name.clone(), window, &self.names)?
+        } else {
+            authority.issue_for(&subject, window, &self.names)?
+        };
         let ca_path = self.out.join("ca.pem");
         let has_ca = check_existing_ca(&issued, &ca_path, &clock)?;
         issued.write(&certificate, &key)?;
@@ -98,7 +104,8 @@ impl Subcommand for CertIssue {
             std::fs::write(&ca_path, authority.certificate_pem())
                 .map_err(|error| Problem::file("write", &ca_path, &error))?;
         }
-        let described = CertificateOutput::new(&issued.identity, &clock, &self.names);
+        let described =
+            CertificateOutput::new(&issued.identity, &clock, &self.names).of_pem(&issued.certificate_pem);
         let mut lines = described.lines();
         lines.push(format!("written to  {}, {}", certificate.display(), key.display()));
         let head = NewCertificate { certificate, key, ca: ca_path, described };
@@ -116,7 +123,7 @@ impl CertIssue {
             (_, Some(_)) => return Err(Problem::usage("--node-id requires --role node")),
             (RoleName::Admin, None) => Subject::Admin(name),
             (RoleName::Operator, None) => Subject::Operator(name),
-            (RoleName::Client, None) => Subject::Client(name),
+            (RoleName::Client | RoleName::Reader, None) => Subject::Client(name),
         })
     }
 }
@@ -137,7 +144,7 @@ fn check_existing_ca(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool, 
 
 /// Accepts only a host name or an IP address, so that a SAN cannot be mistaken for the certificate's
 /// identity.
-fn parse_san(text: &str) -> Result<String, String> {
+pub(in crate::command) fn parse_san(text: &str) -> Result<String, String> {
     let is_address = text.parse::<IpAddr>().is_ok();
     let is_allowed =
         |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '*');

@@ -2,11 +2,12 @@
 
 pub(super) mod authority;
 pub(crate) mod expiry;
-mod init;
+pub(super) mod init;
 mod inspect;
-mod issue;
-mod passphrase;
+pub(super) mod issue;
+pub(super) mod passphrase;
 mod renew;
+mod renew_nodes;
 mod report;
 mod retire;
 pub(crate) mod revoke;

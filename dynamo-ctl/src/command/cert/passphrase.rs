@@ -14,7 +14,7 @@ const BYTES_MAX: usize = 1024;
 
 /// Where the passphrase is.
 #[derive(Debug, Args)]
-pub(super) struct PassphraseArgs {
+pub(in crate::command) struct PassphraseArgs {
     /// Read the CA key's passphrase from the first line of this file; `-` for standard input [default:
     /// prompt].
     #[arg(long, value_name = "FILE")]

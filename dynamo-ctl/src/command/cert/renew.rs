@@ -7,21 +7,29 @@ use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
 use crate::command::cert::authority::{authority, read_pem, window};
 use crate::command::cert::passphrase::PassphraseArgs;
+use crate::command::cert::renew_nodes;
 use crate::command::cert::report::{CertificateOutput, not_an_identity};
 use crate::prelude::*;
 
-/// Renew a certificate.
+/// Renew a certificate, or those of all nodes.
 ///
 /// The new certificate has the same identity and host names, and a new key. It replaces the old files, which
-/// are kept as NAME.pem.old and NAME.key.old; --out writes it elsewhere instead. A node loads it on SIGHUP, a
-/// tool at its next start.
+/// are kept as NAME.pem.old and NAME.key.old; --out writes it elsewhere instead. A node loads changed files within
+/// seconds, a tool at its next start.
+///
+/// --nodes renews the members one at a time over the admin connection. Each generates its own key, and needs write access to its
+/// certificate's directory. The command stops at the first failure, and can be repeated. It skips nodes that do not respond, and
+/// then exits 3.
 ///
 /// The old certificate stays valid until it expires. It may come from an earlier CA of the same cluster.
 #[derive(Debug, Args)]
 pub(super) struct CertRenew {
     /// The certificate to renew (PEM).
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
+    #[arg(value_name = "FILE", required_unless_present = "nodes")]
+    file: Option<PathBuf>,
+    /// Renew the certificates of all members instead.
+    #[arg(long, conflicts_with_all = ["file", "out"])]
+    nodes: bool,
     /// The CA directory.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
@@ -51,21 +59,30 @@ struct Renewed {
 }
 
 impl Subcommand for CertRenew {
-    const EFFECT: Effect = Effect::changes::<NoItem>();
-    const EXITS: Exits = &[&[Exit::Refused]];
+    const EFFECT: Effect = Effect::changes::<renew_nodes::RenewedNode>();
+    const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::Partly]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cert renew n1/n1.pem --dir authority",
         "dynamo-ctl cert renew n1/n1.pem --dir authority --days 90 --out n1-renewed",
         "dynamo-ctl cert renew n1/n1.pem --dir authority --dry-run",
+        "dynamo-ctl cert renew --nodes --dir authority",
     ];
 
+    fn shape(&self) -> Option<&'static str> {
+        self.nodes.then_some("cert renew --nodes")
+    }
+
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pem = read_pem(&self.file)?;
-        let old = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
-        let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
+        let Some(file) = &self.file else {
+            let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
+            return renew_nodes::run(app, &authority, self.days, self.dry_run).await;
+        };
+        let pem = read_pem(file)?;
+        let old = Identity::from_pem(&pem).map_err(|error| not_an_identity(file, &error))?;
+        let names = names_of(&pem).map_err(|error| not_an_identity(file, &error))?;
         let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
         if old.cluster != authority.cluster() {
-            let (file, dir) = (self.file.display(), self.dir.display());
+            let (file, dir) = (file.display(), self.dir.display());
             let error = format!("{file} and the CA in {dir} belong to different clusters");
             let cause =
                 format!("the certificate is for cluster {}, the CA for {}", old.cluster, authority.cluster());
@@ -73,8 +90,12 @@ impl Subcommand for CertRenew {
         }
         let clock = Clock::system();
         let window = window(&mut app.output, &authority, self.days, &clock)?;
-        let issued = authority.issue_for(&subject(&old)?, window, &names)?;
-        let (certificate, key) = self.output_paths(&old);
+        let issued = if Identity::is_reader(&pem) {
+            authority.issue_reader(old.name.clone(), window, &names)?
+        } else {
+            authority.issue_for(&subject(&old)?, window, &names)?
+        };
+        let (certificate, key) = self.output_paths(file, &old);
         if !self.dry_run {
             write(&issued, &certificate, &key)?;
         }
@@ -88,7 +109,7 @@ impl Subcommand for CertRenew {
             ));
         }
         let old_not_after = CertificateOutput::new(&old, &clock, &names).not_after;
-        let described = CertificateOutput::new(&issued.identity, &clock, &names);
+        let described = CertificateOutput::new(&issued.identity, &clock, &names).of_pem(&pem);
         let mut lines = described.lines();
         lines.push(format!("old expiry  {old_not_after}"));
         let verb = if self.dry_run { "would write" } else { "written to " };
@@ -100,12 +121,12 @@ impl Subcommand for CertRenew {
 }
 
 impl CertRenew {
-    fn output_paths(&self, old: &Identity) -> (PathBuf, PathBuf) {
+    fn output_paths(&self, file: &Path, old: &Identity) -> (PathBuf, PathBuf) {
         match &self.out {
             Some(folder) => {
                 (folder.join(format!("{}.pem", old.name)), folder.join(format!("{}.key", old.name)))
             }
-            None => (self.file.clone(), self.file.with_extension("key")),
+            None => (file.to_owned(), file.with_extension("key")),
         }
     }
 }

@@ -42,6 +42,14 @@ impl CertificateOutput {
         }
     }
 
+    /// Adds what an [`Identity`] does not say.
+    pub(super) fn of_pem(self, pem: &str) -> Self {
+        Self {
+            role: if Identity::is_reader(pem) { dynamo_transport::identity::READER } else { self.role },
+            ..self
+        }
+    }
+
     pub(super) fn lines(&self) -> Vec<String> {
         let state = if self.valid {
             format!("{} days left", self.days_left)

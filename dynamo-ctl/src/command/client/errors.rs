@@ -9,7 +9,7 @@ use crate::prelude::*;
 /// List the errors that clients get, by code, bucket and Redis command.
 ///
 /// The most frequent in the last minute come first. Missing keys, false conditions and the probes of client
-/// libraries are not errors. `dynamo-ctl explain CODE` describes a code. Exits 3 if some members do not respond.
+/// libraries are not errors. `-o wide` adds a sample message, and `dynamo-ctl explain CODE` describes a code. Exits 3 if some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct ClientErrorList {
     /// Only the clients of this node.
@@ -40,6 +40,7 @@ impl Subcommand for ClientErrorList {
             command: errors.command,
             recent: errors.recent,
             total: errors.total,
+            message: errors.message,
             last_seen: format_timestamp(errors.last_ms),
         });
         app.output.list("client-errors", Head { silent: reports.silent() }, rows.collect())?;
@@ -57,6 +58,8 @@ struct ErrorRow {
     recent: u64,
     total: u64,
     last_seen: String,
+    /// A sample, if it cannot quote a secret or a value.
+    message: Option<String>,
 }
 
 impl Item for ErrorRow {
@@ -72,5 +75,6 @@ impl Item for ErrorRow {
         Column::new("LAST MINUTE", |row| cell(row.recent).bad_if(row.recent > 0)),
         Column::new("TOTAL", |row| cell(row.total)),
         Column::wide("LAST SEEN", |row| cell(&row.last_seen)),
+        Column::wide("MESSAGE", |row| or_dash(row.message.as_ref())),
     ];
 }

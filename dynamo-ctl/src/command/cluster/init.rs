@@ -129,7 +129,7 @@ impl ClusterInit {
 }
 
 /// Rewords an unknown outcome: the usual advice to read the key does not apply to bootstrap.
-fn init_error(error: ClientError) -> Problem {
+pub(in crate::command) fn init_error(error: ClientError) -> Problem {
     let mut problem = Problem::from(error);
     if problem.outcome == StateAfter::Unknown {
         "outcome unknown: the cluster may or may not have been created".clone_into(&mut problem.error);

@@ -1,7 +1,7 @@
 //! The subcommands of `dynamo-ctl cluster`.
 
 mod background;
-mod init;
+pub(super) mod init;
 mod set;
 mod show;
 
@@ -11,7 +11,9 @@ pub(super) const GROUP: Entry = group(
     "cluster",
     "Create a cluster, and show or change its settings",
     &[
+        subcommand::<super::deploy::prepare::ClusterPrepare>("prepare"),
         subcommand::<init::ClusterInit>("init"),
+        subcommand::<super::deploy::export::ClusterExport>("export"),
         subcommand::<show::ClusterShow>("show"),
         subcommand::<set::ClusterSet>("set"),
     ],

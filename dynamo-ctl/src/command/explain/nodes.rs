@@ -206,6 +206,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Delete keys, or raise the quota with `dynamo-ctl bucket set`.",
     ),
     entry(
+        "tls-handshake",
+        "A connection to a gateway port did not use TLS, or its handshake failed.",
+        UNCHANGED,
+        "`dynamo-ctl client errors -o wide` shows the reason. Give the client the CA of the gateway's certificate.",
+    ),
+    entry(
         "connection-limit",
         "The port is at its connection limit, or the node is out of file descriptors.",
         UNCHANGED,

@@ -24,6 +24,24 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Earlier steps were not rolled back.",
         "See that command's error, then run `dynamo-ctl doctor` for the remaining problems.",
     ),
+    entry(
+        "cluster-file",
+        "The cluster file is invalid, or asks for a change that cannot be made.",
+        UNCHANGED,
+        "Correct the line that the error names. `dynamo-ctl cluster export` prints the file of a running cluster.",
+    ),
+    entry(
+        "restart-failed",
+        "A node did not restart, or did not become healthy afterwards.",
+        "The nodes before it were restarted, and those after it were not touched.",
+        "Fix that node, then run the command in the hint to continue.",
+    ),
+    entry(
+        "storage",
+        "A request to object storage failed.",
+        "Completed backups are intact.",
+        "Check the AWS_ variables, the bucket and its permissions, then run the command again.",
+    ),
     entry("unknown-token", "No access token has that name.", UNCHANGED, "Run `dynamo-ctl token list`."),
     entry(
         "unknown-backup",
@@ -125,7 +143,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "name-taken",
-        "A pending node has the name of a current or former member, and names cannot be reused.",
+        "A pending node has the name of a member.",
         UNCHANGED,
         "Issue it a new certificate with the command in the hint.",
     ),

@@ -13,7 +13,8 @@ use crate::prelude::*;
 /// Show a node's effective configuration, or where nodes differ.
 ///
 /// With NODE, lists every setting in effect, including defaults. Without it, lists the settings that differ
-/// between members or wait for a restart; addresses, paths, seeds and zones are not compared. Exits 3 if some
+/// between members or wait for a restart; addresses, paths, seeds and zones are not compared, but a gateway port
+/// that only some nodes open is shown. Exits 3 if some
 /// members did not answer.
 ///
 /// PENDING is the value that the last reload found in the file but could not apply. For cluster-wide
@@ -110,7 +111,7 @@ fn selected<'a>(members: &'a Members, node: Option<&Name>) -> Result<Vec<&'a Nod
 }
 
 /// Queries one node, and waits only briefly if it is known to be down.
-pub(super) async fn fetch<T: FromReport>(
+pub(in crate::command) async fn fetch<T: FromReport>(
     members: &Members,
     node: &NodeView,
     query: &Query,
@@ -143,6 +144,8 @@ fn rows(reports: &[(&Name, Vec<Setting>)], shows_all: bool) -> Vec<SettingRow> {
         let values: BTreeSet<_> = states.values().map(|row| &row.value).collect();
         // Some defaults depend on the machine.
         let differs = values.len() > 1 && !known.is_per_node && !states.values().all(|row| row.default);
+        let is_port = name.starts_with("gateway.") && name.ends_with("_listen");
+        let differs = differs || (is_port && values.len() > 1 && values.iter().any(|value| value.is_empty()));
         rows.extend(states.into_values().filter(|row| shows_all || differs || row.pending.is_some()));
     }
     rows

@@ -63,7 +63,12 @@ impl Subcommand for NodeDrain {
         let members = Members::find(app).await?;
         let target = self.target(&members)?;
         let (nodes, mut statuses) = responding(app, &members, &target).await?;
-        let mut loss = self.check(app, &target, "nothing was changed").await?;
+        for status in statuses.iter().filter(|_| !self.undo) {
+            if let Some(error) = start_failure(status) {
+                app.output.note(&format!("{} would not start again: {error}", status.whoami.name));
+            }
+        }
+        let mut loss = self.check(app, &target, "nothing was changed", app.timeout()).await?;
         if loss.is_none() && !self.undo {
             warn_of_others(app, &members, &target);
         }
@@ -74,10 +79,10 @@ impl Subcommand for NodeDrain {
                 };
             }
             if !self.undo {
-                wait(app, &members, &target, &nodes, &mut statuses).await;
+                wait(app, &members, &target, &nodes, &mut statuses, app.timeout()).await;
             }
             // Another node may have failed, or been drained by someone else, since the first check.
-            loss = self.check(app, &target, "it stays drained until --undo").await?;
+            loss = self.check(app, &target, "it stays drained until --undo", app.timeout()).await?;
         }
         if let Some(loss) = &loss {
             app.output.note(&format!("if {target} stops, {}", loss.effect));
@@ -102,6 +107,27 @@ impl Subcommand for NodeDrain {
     }
 }
 
+/// Fails if stopping the node would lose a quorum, once the others have had `limit` to catch up.
+pub(super) async fn check_may_stop(app: &mut App, node: &NodeView, limit: Duration) -> Result<(), Stop> {
+    let drain = NodeDrain { node: None, zone: None, undo: false, force: false, dry_run: false };
+    drain.check(app, &Target::of(node), "it was not restarted", limit).await.map(drop)
+}
+
+/// Drains a node, and returns whether it became idle within `limit`.
+pub(super) async fn drain(
+    app: &mut App,
+    members: &Members,
+    node: &NodeView,
+    limit: Duration,
+) -> Result<bool, Stop> {
+    let (nodes, mut statuses) = (std::slice::from_ref(node), [NodeReport::default()]);
+    for answer in members.command_each(app, nodes, &Command::Drain { drain: true }).await? {
+        answer?;
+    }
+    wait(app, members, &Target::of(node), nodes, &mut statuses, limit).await;
+    Ok(statuses.iter().all(is_drained))
+}
+
 /// A node, or all members of a zone.
 struct Target {
     name: Name,
@@ -110,6 +136,10 @@ struct Target {
 }
 
 impl Target {
+    fn of(node: &NodeView) -> Self {
+        Self { name: node.name.clone(), is_zone: false, nodes: vec![node.clone()] }
+    }
+
     fn command(&self) -> String {
         format!("dynamo-ctl node drain {}{}", if self.is_zone { "--zone " } else { "" }, self.name)
     }
@@ -146,12 +176,18 @@ impl NodeDrain {
     }
 
     /// Fails if stopping the target would lose a quorum. With --force, returns the loss instead.
-    async fn check(&self, app: &mut App, target: &Target, outcome: &str) -> Result<Option<QuorumLoss>, Stop> {
+    async fn check(
+        &self,
+        app: &mut App,
+        target: &Target,
+        outcome: &str,
+        limit: Duration,
+    ) -> Result<Option<QuorumLoss>, Stop> {
         if self.undo {
             return Ok(None);
         }
         let stopping: Vec<NodeId> = target.nodes.iter().map(|node| node.node).collect();
-        let poller = Poller::new(CHECK_INTERVAL, Some(app.timeout()));
+        let poller = Poller::new(CHECK_INTERVAL, Some(limit));
         let QuorumLoss { effect, causes, .. } = loop {
             let members = Members::find(app).await?;
             let survey = Survey::take(app, &members).await?;
@@ -237,11 +273,12 @@ async fn wait(
     target: &Target,
     nodes: &[NodeView],
     statuses: &mut [NodeReport],
+    limit: Duration,
 ) {
     app.if_interrupted =
         Some(format!("{target} is still draining; cancel with `{} --undo`", target.command()));
     let addresses: Vec<_> = nodes.iter().map(|node| node.address).collect();
-    let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
+    let poller = Poller::new(POLL_INTERVAL, Some(limit));
     loop {
         let answers = members.observer().fetch_all(&addresses, &Query::Status).await;
         for (last, (_, answer)) in statuses.iter_mut().zip(answers) {
@@ -254,6 +291,16 @@ async fn wait(
         }
     }
     app.if_interrupted = None;
+}
+
+/// Why the node could not start with the files that it has now, if it knows.
+pub(super) fn start_failure(status: &NodeReport) -> Option<&String> {
+    status
+        .failing
+        .iter()
+        .find(|failing| failing.prevents_start)
+        .map(|failing| &failing.error)
+        .or(status.reload_error.as_ref())
 }
 
 fn is_drained(status: &NodeReport) -> bool {

@@ -58,7 +58,7 @@ impl Subcommand for NodeJoin {
 /// Stage decommissioning live members.
 ///
 /// The node streams its data to the new owners before it leaves, so no partition becomes under-replicated.
-/// Its name and id cannot be reused. No data moves until `plan commit`.
+/// Its name can return with a new certificate and an empty store. No data moves until `plan commit`.
 ///
 /// For a dead node, use `node replace` if you have a replacement, or `node remove` if not.
 #[derive(Debug, Args)]

@@ -1,18 +1,19 @@
 //! The subcommands of `dynamo-ctl node`.
 
-mod config;
+pub(super) mod config;
 mod detail;
 mod drain;
 mod list;
 mod membership;
 mod reload;
+pub(super) mod restart;
 mod show;
 
 use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry = group(
     "node",
-    "Inspect, reload, drain, add and remove nodes",
+    "Inspect, drain, restart, add and remove nodes",
     &[
         subcommand::<list::NodeList>("list"),
         subcommand::<show::NodeShow>("show"),
@@ -23,6 +24,7 @@ pub(super) const GROUP: Entry = group(
         subcommand::<membership::NodeWeight>("weight"),
         subcommand::<membership::NodeZone>("zone"),
         subcommand::<drain::NodeDrain>("drain"),
+        subcommand::<restart::NodeRestart>("restart"),
         subcommand::<config::NodeConfig>("config"),
         subcommand::<reload::NodeReload>("reload"),
     ],

@@ -29,7 +29,7 @@ pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
 }
 
 /// What to review before a commit.
-pub(super) fn overview(plan: &PlanForm) -> Vec<String> {
+pub(crate) fn overview(plan: &PlanForm) -> Vec<String> {
     [summary(plan), blockers_and_warnings(plan)].concat()
 }
 

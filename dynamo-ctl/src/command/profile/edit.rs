@@ -63,6 +63,6 @@ impl Subcommand for ProfileRemove {
 }
 
 /// Unlike other profile errors, a failed write is not a usage error.
-pub(super) fn save(profiles: &dynamo_client::Profiles) -> Result<(), Problem> {
+pub(in crate::command) fn save(profiles: &dynamo_client::Profiles) -> Result<(), Problem> {
     profiles.save().map_err(|error| Problem { exit: Exit::Other, ..error.into() })
 }

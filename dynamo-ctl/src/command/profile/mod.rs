@@ -1,7 +1,7 @@
 //! The subcommands of `dynamo-ctl profile`.
 
 mod add;
-mod edit;
+pub(super) mod edit;
 mod list;
 mod show;
 

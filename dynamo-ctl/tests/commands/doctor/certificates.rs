@@ -38,6 +38,14 @@ fn connects_later(fixture: &Fixture) -> bool {
     fixture.lab.bash(&format!("{clock} dynamo-ctl doctor --jq .silent")).text().trim() == "[]"
 }
 
+/// Renews a certificate for a year, of which only some days are left.
+fn renew_long_ago(fixture: &Fixture, arguments: &str, days_left: i64) {
+    fixture.shell(&format!(
+        "LD_PRELOAD=$PWD/clock.so CLOCK_AHEAD_S={} dynamo-ctl cert renew {arguments}",
+        (days_left - 365) * 86_400
+    ));
+}
+
 /// Certificates close to expiry: first a node's, then the profile's.
 fn certificates(fixture: &mut Fixture) {
     let (authority, node) = (fixture.authority(), fixture.cluster.node(2));
@@ -50,7 +58,7 @@ fn certificates(fixture: &mut Fixture) {
         }
     };
     copied(&node, "node", &issued, "node-2");
-    fixture.expect(0, "cert renew node-2/node-2.pem --dir authority --days 10");
+    renew_long_ago(fixture, "node-2/node-2.pem --dir authority", 10);
     copied(&issued, "node-2", &node, "node");
     fixture.cluster.reload(2);
     let found = fixture.find(Check::CertificateEnds, Some("node-2"), &[]);
@@ -62,7 +70,7 @@ fn certificates(fixture: &mut Fixture) {
     fs::remove_dir_all(issued).unwrap();
     fixture.await_cleared(Check::CertificateEnds, Some("node-2"), &[]);
 
-    fixture.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
+    renew_long_ago(fixture, &format!("{}/operator.pem --dir authority", authority.display()), 2);
     let own = fixture.find(Check::CertificateEnds, None, &[]);
     assert_eq!(own.severity, "critical");
     assert!(own.what.starts_with("the certificate of the operator in profile dev expires in 1d"), "{own:?}");
@@ -168,10 +176,7 @@ fn expiring_ca(fixture: &mut Fixture) {
 
 /// The retired CA is still in `authority`, and a certificate from it would lock the node out.
 fn renewal_after_rotation(fixture: &mut Fixture) {
-    fixture.expect(
-        0,
-        &format!("cert renew {}/node.pem --dir successor --days 10", fixture.cluster.node(1).display()),
-    );
+    renew_long_ago(fixture, &format!("{}/node.pem --dir successor", fixture.cluster.node(1).display()), 10);
     reload(fixture);
     let found = fixture.find(Check::CertificateEnds, Some("node-1"), &[]);
     fixture.fix(connects_later, |fixture| fixture.run_steps(&found));

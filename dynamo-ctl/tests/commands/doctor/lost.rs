@@ -32,21 +32,20 @@ fn lost_nodes_are_removed_replaced_and_reinstalled() {
         fixture.commit(&[&down, &reaping]);
     });
 
-    let stranger = reinstall(&mut fixture, 4);
+    // The name of a former member is free.
+    reinstall(&mut fixture, 4);
+    fixture.find(Check::NotAdmitted, Some("node-4"), &[]);
     let [down, reaping] = lose(&mut fixture, 3);
     let [short, none] = [Check::ShortQuorum, Check::NoQuorum].map(|code| fixture.find(code, None, &[]));
     fixture.fix(is_whole, |fixture| {
-        fixture.run_steps(&stranger);
-        fixture.cluster.kill9(4);
-        start_empty(fixture, 4, "node-4b/node-4b");
-        fixture.find(Check::NotAdmitted, Some("node-4b"), &[]);
         let all = [&down, &reaping, &short, &none];
-        fixture.run_quoted(&all, "node replace node-3 --by node-4b --confirm node-3");
+        fixture.run_quoted(&all, "node replace node-3 --by node-4 --confirm node-3");
         fixture.commit(&all);
     });
 
     fixture.cluster.kill9(2);
-    let stranger = reinstall(&mut fixture, 2);
+    reinstall(&mut fixture, 2);
+    let stranger = fixture.find(Check::Stranger, Some("node-2"), &[]);
     fixture.fix(is_whole, |fixture| {
         fixture.run_steps(&stranger);
         fixture.cluster.kill9(2);
@@ -72,7 +71,7 @@ fn lose(fixture: &mut Fixture, n: usize) -> [Finding; 2] {
 }
 
 /// Starts a stopped node under its old name, with a certificate issued as for a new node.
-fn reinstall(fixture: &mut Fixture, n: usize) -> Finding {
+fn reinstall(fixture: &mut Fixture, n: usize) {
     let (name, file) = (format!("node-{n}"), fixture.cluster.node(n).join("node.toml"));
     let config = fs::read_to_string(&file).unwrap();
     fs::write(&file, format!("seeds = [\"{}\"]", fixture.cluster.addresses()[0])).unwrap();
@@ -83,7 +82,6 @@ fn reinstall(fixture: &mut Fixture, n: usize) -> Finding {
         &format!("cert issue --dir {} --role node --name {name} --out {name}", authority.display()),
     );
     start_empty(fixture, n, &format!("{name}/{name}"));
-    fixture.find(Check::Stranger, Some(&name), &[])
 }
 
 fn start_empty(fixture: &mut Fixture, n: usize, certificate: &str) {

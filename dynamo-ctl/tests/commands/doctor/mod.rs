@@ -14,6 +14,7 @@
 //! | `change` | the ring changes, and a member's certificate is revoked |
 //! | `storage` | blocked tombstone collection, a stale store and corruption |
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
+//! | `self_reports` | operations fail, and one node lacks a port |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
@@ -32,6 +33,7 @@ mod maintenance;
 mod network;
 mod quorums;
 mod replication;
+mod self_reports;
 mod storage;
 mod zones;
 
@@ -53,6 +55,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (maintenance::TRIGGERS, maintenance::FIXES),
     (quorums::TRIGGERS, quorums::FIXES),
     (replication::TRIGGERS, replication::FIXES),
+    (self_reports::TRIGGERS, &[]),
     (storage::TRIGGERS, storage::FIXES),
     (zones::TRIGGERS, zones::FIXES),
     (network::TRIGGERS, &[]),

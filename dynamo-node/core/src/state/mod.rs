@@ -93,7 +93,7 @@ pub struct ClusterState {
     pub members: BTreeMap<NodeId, Member>,
     /// The storage id of each member that has drawn one (`metadata/storage_id`).
     pub storage_ids: BTreeMap<NodeId, u64>,
-    /// Former members, whose ids and names are never reused (invariant M5).
+    /// Former members, whose ids are never reused (invariant M5).
     pub left: BTreeMap<NodeId, Name>,
     /// Q, which never changes.
     pub partitions: Partitions,

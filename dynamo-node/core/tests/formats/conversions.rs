@@ -95,7 +95,8 @@ fn the_two_responses_of_release_0_3_make_one_report() {
 
         // Without what protocol 3 lacks.
         let mut node: NodeReport = any(seed);
-        (node.integrity, node.process) = Default::default();
+        (node.integrity, node.process, node.failing, node.services) = Default::default();
+        (node.certificate, node.gateway_certificate) = (None, None);
         node.peers = vec![any(seed)];
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);

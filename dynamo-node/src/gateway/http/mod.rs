@@ -95,8 +95,10 @@ impl Call {
 
     /// Counts a part of a streamed response as a request of its own.
     fn count(&self, problem: Option<&Problem>) {
-        let error =
-            problem.and_then(Problem::failure).map(|Failed(code)| ErrorKey::new(code, Some(self.bucket.id)));
+        let failed = problem.and_then(Problem::failure);
+        let error = failed
+            .as_ref()
+            .map(|Failed(code, detail)| ErrorKey::new(*code, Some(self.bucket.id)).with_message(detail));
         self.caller.meter.count(1, error);
     }
 
@@ -178,9 +180,10 @@ async fn respond(
             },
             Err(failure) => with_header(refusal(failure), CONNECTION, "close"),
         };
-        let bucket =
-            || backend.bucket(&uri.path().split('/').nth(3)?.parse().ok()?).ok().map(|bucket| bucket.id);
-        meter.count(1, response.extensions().get().map(|&Failed(code)| ErrorKey::new(code, bucket())));
+        let bucket = || backend.clients().bucket_id(uri.path().split('/').nth(3)?);
+        let failed = response.extensions().get();
+        meter
+            .count(1, failed.map(|Failed(code, detail)| ErrorKey::new(*code, bucket()).with_message(detail)));
         backend.clients().http_response(response.status().as_u16());
         response
     };

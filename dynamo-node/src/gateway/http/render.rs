@@ -91,8 +91,8 @@ pub(super) struct Problem {
 }
 
 /// Marks a response as a failure, for accounting.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Failed(pub(super) ErrorCode);
+#[derive(Debug, Clone)]
+pub(super) struct Failed(pub(super) ErrorCode, pub(super) String);
 
 pub(super) fn rate_limited(limited: &RateLimited) -> HttpResponse {
     let problem = Problem::new(StatusCode::TOO_MANY_REQUESTS, ErrorCode::RateLimited, limited.to_string());
@@ -105,8 +105,10 @@ impl Problem {
         match self.code {
             ErrorCode::NotFound | ErrorCode::Siblings | ErrorCode::PreconditionFailed => None,
             // The body of a 401 keeps the general code `not-authorised`, which applications rely on.
-            _ if self.status == StatusCode::UNAUTHORIZED => Some(Failed(ErrorCode::Unauthenticated)),
-            code => Some(Failed(code)),
+            _ if self.status == StatusCode::UNAUTHORIZED => {
+                Some(Failed(ErrorCode::Unauthenticated, self.detail.clone()))
+            }
+            code => Some(Failed(code, self.detail.clone())),
         }
     }
 

@@ -107,10 +107,19 @@ impl Running {
             stats.errors.fetch_add(1, Relaxed);
             let is_probe = error.prefix != Prefix::WrongPass && find(PROBES, self.name.as_bytes()).is_some();
             let bucket = self.database.bucket().ok().flatten().map(|bucket| bucket.id);
-            Some(ErrorKey { code: error.code.filter(|_| !is_probe)?, bucket, command: Some(self.name) })
+            let key = ErrorKey { code: error.code.filter(|_| !is_probe)?, bucket, command: Some(self.name) };
+            Some(if may_quote_input(self.name, key.code) { key.into() } else { key.with_message(error) })
         });
         self.database.caller.meter.count(self.cost.into(), error);
     }
+}
+
+/// Whether an error's message may contain a secret or a value, which operators must not see.
+fn may_quote_input(command: &str, code: ErrorCode) -> bool {
+    let runs_script = command.starts_with("eval") || command == "exec" || command == "script";
+    command == "unknown"
+        || find(OTHER_COMMANDS, command.as_bytes()).is_some()
+        || (runs_script && code == ErrorCode::Malformed)
 }
 
 /// An `EXEC` fails if one of its commands does. An error that a script chooses to return is its result.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::scheduler::COMPACTION_THREADS;
 use crate::store::StoreState;
-use crate::store::datadir::reserve::{Reserve, free_bytes};
+use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
 
 /// How often free disk space is checked.
@@ -91,9 +91,10 @@ impl Maintenance {
             self.state.scheduler.wake();
             if is_time {
                 checked = Instant::now();
-                if let Err(error) = self.state.engine.delete_obsolete() {
-                    tracing::warn!(%error, "cannot delete obsolete tables");
-                }
+                self.state
+                    .engine
+                    .failing
+                    .track("delete obsolete tables", &self.state.engine.delete_obsolete());
                 self.state.check_disk();
 
                 self.check(&mut progress);
@@ -190,23 +191,21 @@ impl StoreState {
 
     /// Updates the disk usage counters and the reserve.
     pub(crate) fn check_disk(&self) {
-        match free_bytes(&self.dir) {
-            Ok(free) => {
-                self.counters.disk_free_bytes.store(free, Relaxed);
-                let reserve = Reserve::of(&self.dir);
-                if let Err(error) = reserve.balance(free, self.config.disk_free_bytes_min) {
-                    tracing::warn!(%error, "cannot resize the disk space reserve");
-                }
-                let is_full = free < self.config.disk_free_bytes_min;
-                if self.counters.is_disk_full.swap(is_full, Relaxed) != is_full {
-                    tracing::warn!(
-                        free_bytes = free,
-                        refuses_writes = is_full,
-                        "free disk space crossed the low-water mark"
-                    );
-                }
+        let (failing, free) = (&self.engine.failing, free_bytes(&self.dir));
+        failing.track("read the free disk space", &free);
+        if let Ok(free) = free {
+            self.counters.disk_free_bytes.store(free, Relaxed);
+            let balanced = Reserve::of(&self.dir).balance(free, self.config.disk_free_bytes_min);
+            failing.track("resize the disk space reserve", &balanced);
+            failing.track("create many more files", &check_inodes(&self.dir));
+            let is_full = free < self.config.disk_free_bytes_min;
+            if self.counters.is_disk_full.swap(is_full, Relaxed) != is_full {
+                tracing::warn!(
+                    free_bytes = free,
+                    refuses_writes = is_full,
+                    "free disk space crossed the low-water mark"
+                );
             }
-            Err(error) => tracing::warn!(%error, "cannot read the free disk space"),
         }
         if let Ok(used) = self.engine.disk_bytes() {
             self.counters.disk_used_bytes.store(used, Relaxed);

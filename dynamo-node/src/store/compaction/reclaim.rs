@@ -116,18 +116,16 @@ impl Reclaim {
     fn reclaim_objects(&self) -> Duration {
         let engine = &self.state.engine;
         let (tombstones, begun) = (engine.tombstones(), Instant::now());
-        match self.compact_down() {
+        let compacted = self.compact_down();
+        engine.failing.track("compact tombstones", &compacted);
+        match compacted {
             Ok(true) => {
                 let (left, took) = (engine.tombstones(), begun.elapsed());
                 let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
                 tracing::debug!(removals = tombstones, left, took_ms, "compacted tombstones");
                 took.saturating_mul(PAUSE_FACTOR).max(INTERVAL)
             }
-            Ok(false) => RETRY,
-            Err(error) => {
-                tracing::warn!(%error, "tombstone compaction failed");
-                RETRY
-            }
+            Ok(false) | Err(_) => RETRY,
         }
     }
 

@@ -189,6 +189,7 @@ impl StoreState {
         };
         if let Ok(Some(has_compacted)) = compacted {
             set_backoff(None);
+            self.engine.failing.succeeded(&compacting(space));
             return has_compacted;
         }
         if let Err(error) = compacted {
@@ -213,13 +214,15 @@ impl StoreState {
         is_corrupt
     }
 
-    /// Logs the failure. If corruption caused it, waits for the repair and returns `true`.
+    /// Reports the failure. If corruption caused it, waits for the repair and returns `true`.
     pub(crate) fn compaction_failed(&self, space: Space, due: Plan, error: &EngineError) -> bool {
-        tracing::warn!(space = space.name(), %error, "compaction failed; the tables are unchanged");
         let is_corrupt = error.is_corruption();
         if is_corrupt {
+            tracing::warn!(space = space.name(), %error, "compaction failed; the tables are unchanged");
             self.repair.suspect(space, Suspect::Tables(due.tables));
             self.repair.await_checks();
+        } else {
+            self.engine.failing.failed(&compacting(space), error);
         }
         is_corrupt
     }
@@ -267,4 +270,8 @@ impl StoreState {
     pub(crate) fn needed_bytes(&self) -> u64 {
         self.engine.memtable_bytes().max(reserve::FREE_BYTES_MIN).saturating_mul(2)
     }
+}
+
+fn compacting(space: Space) -> String {
+    format!("compact the {} keyspace", space.name())
 }

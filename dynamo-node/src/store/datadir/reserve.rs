@@ -68,6 +68,16 @@ impl Reserve {
     }
 }
 
+/// Fails if the file system is about to run out of inodes. Some file systems have no limit, and report none.
+pub(crate) fn check_inodes(dir: &Path) -> Result<(), &'static str> {
+    match rustix::fs::statvfs(dir) {
+        Ok(disk) if disk.f_favail < (disk.f_files / 20).min(10_000) => {
+            Err("the file system of the data directory has almost no free inodes; see `df -i`")
+        }
+        _ => Ok(()),
+    }
+}
+
 /// The free space of the file system that holds `dir`.
 pub(crate) fn free_bytes(dir: &Path) -> rustix::io::Result<u64> {
     let disk = rustix::fs::statvfs(dir)?;

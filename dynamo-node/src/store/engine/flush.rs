@@ -90,9 +90,7 @@ impl<'a> Flush<'a> {
                 std::thread::sleep(DESCRIPTOR_POLL);
                 written = write();
             }
-            if let Err(error) = written {
-                tracing::warn!(space = space.name(), %error, "flush failed; retrying");
-            }
+            self.engine.failing.track(&format!("flush the {} keyspace", space.name()), &written);
         }
     }
 }

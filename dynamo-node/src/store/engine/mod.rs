@@ -61,6 +61,7 @@ use super::format::layout::Space;
 pub(crate) use compaction::{LEVEL0_TABLES_MAX, MAJOR_BYTES_MAX, Plan};
 pub(crate) use error::{EngineError, EngineResult, catch_panic};
 
+use crate::failing::Failing;
 use compaction::Compactions;
 use database::{Database, Handle};
 use journal_gc::JournalGc;
@@ -88,6 +89,8 @@ pub(crate) struct Engine {
     /// The capacity of the descriptor cache.
     descriptors_max: usize,
     pub(crate) throttle: Arc<Throttle>,
+    /// The store's background work that is failing.
+    pub(crate) failing: Failing,
     pub(crate) journal_gc: JournalGc,
 }
 
@@ -117,6 +120,7 @@ impl Engine {
             live_files: Mutex::new(LiveFiles::of(path)?),
             descriptors_max: super::files::cached_max(),
             throttle,
+            failing: Failing::default(),
         })
     }
 

@@ -185,21 +185,21 @@ impl StoreState {
         while let Some((suspects, raised)) = self.repair.next() {
             let mut to_rewrite = BTreeSet::new();
             for (space, suspect) in suspects {
-                if self.poison.get().is_none()
-                    && self.check_journal()
-                    && let Err(error) = self.check_and_repair(space, &suspect, &mut to_rewrite)
-                {
-                    tracing::warn!(%error, "corruption repair failed");
+                if self.poison.get().is_none() && self.check_journal() {
+                    let repaired = self.check_and_repair(space, &suspect, &mut to_rewrite);
+                    self.engine
+                        .failing
+                        .track(&format!("repair corruption in the {} keyspace", space.name()), &repaired);
                 }
             }
             self.repair.checked(raised);
             for space in to_rewrite {
-                match self.repair_remaining(space).and_then(|()| self.rewrite(space)) {
-                    Ok(()) => _ = self.repair.repairs.fetch_add(1, Relaxed),
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot rewrite the repaired tables");
-                    }
-                }
+                let rewritten = self.repair_remaining(space).and_then(|()| self.rewrite(space));
+                self.engine.failing.track(
+                    &format!("rewrite the repaired tables of the {} keyspace", space.name()),
+                    &rewritten,
+                );
+                self.repair.repairs.fetch_add(rewritten.is_ok().into(), Relaxed);
             }
         }
     }

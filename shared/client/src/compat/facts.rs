@@ -43,7 +43,7 @@ pub struct Facts {
     pub nodes: Vec<NodeFacts>,
     /// Nodes waiting to join: their names, or their ids if the name is ambiguous.
     pub waiting: Vec<Name>,
-    /// Names of former members, which cannot be reused.
+    /// Names of former members.
     pub former: Vec<Name>,
     /// The ring change in progress.
     pub operation: Option<Operation>,
@@ -175,7 +175,7 @@ impl Facts {
     pub(crate) fn to_snapshot(&self, criteria: &Criteria) -> ClusterSnapshot {
         let (facts, criteria) = (self.clone(), self.thresholds.completed_by(criteria));
         convert_cluster!(facts => ClusterSnapshot { criteria, usage: Vec::new(), cluster_objective_ms: None,
-            replication: None })
+            replication: None, local_validity: std::collections::BTreeMap::new() })
     }
 
     pub(super) fn snapshot(&self) -> ClusterSnapshot {

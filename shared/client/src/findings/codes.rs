@@ -120,9 +120,9 @@ checks! {
         "`dynamo-ctl node list --all` lists pending nodes.",
         "Run `dynamo-ctl node join NODE`, then `dynamo-ctl plan show` and `plan commit`.";
     Stranger "stranger":
-        "A pending node has the name of a current or former member but a different node id, usually after a host was reinstalled.",
+        "A pending node has the name of a member but a different node id, usually after a host was reinstalled.",
         "`dynamo-ctl node list --all` shows both, with their ids.",
-        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, or a certificate with a new name if that member has left. Then start it with an empty store.";
+        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, then start it with an empty store.";
     Staged "staged":
         "Ring changes are staged but not committed.",
         "`dynamo-ctl plan show` previews them.",
@@ -214,7 +214,7 @@ checks! {
     CertificateEnds "certificate-ends":
         "A certificate has expired or expires soon.",
         "`dynamo-ctl cert inspect FILE` shows its subject and expiry.",
-        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key. A node reloads them on SIGHUP. If it expires with its CA, rotate the CA instead.";
+        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key, or add `--nodes` to renew all nodes at once. If it expires with its CA, rotate the CA instead.";
     AuthorityEnds "authority-ends":
         "The cluster CA expires soon, and all its certificates expire with it.",
         "`dynamo-ctl cert inspect ca.pem` shows its expiry.",
@@ -262,7 +262,7 @@ checks! {
     ClientErrors "client-errors":
         "Applications are getting errors that no other finding explains.",
         "The finding names the top client, bucket, node and error. `dynamo-ctl client errors` and `slowlog` show more.",
-        "Look for the full error in the application's log.";
+        "Fix the cause that the sample message names. The application's log has the full error.";
     StaleBackup "stale-backup":
         "Backups have stopped, or the last one is older than the `backup-age` threshold.",
         "Check the job that runs `dynamo-ctl backup create`. Tools before release 0.3 do not report their backups.",
@@ -295,6 +295,14 @@ checks! {
         "Writes need more than a link between nodes carries, so they become hints or are refused as busy.",
         "`dynamo-ctl status` shows the queueing delay and loss between zones, and `node show NODE` per peer.",
         "Write less, add bandwidth, or remove the packet loss. `dynamo-ctl client list` shows who writes the most.";
+    Failing "failing":
+        "An operation of a node failed, and has not succeeded since.",
+        "The finding has the operation and its last error. The node's log has the earlier ones.",
+        "Fix the cause of the error. The finding clears when the node's next attempt succeeds.";
+    MixedServices "mixed-services":
+        "Nodes differ in what they serve, so an application gets different results from different nodes.",
+        "`dynamo-ctl node config` shows the settings that differ.",
+        "Give all nodes the same gateway settings, and restart those that changed.";
 }
 
 impl fmt::Display for Check {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
+use std::path::PathBuf;
 
 use shared::id::{BucketId, Name, NodeId};
 use shared::map::Bucket;
@@ -10,7 +11,7 @@ use shared::token::PartitionId;
 use shared::wire::Protocol;
 use shared::wire::clients::ClientsReport;
 use shared::wire::cluster::{PartitionView, Program, Revoked, Status};
-use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::node::{NodeReport, PeerLink, ValidityPeriod};
 use shared::wire::operation::{Operation, Transfer};
 use shared::wire::plan::Change;
 use shared::wire::repair::RepairStatus;
@@ -53,7 +54,7 @@ pub struct ClusterSnapshot {
     pub nodes: Vec<Member>,
     /// Nodes waiting to join: their names, or their ids if the name is ambiguous.
     pub waiting: Vec<Name>,
-    /// Names of former members, which cannot be reused.
+    /// Names of former members.
     pub former: Vec<Name>,
     /// The ring change in progress.
     pub operation: Option<Operation>,
@@ -63,6 +64,8 @@ pub struct ClusterSnapshot {
     pub is_paused: bool,
     /// The certificates whose expiry is known.
     pub certificates: Vec<CertificateFacts>,
+    /// The validity of the certificates in local files.
+    pub(crate) local_validity: BTreeMap<PathBuf, ValidityPeriod>,
     /// The CAs that the observer trusts.
     pub authorities: Vec<AuthorityFacts>,
     /// The protocol version that every member must support.

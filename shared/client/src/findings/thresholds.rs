@@ -112,9 +112,9 @@ criteria! {
     objective_ms "objective" Time SECOND_MS,
         "objective: p99 latency target for reads and writes. Set it to what your applications need.";
     certificate_ends_ms "certificate-ends" Time 30 * DAY_MS,
-        "certificate-ends: time before expiry that triggers a warning.";
+        "certificate-ends: time before expiry that triggers a warning. The default is at most a quarter of the lifetime.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,
-        "certificate-ends: time before expiry that is critical. The default covers a weekend.";
+        "certificate-ends: time before expiry that is critical. The default covers a weekend, but is at most a tenth of the lifetime.";
     outages_least "outages-least" Count 3,
         "flapping, restarts: minimum number of outages or crashes. Planned restarts do not count.";
     outages_within_ms "outages-within" Time HOUR_MS,

@@ -1,9 +1,11 @@
 //! Builds a [`ClusterSnapshot`] from the latest reports.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use dynamo_transport::{Identity, files};
 use shared::id::Name;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, Status};
+use shared::wire::node::ValidityPeriod;
 use shared::wire::plan::Change;
 use shared::wire::replication::ReplicationReport;
 
@@ -95,6 +97,10 @@ impl Collector {
             operation: operation.cloned(),
             operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
             is_paused: view.limits.is_paused,
+            local_validity: certificates
+                .iter()
+                .filter_map(|local| Some((local.file.clone(), validity(&local.file)?)))
+                .collect(),
             certificates,
             authorities: viewpoint.authorities.clone(),
             protocol: view.protocol,
@@ -225,6 +231,12 @@ fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
     let same_name =
         view.nodes.iter().filter(|other| other.status == Status::Waiting && other.name == node.name);
     (!is_staged).then(|| if same_name.count() > 1 { id } else { node.name.clone() })
+}
+
+/// Read from the file, because the released `CertificateFacts` cannot gain a field.
+fn validity(file: &Path) -> Option<ValidityPeriod> {
+    let identity = Identity::from_pem(&files::read_pem(file.is_file().then_some(file)?).ok()?).ok()?;
+    Some(ValidityPeriod::from_seconds(identity.not_before, identity.not_after))
 }
 
 fn valid<T>(now_ms: u64, entry: Option<&(u64, T)>) -> Option<&(u64, T)> {

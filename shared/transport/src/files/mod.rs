@@ -23,17 +23,23 @@ const GROUP_READ: u32 = 0o040;
 /// Reads a configuration file in any encoding that [`shared::text`] supports. Fails as soon as the size limit
 /// is exceeded, because the file may be an endless stream.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    text::decode(&read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
+    read_text_from(File::open(path)?)
+}
+
+/// Like [`read_text`], from a stream.
+#[doc(hidden)]
+pub fn read_text_from(source: impl Read) -> io::Result<String> {
+    text::decode(&read(source)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
 }
 
 /// Reads a PEM file and normalizes its line breaks. Errors never include the file's contents.
 pub fn read_pem(path: &Path) -> io::Result<String> {
-    pem::read(&read(path)?).map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
+    pem::read(&read(File::open(path)?)?).map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
 }
 
-fn read(path: &Path) -> io::Result<Vec<u8>> {
+fn read(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    File::open(path)?.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+    source.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > TEXT_BYTES_MAX {
         let reason = format!("the file exceeds the limit of {TEXT_BYTES_MAX} bytes");
         return Err(io::Error::new(ErrorKind::FileTooLarge, reason));
@@ -45,7 +51,8 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 ///
 /// Writes and syncs a temporary file before renaming it, so a crash leaves either the old or the new
 /// contents.
-pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
+#[doc(hidden)]
+pub fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(parent_dir(path))?;
     let mut temp_path = path.as_os_str().to_owned();
     temp_path.push(".new");

@@ -130,6 +130,15 @@ pub(crate) fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, String> 
     })
 }
 
+/// All private keys, requiring at least one.
+pub(crate) fn private_keys(text: &str) -> Result<Vec<PrivateKeyDer<'static>>, String> {
+    let first = private_key(text)?;
+    let text = normalize(text);
+    Ok(std::iter::once(first)
+        .chain(PrivateKeyDer::pem_slice_iter(text.as_bytes()).skip(1).flatten())
+        .collect())
+}
+
 /// The error for a missing section, which names any unsupported section found instead.
 fn missing_section_error(text: &str) -> String {
     let other = OTHER_BLOCKS.iter().find(|(label, _)| text.contains(&format!("{BEGIN}{label}{DASHES}")));

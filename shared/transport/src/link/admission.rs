@@ -159,9 +159,15 @@ pub(crate) fn negotiated_protocol(connection: &quinn::Connection) -> Option<(Pla
 }
 
 fn identity_of(connection: &quinn::Connection) -> Result<Identity, NotAnIdentity> {
+    Ok(identity_with_access(connection)?.0)
+}
+
+pub(crate) fn identity_with_access(
+    connection: &quinn::Connection,
+) -> Result<(Identity, bool), NotAnIdentity> {
     let chain = connection.peer_identity().and_then(|any| any.downcast::<Vec<CertificateDer<'_>>>().ok());
     let own = chain.as_deref().and_then(|chain| chain.first());
-    Identity::from_der(own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))?)
+    Identity::with_access(own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))?)
 }
 
 /// Converts an IPv4-mapped address from a dual-stack socket back to IPv4.

@@ -185,6 +185,12 @@ impl Connection {
         &self.link().peer.identity
     }
 
+    /// Whether the peer has a reader's certificate. This parses it.
+    #[doc(hidden)]
+    pub fn is_reader(&self) -> bool {
+        !matches!(super::admission::identity_with_access(&self.link().quinn), Ok((_, false)))
+    }
+
     /// The negotiated plane.
     pub fn plane(&self) -> Plane {
         self.link().peer.plane

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose, PKCS_ED25519, SanType,
+    KeyPair, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SanType, SignatureAlgorithm,
 };
 use rustls::pki_types::CertificateDer;
 use shared::id::{ClusterId, Name, NodeId};
@@ -19,7 +19,8 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use crate::files;
 use crate::files::pem;
 use crate::pki::credentials::date;
-use crate::pki::identity::{Identity, NotAnIdentity, Role, hexadecimal, uri_of};
+use crate::pki::identity::{Identity, NotAnIdentity, READER, Role, hexadecimal, uri_of};
+use crate::pki::renewal::replacement_steps;
 use crate::pki::tls::NODE_DNS_NAME;
 use crate::settings::Clock;
 
@@ -272,14 +273,60 @@ impl Authority {
         window: Window,
         names: &[String],
     ) -> Result<Issued, AuthorityError> {
+        self.issue_as(subject.role().as_str(), subject, window, names)
+    }
+
+    /// Like [`Self::issue_for`], for a client that may not write.
+    #[doc(hidden)]
+    pub fn issue_reader(
+        &self,
+        name: Name,
+        window: Window,
+        names: &[String],
+    ) -> Result<Issued, AuthorityError> {
+        self.issue_as(READER, &Subject::Client(name), window, names)
+    }
+
+    /// Like [`Self::issue_for`], for the Ed25519 public key of a [`NewKey`](super::renewal::NewKey). Returns the certificate.
+    #[doc(hidden)]
+    pub fn certify(
+        &self,
+        subject: &Subject,
+        window: Window,
+        names: &[String],
+        public_key: &[u8],
+    ) -> Result<String, AuthorityError> {
+        self.sign(subject.role().as_str(), subject, window, names, &Ed25519PublicKey(public_key))
+    }
+
+    fn issue_as(
+        &self,
+        role: &str,
+        subject: &Subject,
+        window: Window,
+        names: &[String],
+    ) -> Result<Issued, AuthorityError> {
+        let key = KeyPair::generate_for(&PKCS_ED25519)?;
+        let certificate_pem = self.sign(role, subject, window, names, &key)?;
+        let identity = Identity::from_pem(&certificate_pem)?;
+        Ok(Issued { certificate_pem, key_pem: pem::encode_key(key.serialized_der()), identity })
+    }
+
+    fn sign(
+        &self,
+        role: &str,
+        subject: &Subject,
+        window: Window,
+        names: &[String],
+        key: &impl PublicKeyData,
+    ) -> Result<String, AuthorityError> {
         let ends = self.window.not_after;
         if window.not_before >= ends {
             return Err(AuthorityError::Ended { not_after: ends });
         }
         let window = Window { not_after: window.not_after.min(ends), ..window };
-        let key = KeyPair::generate_for(&PKCS_ED25519)?;
         let mut params = params(window, subject.name().as_str())?;
-        let uri = uri_of(self.cluster, subject.role(), subject.node(), subject.name());
+        let uri = uri_of(self.cluster, role, subject.node(), subject.name());
         params.subject_alt_names = vec![SanType::URI(uri.try_into()?)];
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -292,9 +339,19 @@ impl Authority {
             params.subject_alt_names.push(subject_alt_name(name)?);
         }
         params.use_authority_key_identifier_extension = true;
-        let certificate_pem = params.signed_by(&key, &self.issuer)?.pem();
-        let identity = Identity::from_pem(&certificate_pem)?;
-        Ok(Issued { certificate_pem, key_pem: pem::encode_key(key.serialized_der()), identity })
+        Ok(params.signed_by(key, &self.issuer)?.pem())
+    }
+}
+
+struct Ed25519PublicKey<'a>(&'a [u8]);
+
+impl PublicKeyData for Ed25519PublicKey<'_> {
+    fn der_bytes(&self) -> &[u8] {
+        self.0
+    }
+
+    fn algorithm(&self) -> &'static SignatureAlgorithm {
+        &PKCS_ED25519
     }
 }
 
@@ -315,9 +372,12 @@ impl std::fmt::Debug for Issued {
 }
 
 impl Issued {
-    /// Writes the certificate (mode 0644) and key (0600), creating missing directories (0700).
+    /// Writes the certificate (mode 0644) and key (0600), creating missing directories (0700). If it replaces a pair, a crash
+    /// leaves a usable one.
     pub fn write(&self, certificate: &Path, key: &Path) -> Result<(), AuthorityError> {
-        write_pair(certificate, &self.certificate_pem, key, &self.key_pem)
+        replacement_steps(certificate, &self.certificate_pem, key, &self.key_pem)
+            .iter()
+            .try_for_each(|(path, contents, mode)| write(path, contents, *mode))
     }
 }
 
@@ -327,15 +387,16 @@ fn write_pair(
     key: &Path,
     key_pem: &str,
 ) -> Result<(), AuthorityError> {
-    let write = |path: &Path, contents: &str, mode| {
-        files::write(path, contents, mode).map_err(|source| AuthorityError::File {
-            verb: "write",
-            path: path.to_owned(),
-            source,
-        })
-    };
     write(key, key_pem, 0o600)?;
     write(certificate, certificate_pem, 0o644)
+}
+
+fn write(path: &Path, contents: &str, mode: u32) -> Result<(), AuthorityError> {
+    files::write(path, contents, mode).map_err(|source| AuthorityError::File {
+        verb: "write",
+        path: path.to_owned(),
+        source,
+    })
 }
 
 /// Converts a host name or IP address to a subject alternative name.

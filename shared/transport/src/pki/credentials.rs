@@ -7,13 +7,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::CertificateError;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::sign::CertifiedKey;
 
 use crate::files;
 use crate::files::pem;
 use crate::pki::authority::AuthorityInfo;
-use crate::pki::identity::{Identity, NotAnIdentity};
+use crate::pki::identity::{Identity, NotAnIdentity, Role};
 use crate::pki::reset_keys::ResetSecrets;
 use crate::pki::tls;
 use crate::pki::trust::Trust;
@@ -113,6 +114,7 @@ pub enum CredentialsError {
 pub struct Credentials {
     pub(crate) identity: Arc<Identity>,
     authorities: Arc<[String]>,
+    issuers: Arc<[String]>,
     expired: Arc<[String]>,
     pub(crate) trust: Trust,
     pub(crate) key: Arc<CertifiedKey>,
@@ -132,6 +134,16 @@ struct Paths<'a> {
     key: &'a Path,
 }
 
+impl Paths<'_> {
+    fn in_memory() -> Self {
+        Self {
+            authority: Path::new("(authority)"),
+            certificate: Path::new("(certificate)"),
+            key: Path::new("(key)"),
+        }
+    }
+}
+
 impl Credentials {
     /// Loads and validates the CA bundle, the certificate with any intermediates, and the private key.
     pub fn read(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
@@ -147,12 +159,7 @@ impl Credentials {
         key_pem: &str,
         clock: &Clock,
     ) -> Result<Self, CredentialsError> {
-        let paths = Paths {
-            authority: Path::new("(authority)"),
-            certificate: Path::new("(certificate)"),
-            key: Path::new("(key)"),
-        };
-        Self::validate(&paths, authority_pem, certificate_pem, key_pem, clock)
+        Self::validate(&Paths::in_memory(), authority_pem, certificate_pem, key_pem, clock)
     }
 
     /// The identity in the certificate.
@@ -163,6 +170,18 @@ impl Credentials {
     /// The subject and expiry date of each trusted CA.
     pub fn authorities(&self) -> &[String] {
         &self.authorities
+    }
+
+    /// The subject of each trusted CA, as in [`Identity::issuer`].
+    #[doc(hidden)]
+    pub fn trusted_issuers(&self) -> &[String] {
+        &self.issuers
+    }
+
+    /// The certificate and its intermediates.
+    #[doc(hidden)]
+    pub fn certificate_pem(&self) -> String {
+        self.key.cert.iter().map(|der| pem::encode_certificate(der)).collect()
     }
 
     /// The subject and expiry date of each expired CA in the bundle. These are not trusted.
@@ -194,16 +213,81 @@ impl Credentials {
             some.iter().map(|(_, authority)| describe_authority(authority)).collect()
         };
         let (trusted, expired) = (describe_all(&unexpired), describe_all(&expired));
-        // Include expired CAs, so that their certificates are rejected as expired rather than unknown.
-        let trust = authorities.iter().map(|(der, authority)| (der.clone(), authority.not_after)).collect();
-        let trust = Trust::new(trust).map_err(|error| unusable(paths.authority, &error))?;
+        let trust = trust(paths.authority, &authorities)?;
         let chain = certificates(paths.certificate, certificate_pem)?;
-        let key = pem::private_key(key_pem).map_err(|reason| malformed(paths.key, "private key", &reason))?;
+        let key = matching_key(paths.key, key_pem, &chain)?;
         let identity = verify_chain(paths, &authorities, &trust, &chain, clock)?;
+        if identity.role == Role::Node {
+            verify_server(paths.certificate, &trust, &chain, clock)?;
+        }
         let reset = ResetSecrets::of(key.secret_der());
         let key = certified_key(paths.certificate, paths.key, chain, key)?;
-        Ok(Self { identity: Arc::new(identity), authorities: trusted, expired, trust, key, reset })
+        let issuers = unexpired.iter().map(|(_, authority)| authority.name.clone()).collect();
+        Ok(Self { identity: Arc::new(identity), authorities: trusted, issuers, expired, trust, key, reset })
     }
+}
+
+/// Verifies a certificate without its key, and returns its identity.
+#[doc(hidden)]
+pub fn verify(
+    authority_pem: &str,
+    certificate_pem: &str,
+    clock: &Clock,
+) -> Result<Identity, CredentialsError> {
+    let paths = Paths::in_memory();
+    let authorities = authorities(paths.authority, authority_pem)?;
+    let trust = trust(paths.authority, &authorities)?;
+    verify_chain(&paths, &authorities, &trust, &certificates(paths.certificate, certificate_pem)?, clock)
+}
+
+/// Includes expired CAs, so that their certificates are rejected as expired rather than unknown.
+fn trust(
+    path: &Path,
+    authorities: &[(CertificateDer<'static>, AuthorityInfo)],
+) -> Result<Trust, CredentialsError> {
+    let anchors = authorities.iter().map(|(der, authority)| (der.clone(), authority.not_after)).collect();
+    Trust::new(anchors).map_err(|error| unusable(path, &error))
+}
+
+/// Checks a node's certificate as its peers and clients will. Another CA may have left out what they need.
+fn verify_server(
+    path: &Path,
+    trust: &Trust,
+    chain: &[CertificateDer<'static>],
+    clock: &Clock,
+) -> Result<(), CredentialsError> {
+    let Some((leaf, intermediates)) = chain.split_first() else { return Ok(()) };
+    let name = ServerName::try_from(tls::NODE_DNS_NAME).map_err(|error| unusable(path, &error))?;
+    let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(clock.now()));
+    let Err(error) = trust.server_verifier().verify_server_cert(leaf, intermediates, &name, &[], now) else {
+        return Ok(());
+    };
+    let lacks = match error {
+        rustls::Error::InvalidCertificate(
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
+        ) => {
+            format!("the subject alternative name DNS:{}", tls::NODE_DNS_NAME)
+        }
+        rustls::Error::InvalidCertificate(
+            CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. },
+        ) => "the extended key usage serverAuth".to_owned(),
+        other => return Err(unusable(path, &other)),
+    };
+    Err(unusable(path, &format!("a node certificate needs {lacks}; see dynamo-authority(7)")))
+}
+
+/// The key of a certificate, or else the first. While a pair is being replaced, its key file has both keys.
+pub(crate) fn matching_key(
+    path: &Path,
+    text: &str,
+    chain: &[CertificateDer<'static>],
+) -> Result<PrivateKeyDer<'static>, CredentialsError> {
+    let mut keys = pem::private_keys(text).map_err(|reason| malformed(path, "private key", &reason))?;
+    let matches = |key: &PrivateKeyDer<'static>| {
+        CertifiedKey::from_der(chain.to_vec(), key.clone_key(), &tls::provider()).is_ok()
+    };
+    let index = if keys.len() > 1 { keys.iter().position(matches) } else { None };
+    Ok(keys.swap_remove(index.unwrap_or(0)))
 }
 
 pub(crate) fn read_pem(path: &Path) -> Result<String, CredentialsError> {

@@ -2,8 +2,10 @@
 //!
 //! ```text
 //! dynamo://<cluster: 32 hexadecimal digits>/node/<node: 16 hexadecimal digits>/<name>
-//! dynamo://<cluster: 32 hexadecimal digits>/admin/<name>          likewise operator, client
+//! dynamo://<cluster: 32 hexadecimal digits>/admin/<name>          likewise operator, client, reader
 //! ```
+//!
+//! A reader is a client that may not write. Releases before 0.4 cannot parse that URI, so they reject the certificate.
 //!
 //! A certificate must have exactly one such URI. This module only parses it; TLS verifies the certificate.
 
@@ -17,6 +19,10 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use crate::files::pem;
 
 const SCHEME: &str = "dynamo://";
+
+/// The role in a reader's URI. Its [`Identity`] has [`Role::Client`], because that released type cannot grow.
+#[doc(hidden)]
+pub const READER: &str = "reader";
 
 /// The permissions that a certificate grants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -120,6 +126,18 @@ impl Identity {
 
     /// Parses the identity of a DER certificate.
     pub fn from_der(der: &[u8]) -> Result<Self, NotAnIdentity> {
+        Ok(Self::with_access(der)?.0)
+    }
+
+    /// Whether a PEM certificate is a reader's.
+    #[doc(hidden)]
+    pub fn is_reader(pem: &str) -> bool {
+        pem::certificate(pem).is_ok_and(|der| Self::with_access(&der).is_ok_and(|(_, is_reader)| is_reader))
+    }
+
+    /// Like [`Self::from_der`], and also returns whether the certificate is a reader's.
+    #[doc(hidden)]
+    pub fn with_access(der: &[u8]) -> Result<(Self, bool), NotAnIdentity> {
         let unreadable = |error: &dyn fmt::Display| NotAnIdentity::Unreadable(error.to_string());
         let (_, certificate) = X509Certificate::from_der(der).map_err(|error| unreadable(&error))?;
         let named = certificate.subject_alternative_name().map_err(|error| unreadable(&error))?;
@@ -136,11 +154,11 @@ impl Identity {
             [uri] => *uri,
             several => return Err(NotAnIdentity::Several(several.len())),
         };
-        let (cluster, role, node, name) = parse(uri)
-            .filter(|(cluster, role, node, name)| uri_of(*cluster, *role, *node, name) == uri)
+        let (cluster, role, word, node, name) = parse(uri)
+            .filter(|(cluster, _, word, node, name)| uri_of(*cluster, word, *node, name) == uri)
             .ok_or_else(|| NotAnIdentity::Malformed(uri.to_owned()))?;
         let seconds = |time: i64| u64::try_from(time).unwrap_or(0);
-        Ok(Self {
+        let identity = Self {
             cluster,
             role,
             name,
@@ -149,25 +167,27 @@ impl Identity {
             serial: hexadecimal(certificate.raw_serial()),
             not_before: seconds(certificate.validity().not_before.timestamp()),
             not_after: seconds(certificate.validity().not_after.timestamp()),
-        })
+        };
+        Ok((identity, word == READER))
     }
 }
 
 /// Encodes an identity as a URI.
-pub(crate) fn uri_of(cluster: ClusterId, role: Role, node: Option<NodeId>, name: &Name) -> String {
+pub(crate) fn uri_of(cluster: ClusterId, role: &str, node: Option<NodeId>, name: &Name) -> String {
     match node {
         Some(node) => format!("{SCHEME}{cluster}/{role}/{node}/{name}"),
         None => format!("{SCHEME}{cluster}/{role}/{name}"),
     }
 }
 
-fn parse(uri: &str) -> Option<(ClusterId, Role, Option<NodeId>, Name)> {
+fn parse(uri: &str) -> Option<(ClusterId, Role, &str, Option<NodeId>, Name)> {
     let mut parts = uri.strip_prefix(SCHEME)?.split('/');
     let cluster = parts.next()?.parse().ok()?;
-    let role = Role::from_name(parts.next()?)?;
+    let word = parts.next()?;
+    let role = if word == READER { Role::Client } else { Role::from_name(word)? };
     let node = if role == Role::Node { Some(parts.next()?.parse().ok()?) } else { None };
     let name = parts.next()?.parse().ok()?;
-    parts.next().is_none().then_some((cluster, role, node, name))
+    parts.next().is_none().then_some((cluster, role, word, node, name))
 }
 
 /// Lower-case hexadecimal digits.
@@ -187,11 +207,11 @@ mod tests {
     fn identity_uri_round_trips() {
         let cluster = ClusterId(7);
         let name: Name = "node-1".parse().unwrap();
-        let uri = uri_of(cluster, Role::Node, Some(NodeId(9)), &name);
+        let uri = uri_of(cluster, "node", Some(NodeId(9)), &name);
         assert_eq!(uri, "dynamo://00000000000000000000000000000007/node/0000000000000009/node-1");
-        assert_eq!(parse(&uri), Some((cluster, Role::Node, Some(NodeId(9)), name.clone())));
-        let uri = uri_of(cluster, Role::Admin, None, &name);
-        assert_eq!(parse(&uri), Some((cluster, Role::Admin, None, name)));
+        assert_eq!(parse(&uri), Some((cluster, Role::Node, "node", Some(NodeId(9)), name.clone())));
+        let uri = uri_of(cluster, "admin", None, &name);
+        assert_eq!(parse(&uri), Some((cluster, Role::Admin, "admin", None, name)));
     }
 
     #[test]

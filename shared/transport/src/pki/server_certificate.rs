@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use rustls::sign::CertifiedKey;
 
-use crate::files::pem;
 use crate::pki::credentials::{self, CredentialsError, malformed, unusable};
 use crate::settings::Clock;
 
@@ -14,6 +13,7 @@ use crate::settings::Clock;
 pub struct ServerCertificate {
     pub(crate) key: Arc<CertifiedKey>,
     subject: String,
+    not_before: u64,
     not_after: u64,
 }
 
@@ -21,8 +21,7 @@ impl ServerCertificate {
     /// Reads a chain, leaf first, and its key. Checks that they match and that the leaf is valid now; clients verify the rest.
     pub fn read(certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
         let chain = credentials::certificates(certificate, &credentials::read_pem(certificate)?)?;
-        let private = pem::private_key(&credentials::read_key(key)?)
-            .map_err(|reason| malformed(key, "private key", &reason))?;
+        let private = credentials::matching_key(key, &credentials::read_key(key)?, &chain)?;
         let leaf = chain.first().ok_or_else(|| malformed(certificate, "certificate", &"it is empty"))?;
         let (_, leaf) =
             x509_parser::parse_x509_certificate(leaf).map_err(|error| unusable(certificate, &error))?;
@@ -30,7 +29,18 @@ impl ServerCertificate {
             .map(|time| u64::try_from(time.timestamp()).unwrap_or(0));
         credentials::check_validity(certificate, not_before, not_after, Clock::system().now())?;
         let subject = leaf.subject().to_string();
-        Ok(Self { key: credentials::certified_key(certificate, key, chain, private)?, subject, not_after })
+        Ok(Self {
+            key: credentials::certified_key(certificate, key, chain, private)?,
+            subject,
+            not_before,
+            not_after,
+        })
+    }
+
+    /// The start of validity, in Unix seconds.
+    #[doc(hidden)]
+    pub fn not_before(&self) -> u64 {
+        self.not_before
     }
 
     /// The expiry time, in Unix seconds.

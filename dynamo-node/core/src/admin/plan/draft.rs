@@ -275,13 +275,13 @@ impl<'a> Draft<'a> {
     }
 
     fn no_member(&self, name: &Name) -> Rejection {
-        let (what, hint) = if self.input.left.values().any(|former| former == name) {
-            (format!("{name} has left the cluster"), "see `ring history`".to_owned())
-        } else if !self.input.waiting_named(name).is_empty() {
+        let (what, hint) = if !self.input.waiting_named(name).is_empty() {
             (
                 format!("{name} is waiting to join and is not a member yet"),
                 format!("stage `node join {name}` to add it"),
             )
+        } else if self.input.left.values().any(|former| former == name) {
+            (format!("{name} has left the cluster"), "see `ring history`".to_owned())
         } else {
             (format!("no member is named {name}"), "see `node list`".to_owned())
         };
@@ -297,13 +297,11 @@ impl<'a> Draft<'a> {
         if input.member(name).is_some() {
             return Err(name_taken(name, !waiting_named.is_empty()));
         }
-        if input.left.values().any(|former| former == name) {
-            return Err(Rejection::conflict(
-                format!("{name} has left the cluster, and its name and id cannot be reused"),
-                "issue a certificate with another name, and start the node with an empty store",
-            ));
-        }
         match waiting_named.as_slice() {
+            [] if input.left.values().any(|former| former == name) => Err(Rejection::conflict(
+                format!("{name} has left the cluster, and its id cannot be reused"),
+                "issue it a new certificate, and start it with an empty store",
+            )),
             [] => Err(Rejection::conflict(
                 format!("no waiting node named {name} has been seen recently"),
                 format!(

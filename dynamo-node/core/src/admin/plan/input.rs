@@ -33,7 +33,7 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) buckets: &'a BTreeMap<BucketId, Bucket>,
     pub(crate) ring: &'a Ring,
     pub(crate) members: &'a BTreeMap<NodeId, Member>,
-    /// Former members, whose ids and names are never reused.
+    /// Former members, whose ids are never reused.
     pub(crate) left: &'a BTreeMap<NodeId, Name>,
     /// Recently seen nodes that have an empty store and are waiting to join.
     pub(crate) waiting: &'a BTreeMap<NodeId, WaitingNode>,

@@ -65,11 +65,11 @@ fn rotation(snapshot: &ClusterSnapshot, before: &[&AuthorityFacts]) -> Diagnosis
             format!("CA rotation in progress: the old CA issued the certificate of {}", abbreviate(&whose));
         let command = super::certificates::renewal_with_ca(snapshot, first, "successor");
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, command)
-            .advise("once every node has loaded the new ca.pem, reissue these certificates, install them and send SIGHUP")
+            .advise("once every node has loaded the new ca.pem, reissue these certificates and install them")
     } else if unseen.is_empty() {
         let what = "CA rotation is nearly complete: all known certificates are from the new CA";
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "cert retire --dir successor").advise(
-            "once all other clients have new certificates, retire the old CA, copy ca.pem to every node and profile, and send SIGHUP",
+            "once all other clients have new certificates, retire the old CA, and copy ca.pem to every node and profile",
         )
     } else {
         let what = format!("CA rotation in progress: the certificate of {} is unknown", abbreviate(&unseen));

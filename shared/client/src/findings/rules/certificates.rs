@@ -1,34 +1,28 @@
 //! Findings about certificate expiry.
 
+use shared::wire::node::ValidityPeriod;
+
 use crate::findings::format::{date, time};
 use crate::findings::{
-    CertificateFacts, Check, ClusterSnapshot, Diagnosis, Member, Risk, Severity, Step, remedy,
+    CertificateFacts, Check, ClusterSnapshot, Criteria, Diagnosis, Member, Risk, Severity, Step, remedy,
 };
 use crate::shell::quoted;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
-    let criteria = &snapshot.criteria;
+    findings.extend(
+        snapshot
+            .responding()
+            .filter_map(|(node, report)| gateway(snapshot, node, report.gateway_certificate?)),
+    );
     let is_given_up = |certificate: &CertificateFacts| {
         owner(snapshot, certificate).is_some_and(|node| snapshot.is_given_up(node.node))
     };
     for certificate in snapshot.certificates.iter().filter(|certificate| !is_given_up(certificate)) {
-        let left_ms = certificate.until_ms.map(|until_ms| until_ms.saturating_sub(snapshot.now_ms));
-        let (severity, when) = match left_ms {
-            None => (Severity::Critical, "has expired, or is not valid yet".to_owned()),
-            Some(0) => (
-                Severity::Critical,
-                format!("expired at {}", snapshot.clock_time(certificate.until_ms.unwrap_or(0))),
-            ),
-            Some(left) if left < criteria.certificate_urgent_ms => {
-                (Severity::Critical, format!("expires in {}", time(left)))
-            }
-            Some(left) if left < criteria.certificate_ends_ms => {
-                (Severity::Warning, format!("expires in {}", time(left)))
-            }
-            Some(_) => continue,
-        };
+        // Renewal gains no time for a certificate that ends with its CA, however short-lived it is.
+        let validity = validity(snapshot, certificate).filter(|_| !expires_with_ca(snapshot, certificate));
+        let Some((severity, when)) = expiry(snapshot, certificate.until_ms, validity) else { continue };
         let advice = if certificate.node.is_some() {
-            "renew it on the CA host, install the new certificate and key on the node, and send SIGHUP"
+            "renew it on the CA host, and install the new certificate and key on the node; dynamo-authority(7) shows how to renew all nodes at once"
         } else {
             "renew it on the CA host, and install both the new certificate and the new key"
         };
@@ -63,6 +57,72 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
         }
         findings.push(finding);
     }
+}
+
+/// The severity and a description, if a certificate has expired or soon will.
+fn expiry(
+    snapshot: &ClusterSnapshot,
+    until_ms: Option<u64>,
+    validity: Option<ValidityPeriod>,
+) -> Option<(Severity, String)> {
+    let Some(until_ms) = until_ms else {
+        return Some((Severity::Critical, "has expired, or is not valid yet".to_owned()));
+    };
+    let (criteria, defaults) = (&snapshot.criteria, Criteria::default());
+    // A threshold that the operator has set applies as it is.
+    let scaled = |ms: u64, default_ms: u64, scale: fn(ValidityPeriod, u64) -> u64| {
+        validity.filter(|_| ms == default_ms).map_or(ms, |validity| scale(validity, ms))
+    };
+    let severity = match until_ms.saturating_sub(snapshot.now_ms) {
+        0 => return Some((Severity::Critical, format!("expired at {}", snapshot.clock_time(until_ms)))),
+        left if left
+            < scaled(
+                criteria.certificate_urgent_ms,
+                defaults.certificate_urgent_ms,
+                ValidityPeriod::urgent_ms,
+            ) =>
+        {
+            Severity::Critical
+        }
+        left if left
+            < scaled(
+                criteria.certificate_ends_ms,
+                defaults.certificate_ends_ms,
+                ValidityPeriod::warning_ms,
+            ) =>
+        {
+            Severity::Warning
+        }
+        _ => return None,
+    };
+    Some((severity, format!("expires in {}", time(until_ms - snapshot.now_ms))))
+}
+
+/// A node that is down is assumed to have the longest lifetime among its peers.
+fn validity(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> Option<ValidityPeriod> {
+    let Some(node) = owner(snapshot, certificate) else {
+        return snapshot.local_validity.get(&certificate.file).copied();
+    };
+    match &node.observed {
+        Ok(report) => report.certificate,
+        Err(_) => snapshot
+            .responding()
+            .filter_map(|(_, report)| report.certificate)
+            .max_by_key(|validity| validity.lifetime_ms()),
+    }
+}
+
+fn gateway(snapshot: &ClusterSnapshot, node: &Member, validity: ValidityPeriod) -> Option<Diagnosis> {
+    let ((severity, when), name) = (expiry(snapshot, Some(validity.until_ms), Some(validity))?, &node.name);
+    let what = format!("the gateway certificate of {name} {when}");
+    Some(
+        Diagnosis::new(severity, Check::CertificateEnds, what, format!("node config {name}"))
+            .of(name)
+            .with_evidence(format!("valid until {}", date(validity.until_ms)))
+            .advise(
+                "replace the files that gateway.cert and gateway.key name; the node loads them by itself",
+            ),
+    )
 }
 
 fn expires_with_ca(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> bool {
@@ -149,6 +209,34 @@ mod tests {
     use crate::findings::sample::{NOON_MS, healthy, none, only};
 
     const DAY_MS: u64 = 86_400_000;
+
+    #[test]
+    fn warnings_scale_with_the_lifetime_unless_a_threshold_is_set() {
+        const HOUR_MS: u64 = 3_600_000;
+        let with_hours_left = |hours: u64| {
+            let mut snapshot = healthy();
+            snapshot.now_ms += 24 * HOUR_MS;
+            let until_ms = snapshot.now_ms + hours * HOUR_MS;
+            crate::findings::sample::report_mut(&mut snapshot, 1).gateway_certificate =
+                Some(ValidityPeriod { since_ms: until_ms - 24 * HOUR_MS, until_ms });
+            snapshot
+        };
+        let severity = |snapshot: &ClusterSnapshot| {
+            snapshot
+                .diagnose()
+                .into_iter()
+                .find(|found| found.code == Check::CertificateEnds)
+                .map(|found| found.severity)
+        };
+        let severities = [23, 7, 5, 2, 0].map(|hours| severity(&with_hours_left(hours)));
+        assert_eq!(
+            severities,
+            [None, None, Some(Severity::Warning), Some(Severity::Critical), Some(Severity::Critical)]
+        );
+        let mut explicit = with_hours_left(11);
+        explicit.criteria.certificate_ends_ms = 12 * HOUR_MS;
+        assert_eq!(severity(&explicit), Some(Severity::Warning));
+    }
 
     #[test]
     fn certificate_expiry_warns_then_becomes_critical() {

@@ -122,9 +122,7 @@ fn isolated_node(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
                 date(revoked.at_ms),
                 revoked.by
             ))
-            .advise(
-                "to keep the node, renew its certificate, install the certificate and key, and send SIGHUP",
-            )
+            .advise("to keep the node, renew its certificate, and install the certificate and key")
     } else {
         let since_ms = snapshot.nodes.iter().filter_map(|reporter| heard_ms(reporter, node)).max();
         let what = format!(

@@ -20,6 +20,7 @@ mod quorums;
 mod releases;
 mod replication;
 mod requests;
+mod self_reports;
 mod sibling_limit;
 mod slow_clients;
 mod slow_replicas;
@@ -51,6 +52,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     releases::run_checks,
     replication::run_checks,
     maintenance::run_checks,
+    self_reports::run_checks,
     past::run_checks,
     clock_skew::run_checks,
 ];

@@ -8,7 +8,6 @@ use shared::wire::vitals::{EpisodeKind, Loss};
 use super::{certificates, integrity};
 use crate::findings::format::{abbreviate, count, size, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
-use crate::near::free_name;
 use crate::shell::quoted;
 
 /// The time that a member with an empty store may take to contact its peers.
@@ -32,10 +31,6 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     for name in &snapshot.waiting {
         if let Some(member) = snapshot.nodes.iter().find(|node| node.name == *name) {
             findings.push(name_conflict(snapshot, member));
-            continue;
-        }
-        if snapshot.former.contains(name) {
-            findings.push(reused_name(snapshot, name));
             continue;
         }
         let what = format!("{name} is waiting to join");
@@ -77,23 +72,7 @@ fn name_conflict(snapshot: &ClusterSnapshot, member: &Member) -> Diagnosis {
         .advise("this certificate gives the new host that member's identity; start it with an empty store and it rebuilds from its peers")
 }
 
-/// A pending node reuses the name of a former member.
-fn reused_name(snapshot: &ClusterSnapshot, name: &Name) -> Diagnosis {
-    let members = snapshot.nodes.iter().map(|node| &node.name);
-    let known: Vec<&Name> = members.chain(&snapshot.waiting).chain(&snapshot.former).collect();
-    let free = free_name(name, &known);
-    let what = format!("pending node {name} has the name of a former member");
-    let command = format!(
-        "cert issue --dir {} --role node --name {free} --out {free}",
-        snapshot.viewpoint.authority_word()
-    );
-    Diagnosis::new(Severity::Note, Check::Stranger, what, command)
-        .of(name)
-        .with_evidence("names and ids of former members cannot be reused")
-        .advise("restart it with this new certificate and an empty store, and it can join")
-}
-
-/// A node that was declared lost never returns under its name, so no action is needed.
+/// A node that was declared lost never returns under its id, so no action is needed.
 fn declared_lost(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
     let name = &node.name;
     let command = snapshot
@@ -424,10 +403,6 @@ mod tests {
         );
         assert_eq!(summary_of(&snapshot, "late").0, Severity::Warning);
         snapshot.former = snapshot.waiting.clone();
-        assert!(none(&snapshot, "not-admitted"), "it cannot join");
-        assert_eq!(
-            summary_of(&snapshot, "stranger").2,
-            "cert issue --dir authority --role node --name node-9b --out node-9b"
-        );
+        assert!(none(&snapshot, "stranger") && !none(&snapshot, "not-admitted"), "a former name can return");
     }
 }

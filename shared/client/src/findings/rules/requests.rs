@@ -23,6 +23,7 @@ enum Class {
     Oversized,
     Unsupported,
     RateLimited,
+    Tls,
     Unexplained,
 }
 
@@ -142,6 +143,7 @@ fn class(errors: &ClientErrors) -> Class {
         ErrorCode::ValueTooLong => Class::Oversized,
         ErrorCode::RefusedCommand => Class::Unsupported,
         ErrorCode::RateLimited => Class::RateLimited,
+        ErrorCode::TlsHandshake => Class::Tls,
         _ => Class::Unexplained,
     }
 }
@@ -190,7 +192,12 @@ fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Opti
         Class::Unexplained => (
             Check::ClientErrors,
             format!("{client} gets `{}` errors{bucket} on {node}", top.code),
-            "no specific check explains this: look for the full error in the application's log",
+            "the message has the cause; the application's log has the full error",
+        ),
+        Class::Tls => (
+            Check::ClientErrors,
+            format!("{client} fails its TLS handshake on {node}"),
+            "check that the client uses TLS and trusts the gateway's certificate, and that this has not expired",
         ),
     };
     let is_frequent = total >= snapshot.criteria.errors_least && !is_backpressure(snapshot, errors);
@@ -200,6 +207,7 @@ fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Opti
     let others = if has_others { ", among others" } else { "" };
     let what = format!("{cause}{others}: {} failed in {window}", count(total, "request"));
     let lines = [
+        top.message.as_ref().map(|message| format!("sample message: {message}")),
         errors.breakdown("error", |_, errors| Some(&errors.code)),
         errors.by_client(),
         errors.breakdown("bucket", |_, errors| errors.bucket.as_ref()),

@@ -74,7 +74,16 @@ fn a_duplicate_name_is_rejected() {
 }
 
 #[test]
-fn former_names_and_ids_cannot_be_reused() {
+fn a_former_name_can_return_with_a_new_id() {
+    let mut returned = fixture().with_waiting(12, "z9");
+    returned.waiting.get_mut(&NodeId(12)).unwrap().name = node_name(9);
+    assert!(
+        returned.plan(&[join(9)]).shares.iter().any(|share| share.node.0 == 12 && share.replicas_after > 0)
+    );
+}
+
+#[test]
+fn former_ids_cannot_be_reused() {
     conflicts(&fixture(), &[], &[join(9)], &["n9 has left the cluster", "cannot be reused"]);
     conflicts(&fixture().down(4), &[], &[replace(4, 9)], &["n9 has left the cluster"]);
     let mut renamed = fixture().with_waiting(9, "z9");

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use dynamo_transport::{Clock, Identity, ServerCertificate};
+use dynamo_transport::{Clock, Identity};
+use shared::wire::node::ValidityPeriod;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::gateway::GatewayTls;
 
-/// A certificate with fewer days left triggers a warning.
-const EXPIRY_WARNING_DAYS: u64 = 14;
+/// A certificate with less time left triggers a warning. A short-lived one does so later.
+const EXPIRY_WARNING_MS: u64 = 14 * 86_400_000;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -22,10 +23,10 @@ pub(crate) enum Validity {
 }
 
 impl Validity {
-    fn of(not_after: u64, now: u64) -> Self {
-        match not_after.checked_sub(now) {
+    fn of(period: ValidityPeriod, now: u64) -> Self {
+        match period.until_ms.checked_sub(now.saturating_mul(1000)) {
             None => Self::Expired,
-            Some(left_s) if left_s / 86_400 < EXPIRY_WARNING_DAYS => Self::ExpiresSoon,
+            Some(left_ms) if left_ms < period.warning_ms(EXPIRY_WARNING_MS) => Self::ExpiresSoon,
             Some(_) => Self::Valid,
         }
     }
@@ -33,13 +34,15 @@ impl Validity {
 
 /// The holder of a certificate whose expiry is monitored.
 pub(crate) trait Expiring: Clone {
-    fn not_after(&self) -> u64;
+    fn period(&self) -> ValidityPeriod;
     fn log(&self, validity: Validity, now: u64);
 }
 
 impl Expiring for GatewayTls {
-    fn not_after(&self) -> u64 {
-        self.certificate.as_ref().map_or(u64::MAX, ServerCertificate::not_after)
+    fn period(&self) -> ValidityPeriod {
+        let (since, until) =
+            self.certificate.as_ref().map_or((0, u64::MAX), |own| (own.not_before(), own.not_after()));
+        ValidityPeriod::from_seconds(since, until)
     }
 
     fn log(&self, validity: Validity, _now: u64) {
@@ -48,15 +51,15 @@ impl Expiring for GatewayTls {
             Validity::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
             Validity::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
             Validity::Expired => {
-                tracing::error!(%certificate, "the gateway certificate has expired; replace it and send SIGHUP");
+                tracing::error!(%certificate, "the gateway certificate has expired; replace its files");
             }
         }
     }
 }
 
 impl Expiring for Identity {
-    fn not_after(&self) -> u64 {
-        self.not_after
+    fn period(&self) -> ValidityPeriod {
+        ValidityPeriod::from_seconds(self.not_before, self.not_after)
     }
 
     fn log(&self, validity: Validity, now: u64) {
@@ -78,7 +81,7 @@ pub(crate) async fn watch(mut certificates: watch::Receiver<impl Expiring>, cloc
     let mut logged = None;
     loop {
         let (certificate, now) = (certificates.borrow_and_update().clone(), clock.now());
-        let validity = Validity::of(certificate.not_after(), now);
+        let validity = Validity::of(certificate.period(), now);
         if logged != Some(validity) {
             certificate.log(validity, now);
             logged = Some(validity);
@@ -107,11 +110,12 @@ mod tests {
         let identity = authority.issue(&subject, window).unwrap().identity;
         for (days, validity) in [
             (0, Validity::Valid),
-            (17, Validity::ExpiresSoon),
+            (17, Validity::Valid),
+            (24, Validity::ExpiresSoon),
             (30, Validity::ExpiresSoon),
             (31, Validity::Expired),
         ] {
-            assert_eq!(Validity::of(identity.not_after, begin + days * day_s), validity, "{days}");
+            assert_eq!(Validity::of(identity.period(), begin + days * day_s), validity, "{days}");
         }
     }
 }

@@ -1,0 +1,85 @@
+//! `cluster export`: prints the file of a running cluster.
+
+use std::collections::BTreeMap;
+
+use shared::level::Durability;
+use shared::quorum::Quorum;
+use shared::wire::cluster::Status;
+
+use super::bucket::{BucketEntry, is_implicit};
+use super::file::{Contents, Gateway, NodeEntry};
+use super::listeners;
+use crate::prelude::*;
+
+/// Print the cluster file of a running cluster.
+///
+/// `apply` finds no differences in it. It lacks the `names` of the gateway, which are in the certificates. If a node does not
+/// respond, its ports are left out, and the exit status is 3.
+#[derive(Debug, Args)]
+pub(in crate::command) struct ClusterExport {}
+
+#[derive(Serialize)]
+struct Exported {
+    /// The file, in TOML.
+    text: String,
+}
+
+impl Subcommand for ClusterExport {
+    const EFFECT: Effect = Effect::Reads;
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly]];
+    const EXAMPLES: &[&str] = &["dynamo-ctl cluster export > cluster.toml"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        app.check_may_monitor()?;
+        let members = Members::find(app).await?;
+        let mut found = listeners::of_members(&members, app.timeout()).await;
+        found.retain(|(node, _)| node.status != Status::Leaving);
+        let ports: Vec<Option<[u16; 2]>> =
+            found.iter().map(|(_, listeners)| listeners.as_ref().map(|listeners| listeners.ports)).collect();
+        let common =
+            ports.first().copied().flatten().filter(|first| ports.iter().all(|ports| *ports == Some(*first)));
+        let mut nodes = BTreeMap::new();
+        for (node, listeners) in found {
+            if listeners.is_none() {
+                app.output.note(&format!("{} does not respond, so its ports are left out", node.name));
+            }
+            let [http_port, redis_port] =
+                listeners.as_ref().filter(|_| common.is_none()).map_or([None; 2], |own| own.ports.map(Some));
+            let address = listeners.map_or_else(|| node.address.to_string(), |listeners| listeners.address);
+            let weight = Some(node.weight).filter(|weight| *weight != 1);
+            nodes.insert(
+                node.name.clone(),
+                NodeEntry { address, zone: Some(node.zone.clone()), weight, http_port, redis_port },
+            );
+        }
+        let (settings, buckets, replicas) =
+            (members.settings().await?, members.buckets().await?, members.view.quorum.n());
+        let majority = Quorum::majority(replicas).ok().map(Quorum::r);
+        let buckets = buckets.values().map(|bucket| (bucket.name.clone(), BucketEntry::of(bucket)));
+        let contents = Contents {
+            name: members.view.name.clone(),
+            partitions: Some(members.view.partitions),
+            replicas: Some(replicas),
+            r: Some(settings.r).filter(|r| Some(*r) != majority),
+            w: Some(settings.w).filter(|w| Some(*w) != majority),
+            strict: settings.strict.then_some(true),
+            durability: Some(settings.durability).filter(|durability| *durability != Durability::Synced),
+            gateway: common.map(|[http, redis]| Gateway {
+                http_port: Some(http),
+                redis_port: Some(redis),
+                names: Vec::new(),
+            }),
+            nodes,
+            buckets: buckets
+                .filter(|(name, entry)| !is_implicit(name) || *entry != BucketEntry::default())
+                .collect(),
+        };
+        let text = toml::to_string(&contents).map_err(std::io::Error::other)?;
+        if matches!(app.output.format(), crate::output::Format::Table | crate::output::Format::Wide) {
+            app.output.bytes(text.as_bytes())?;
+        } else {
+            app.output.summary("cluster-file", Exported { text }, Vec::new(), contents.name.as_str())?;
+        }
+        Ok(if ports.contains(&None) { Exit::Partly } else { Exit::Ok })
+    }
+}

@@ -1,0 +1,83 @@
+//! `apply`, `cluster export` and `dynamo-node install`, beyond the first-cluster page.
+
+use crate::shape_registry::ShapeRegistry;
+use crate::site::Site;
+
+const CHECK: &str = "dynamo-ctl apply cluster.toml --dry-run --exit-code";
+
+#[test]
+fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
+    let site = Site::with_three_nodes();
+    let mut shapes = ShapeRegistry::open();
+    shapes.record_document(
+        "cluster prepare",
+        &site.admin(0, "dynamo-ctl cluster prepare cluster.toml -o json"),
+    );
+    site.admin(0, "dynamo-ctl bucket set sessions --ttl 2h && dynamo-ctl cluster set --w 3 && dynamo-ctl bucket set extra --linearizable");
+    site.admin(0, "dynamo-ctl put --bucket extra key kept && dynamo-ctl bucket set redis-3 --conflicts lww");
+    shapes.record_document("apply", &site.admin(10, &format!("{CHECK} -o json")));
+    shapes.close(|_| false);
+    let drift = site.admin(10, CHECK);
+    for expected in ["ttl 2h -> 1h", "w 3 -> 2", "extra"] {
+        assert!(drift.text().contains(expected) && !drift.text().contains("redis-3"), "{}", drift.text());
+    }
+    site.admin(
+        0,
+        "dynamo-ctl cluster export > exported.toml && dynamo-ctl apply exported.toml --dry-run --exit-code",
+    );
+
+    site.admin(2, "dynamo-ctl apply cluster.toml");
+    site.admin(2, "dynamo-ctl apply cluster.toml --remove --yes");
+    assert_eq!(site.admin(10, CHECK).text(), drift.text(), "something changed without confirmation");
+    site.admin(0, "dynamo-ctl apply cluster.toml --yes");
+    assert_eq!(site.admin(0, "dynamo-ctl get --bucket extra key").text(), "kept");
+    site.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
+    site.admin(0, CHECK);
+    assert_eq!(site.admin(0, "dynamo-ctl bucket list -o name | sort").text(), "default\nredis-3\nsessions\n");
+
+    // An invalid line stops the valid changes before it too.
+    site.admin(0, r#"sed 's/"1h"/"5h"/; s/zone = "rack-3"/weight = 0/' cluster.toml > bad.toml"#);
+    assert!(
+        site.admin(2, "dynamo-ctl apply bad.toml --yes").stderr.contains("bad.toml:14: node.node-c.weight")
+    );
+    site.admin(0, CHECK);
+
+    // A run that was interrupted after staging continues, and one plan carries all changes.
+    site.admin(0, r#"sed -i 's/"rack-2"/"rack-9", weight = 2/; 2a replicas = 2' cluster.toml"#);
+    site.admin(0, "dynamo-ctl node weight node-a 5");
+    assert!(site.admin(5, "dynamo-ctl apply cluster.toml --yes").stderr.contains("other changes are staged"));
+    site.admin(0, "dynamo-ctl plan clear && dynamo-ctl node weight node-b 2 && dynamo-ctl node zone node-b rack-9 --new");
+    site.admin(0, "dynamo-ctl cluster set --replicas 2");
+    site.admin(0, "dynamo-ctl apply cluster.toml --yes");
+    site.admin(0, CHECK);
+    assert_eq!(site.admin(0, "dynamo-ctl op list --jq '.items | length'").text().trim(), "1");
+    assert_eq!(site.admin(0, "dynamo-ctl get greeting").text(), "hello");
+
+    site.admin(0, "sed -i s/6380/6381/ cluster.toml && rm -r bundles");
+    assert!(site.admin(3, "dynamo-ctl apply cluster.toml --yes").text().contains("redis_port 6380 -> 6381"));
+    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    let installed = site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
+    assert!(installed.text().contains("needs `dynamo-ctl node restart`"), "{}", installed.text());
+}
+
+#[test]
+fn a_wrong_or_truncated_bundle_changes_nothing_and_a_missing_node_prevents_the_bootstrap() {
+    let site = Site::new();
+    site.admin(0, r#"printf 'name = "two"\nreplicas = 2\nnode.a.address = "192.0.2.1:7400"\nnode.b.address = "192.0.2.2:7400"' > cluster.toml"#);
+    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    let truncated = site.admin(2, "head -c -20 bundles/a.bundle | ssh root@192.0.2.1 dynamo-node install -");
+    assert!(
+        truncated.stderr.contains("nothing was changed") && !truncated.stderr.contains("PRIVATE"),
+        "{}",
+        truncated.stderr
+    );
+    site.expect("a", 0, "test ! -e etc");
+    site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/a.bundle && cp -r ../a/etc before");
+    site.admin(3, "ssh root@192.0.2.1 dynamo-node install - < bundles/b.bundle");
+    site.admin(0, "for file in node.toml node.pem node.key; do test \"$(cat before/dynamo/$file)\" = \"$(cat ../a/etc/dynamo/$file)\" || exit; done");
+    let missing = site.admin(11, "dynamo-ctl apply cluster.toml --yes --timeout 1s");
+    assert!(missing.stderr.contains("does not respond at"), "{}", missing.stderr);
+    site.admin(0, "mv authority elsewhere");
+    site.admin(5, "dynamo-ctl cluster prepare cluster.toml");
+    site.admin(0, "test ! -e authority");
+}

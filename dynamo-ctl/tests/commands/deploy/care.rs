@@ -1,0 +1,99 @@
+//! Failures during a rolling restart or a renewal, and the reader role.
+
+use dynamo_testkit::wait::TIMEOUT;
+use dynamo_testkit::{Lab, await_until};
+
+use super::RESTART;
+use crate::site::Site;
+
+#[test]
+fn a_rolling_restart_stops_at_the_first_failure() {
+    let site = Site::with_three_nodes();
+    let pids =
+        || site.admin(0, "cat ../[abc]/node.pid").text().lines().map(str::to_owned).collect::<Vec<_>>();
+    let before = pids();
+    let failed = site.admin(1, &RESTART.replace("'ssh", "'[ \"$NODE_NAME\" != node-b ] && ssh"));
+    assert!(failed.stderr.contains("node restart node-b node-c --command"), "{}", failed.stderr);
+    let after = pids();
+    assert!(after[0] != before[0] && after[1..] == before[1..], "{before:?} {after:?}");
+    site.admin(0, "dynamo-ctl node list --until 'all(.items[]; .draining | not)'");
+    let idle = site.admin(8, "dynamo-ctl node restart node-c --command true --timeout 5s");
+    assert!(idle.stderr.contains("node-c"), "{}", idle.stderr);
+
+    // A node that knows that it could not start is not stopped.
+    site.expect("c", 0, "cp etc/dynamo/node.key good.key && cp ../a/etc/dynamo/node.key etc/dynamo/");
+    assert!(await_until(TIMEOUT, || site.log("c").contains("certificate reload failed")));
+    assert!(site.admin(9, RESTART).stderr.contains("node-c would not start again: the key"));
+    assert_eq!(pids(), after);
+    site.expect("c", 0, "cp good.key etc/dynamo/node.key");
+
+    site.expect("b", 0, "systemctl disable --now dynamo-node");
+    assert!(site.admin(9, &format!("{RESTART} node-a")).stderr.contains("node-b does not respond"));
+    let partial = site.admin(3, "dynamo-ctl cert renew --nodes --dir authority --jq '.items[].result'");
+    assert_eq!(partial.text(), "renewed\nskipped\nrenewed\n");
+}
+
+#[test]
+fn a_reader_can_back_up_but_cannot_write_through_any_interface() {
+    let site = Site::with_three_nodes();
+    site.admin(0, "dynamo-ctl set add --bucket sessions tags a && dynamo-ctl bucket set locks --linearizable && dynamo-ctl put --bucket locks key 1");
+    site.admin(0, "dynamo-ctl cert issue --dir authority --role reader --name backup --out backup");
+    site.admin(0, "dynamo-ctl cert renew backup/backup.pem --dir authority");
+    assert_eq!(site.admin(0, "dynamo-ctl cert inspect backup/backup.pem --jq .role").text(), "reader\n");
+    site.admin(0, "dynamo-ctl profile add reader --cert backup/backup.pem --address 192.0.2.1:7400");
+    let reader = |line: &str| site.run("admin", &format!("DYNAMO_PROFILE=reader dynamo-ctl {line}"));
+    for line in [
+        "backup create backups",
+        "get greeting",
+        "get --bucket locks key",
+        "export --all-buckets --to all.jsonl",
+    ] {
+        reader(line).expect_code(0);
+    }
+    let writes = [
+        "put other x",
+        "delete greeting",
+        "counter add hits",
+        "set add --bucket sessions tags b",
+        "trace other --put x",
+        "import all.jsonl --bucket sessions",
+    ];
+    for line in writes.into_iter().chain([
+        "delete --prefix greet --yes",
+        "restore backups --bucket locks --into default --force",
+        "bucket set new",
+    ]) {
+        let refused = reader(line);
+        assert!([3, 13].contains(&refused.code), "{line}: {refused:?}");
+    }
+    if site.lab.has("type redis-cli") {
+        let redis = |who: &str, line: &str| {
+            let tls = format!("--tls --cacert {who}/ca.pem --cert {who}/{who}.pem --key {who}/{who}.key");
+            site.admin(0, &format!("redis-cli -h 192.0.2.1 -p 6380 {tls} {line}")).text().to_owned()
+        };
+        assert_eq!(
+            (redis("admin", "set key kept"), redis("backup", "get key")),
+            ("OK\n".into(), "kept\n".into())
+        );
+        for line in ["set key lost", "flushall", r#"eval "return redis.call('del', KEYS[1])" 1 key"#] {
+            assert!(redis("backup", line).contains("is read-only"), "{line}");
+        }
+        assert_eq!(redis("admin", "get key"), "kept\n");
+    }
+    site.admin(0, "dynamo-ctl keys --bucket default | wc -l | grep -x 1 && dynamo-ctl keys --bucket sessions | wc -l | grep -x 1");
+    assert_eq!(site.admin(0, "dynamo-ctl get greeting").text(), "hello");
+}
+
+#[test]
+fn a_node_waits_for_its_name_and_stops_on_request() {
+    let lab = Lab::new();
+    lab.bash("dynamo-ctl cert init --dir ca --no-passphrase && dynamo-ctl cert issue --dir ca --role node --name n --out .").expect_code(0);
+    // This name resolves without DNS, but only to an address that the node cannot use.
+    let settings = "DYNAMO_NODE_LISTEN='[::1]:0' DYNAMO_NODE_ADVERTISE=0x7f000001 DYNAMO_NODE_DATA_DIR=data DYNAMO_NODE_TLS_CA=ca.pem \
+        DYNAMO_NODE_TLS_CERT=n.pem DYNAMO_NODE_TLS_KEY=n.key";
+    let run = format!(
+        "{settings} dynamo-node run --config /dev/null 2> log & until grep -q 'waiting for the name' log; do kill -0 $! || exit; sleep 0.1; done; kill $!; wait $!"
+    );
+    let waited = lab.bash(&run);
+    assert_eq!(waited.code, 0, "{}", lab.bash("cat log").text());
+}
