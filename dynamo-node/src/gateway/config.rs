@@ -54,7 +54,7 @@ pub struct GatewayConfig {
     /// first write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<Name>,
-    /// Run a Redis transaction on several keys as a batch that is atomic per key only.
+    /// Run a Redis transaction on several keys as a batch that is atomic per key only, and allow RENAME.
     ///
     /// Default `true`: many libraries send their batches this way. If disabled, such a transaction is rejected and writes nothing.
     pub multi_key_transactions: bool,

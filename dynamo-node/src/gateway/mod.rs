@@ -8,11 +8,13 @@
 //! | `memory`, `stats` | the budget that all connections share, and counters for INFO |
 //! | `access` | authentication and authorisation |
 //! | `backend`, `listing`, `queue` | submit gets, puts and scans to the local core |
+//! | `endpoints` | the Redis ports of all members, for Sentinel |
 //! | `http`, `redis` | the two protocols |
 
 mod access;
 mod backend;
 mod config;
+mod endpoints;
 mod http;
 mod linger;
 mod listener;

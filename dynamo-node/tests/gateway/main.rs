@@ -4,6 +4,7 @@
 
 mod applications;
 mod clients;
+mod failover;
 mod fixture;
 mod http;
 mod limits;

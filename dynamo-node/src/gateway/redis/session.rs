@@ -132,6 +132,10 @@ impl Session {
             Run::Keys(_, parse, _) if matches!((command.name, arguments.len()), ("del" | "unlink", 1)) => {
                 call(parse)?
             }
+            // Discovery needs a valid token, but no access to the current database.
+            Run::Database(run) if command.name == "sentinel" => {
+                Work::Alone(run(Arc::clone(&self.database), arguments))
+            }
             Run::Database(run) | Run::Keys(run, ..) => Work::Alone(run(database()?, arguments)),
             Run::Script => Work::Alone(Eval::parse(database()?, command, &arguments)?.run().boxed()),
         })

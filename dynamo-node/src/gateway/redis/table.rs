@@ -15,7 +15,7 @@ use super::collections::{self, Algebra, View, counted_keys, hashes, sets, with_n
 use super::database::{Database, parse_key};
 use super::expiry::{self, Unit};
 use super::session::Session;
-use super::{check, diagnostics, eval, info, keyspace, scripts, server, strings, watch};
+use super::{check, diagnostics, eval, info, keyspace, rename, scripts, sentinel, server, strings, watch};
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;
 
@@ -25,7 +25,7 @@ pub(super) struct Command {
     /// The argument count, including the command name. A negative value is a minimum.
     pub(super) arity: isize,
     pub(super) access: Access,
-    /// 0 for no key, 1 for a single key, or -1 if every `step`th argument is a key.
+    /// The number of keys, or -1 if every `step`th argument is a key.
     pub(super) last_key: i8,
     pub(super) step: usize,
     pub(super) run: Run,
@@ -136,6 +136,7 @@ const fn session(name: &'static str, arity: isize, run: fn(&mut Session, &[Bytes
 
 const NO_KEY: (i8, usize) = (0, 0);
 const ONE_KEY: (i8, usize) = (1, 1);
+const TWO_KEYS: (i8, usize) = (2, 1);
 const KEYS: (i8, usize) = (-1, 1);
 const PAIRS: (i8, usize) = (-1, 2);
 
@@ -210,6 +211,7 @@ pub(super) static COMMANDS: &[Command] = &[
     split(data!("unlink", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
     split(data!("exists", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
     split(data!("touch", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
+    data!("rename", 3, Write, TWO_KEYS, rename::rename).checked_by(rename::check),
     key("type", 2, Read, |_| Ok(Call { operation: Operation::Type, format: Format::Type })),
     data!("scan", -2, Read, NO_KEY, keyspace::scan)
         .checked_by(|_, args| keyspace::parse_scan(args).map(drop)),
@@ -252,6 +254,7 @@ pub(super) static COMMANDS: &[Command] = &[
     session("info", -1, |session, args| Ok(info::info(&session.database, args))),
     session("slowlog", -2, |session, args| diagnostics::slow_log(&session.database, args)),
     data!("memory", -2, Read, NO_KEY, diagnostics::memory),
+    data!("sentinel", -2, Read, NO_KEY, sentinel::sentinel),
     session("role", 1, |_, _| Ok(server::role())),
     session("config", -2, |session, args| server::config(&session.database.backend, args)),
     session("command", -1, |_, args| server::command(COMMANDS, args)),
@@ -260,7 +263,7 @@ pub(super) static COMMANDS: &[Command] = &[
 /// Unsupported Redis commands, with the reason and an alternative.
 const REFUSED: &[(&str, &str)] = &[
     (
-        "MSETNX RENAME RENAMENX COPY MOVE SWAPDB BITOP",
+        "MSETNX RENAMENX COPY MOVE SWAPDB BITOP",
         "commands are atomic on one key only; use one command for each key",
     ),
     ("SMOVE", "commands are atomic on one key only; use SADD, then SREM"),
@@ -279,7 +282,7 @@ const REFUSED: &[(&str, &str)] = &[
         "SUBSCRIBE PSUBSCRIBE PUBLISH MONITOR",
         "there is no pub/sub; to watch a key, use an HTTP GET with ?wait",
     ),
-    ("CLUSTER READONLY READWRITE SENTINEL", "any node serves any key; use your client's standalone mode"),
+    ("CLUSTER READONLY READWRITE", "any node serves any key; use your client's standalone or Sentinel mode"),
     (
         "WAIT WAITAOF SAVE BGSAVE BGREWRITEAOF REPLICAOF SLAVEOF SHUTDOWN ACL",
         "acknowledged writes are already on W replicas; manage the cluster with dynamo-ctl",

@@ -1,6 +1,7 @@
 //! Sums the counters of exactly one replica of each partition, preferring the local one.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_core::state::ClusterState;
@@ -9,7 +10,7 @@ use shared::compat::encode_query;
 use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::Plane;
-use shared::wire::control::{Query, QueryResult, Report};
+use shared::wire::control::{FromReport, Query, QueryResult};
 use shared::wire::protocol::decode_from;
 use shared::wire::usage::{BucketUsage, PartitionUsage, Usage, UsageReport};
 use tokio::time::Instant;
@@ -81,17 +82,23 @@ impl Sources {
         if node == self.me {
             return self.sum(state, share).await.ok();
         }
-        let deadline = Instant::now() + PEER_TIMEOUT;
-        let connection =
-            self.peers.connection(state.members.get(&node)?.address, Plane::Look, deadline).await.ok()?;
-        let query = encode_query(connection.protocol(), &Query::PartitionUsage(share)).ok()?;
+        self.ask_peer(state.members.get(&node)?.address, &Query::PartitionUsage(share), PEER_TIMEOUT).await
+    }
+
+    /// Sends a status query to another node.
+    pub(crate) async fn ask_peer<T: FromReport>(
+        &self,
+        address: SocketAddr,
+        query: &Query,
+        timeout: Duration,
+    ) -> Option<T> {
+        let deadline = Instant::now() + timeout;
+        let connection = self.peers.connection(address, Plane::Look, deadline).await.ok()?;
+        let query = encode_query(connection.protocol(), query).ok()?;
         // The peer may have restarted, and the next attempt should not wait for the idle timeout.
         let answer =
             connection.ask(query, deadline).await.inspect_err(|_| connection.close("no response")).ok()?;
-        match decode_from::<QueryResult>(connection.protocol(), "report", &answer) {
-            Ok(Ok(Report::PartitionUsage(usage))) => Some(usage),
-            _ => None,
-        }
+        T::from_report(decode_from::<QueryResult>(connection.protocol(), "report", &answer).ok()?.ok()?)
     }
 }
 

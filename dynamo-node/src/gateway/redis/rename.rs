@@ -1,0 +1,79 @@
+//! RENAME, as a copy and a deletion. The target is written first, so a failure never loses the value.
+
+use std::slice;
+
+use bytes::Bytes;
+use shared::key::Key;
+use shared::wire::update::{Contents, Expiry, Operation, Version};
+
+use super::codec::{Error, OK, Outcome};
+use super::database::{Database, parse_keys, siblings};
+use super::route::Mode;
+use crate::gateway::backend::Bucket;
+
+/// How often the source is copied again because it changed meanwhile.
+const ATTEMPTS_MAX: usize = 8;
+
+pub(super) fn check(database: &Database, args: &[Bytes]) -> Result<(), Error> {
+    if !database.backend.config.multi_key_transactions {
+        return Err(Error::unsupported(
+            "RENAME is not atomic, and is not supported while gateway.multi_key_transactions is false",
+        ));
+    }
+    parse_keys::<Vec<Key>>(args).map(drop)
+}
+
+pub(super) async fn rename(database: &Database, args: &[Bytes]) -> Outcome {
+    check(database, args)?;
+    let keys: Vec<Key> = parse_keys(args)?;
+    let [source, target] = keys.as_slice() else { return Err(Error::arity("rename")) };
+    let bucket = database.existing_bucket().await?.ok_or_else(no_such_key)?;
+    let partly = |error: Error| error.with_note("RENAME is not atomic, so both keys may exist");
+    for attempt in 0..ATTEMPTS_MAX {
+        let Some((version, copy)) = read(database, source).await? else {
+            // After the first copy, another client has deleted or renamed the source.
+            return if attempt == 0 { Err(no_such_key()) } else { Ok(OK) };
+        };
+        if source == target {
+            return Ok(OK);
+        }
+        run(database, bucket, target, copy, Mode::Conditional).await.map_err(partly)?;
+        // Deleting any other version would drop a concurrent write.
+        if run(database, bucket, source, Operation::Delete, Mode::IfVersion(version)).await.map_err(partly)? {
+            return Ok(OK);
+        }
+    }
+    Err(partly(Error::new("the source keeps changing, so it was copied but not deleted")))
+}
+
+fn no_such_key() -> Error {
+    // Session stores expect this when a session has expired.
+    Error { code: None, ..Error::new("no such key") }
+}
+
+/// The key's version, and the operation that writes its value, type and deadline.
+async fn read(database: &Database, key: &Key) -> Result<Option<(Version, Operation)>, Error> {
+    let Some(got) = database.fetch(key).await? else { return Ok(None) };
+    let expiry = |at_ms: Option<u64>| at_ms.map_or(Expiry::Never, Expiry::At);
+    let copy = match Contents::of(&got.siblings) {
+        Contents::Value(value, at_ms) => Operation::Put(value, expiry(at_ms)),
+        Contents::Collection(collection, at_ms) => Operation::Replace(collection, expiry(at_ms)),
+        Contents::Siblings(count) => return Err(siblings(key, count)),
+        _ => return Ok(None),
+    };
+    Ok(Some((Version::of(&got), copy)))
+}
+
+/// Returns whether the key had the version that `mode` requires.
+async fn run(
+    database: &Database,
+    bucket: Bucket,
+    key: &Key,
+    operation: Operation,
+    mode: Mode,
+) -> Result<bool, Error> {
+    let Some(outcomes) = database.update(bucket, key, slice::from_ref(&operation.into()), mode).await? else {
+        return Ok(false);
+    };
+    outcomes.into_iter().try_for_each(|outcome| outcome.map(drop)).map(|()| true)
+}

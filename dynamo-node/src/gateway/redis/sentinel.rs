@@ -1,0 +1,72 @@
+//! The discovery commands of Redis Sentinel. Any node can serve any key, so there is no election: a ready node names itself.
+
+use bytes::Bytes;
+
+use super::codec::{Error, Outcome, Prefix, Reply, keyword};
+use super::database::Database;
+use crate::gateway::backend::Backend;
+use crate::gateway::endpoints::{Endpoint, Endpoints};
+
+pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
+    let backend = &database.backend;
+    let cluster = backend.metadata()?.state.name.to_string();
+    let (subcommand, rest) = args.split_first().ok_or_else(Error::syntax)?;
+    let subcommand = keyword(subcommand);
+    match (subcommand.as_str(), rest) {
+        ("MASTERS", []) => Ok(Reply::Array(vec![describe_master(backend, &cluster).await?])),
+        ("GET-MASTER-ADDR-BY-NAME", [name]) if *name != cluster => Ok(Reply::NullArray),
+        ("MASTER" | "SENTINELS" | "REPLICAS" | "SLAVES", [name]) if *name != cluster => {
+            Err(Error::new(format_args!("No such master with that name; use the cluster's name, {cluster}")))
+        }
+        ("GET-MASTER-ADDR-BY-NAME", [_]) => {
+            let Endpoint { host, port, .. } = master(backend).await?;
+            Ok(Reply::Array(vec![Reply::Bulk(host.into()), Reply::Bulk(port.to_string().into())]))
+        }
+        ("MASTER", [_]) => describe_master(backend, &cluster).await,
+        // Clients replace their own list with this one, so a node that is down is not left out or flagged.
+        ("SENTINELS", [_]) => {
+            let peers = backend.endpoints.peers(&backend.server).await;
+            Ok(Reply::Array(
+                peers.iter().map(|peer| describe(&peer.node.to_string(), peer, "sentinel", &[])).collect(),
+            ))
+        }
+        ("REPLICAS" | "SLAVES", [_]) => Ok(Reply::Array(Vec::new())),
+        _ => Err(Error::unsupported(format_args!(
+            "SENTINEL {subcommand} is not supported with these arguments; nodes answer only the discovery commands, and need no failover"
+        ))),
+    }
+}
+
+/// This node if it is ready, or else a ready peer. If there is none, a node that is only draining or catching up is still the best.
+async fn master(backend: &Backend) -> Result<Endpoint, Error> {
+    // Client libraries move on to the next Sentinel after this error.
+    let own =
+        Endpoints::own(&backend.server).ok_or_else(|| Prefix::Loading.error("this node is not a member"));
+    if own.as_ref().is_ok_and(|own| own.is_ready) {
+        return own;
+    }
+    let ready: Vec<Endpoint> =
+        backend.endpoints.peers(&backend.server).await.into_iter().filter(|peer| peer.is_ready).collect();
+    // Spreads the clients of a draining node over the others.
+    let random = getrandom::u32().unwrap_or(0) as usize;
+    ready.get(random % ready.len().max(1)).cloned().map_or(own, Ok)
+}
+
+async fn describe_master(backend: &Backend, cluster: &str) -> Outcome {
+    let others = backend.metadata()?.state.members.len().saturating_sub(1).to_string();
+    let more =
+        [("role-reported", "master"), ("num-slaves", "0"), ("num-other-sentinels", &others), ("quorum", "1")];
+    Ok(describe(cluster, &master(backend).await?, "master", &more))
+}
+
+fn describe(name: &str, endpoint: &Endpoint, flags: &str, more: &[(&'static str, &str)]) -> Reply {
+    let (port, id) = (endpoint.port.to_string(), endpoint.node.to_string());
+    let fields = [("name", name), ("ip", &endpoint.host), ("port", &port), ("runid", &id), ("flags", flags)];
+    Reply::Map(
+        fields
+            .iter()
+            .chain(more)
+            .map(|&(key, value)| (Bytes::from(key), Reply::Bulk(value.to_owned().into())))
+            .collect(),
+    )
+}

@@ -1,0 +1,24 @@
+//! Sentinel discovery with stock clients, and RENAME.
+
+use dynamo_testkit::Lab;
+
+use crate::fixture::{REDIS_PY, configured, script};
+
+#[test]
+fn sentinel_clients_survive_a_kill_and_a_rolling_restart() {
+    let lab = Lab::new();
+    if lab.has(&format!("{REDIS_PY} && node -e 'require(\"ioredis\")'")) {
+        let mut cluster = lab.dev(&["--partitions", "16"]);
+        cluster.reconfigure(1, "anonymous = true", "anonymous = false");
+        lab.await_health();
+        script(&lab, &cluster, "sentinel");
+    }
+}
+
+#[test]
+fn rename_keeps_type_and_ttl_and_drops_no_concurrent_write() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &configured(&lab, "3", "[gateway]\nmulti_key_transactions = false"), "rename");
+    }
+}

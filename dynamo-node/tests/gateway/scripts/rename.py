@@ -1,0 +1,51 @@
+"""RENAME through node 2. Node 1 has multi_key_transactions = false."""
+
+import threading
+
+import redis
+from common import error_of, port, same, shell
+
+r, other = (redis.Redis(port=port("redis", node), decode_responses=True) for node in (2, 3))
+assert "no such key" in error_of(lambda: r.rename("missing", "target"))
+r.set("string", "text")
+r.hset("hash", mapping={"a": "1", "b": "2"})
+r.sadd("set", "x", "y")
+r.incrby("counter", 7)
+readers = {"string": other.get, "hash": other.hgetall, "set": other.smembers, "counter": other.get}
+for number, (key, read) in enumerate(readers.items()):
+    if number % 2:
+        r.expire(key, 1000)
+    before = (read(key), other.type(key), other.pexpiretime(key))
+    # The target has another type and TTL, or members that must not stay.
+    r.sadd(f"new-{key}", "old")
+    r.expire(f"new-{key}", 5000)
+    same(r.rename(key, key), True)
+    same(r.rename(key, f"new-{key}"), True)
+    same((read(f"new-{key}"), other.type(f"new-{key}"), other.pexpiretime(f"new-{key}")), before)
+    same(other.exists(key), 0)
+same(r.incr("new-counter"), 8)
+same(r.pipeline().hset("session", "user", "ada").rename("session", "login").hget("login", "user").execute(), [1, True, "ada"])
+
+strict = redis.Redis(port=port("redis", 1), decode_responses=True)
+assert "multi_key_transactions" in error_of(lambda: strict.rename("login", "refused"))
+same((r.exists("login"), r.exists("refused")), (1, 0))
+
+# A failure to write the target leaves the source.
+r.set("large", "x" * 2000)
+shell("dynamo-ctl bucket set redis-0 --value-max 1KiB")
+assert "both keys may exist" in error_of(lambda: r.rename("large", "target"))
+same(r.strlen("large"), 2000)
+shell("dynamo-ctl bucket set redis-0 --value-max default")
+
+# Every acknowledged member ends up under one of the names.
+adder = threading.Thread(target=lambda: [other.sadd("inbox", member) for member in range(300)])
+adder.start()
+batches = 0
+while adder.is_alive():
+    batches += 1
+    try:
+        r.rename("inbox", f"batch-{batches}")
+    except redis.ResponseError as error:
+        assert "no such key" in str(error) or "keeps changing" in str(error), error
+names = ["inbox", *(f"batch-{batch}" for batch in range(1, batches + 1))]
+same(set().union(*(r.smembers(name) for name in names)), {str(member) for member in range(300)})
