@@ -57,6 +57,11 @@ pub struct BucketForm {
     pub expiring_keys: Option<u64>,
     pub over_quota: Option<bool>,
     pub estimated: Option<bool>,
+    pub collection_entries_max: u64,
+    pub collection_entries_max_from: Source,
+    /// At most the value limit.
+    pub collection_bytes_max: u64,
+    pub collection_bytes_max_from: Source,
 }
 
 fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
@@ -79,6 +84,8 @@ impl BucketForm {
         let own_max = bucket.value_bytes_max.filter(|bytes| *bytes <= map.value_bytes_max);
         let (value_bytes_max, value_bytes_max_from) = of(own_max, map.value_bytes_max, Source::Cluster);
         let (siblings_max, siblings_max_from) = of(bucket.siblings_max, map.siblings_max, Source::Cluster);
+        let limits = bucket.collection_limits;
+        let source = |own: Option<u64>| own.map_or(Source::Default, |_| Source::Bucket);
         Self {
             bucket: bucket.name.to_string(),
             id: id.map_or_else(String::new, |id| id.to_string()),
@@ -96,7 +103,7 @@ impl BucketForm {
             value_bytes_max,
             value_bytes_max_from,
             time_to_live_ms: bucket.time_to_live_ms,
-            time_to_live_from: bucket.time_to_live_ms.map_or(Source::Default, |_| Source::Bucket),
+            time_to_live_from: source(bucket.time_to_live_ms),
             siblings_max,
             siblings_max_from,
             linearizable: bucket.linearizable,
@@ -107,6 +114,10 @@ impl BucketForm {
             expiring_keys: None,
             over_quota: None,
             estimated: None,
+            collection_entries_max: limits.entries_max(),
+            collection_entries_max_from: source(limits.entries),
+            collection_bytes_max: limits.bytes_max(value_bytes_max),
+            collection_bytes_max_from: source(limits.bytes),
         }
     }
 
@@ -127,6 +138,18 @@ impl BucketForm {
     fn quota(&self) -> Option<String> {
         let limits = [self.quota_bytes.map(format_bytes), self.quota_keys.map(|keys| count(keys, "key"))];
         limits.into_iter().flatten().reduce(|bytes, keys| format!("{bytes}, {keys}"))
+    }
+
+    /// The limits of sets and maps, unless the bucket cannot hold any and has the defaults.
+    fn collections(&self) -> Option<String> {
+        let is_set =
+            [self.collection_entries_max_from, self.collection_bytes_max_from].contains(&Source::Bucket);
+        (is_set || self.linearizable || self.conflict_policy == ConflictPolicy::Lww)
+            .then(|| self.collection_limits())
+    }
+
+    fn collection_limits(&self) -> String {
+        format!("{} entries, {}", self.collection_entries_max, format_bytes(self.collection_bytes_max))
     }
 
     /// Formats a usage figure, with `~` if it is an estimate.
@@ -164,6 +187,7 @@ impl BucketForm {
             .map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)])
             .to_vec();
         let usage = [
+            ("collections", self.collections()),
             ("quota", self.quota()),
             ("keys", self.figure(self.keys)),
             ("expiring", self.figure(self.expiring_keys)),
@@ -186,6 +210,10 @@ impl BucketForm {
                 vec![name.to_owned(), becomes(&was, &is), variant_name(&from)]
             });
         let mut rows: Vec<Vec<String>> = rows.collect();
+        let [was, is] = [before, self].map(Self::collection_limits);
+        if self.collections().is_some() || (was != is && before.collections().is_some()) {
+            rows.push(vec!["collections".to_owned(), becomes(&was, &is)]);
+        }
         if before.quota().or(self.quota()).is_some() {
             let [was, is] = [before, self].map(|form| form.quota().unwrap_or("none".to_owned()));
             rows.push(vec!["quota".to_owned(), becomes(&was, &is)]);

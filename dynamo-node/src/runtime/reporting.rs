@@ -67,6 +67,9 @@ impl Runtime {
         }
         report.integrity = self.store.integrity();
         report.failing = [self.store.failing(), self.server.failing.list()].concat();
+        if let Some(metadata) = self.node.metadata() {
+            report.large_collections = self.store.collections_near_limit(&metadata.state, now.wall.0);
+        }
         report.services = self.server.services.get().cloned().unwrap_or_default();
         self.server.tls.describe(report);
         report.backups = self.server.backups.records();

@@ -177,6 +177,15 @@ impl Store {
         self.state.counters.damaged.load(Relaxed) + self.state.corruptions.summary().0
     }
 
+    /// The sets and maps that are near a limit of their bucket.
+    pub(crate) fn collections_near_limit(
+        &self,
+        cluster: &dynamo_core::state::ClusterState,
+        now_ms: u64,
+    ) -> Vec<shared::wire::node::LargeCollection> {
+        self.state.collections_near_limit(cluster, now_ms)
+    }
+
     /// The background work whose last attempt failed.
     pub(crate) fn failing(&self) -> Vec<shared::wire::node::FailingOperation> {
         self.state.engine.failing.list()

@@ -392,3 +392,9 @@ groups:
         annotations:
           summary: "Nodes differ in what they serve, so an application gets different results from different nodes."
           runbook: dynamo-ctl explain mixed-services
+      - alert: DynamoCollectionLimit
+        expr: max by (cluster, node, severity) (dynamo_finding{code="collection-limit",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A set or map has reached 80% of a limit of its bucket. At the limit, additions are rejected."
+          runbook: dynamo-ctl explain collection-limit

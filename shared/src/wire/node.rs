@@ -11,7 +11,8 @@ use super::protocol::InfoSince;
 use super::repair::{Comparison, Reaping};
 use super::status::{CompactionStatus, Counters, DrainStatus, Liveness, StoreStatus, Whoami};
 use super::vitals::Vitals;
-use crate::id::NodeId;
+use crate::id::{BucketId, NodeId};
+use crate::key::Key;
 use crate::token::PartitionId;
 
 /// A node's status.
@@ -106,6 +107,33 @@ pub struct NodeReport {
     #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub gateway_certificate: Option<ValidityPeriod>,
+    /// The fullest of the sets and maps that are near a limit.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<4>")]
+    pub large_collections: Vec<LargeCollection>,
+}
+
+/// A set or map, and the limits of its bucket.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LargeCollection {
+    pub bucket: BucketId,
+    pub key: Key,
+    pub entries: u64,
+    pub entries_max: u64,
+    pub bytes: u64,
+    pub bytes_max: u64,
+}
+
+impl LargeCollection {
+    /// How full it is, by the nearer limit.
+    pub fn percent(&self) -> u64 {
+        self.entries_percent().max(self.bytes.saturating_mul(100) / self.bytes_max.max(1))
+    }
+
+    pub fn entries_percent(&self) -> u64 {
+        self.entries.saturating_mul(100) / self.entries_max.max(1)
+    }
 }
 
 /// An operation whose last attempt failed.

@@ -14,11 +14,47 @@ use super::client::{Got, Sibling};
 use super::protocol::{decode_plain, encode_plain};
 use crate::key::Value;
 
-/// Additions may grow a collection to this many members or fields. Merging is never limited.
+/// By default, additions may grow a collection to this many members or fields. Merging is never limited.
 pub const COLLECTION_ENTRIES_MAX: u64 = 4_096;
 
-/// Additions may grow [`Collection::bytes`] to this size. A lower value limit of the bucket also applies.
+/// By default, additions may grow [`Collection::bytes`] to this size. A lower value limit of the bucket also applies.
 pub const COLLECTION_BYTES_MAX: u64 = 256 << 10;
+
+/// The highest entry limit of a bucket. Every update rewrites and replicates the whole collection.
+#[doc(hidden)]
+pub const COLLECTION_ENTRIES_CEILING: u64 = 32_768;
+
+/// The highest size limit of a bucket's collections.
+#[doc(hidden)]
+pub const COLLECTION_BYTES_CEILING: u64 = 1 << 20;
+
+/// How far additions may grow the sets and maps of a bucket. `None` is the default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CollectionLimits {
+    /// The number of members or fields.
+    pub entries: Option<u64>,
+    /// The total size of members, or of fields and values.
+    pub bytes: Option<u64>,
+}
+
+#[doc(hidden)]
+impl CollectionLimits {
+    pub const DEFAULT: Self = Self::new(None, None);
+
+    pub const fn new(entries: Option<u64>, bytes: Option<u64>) -> Self {
+        Self { entries, bytes }
+    }
+
+    pub fn entries_max(self) -> u64 {
+        self.entries.unwrap_or(COLLECTION_ENTRIES_MAX)
+    }
+
+    /// The size limit in a bucket with this value limit.
+    pub fn bytes_max(self, value_bytes_max: u64) -> u64 {
+        self.bytes.unwrap_or(COLLECTION_BYTES_MAX).min(value_bytes_max)
+    }
+}
 
 /// The type of a key's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

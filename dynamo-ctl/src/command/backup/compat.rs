@@ -4,21 +4,29 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::compat::settings::{BucketOptions, ClusterSettings};
 use shared::map::Bucket;
 use shared::wire::settings::{BucketConfig, ClusterConfig};
+use shared::wire::types::CollectionLimits;
 
 #[derive(Serialize, Deserialize)]
 struct StoredBucket {
     settings: Bucket,
     #[serde(default)]
     options: BucketOptions,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    collection_limits: Option<CollectionLimits>,
 }
 
 pub(super) fn write_bucket<S: Serializer>(bucket: &BucketConfig, to: S) -> Result<S::Ok, S::Error> {
     let (settings, options) = bucket.clone().into_parts();
-    StoredBucket { settings, options }.serialize(to)
+    let collection_limits =
+        Some(bucket.collection_limits).filter(|limits| *limits != CollectionLimits::DEFAULT);
+    StoredBucket { settings, options, collection_limits }.serialize(to)
 }
 
 pub(super) fn read_bucket<'de, D: Deserializer<'de>>(from: D) -> Result<BucketConfig, D::Error> {
-    StoredBucket::deserialize(from).map(|stored| BucketConfig::from_parts(stored.settings, stored.options))
+    let stored = StoredBucket::deserialize(from)?;
+    let mut bucket = BucketConfig::from_parts(stored.settings, stored.options);
+    bucket.collection_limits = stored.collection_limits.unwrap_or_default();
+    Ok(bucket)
 }
 
 pub(super) fn write_cluster<S: Serializer>(config: &ClusterConfig, to: S) -> Result<S::Ok, S::Error> {
@@ -29,5 +37,7 @@ pub(super) fn write_cluster<S: Serializer>(config: &ClusterConfig, to: S) -> Res
 /// Completes an entry of the routing map, which may be newer than the report of the bucket.
 pub(super) fn bucket_config(entry: &Bucket, reported: Option<&BucketConfig>) -> BucketConfig {
     let options = reported.map(|config| config.clone().into_parts().1);
-    BucketConfig::from_parts(entry.clone(), options.unwrap_or_default())
+    let mut bucket = BucketConfig::from_parts(entry.clone(), options.unwrap_or_default());
+    bucket.collection_limits = reported.map(|config| config.collection_limits).unwrap_or_default();
+    bucket
 }

@@ -84,6 +84,8 @@ pub(super) fn bucket_flags(current: &BucketConfig, saved: &BucketConfig) -> Opti
             flag("value-max", bucket.value_bytes_max, "default"),
             flag("ttl", bucket.time_to_live_ms.map(|ms| format!("{ms}ms")), "none"),
             flag("siblings-max", bucket.siblings_max, "default"),
+            flag("collection-entries-max", bucket.collection_limits.entries, "default"),
+            flag("collection-bytes-max", bucket.collection_limits.bytes, "default"),
             [flag("quota-bytes", quota.bytes, "none"), flag("quota-keys", quota.keys, "none")].join(" "),
         ]
     };

@@ -123,6 +123,10 @@ impl<'a> Destination<'a> {
         patch.value_bytes_max = Some(wanted.value_bytes_max);
         patch.time_to_live_ms = Some(wanted.time_to_live_ms);
         patch.siblings_max = Some(wanted.siblings_max);
+        if self.members.supports(Feature::CollectionLimits) {
+            patch.collection_entries_max = wanted.collection_limits.entries.map(Some);
+            patch.collection_bytes_max = wanted.collection_limits.bytes.map(Some);
+        }
         patch.linearizable = wanted.linearizable.then_some(true);
         if let Err(stop) = self.change(app, BucketExpects::Absent, patch).await {
             // An application's first write to a Redis database may have created it meanwhile.

@@ -124,6 +124,10 @@ pub(crate) async fn configure(
 }
 
 fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
+    if patch.sets_collection_limits() {
+        members
+            .require(Feature::CollectionLimits, "collection limits need a finished upgrade to release 0.4")?;
+    }
     if (patch.quota_bytes, patch.quota_keys, patch.linearizable) == (None, None, None) {
         return Ok(());
     }

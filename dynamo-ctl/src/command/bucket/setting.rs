@@ -6,6 +6,7 @@ use shared::level::Durability;
 use shared::map::{ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
 use shared::quorum::NotAQuorum;
 use shared::wire::settings::BucketConfigPatch;
+use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -59,6 +60,12 @@ pub(super) struct Settings {
     /// Maximum siblings per key, or `default` for the cluster setting.
     #[arg(long, value_name = "COUNT", value_parser = siblings, allow_negative_numbers = true)]
     siblings_max: Option<Override<u32>>,
+    /// Maximum members of a set or fields of a map, up to 32768, or `default` for 4096.
+    #[arg(long, value_name = "COUNT", value_parser = collection_entries, allow_negative_numbers = true)]
+    collection_entries_max: Option<Override<u64>>,
+    /// Maximum size of a set or map, up to 1MiB, or `default` for 256KiB. The value limit also applies.
+    #[arg(long, value_name = "SIZE", value_parser = collection_bytes)]
+    collection_bytes_max: Option<Override<u64>>,
     /// Soft limit on the size of all keys and values, or `none`. Above it, writes fail and deletes work.
     #[arg(long, value_name = "SIZE", value_parser = quota_bytes)]
     quota_bytes: Option<Override<u64>>,
@@ -81,6 +88,8 @@ impl Settings {
         patch.value_bytes_max = self.value_max.map(|setting| setting.0);
         patch.time_to_live_ms = self.ttl.map(|setting| setting.0);
         patch.siblings_max = self.siblings_max.map(|setting| setting.0);
+        patch.collection_entries_max = self.collection_entries_max.map(|setting| setting.0);
+        patch.collection_bytes_max = self.collection_bytes_max.map(|setting| setting.0);
         patch.quota_bytes = self.quota_bytes.map(|setting| setting.0);
         patch.quota_keys = self.quota_keys.map(|setting| setting.0);
         patch.strict = if self.sloppy { Some(Some(false)) } else { self.strict.map(|setting| setting.0) };
@@ -162,6 +171,20 @@ fn time_to_live(text: &str) -> Result<Override<u64>, String> {
     })
 }
 
+fn collection_entries(text: &str) -> Result<Override<u64>, String> {
+    parse_override(text, "default", |text| match text.parse() {
+        Ok(count) if (1..=COLLECTION_ENTRIES_CEILING).contains(&count) => Ok(count),
+        _ => Err(format!("expected a number from 1 to {COLLECTION_ENTRIES_CEILING}, or `default`")),
+    })
+}
+
+fn collection_bytes(text: &str) -> Result<Override<u64>, String> {
+    parse_override(text, "default", |text| match size(text)? {
+        bytes if (1..=COLLECTION_BYTES_CEILING).contains(&bytes) => Ok(bytes),
+        _ => Err(format!("expected a size up to {}, or `default`", format_bytes(COLLECTION_BYTES_CEILING))),
+    })
+}
+
 fn quota_bytes(text: &str) -> Result<Override<u64>, String> {
     parse_override(text, "none", |text| match size(text)? {
         0 => Err("must be greater than zero; use `none` for no quota".to_owned()),
@@ -237,6 +260,9 @@ mod tests {
             "--conflicts keep",
             "--value-max 0",
             "--value-max 17MiB",
+            "--collection-entries-max 0",
+            "--collection-entries-max 32769",
+            "--collection-bytes-max 2MiB",
             "--quota-bytes 0",
             "--quota-keys -1",
             "--linearizable --sloppy",

@@ -4,6 +4,7 @@ use serde::Deserialize;
 use shared::level::Durability;
 use shared::map::{ConflictPolicy, SIBLINGS_MAX_MOST};
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::command::bucket::setting::value_limit;
 use crate::prelude::*;
@@ -21,6 +22,8 @@ pub(super) struct BucketEntry {
     ttl: Option<String>,
     value_max: Option<Size>,
     siblings_max: Option<u32>,
+    collection_entries_max: Option<u64>,
+    collection_bytes_max: Option<Size>,
     quota_bytes: Option<Size>,
     quota_keys: Option<u64>,
 }
@@ -76,6 +79,8 @@ impl BucketEntry {
             ttl: bucket.time_to_live_ms.map(exact_duration),
             value_max: bucket.value_bytes_max.map(Size::of),
             siblings_max: bucket.siblings_max,
+            collection_entries_max: bucket.collection_limits.entries,
+            collection_bytes_max: bucket.collection_limits.bytes.map(Size::of),
             quota_bytes: bucket.quota.bytes.map(Size::of),
             quota_keys: bucket.quota.keys,
             ..Self::default()
@@ -132,17 +137,19 @@ impl BucketEntry {
             .map(|size| value_limit(&size.text()))
             .transpose()
             .map_err(|error| ("value_max", error))?;
-        bucket.quota.bytes = self
-            .quota_bytes
-            .as_ref()
-            .map(|size| units::size(&size.text()))
-            .transpose()
-            .map_err(|error| ("quota_bytes", error))?;
+        let bytes = |key, size: Option<&Size>| {
+            size.map(|size| units::size(&size.text())).transpose().map_err(|error| (key, error))
+        };
+        bucket.quota.bytes = bytes("quota_bytes", self.quota_bytes.as_ref())?;
+        bucket.collection_limits.bytes = bytes("collection_bytes_max", self.collection_bytes_max.as_ref())?;
+        bucket.collection_limits.entries = self.collection_entries_max;
         (bucket.siblings_max, bucket.quota.keys) = (self.siblings_max, self.quota_keys);
         let ranges = [
             ("r", self.r.map(u64::from), replicas.into()),
             ("w", self.w.map(u64::from), replicas.into()),
             ("siblings_max", self.siblings_max.map(u64::from), SIBLINGS_MAX_MOST.into()),
+            ("collection_entries_max", bucket.collection_limits.entries, COLLECTION_ENTRIES_CEILING),
+            ("collection_bytes_max", bucket.collection_limits.bytes, COLLECTION_BYTES_CEILING),
             ("ttl", bucket.time_to_live_ms, u64::MAX),
             ("quota_bytes", bucket.quota.bytes, u64::MAX),
             ("quota_keys", bucket.quota.keys, u64::MAX),
@@ -166,6 +173,7 @@ pub(super) fn patch(before: &BucketConfig, after: &BucketConfig) -> BucketConfig
     }
     changed!(r: r, w: w, strict: strict, durability: durability, conflict_policy: conflict_policy, linearizable: linearizable);
     changed!(value_bytes_max: value_bytes_max, time_to_live_ms: time_to_live_ms, siblings_max: siblings_max);
+    changed!(collection_entries_max: collection_limits.entries, collection_bytes_max: collection_limits.bytes);
     changed!(quota_bytes: quota.bytes, quota_keys: quota.keys);
     patch
 }

@@ -23,9 +23,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "collection-too-large",
-        "The set or map would grow beyond 4,096 entries, or beyond 256KiB or the bucket's lower value limit.",
+        "The set or map would grow beyond a limit of its bucket: by default 4,096 entries, and 256KiB or a lower value limit.",
         UNCHANGED,
-        "Remove members or fields, or spread them over several keys. Removals and merges are never refused.",
+        "Remove members or fields, spread them over several keys, or raise the limit with `dynamo-ctl bucket set`. Removals and merges are never refused.",
     ),
     entry(
         "script-limit",

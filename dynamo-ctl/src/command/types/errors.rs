@@ -42,7 +42,7 @@ pub(crate) fn of_operation(bucket: &Name, key: &Key, error: OperationError) -> P
         OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
             Problem::new(Exit::Refused, code, format!("`{key}` would be too large; nothing was written"))
                 .because(error.to_string())
-                .with_hint("remove members or fields, or spread them over several keys")
+                .with_hint(format!("remove members or fields, spread them over several keys, or raise the limit with `dynamo-ctl bucket set {bucket}`"))
         }
         OperationError::BucketKeepsSiblings => Problem::new(Exit::Refused, code,
             format!("bucket {bucket} keeps siblings, so it cannot store sets or maps"),
@@ -66,7 +66,7 @@ pub(crate) fn with_advice(problem: Problem, operations: &[Operation], r: Option<
             let error = "too many members or fields for one update; nothing was written";
             return Problem::new(Exit::Refused, "collection-too-large", error)
                 .because(problem.error)
-                .with_hint("a set or map can hold 4,096 entries and 256KiB; spread them over several keys");
+                .with_hint("by default a set or map can hold 4,096 entries and 256KiB; spread them over several keys");
         }
         Exit::Unknown if is_increment => {
             "do not repeat it, or it may count twice; `dynamo-ctl inspect` shows what each replica has counted"

@@ -39,8 +39,8 @@ impl Item for NameRow {
 /// Set fields of a map.
 ///
 /// Creates the map if the key is missing. All fields are set in one atomic update. Concurrent writes to
-/// different fields merge; within one field, the later write wins. A map can grow to 4,096 fields and 256KiB;
-/// beyond that, nothing is set and the exit status is 9.
+/// different fields merge; within one field, the later write wins. A map can grow to the bucket's limits, by
+/// default 4,096 fields and 256KiB; beyond that, nothing is set and the exit status is 9.
 ///
 /// Maps need a last-writer-wins bucket, where they merge and need no majority, or a linearizable one. Create
 /// one with `dynamo-ctl bucket set shop --create --conflicts lww`.

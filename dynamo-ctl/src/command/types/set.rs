@@ -47,8 +47,8 @@ impl Item for MemberRow {
 /// Add members to a set.
 ///
 /// Creates the set if the key is missing. All members are added in one atomic update, and an addition wins over
-/// a concurrent removal. A set can grow to 4,096 members and 256KiB; beyond that, nothing is added and the exit
-/// status is 9.
+/// a concurrent removal. A set can grow to the bucket's limits, by default 4,096 members and 256KiB; beyond
+/// that, nothing is added and the exit status is 9.
 ///
 /// Sets need a last-writer-wins bucket, where they merge and need no majority, or a linearizable one. Create
 /// one with `dynamo-ctl bucket set shop --create --conflicts lww`.

@@ -14,6 +14,7 @@
 //! | `change` | the ring changes, and a member's certificate is revoked |
 //! | `storage` | blocked tombstone collection, a stale store and corruption |
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
+//! | `collections` | a set and a map reach their limits |
 //! | `self_reports` | operations fail, and one node lacks a port |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
@@ -23,6 +24,7 @@ mod calm;
 mod certificates;
 mod change;
 mod clients;
+mod collections;
 mod commands;
 mod fixture;
 mod guard;
@@ -56,6 +58,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (quorums::TRIGGERS, quorums::FIXES),
     (replication::TRIGGERS, replication::FIXES),
     (self_reports::TRIGGERS, &[]),
+    (collections::TRIGGERS, collections::FIXES),
     (storage::TRIGGERS, storage::FIXES),
     (zones::TRIGGERS, zones::FIXES),
     (network::TRIGGERS, &[]),

@@ -129,6 +129,35 @@ fn a_refused_update_changes_nothing_not_even_the_ttl() {
 }
 
 #[test]
+fn a_bucket_sets_the_limits_of_its_collections() {
+    let shop = Shop::open();
+    for bucket in ["shop", "exact"] {
+        shop.ok(&format!("bucket set {bucket} --collection-entries-max 32768 --collection-bytes-max 1MiB"));
+        shop.ok(&format!("set add -b {bucket} index --from <(seq 32768)"));
+        shop.fails(&format!("set add -b {bucket} index more"), 9, "the limit is 32768");
+        shop.ok(&format!("map set -b {bucket} user photo @<(head -c 1000000 /dev/zero)"));
+        shop.fails(
+            &format!("map set -b {bucket} user video @<(head -c 50000 /dev/zero)"),
+            9,
+            "the limit is 1048576",
+        );
+    }
+    shop.ok("backup create saved && dynamo-ctl bucket delete shop --confirm shop");
+    shop.ok("restore saved --bucket shop --deleted");
+    assert_eq!(
+        shop.ok("bucket show shop --jq '.collection_entries_max, .collection_bytes_max'"),
+        "32768\n1048576\n"
+    );
+    assert_eq!(shop.ok("set count index"), "32768\n");
+
+    // A lower limit stops growth, and loses nothing.
+    shop.ok("bucket set shop --collection-entries-max default");
+    shop.fails("set add index more", 9, "the limit is 4096");
+    shop.ok("set remove index 1");
+    assert_eq!(shop.ok("set count index"), "32767\n");
+}
+
+#[test]
 fn the_ttl_belongs_to_the_whole_key() {
     let shop = Shop::open();
     shop.ok("set add cart milk --ttl 10h --keep-ttl");

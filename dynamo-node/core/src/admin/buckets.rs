@@ -9,8 +9,10 @@
 use shared::error::Failure;
 use shared::id::{BucketId, Name};
 use shared::map::ConflictPolicy;
+use shared::wire::Feature;
 use shared::wire::admin::{BucketExpects, Done};
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
+use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use super::refuse;
 use crate::entropy::Entropy;
@@ -147,6 +149,22 @@ fn check(state: &ClusterState, patch: &BucketConfigPatch) -> Result<(), Failure>
     }
     if patch.time_to_live_ms.flatten() == Some(0) {
         return refuse("invalid TTL of 0 ms: must be at least 1 ms, or unset");
+    }
+    for (limit, ceiling, unit) in [
+        (patch.collection_entries_max, COLLECTION_ENTRIES_CEILING, "entries"),
+        (patch.collection_bytes_max, COLLECTION_BYTES_CEILING, "bytes"),
+    ] {
+        let Some(limit) = limit.flatten() else { continue };
+        if !(1..=ceiling).contains(&limit) {
+            return refuse(format!(
+                "invalid collection limit of {limit} {unit}: must be between 1 and {ceiling}"
+            ));
+        }
+        if !state.protocol.supports(Feature::CollectionLimits) {
+            return refuse(
+                "collection limits cannot change until the cluster's upgrade is finished; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`",
+            );
+        }
     }
     patch.siblings_max.flatten().map_or(Ok(()), super::cluster::check_sibling_limit)
 }

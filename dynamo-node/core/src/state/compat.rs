@@ -1,6 +1,6 @@
 //! Converts between the current settings and their stored form.
 //!
-//! The metadata is hashed, so its encoding cannot change: the settings that release 0.3 added stay in fields of
+//! The metadata is hashed, so its encoding cannot change: the settings that later releases added stay in fields of
 //! their own.
 
 use std::collections::BTreeMap;
@@ -9,6 +9,7 @@ use shared::compat::settings::{BucketOptions, Tuning};
 use shared::id::BucketId;
 use shared::wire::background::BackgroundSettings;
 use shared::wire::settings::{BucketConfig, ClusterConfig};
+use shared::wire::types::CollectionLimits;
 
 use super::ClusterState;
 
@@ -39,7 +40,13 @@ impl ClusterState {
     }
 
     pub fn bucket_config(&self, id: BucketId) -> Option<BucketConfig> {
-        Some(BucketConfig::from_parts(self.buckets.get(&id)?.clone(), self.options_of(id)))
+        let mut config = BucketConfig::from_parts(self.buckets.get(&id)?.clone(), self.options_of(id));
+        config.collection_limits = self.collection_limits_of(id);
+        Some(config)
+    }
+
+    pub fn collection_limits_of(&self, id: BucketId) -> CollectionLimits {
+        self.collection_limits.get(&id).copied().unwrap_or_default()
     }
 
     /// A bucket's quota and linearizability. Unlike [`Self::bucket_config`], it is cheap enough for every request.
@@ -49,17 +56,20 @@ impl ClusterState {
 
     /// Creates or replaces a bucket, without validation.
     pub fn set_bucket(&mut self, id: BucketId, config: BucketConfig) {
+        self.remove_bucket(id);
+        if config.collection_limits != CollectionLimits::DEFAULT {
+            self.collection_limits.insert(id, config.collection_limits);
+        }
         let (bucket, options) = config.into_parts();
         self.buckets.insert(id, bucket);
-        if options == BucketOptions::default() {
-            self.bucket_options.remove(&id);
-        } else {
+        if options != BucketOptions::default() {
             self.bucket_options.insert(id, options);
         }
     }
 
     pub(crate) fn remove_bucket(&mut self, id: BucketId) {
         self.buckets.remove(&id);
+        self.collection_limits.remove(&id);
         self.bucket_options.remove(&id);
     }
 }

@@ -27,6 +27,7 @@ use shared::wire::operation::Operation;
 use shared::wire::options::TokenOptions;
 use shared::wire::plan::Staged;
 use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
+use shared::wire::types::CollectionLimits;
 
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
@@ -156,6 +157,9 @@ pub struct ClusterState {
     /// The zones whose nodes are first in no list that has another owner.
     #[serde(with = "DemandSince::<4>")]
     pub no_primary_zones: BTreeSet<Name>,
+    /// The limits that differ from the default. Use [`Self::collection_limits_of`].
+    #[serde(with = "DemandSince::<4>")]
+    pub collection_limits: BTreeMap<BucketId, CollectionLimits>,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -231,6 +235,7 @@ impl From<InitialState> for ClusterState {
             reassignments: Vec::new(),
             load: Vec::new(),
             no_primary_zones: BTreeSet::new(),
+            collection_limits: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_total: 0,

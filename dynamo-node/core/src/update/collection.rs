@@ -3,15 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::key::Value;
-use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX, Collection};
+use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING, Collection};
 use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output};
 
 use super::draft::{Draft, count};
-use super::number;
+use super::{Environment, number};
 use crate::entropy::Entropy;
-
-/// A restore has to fit a collection that has outgrown the limits by merging.
-const REPLACEMENT_FACTOR: u64 = 8;
 
 static NO_MEMBERS: BTreeSet<Value> = BTreeSet::new();
 static NO_FIELDS: BTreeMap<Value, Value> = BTreeMap::new();
@@ -132,7 +129,9 @@ impl Draft {
         if collection.is_empty() {
             self.delete();
         } else {
-            self.check_size(collection.len(), collection.bytes(), REPLACEMENT_FACTOR)?;
+            // A restore has to fit a collection that dates from higher limits, or has outgrown them by merging.
+            let bytes_max = 8 * COLLECTION_BYTES_MAX.min(self.environment.value_bytes_max);
+            check_size(collection.len(), 2 * COLLECTION_ENTRIES_CEILING, collection.bytes(), bytes_max)?;
             self.reset(Contents::Collection(collection.clone(), None));
             self.set_expiry(expiry);
         }
@@ -201,19 +200,19 @@ impl Draft {
             return Err(OperationError::BucketKeepsSiblings);
         }
         let grown = |size, before| if size > before { size } else { 0 };
-        self.check_size(grown(entries, entries_before), grown(bytes, self.collection_bytes), 1)
+        let Environment { collection_limits: limits, value_bytes_max, .. } = self.environment;
+        let (entries, bytes) = (grown(entries, entries_before), grown(bytes, self.collection_bytes));
+        check_size(entries, limits.entries_max(), bytes, limits.bytes_max(value_bytes_max))
     }
+}
 
-    fn check_size(&self, entries: usize, bytes: usize, factor: u64) -> Result<(), OperationError> {
-        let (entries, bytes) = (entries as u64, bytes as u64);
-        let entries_max = COLLECTION_ENTRIES_MAX * factor;
-        let bytes_max = COLLECTION_BYTES_MAX.min(self.environment.value_bytes_max) * factor;
-        if entries > entries_max {
-            Err(OperationError::TooManyEntries { entries, max: entries_max })
-        } else if bytes > bytes_max {
-            Err(OperationError::CollectionTooLarge { bytes, max: bytes_max })
-        } else {
-            Ok(())
-        }
+fn check_size(entries: usize, entries_max: u64, bytes: usize, bytes_max: u64) -> Result<(), OperationError> {
+    let (entries, bytes) = (entries as u64, bytes as u64);
+    if entries > entries_max {
+        Err(OperationError::TooManyEntries { entries, max: entries_max })
+    } else if bytes > bytes_max {
+        Err(OperationError::CollectionTooLarge { bytes, max: bytes_max })
+    } else {
+        Ok(())
     }
 }

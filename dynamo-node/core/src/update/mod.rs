@@ -9,6 +9,7 @@ pub use change::Change;
 pub use draft::Draft;
 use shared::error::Failure;
 use shared::wire::client::Sibling;
+use shared::wire::types::CollectionLimits;
 use shared::wire::update::{
     Contents, OPERATIONS_MAX, Operation, OperationError, Output, Update, Updated, Version,
 };
@@ -27,6 +28,8 @@ pub struct Environment {
     pub default_ttl_ms: Option<u64>,
     /// The bucket's limit for one value.
     pub value_bytes_max: u64,
+    /// The bucket's limits for sets and maps.
+    pub collection_limits: CollectionLimits,
     /// See [`ClusterState::allows_collections`].
     pub allows_collections: bool,
 }

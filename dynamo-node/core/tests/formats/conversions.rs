@@ -85,7 +85,7 @@ fn through_protocol_3(query: &Query, report: &Report, map: &ClusterMap) -> Repor
 fn the_two_responses_of_release_0_3_make_one_report() {
     for seed in 0..SEEDS {
         let mut map: ClusterMap = any(seed);
-        let (id, bucket): (_, BucketConfig) = any(seed);
+        let (id, mut bucket): (_, BucketConfig) = any(seed);
         map.buckets = [(id, bucket.clone().into_parts().0)].into();
 
         let mut config: ClusterConfig = any(seed);
@@ -101,6 +101,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
+        (bucket.collection_limits, node.large_collections) = Default::default();
 
         for (query, report) in [
             (Query::Buckets, Report::Buckets([(id, bucket)].into())),

@@ -104,7 +104,7 @@ fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error {
         OperationError::WrongType(_) => Error::wrong_type(),
         OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
             Error::new(format_args!(
-                "{error}; the command wrote nothing: remove entries from {key}, or spread them over several keys"
+                "{error}; the command wrote nothing: remove entries from {key}, spread them over several keys, or raise the limit of bucket {bucket}"
             )).tagged(error.kind())
         }
         OperationError::BucketKeepsSiblings => Error::new(format_args!(

@@ -27,7 +27,8 @@ use watermark::{SyncWatermark, Watermark};
 
 /// A directory with only these counts as empty. They remain after a crash during the first start, or are written
 /// by a node whose directory was emptied while it ran.
-const LEFTOVERS: [&str; 6] = ["LOCK", "FORMAT.new", "lost+found", "RESERVE", "USAGE", "backups.json"];
+const LEFTOVERS: [&str; 7] =
+    ["LOCK", "FORMAT.new", "lost+found", "RESERVE", "USAGE", "COLLECTIONS", "backups.json"];
 
 /// A data directory, locked by this process.
 pub(crate) struct DataDir {

@@ -1,5 +1,6 @@
 //! Data derived from objects: Merkle leaves, counters, and the conflict and garbage indexes.
 
+pub(super) mod collections;
 pub(super) mod counters;
 pub(super) mod epochs;
 pub(super) mod keys;

@@ -8,6 +8,8 @@ use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::usage::Usage;
 
+use super::collections::LargestCollections;
+
 /// Only buckets with keys have an entry.
 pub(crate) type ByBucket = BTreeMap<BucketId, Usage>;
 
@@ -28,6 +30,7 @@ pub(crate) struct ShardUsage {
     pub(crate) counts: foldhash::HashMap<PartitionId, ByBucket>,
     /// The partitions whose counts are only estimates.
     pub(crate) recounts: BTreeMap<PartitionId, Recount>,
+    pub(crate) collections: LargestCollections,
 }
 
 /// A scan in progress. Writes keep the part behind its cursor current.

@@ -86,7 +86,7 @@ impl StoreState {
     }
 
     /// Reads an object. The caller counts corruption.
-    fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Corrupt> {
+    pub(crate) fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Corrupt> {
         if let Some(last) = self.pending_object(row) {
             return Ok(last);
         }

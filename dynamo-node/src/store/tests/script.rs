@@ -168,8 +168,13 @@ impl Script {
             .extend(self.one_in(4).then_some(Operation::Expire(Expiry::After(200), TtlCondition::Always)));
         let now_ms = self.draw() % 1_000;
         let read = self.one_in(4).then(|| (self.foreign(&row), self.stamp(partition)));
-        let environment =
-            Environment { now_ms, default_ttl_ms: None, value_bytes_max: 1_000, allows_collections: true };
+        let environment = Environment {
+            now_ms,
+            default_ttl_ms: None,
+            value_bytes_max: 1_000,
+            collection_limits: shared::wire::types::CollectionLimits::DEFAULT,
+            allows_collections: true,
+        };
         let mut batch = Box::new(UpdateBatch::new(RequestId(self.draw().into()), environment));
         (batch.updates, batch.read) = (vec![Update::new(row.bucket(), row.key().clone(), operations)], read);
         let (as_owner, absent) = (!self.one_in(4), vec![self.owner()]);

@@ -1,5 +1,6 @@
 //! The thread that answers usage queries, and recounts partitions whose counters may be wrong.
 
+mod collections;
 mod scan;
 mod snapshot;
 

@@ -27,13 +27,15 @@ impl StoreState {
         {
             self.reset_usage(partitions, saved);
         }
+        self.load_collections();
     }
 
     pub(super) fn reset_usage(&self, partitions: Partitions, mut saved: Saved) {
         let _running = self.repair.running();
         for shard in 0..self.usage.len() {
             let mut usage = self.usage(shard);
-            *usage = ShardUsage { partitions: Some(partitions), ..ShardUsage::default() };
+            let collections = std::mem::take(&mut usage.collections);
+            *usage = ShardUsage { partitions: Some(partitions), collections, ..ShardUsage::default() };
             for partition in
                 partitions.iter().filter(|&id| self.shard_of(partitions.first_token(id)) == shard)
             {
@@ -64,6 +66,7 @@ impl StoreState {
         if let Err(error) = self.directory.replace_by(FILE, |_| bytes) {
             tracing::warn!(%error, "cannot save the bucket usage; it will be recounted after a restart");
         }
+        self.save_collections();
     }
 
     fn root(&self, partitions: Partitions, partition: PartitionId) -> u128 {

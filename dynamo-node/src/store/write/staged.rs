@@ -52,6 +52,7 @@ impl StoreState {
         for change in changes {
             match &change {
                 Change::Object { row, record, replaces, .. } => {
+                    usage.collections.replace(row, Some(record));
                     usage.replace(
                         row,
                         self.replaced_usage(row, replaces.is_some(), read_set),
@@ -59,6 +60,7 @@ impl StoreState {
                     );
                 }
                 Change::Gone { row, .. } => {
+                    usage.collections.replace(row, None);
                     usage.replace(row, self.replaced_usage(row, true, read_set), Usage::default());
                 }
                 _ => {}

@@ -303,6 +303,10 @@ checks! {
         "Nodes differ in what they serve, so an application gets different results from different nodes.",
         "`dynamo-ctl node config` shows the settings that differ.",
         "Give all nodes the same gateway settings, and restart those that changed.";
+    CollectionLimit "collection-limit":
+        "A set or map has reached 80% of a limit of its bucket. At the limit, additions are rejected.",
+        "The finding names the fullest keys. `dynamo-ctl bucket show BUCKET` shows the limits.",
+        "Remove entries, spread them over several keys, or raise the limit with `dynamo-ctl bucket set`.";
 }
 
 impl fmt::Display for Check {

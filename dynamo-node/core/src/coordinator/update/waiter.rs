@@ -177,6 +177,7 @@ impl Waiter {
             now_ms: now.0,
             default_ttl_ms: self.ttl_ms(),
             value_bytes_max: self.settings.value_bytes_max,
+            collection_limits: view.state().collection_limits_of(row.bucket()),
             allows_collections: view.state().allows_collections(row.bucket()),
         }
     }

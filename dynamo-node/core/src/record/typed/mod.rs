@@ -141,6 +141,21 @@ impl Record {
         self.typed.as_deref().filter(|typed| !typed.is_empty())
     }
 
+    /// The members or fields of a set or map, and their size as the limits count it.
+    pub fn collection_size(&self) -> Option<(u64, u64)> {
+        let (mut entries, mut bytes) = (0, 0);
+        // Concurrent writes of one name are adjacent.
+        for same in self.entries().chunk_by(|one, next| one.item.name() == next.item.name()) {
+            bytes += match &same.last()?.item {
+                Item::Total(_) => continue,
+                Item::Field(field, value) => field.len() + value.len(),
+                Item::Member(member) => member.len(),
+            };
+            entries += 1;
+        }
+        (entries > 0).then_some((entries, bytes as u64))
+    }
+
     /// The entries of the typed part.
     pub fn entries(&self) -> &[Entry] {
         self.typed.as_ref().map_or(&[], |typed| &typed.entries)

@@ -15,8 +15,13 @@ use crate::version::Actor;
 use crate::version::actor::Minter;
 use crate::version::context::{self, CausalContext, Secret};
 
-pub(super) const ENVIRONMENT: Environment =
-    Environment { now_ms: 0, default_ttl_ms: None, value_bytes_max: 1 << 20, allows_collections: true };
+pub(super) const ENVIRONMENT: Environment = Environment {
+    now_ms: 0,
+    default_ttl_ms: None,
+    value_bytes_max: 1 << 20,
+    collection_limits: shared::wire::types::CollectionLimits::DEFAULT,
+    allows_collections: true,
+};
 
 /// One node's copy of a key.
 #[derive(Debug, Clone)]

@@ -6,17 +6,17 @@ use std::fmt;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer};
 use shared::key::Value;
-use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_MAX};
+use shared::wire::types::{COLLECTION_BYTES_MAX, COLLECTION_ENTRIES_CEILING};
 use shared::wire::update::Operation;
 
 use super::Kind;
 use crate::gateway::http::render::{JsonBytes, bytes_json};
 
-/// Fits a full collection, even though JSON escaping expands a byte to up to six.
+/// Fits a full collection of the default size, even though JSON escaping expands a byte to up to six.
 pub(super) const BODY_BYTES_MAX: u64 = 8 * COLLECTION_BYTES_MAX;
 
-/// Short entries take many times their size once parsed. A collection that grew by merging can still be emptied at once.
-const LIST_ENTRIES_MAX: u64 = 8 * COLLECTION_ENTRIES_MAX;
+/// Short entries take many times their size once parsed. A full collection can still be emptied at once.
+const LIST_ENTRIES_MAX: u64 = COLLECTION_ENTRIES_CEILING;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

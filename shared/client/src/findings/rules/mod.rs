@@ -6,6 +6,7 @@ mod capacity;
 mod certificates;
 pub(super) mod clock_skew;
 pub mod clocks;
+mod collection_limit;
 mod data;
 mod integrity;
 mod links;
@@ -53,6 +54,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     replication::run_checks,
     maintenance::run_checks,
     self_reports::run_checks,
+    collection_limit::run_checks,
     past::run_checks,
     clock_skew::run_checks,
 ];
