@@ -91,6 +91,15 @@ impl App {
         }
     }
 
+    /// Like [`Self::origin`], for an option of a top-level subcommand.
+    pub fn subcommand_origin(&self, name: &str) -> Origin {
+        match self.matches.subcommand().and_then(|(_, matches)| matches.value_source(name)) {
+            Some(ValueSource::CommandLine) => Origin::Flag,
+            Some(ValueSource::EnvVariable) => Origin::Environment,
+            _ => Origin::Default,
+        }
+    }
+
     /// The options that point a suggested command at the same cluster. Each starts with a space.
     pub fn cluster_options(&self) -> String {
         let config = self.global.config.as_ref().filter(|_| self.origin("config") == Origin::Flag);

@@ -1,4 +1,4 @@
-//! Refuses path arguments that name a remote location, except backups in S3. They would silently become local files.
+//! Refuses path arguments that name a remote location, except backups in S3 and imports from Redis. They would silently become local files.
 
 use std::path::PathBuf;
 
@@ -10,6 +10,13 @@ use crate::text::preview;
 /// The id of the argument that names a backup directory.
 const BACKUP_DIRECTORY: &str = "folder";
 
+/// The id of the argument that names the source of an import.
+pub(crate) const IMPORT_SOURCE: &str = "import_source";
+
+pub(crate) fn is_redis_url(text: &str) -> bool {
+    text.starts_with("redis://") || text.starts_with("rediss://")
+}
+
 pub(crate) const S3_SCHEME: &str = "s3://";
 
 /// Checks every path argument of a command line.
@@ -19,6 +26,9 @@ pub(crate) fn refuse(matches: &ArgMatches) -> Result<(), Problem> {
             let text = path.to_string_lossy();
             // Before 0.4, such a URL created a local directory. Its owner has to learn that.
             if id.as_str() == BACKUP_DIRECTORY && text.starts_with(S3_SCHEME) && !path.exists() {
+                continue;
+            }
+            if id.as_str() == IMPORT_SOURCE && is_redis_url(&text) {
                 continue;
             }
             let Some(start) = remote_start(&text, id.as_str() == BACKUP_DIRECTORY) else { continue };

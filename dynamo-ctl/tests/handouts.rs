@@ -21,6 +21,7 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-sites",
         "dynamo-troubleshooting",
         "dynamo-applications",
+        "dynamo-migration",
         "dynamo-types",
         "dynamo-upgrade",
         "dynamo-authority",

@@ -31,6 +31,8 @@ pub mod level;
 pub mod map;
 pub mod quantity;
 pub mod quorum;
+#[doc(hidden)]
+pub mod redis;
 pub mod sent_once;
 pub mod text;
 pub mod token;

@@ -207,16 +207,24 @@ pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &
 
 /// Asks the fastest member which buckets are linearizable. `None` if it cannot tell.
 pub(super) async fn linearizable_buckets(app: &mut App, client: &Client) -> Option<BTreeSet<BucketId>> {
+    bucket_configs(app, client).await.as_ref().map(linearizable_of)
+}
+
+pub(super) fn linearizable_of(buckets: &BTreeMap<BucketId, BucketConfig>) -> BTreeSet<BucketId> {
+    buckets.iter().filter_map(|(id, bucket)| bucket.linearizable.then_some(*id)).collect()
+}
+
+/// Asks the fastest member for the settings of all buckets.
+pub(super) async fn bucket_configs(
+    app: &mut App,
+    client: &Client,
+) -> Option<BTreeMap<BucketId, BucketConfig>> {
     let (map, observer, query) = (client.map(), app.observer().await.ok()?, Query::Buckets);
     let fetch = |address| observer.fetch::<BTreeMap<BucketId, BucketConfig>>(address, &query);
     let mut answers: FuturesUnordered<_> = map.members.values().map(|member| fetch(member.address)).collect();
     loop {
         match answers.next().await? {
-            Ok(all) => {
-                return Some(
-                    all.into_iter().filter_map(|(id, bucket)| bucket.linearizable.then_some(id)).collect(),
-                );
-            }
+            Ok(all) => return Some(all),
             Err(ClientError::NoNodeReachable { .. }) => {}
             _ => return None,
         }

@@ -34,9 +34,6 @@ pub(super) const GROUP: Entry = group(
 
 type Token = (AccessToken, TokenOptions);
 
-/// The Redis port serves this many databases by default, from the buckets redis-0 and up.
-const REDIS_DATABASES: usize = 16;
-
 /// The list is useful without it, so it does not wait long for a node.
 const LAST_USE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -130,9 +127,8 @@ impl TokenIssue {
     async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
         let map = members.map().await?;
         let missing: Vec<_> = self.bucket.iter().filter(|name| map.bucket_named(name).is_none()).collect();
-        let is_database =
-            |name: &Name| (0..REDIS_DATABASES).any(|number| name.as_str() == format!("redis-{number}"));
-        if let Some(name) = missing.iter().find(|name| !is_database(name)) {
+        let databases = shared::redis::default_buckets();
+        if let Some(name) = missing.iter().find(|name| !databases.contains(name)) {
             return Err(unknown_bucket(&map, name).into());
         }
         // The cluster will reject a duplicate token name, and that failure must leave no new buckets behind.

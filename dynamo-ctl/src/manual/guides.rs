@@ -46,6 +46,13 @@ const GUIDES: &[Guide] = &[
         see_also: "`dynamo-ctl-token`(1), `dynamo-ctl-bucket-set`(1), `dynamo-node.toml`(5)",
     },
     Guide {
+        name: "dynamo-migration",
+        summary: "move an application from Redis, and back",
+        file: "migration.md",
+        text: include_str!("../../../shared/docs/migration.md"),
+        see_also: "`dynamo-ctl-import`(1), `dynamo-ctl-export`(1), `dynamo-applications`(7)",
+    },
+    Guide {
         name: "dynamo-types",
         summary: "counters, sets and maps that merge by themselves",
         file: "types.md",

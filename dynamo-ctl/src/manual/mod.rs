@@ -27,6 +27,7 @@ const ENVIRONMENT: &[(&str, &str)] = &[
     ("DYNAMO_OUTPUT", "Default for `--output`."),
     ("DYNAMO_BUCKET", "Default for `--bucket` in commands that work with keys."),
     ("DYNAMO_ZONE", "The zone whose replicas coordinate requests. It overrides `zone` in the profile."),
+    ("REDISCLI_AUTH", "The password of the Redis server that `import` reads."),
     ("NO_COLOR, CLICOLOR_FORCE, TERM", "Control colour unless `--color` is given."),
 ];
 
@@ -104,6 +105,7 @@ fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
             "dynamo(7)",
             "dynamo-first-cluster(7)",
             "dynamo-applications(7)",
+            "dynamo-migration(7)",
             "dynamo-types(7)",
             "dynamo-operations(7)",
             "dynamo-sites(7)",

@@ -32,14 +32,4 @@ pub const RECIPES: &[(&str, &str)] = &[
         "Cassandra",
         "set -o pipefail; cqlsh -e \"COPY shop.carts (id, body) TO STDOUT WITH HEADER = TRUE AND ESCAPE = '\\\"'\" | dynamo-ctl import --key-column id --value-column body --unescape",
     ),
-    (
-        "Redis",
-        concat!(
-            "set -o pipefail; redis-cli --scan | while IFS= read -r key; do ",
-            r#"[ "$(redis-cli TYPE "$key")" = string ] || { echo "left out: $key" >&2; continue; }; "#,
-            r#"printf %s "$key" | base64 -w0; echo " $(redis-cli GET "$key" | head -c -1 | base64 -w0) $(redis-cli PTTL "$key")"; done | "#,
-            r#"jq -Rc 'split(" ") as [$key, $value, $ttl] | select($ttl != "-2") | {key: {base64: $key}, siblings: [{value: {base64: $value}, "#,
-            r#"expires_ms: (if $ttl == "-1" then null else now * 1000 + ($ttl | tonumber) | floor end)}]}' | dynamo-ctl import"#,
-        ),
-    ),
 ];

@@ -4,8 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use dynamo_ctl::manual::RECIPES;
-use dynamo_testkit::wait::TIMEOUT;
-use dynamo_testkit::{Lab, Output, await_until};
+use dynamo_testkit::{Lab, Output};
 
 /// Stubs for the clients of other stores, each printing the same two keys.
 const OTHERS: [(&str, &str); 4] = [
@@ -49,9 +48,7 @@ fn recipes_import_the_output_of_other_stores() {
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
     shell(&lab, r#"mkdir -p AWSDynamoDB/EXPORT_ID/data; for n in 1 2; do echo '{"Item":{"id":{"S":"DynamoDB export:'$n'"},"n":{"N":"1"}}}' | gzip >AWSDynamoDB/EXPORT_ID/data/$n.json.gz; done"#).expect_code(0);
-    for (store, line) in
-        RECIPES.iter().filter(|(store, _)| !["Redis", "DynamoDB with a sort key"].contains(store))
-    {
+    for (store, line) in RECIPES.iter().filter(|(store, _)| *store != "DynamoDB with a sort key") {
         let done = shell(&lab, line);
         assert!(done.code == 0 && done.text().contains("2 keys: 2 written"), "{store}: {done:?}");
         assert_eq!(done.stderr.contains("has a lease: lock"), *store == "etcd", "{done:?}");
@@ -141,27 +138,6 @@ fn a_token_can_precede_the_first_write_to_its_redis_database() {
     expect(&lab, 4, &["bucket", "show", "redis-1"]);
     expect(&lab, 0, &["token", "issue", "shop", "--bucket", "redis-1"]);
     assert!(expect(&lab, 0, &["bucket", "show", "redis-1", "-o", "json"]).text().contains("\"lww\""));
-}
-
-#[test]
-fn redis_recipe_preserves_bytes_and_ttls() {
-    let lab = Lab::new();
-    if !lab.has("type redis-server redis-cli jq") {
-        return;
-    }
-    let _cluster = lab.dev(&["--partitions", "16"]);
-    let (_, recipe) = RECIPES.iter().find(|(store, _)| *store == "Redis").unwrap();
-    let redis = r#"redis-server --port 0 --unixsocket redis --save '' >/dev/null &
-        trap "kill $!" EXIT
-        redis-cli() { command redis-cli -s redis "$@"; }
-        until redis-cli PING; do sleep 0.1; done
-        printf '%s\n' 'SET "a photo" "\xff\x00\n"' 'SET empty ""' 'SET session ann EX 900' 'HSET hash a b' | redis-cli"#;
-    let done = lab.bash(&format!("{redis}\n{recipe}")).expect_code(0);
-    assert!(done.text().contains("3 keys: 3 written") && done.stderr.contains("left out: hash"), "{done:?}");
-    assert_eq!(expect(&lab, 0, &["get", "a photo"]).stdout, b"\xff\x00\n");
-    assert_eq!(expect(&lab, 0, &["get", "empty"]).stdout, b"");
-    let expiring = "dynamo-ctl export | jq -r 'select(.siblings[0].expires_ms).key.utf8'";
-    assert!(await_until(TIMEOUT, || lab.bash(expiring).text() == "session\n"));
 }
 
 /// jq rounds integers above 2^53-1.

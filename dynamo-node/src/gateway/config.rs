@@ -101,12 +101,8 @@ impl GatewayConfig {
         let mut services =
             vec![("the HTTP port", port(self.http_listen)), ("the Redis port", port(self.redis_listen))];
         if self.redis_listen.is_some() {
-            let databases: Vec<&str> = self.databases.iter().map(Name::as_str).collect();
             services.extend([
-                (
-                    "gateway.databases",
-                    if databases.is_empty() { "the default".to_owned() } else { databases.join(",") },
-                ),
+                (shared::redis::DATABASES_SERVICE, shared::redis::describe_databases(&self.databases)),
                 ("gateway.multi_key_transactions", self.multi_key_transactions.to_string()),
             ]);
         }

@@ -10,6 +10,7 @@ mod http;
 mod limits;
 mod listings;
 mod mass_deletion;
+mod migration;
 mod one_order;
 mod overload;
 mod pipelines;

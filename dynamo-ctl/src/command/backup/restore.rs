@@ -105,9 +105,11 @@ impl Item for RestoreRow {
 impl RestoreRow {
     pub(super) fn count(&mut self, result: &LineResult) {
         *match result.result {
-            LineOutcome::Written | LineOutcome::Completed | LineOutcome::Replaced | LineOutcome::Added => {
-                &mut self.restored
-            }
+            LineOutcome::Written
+            | LineOutcome::Completed
+            | LineOutcome::Replaced
+            | LineOutcome::Added
+            | LineOutcome::Deleted => &mut self.restored,
             LineOutcome::Unchanged => &mut self.unchanged,
             LineOutcome::Kept if result.code.is_some() => &mut self.deleted_since,
             LineOutcome::Kept => &mut self.changed_since,
@@ -282,6 +284,7 @@ impl Restore {
             put: PutOptions::default(),
             dry_run: self.dry_run,
             linearizable: refuses_collections.then(BTreeSet::new),
+            deadline_tolerance_ms: None,
             is_interrupted: Arc::default(),
         }
     }

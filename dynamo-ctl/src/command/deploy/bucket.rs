@@ -63,9 +63,7 @@ pub(super) fn is_implicit(name: &Name) -> bool {
 }
 
 fn is_redis_database(name: &Name) -> bool {
-    name.as_str()
-        .strip_prefix("redis-")
-        .is_some_and(|number| number.parse::<u8>().is_ok_and(|number| number < 16))
+    shared::redis::default_buckets().contains(name)
 }
 
 fn default_policy(name: &Name) -> ConflictPolicy {

@@ -16,6 +16,18 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Rerun the import. Records already imported are unchanged, and --resume skips completed work.",
     ),
     entry(
+        "redis-source",
+        "The Redis server cannot be read, or does not have all of its keys.",
+        "The source is never changed. Keys that were already copied stay.",
+        "Check the URL, the password and the TLS options. Then repeat the import: it writes only differences.",
+    ),
+    entry(
+        "differs",
+        "A key is not the same in the Redis source and in the cluster.",
+        "The key was not changed.",
+        "Stop the writes to the source, and import again. --delete removes keys that only the cluster has.",
+    ),
+    entry(
         "bad-line",
         "An input line is not a valid record.",
         "The line was not imported.",

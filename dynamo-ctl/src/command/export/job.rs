@@ -14,11 +14,13 @@ use shared::map::ClusterMap;
 use shared::token::{PartitionId, Token};
 use shared::wire::client::Got;
 use shared::wire::scan::RecordScan;
+use shared::wire::update::Contents;
 use tokio::sync::mpsc::{self, Sender};
 use tokio::time::sleep_until;
 
 use crate::dump::line::{self, RecordOut};
 use crate::dump::pace::RateLimiter;
+use crate::dump::resp;
 use crate::dump::sibling::SiblingOut;
 use crate::dump::window::Window;
 
@@ -55,6 +57,8 @@ pub(super) struct Reader {
     pub(super) client: Client,
     /// The map at the start, so that a recreated bucket is not taken for the original.
     pub(super) map: Arc<ClusterMap>,
+    /// The bucket of each Redis database, if keys are exported as Redis commands.
+    pub(super) databases: Option<Vec<Name>>,
     pub(super) options: GetOptions,
     pub(super) prefix: Bytes,
     pub(super) window: Window,
@@ -192,6 +196,13 @@ impl Reader {
             Ok(got) => got,
             Err(error) => return (bucket, Event::Unread { partition, key, error: error.to_string() }),
         };
+        if let Some(databases) = &self.databases {
+            let database = databases.iter().position(|name| *name == bucket);
+            return match resp::record(database, &key, &Contents::of(&got.siblings)) {
+                Ok(line) => (bucket, Event::Read { partition, key, line }),
+                Err(error) => (bucket, Event::Unread { partition, key, error }),
+            };
+        }
         let line = got.siblings.iter().any(|sibling| sibling.value.is_some()).then(|| {
             let map = self.client.map();
             let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();

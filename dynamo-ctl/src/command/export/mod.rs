@@ -18,6 +18,7 @@ use self::sink::{Counters, ExportOutcome, Sink};
 use crate::app::Origin;
 use crate::command::cert::authority::random;
 use crate::command::place::{Place, ReadArgs, known};
+use crate::dump::databases::RedisPort;
 use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::Header;
 use crate::dump::window::Window;
@@ -45,6 +46,9 @@ const TICK: Duration = Duration::from_millis(100);
 /// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value; `import`
 /// of release 0.2 fails those lines.
 ///
+/// --format redis writes commands for `redis-cli --pipe` instead. Without --bucket it exports every database of
+/// the Redis port. A key with siblings is left out, and the exit status is then 3. See dynamo-migration(7).
+///
 /// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the
 /// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
 /// crash, standard output may repeat the keys of the last second; `import` recognises them.
@@ -67,6 +71,9 @@ pub(super) struct Export {
     /// The file to write; `-` for standard output.
     #[arg(long, value_name = "FILE", default_value = "-")]
     to: PathBuf,
+    /// The format to write.
+    #[arg(long, value_name = "FORMAT", default_value = "jsonl")]
+    format: ExportFormat,
     /// Replace an existing file.
     #[arg(long)]
     force: bool,
@@ -86,6 +93,16 @@ pub(super) struct Export {
     progress: Mode,
 }
 
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum, Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum ExportFormat {
+    /// JSON lines, for `import`.
+    #[default]
+    Jsonl,
+    /// Commands for `redis-cli --pipe`.
+    Redis,
+}
+
 impl Subcommand for Export {
     const EFFECT: Effect = Effect::Reads;
     const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused]];
@@ -94,6 +111,7 @@ impl Subcommand for Export {
         "dynamo-ctl export > backup.jsonl",
         "dynamo-ctl export --all-buckets --to backup.jsonl --resume backup.checkpoint --force",
         "dynamo-ctl export --bucket carts --prefix cart: | dynamo-ctl import --profile staging",
+        "dynamo-ctl export --format redis --to keys.resp",
         "dynamo-ctl export --partition 7 --rate 500/s | jq -r 'select(.siblings | length > 1) .key.utf8'",
     ];
 
@@ -110,7 +128,12 @@ impl Subcommand for Export {
         }
         let client = app.client().await?;
         let map = client.map();
-        let state = self.resume_state(&map, &mut app.output)?;
+        let databases = match self.format {
+            ExportFormat::Jsonl => None,
+            ExportFormat::Redis => Some(RedisPort::find(&Members::find(app).await?).await?.buckets),
+        };
+        let fresh = self.begin(&map, self.buckets(app, &map, databases.as_deref())?)?;
+        let state = self.resume_state(fresh, &mut app.output)?;
         let jobs = state.jobs(map.partitions.count());
         let counters = Arc::new(Counters::of(&state, &jobs));
         let sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
@@ -118,6 +141,7 @@ impl Subcommand for Export {
         let reader = Reader {
             client,
             map,
+            databases,
             options: self.read.options(app),
             prefix: self.prefix()?,
             window,
@@ -138,8 +162,11 @@ impl Export {
     }
 
     /// Loads the checkpoint to resume from. Starts a new one if there is none, or if its export is complete.
-    fn resume_state(&self, map: &ClusterMap, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
-        let fresh = self.begin(map)?;
+    fn resume_state(
+        &self,
+        fresh: ExportCheckpoint,
+        output: &mut Output,
+    ) -> Result<ExportCheckpoint, Problem> {
         let saved = match &self.resume {
             Some(path) => checkpoint::load::<ExportCheckpoint>(path)?,
             None => None,
@@ -170,12 +197,42 @@ impl Export {
         }
     }
 
-    fn begin(&self, map: &ClusterMap) -> Result<ExportCheckpoint, Problem> {
-        let buckets: Vec<Name> = if self.all_buckets {
-            map.buckets.values().map(|bucket| bucket.name.clone()).collect()
-        } else {
-            vec![known(map, &self.place.bucket)?.1.name.clone()]
-        };
+    /// The buckets to export. `databases` are those of the Redis port, if the export is for Redis.
+    fn buckets(
+        &self,
+        app: &mut App,
+        map: &ClusterMap,
+        databases: Option<&[Name]>,
+    ) -> Result<Vec<Name>, Problem> {
+        let all = map.buckets.values().map(|bucket| bucket.name.clone());
+        let is_named = !self.all_buckets && app.subcommand_origin("bucket") == Origin::Flag;
+        match databases {
+            Some(databases) if !is_named => {
+                let served: Vec<Name> = all.filter(|name| databases.contains(name)).collect();
+                if served.is_empty() {
+                    return Err(Problem::new(
+                        Exit::NotFound,
+                        "not-found",
+                        "no database of the Redis port has been written",
+                    )
+                    .with_hint("to export another bucket, name it with --bucket"));
+                }
+                Ok(served)
+            }
+            None if self.all_buckets => Ok(all.collect()),
+            _ => {
+                let name = known(map, &self.place.bucket)?.1.name.clone();
+                if databases.is_some_and(|databases| !databases.contains(&name)) {
+                    app.output.note(&format!(
+                        "bucket {name} is not a Redis database; choose one with `redis-cli -n`"
+                    ));
+                }
+                Ok(vec![name])
+            }
+        }
+    }
+
+    fn begin(&self, map: &ClusterMap, buckets: Vec<Name>) -> Result<ExportCheckpoint, Problem> {
         let count = map.partitions.count();
         if let Some(index) = self.partitions.iter().find(|partition| **partition >= count) {
             return Err(Problem::usage(format!("partition {index} does not exist"))
@@ -190,7 +247,9 @@ impl Export {
             began: format_timestamp(now_ms()),
         };
         let file = (self.to != Path::new("-")).then(|| self.to.clone());
-        Ok(ExportCheckpoint::new(map.cluster, header, file))
+        let mut state = ExportCheckpoint::new(map.cluster, header, file);
+        state.format = self.format;
+        Ok(state)
     }
 
     /// Runs the workers and the sink to completion.

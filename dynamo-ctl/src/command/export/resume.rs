@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 use shared::key::Key;
 
+use super::ExportFormat;
 use super::job::Job;
-use crate::dump::checkpoint;
-use crate::dump::line::Header;
+use crate::dump::line::{self, Header};
 use crate::dump::ranges::Ranges;
+use crate::dump::{checkpoint, resp};
 use crate::problem::{Problem, SCHEMA};
 use crate::text::JsonBytes;
 
@@ -25,6 +26,8 @@ pub(super) struct ExportCheckpoint {
     kind: Kind,
     cluster_id: String,
     pub(super) header: Header,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) format: ExportFormat,
     /// The output file; null for standard output.
     pub(super) file: Option<PathBuf>,
     /// The length of the file's valid prefix.
@@ -54,6 +57,10 @@ struct Position {
     unread: BTreeSet<JsonBytes>,
 }
 
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 impl ExportCheckpoint {
     /// A checkpoint at the start of an export.
     pub(super) fn new(cluster: ClusterId, header: Header, file: Option<PathBuf>) -> Self {
@@ -63,11 +70,20 @@ impl ExportCheckpoint {
             kind: Kind::ExportCheckpoint,
             cluster_id: cluster.to_string(),
             header,
+            format: ExportFormat::default(),
             file,
             file_bytes: 0,
             records: 0,
             is_finished: false,
             buckets,
+        }
+    }
+
+    /// The start of the output.
+    pub(super) fn first_line(&self) -> Vec<u8> {
+        match self.format {
+            ExportFormat::Jsonl => line::header(&self.header),
+            ExportFormat::Redis => resp::header(&self.header),
         }
     }
 
@@ -84,6 +100,7 @@ impl ExportCheckpoint {
             ("buckets", one.buckets != other.buckets),
             ("prefix", one.prefix != other.prefix),
             ("partitions", one.partitions != other.partitions),
+            ("format", self.format != asked.format),
             ("file", self.file != asked.file),
         ];
         checkpoint::check_same("export", &differs)

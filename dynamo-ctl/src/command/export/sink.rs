@@ -11,6 +11,7 @@ use shared::id::Name;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::mpsc::error::TryRecvError;
 
+use super::ExportFormat;
 use super::job::{Event, Events, Job};
 use super::partial::PartialFile;
 use super::resume::ExportCheckpoint;
@@ -90,8 +91,7 @@ impl Sink {
     ) -> Result<Self, Problem> {
         let (staging, out): (_, Box<dyn Write + Send>) = match &state.file {
             Some(path) => {
-                let (staging, file) =
-                    PartialFile::open(path, state.file_bytes, &line::header(&state.header))?;
+                let (staging, file) = PartialFile::open(path, state.file_bytes, &state.first_line())?;
                 let file = Arc::new(file);
                 (Some((staging, Arc::clone(&file))), Box::new(file))
             }
@@ -118,7 +118,7 @@ impl Sink {
     pub(super) fn run(mut self, mut events: Receiver<Events>) -> Result<ExportOutcome, Stop> {
         self.state.is_finished = false;
         if self.state.file_bytes == 0 {
-            self.write(&line::header(&self.state.header))?;
+            self.write(&self.state.first_line())?;
         }
         loop {
             let page = match events.try_recv() {
@@ -207,7 +207,9 @@ impl Sink {
         let listed = self.counters.listed.load(Relaxed) + self.partitions_missing;
         // An interrupted export gets no trailer.
         if listed == self.counters.to_list {
-            self.write(&line::end(&end))?;
+            if self.state.format == ExportFormat::Jsonl {
+                self.write(&line::end(&end))?;
+            }
             self.state.is_finished = self.partitions_missing == 0;
         }
         self.out.flush()?;

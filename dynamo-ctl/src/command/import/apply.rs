@@ -28,7 +28,7 @@ const NO_SIBLINGS: &str =
     "the key has a version that this write has not read, and a linearizable bucket keeps no siblings";
 
 /// A parsed line to import.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct ImportLine {
     pub(crate) line: u64,
     pub(crate) bucket: Name,
@@ -50,9 +50,22 @@ pub(crate) struct ImportOptions {
     pub(crate) linearizable: Option<BTreeSet<BucketId>>,
     /// Set on Ctrl-C to stop between writes, since one line may have thousands of siblings.
     pub(crate) is_interrupted: Arc<AtomicBool>,
+    /// Overwrite an equal value if its deadline differs by more than this.
+    pub(crate) deadline_tolerance_ms: Option<u64>,
 }
 
 impl ImportOptions {
+    fn has_other_deadline(&self, got: &Got, wanted: &[ImportSibling]) -> bool {
+        let (Some(tolerance_ms), [found], [wanted]) = (self.deadline_tolerance_ms, &*got.siblings, wanted)
+        else {
+            return false;
+        };
+        found
+            .expires_ms
+            .zip(wanted.expires_ms)
+            .is_some_and(|(found, wanted)| found.abs_diff(wanted) > tolerance_ms)
+    }
+
     /// Whether a key that has only some of the siblings gets the others.
     fn completes(&self, got: &Got, wanted: &[ImportSibling]) -> bool {
         self.purpose == Purpose::Import
@@ -92,6 +105,11 @@ impl LineResult {
         Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).with_hint("correct the line"))
     }
 
+    /// The result for a key that needed no read.
+    pub(super) fn of_key(bucket: &Name, key: &[u8], result: LineOutcome) -> Self {
+        Self { bucket: Some(bucket.clone()), key: Some(key.into()), result, ..Self::new(0) }
+    }
+
     fn new(line: u64) -> Self {
         Self {
             line,
@@ -127,7 +145,7 @@ impl LineResult {
         self.failed(Problem { error: message, ..error.into() })
     }
 
-    fn failed(self, problem: Problem) -> Self {
+    pub(super) fn failed(self, problem: Problem) -> Self {
         Self {
             result: LineOutcome::Failed,
             exit: problem.exit,
@@ -274,7 +292,12 @@ fn plan(work: &ImportLine, got: &Got, policy: ConflictPolicy, read_ms: u64, opti
     let keeps_siblings = options.purpose == Purpose::Restore { keeps_siblings: true };
     let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
     let is_typed = DataType::of(got).is_some() || collection_of(work).is_some();
-    match options.policy.decide(&got.siblings, &work.siblings, decided_as) {
+    let decision = if options.has_other_deadline(got, &work.siblings) {
+        Decision::Write { indexes: vec![0], in_place: true, outcome: LineOutcome::Replaced }
+    } else {
+        options.policy.decide(&got.siblings, &work.siblings, decided_as)
+    };
+    match decision {
         Decision::Leave(outcome) => Plan::Leave(outcome, None),
         Decision::Write { outcome: LineOutcome::Written, .. } if options.absent.leaves(got) => {
             Plan::Leave(LineOutcome::Kept, Some("deleted"))

@@ -1,31 +1,34 @@
-//! `import`: JSON, CSV and TSV into the cluster.
+//! `import`: JSON, CSV, TSV or the keys of a Redis server into the cluster.
 
 pub(super) mod apply;
 pub(super) mod batches;
 mod input;
 pub(super) mod policy;
+mod redis;
 mod repeats;
 mod replace;
 mod resume;
 mod tally;
 pub(super) mod writes;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use dynamo_client::{Client, GetOptions, PutOptions};
+use shared::wire::settings::BucketConfig;
 use tokio::time::{interval, sleep_until};
 
 use self::apply::{ImportLine, ImportOptions, LineResult};
 use self::batches::Batches;
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, RawRecord};
 use self::policy::PolicyArgs;
+use self::redis::RedisArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
-use crate::command::place::{WriteArgs, known, linearizable_buckets, unknown_bucket};
+use crate::command::place::{WriteArgs, bucket_configs, known, linearizable_of, unknown_bucket};
 use crate::dump::checkpoint;
 use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::{self, Header, Line, Record};
@@ -33,11 +36,12 @@ use crate::dump::pace::{self, RateLimiter};
 use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
+use crate::remote::{IMPORT_SOURCE, is_redis_url};
 
 /// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Load keys and values from a file.
+/// Load keys and values from a file or a Redis server.
 ///
 /// The file may come from `export`. It may also hold JSON objects such as {"key": "cart:42", "value":
 /// "milk"}, one per line or in an array, with binary data as {"base64": ...}. Or it may be CSV or TSV with
@@ -63,11 +67,17 @@ const TICK: Duration = Duration::from_millis(100);
 ///
 /// --resume FILE keeps a checkpoint, from which the same command continues and retries the failed lines. When
 /// reading standard input, supply the same data again.
+///
+/// With `redis://[USER@]HOST:PORT[/DATABASE]`, or `rediss://` for TLS, it copies strings, hashes and sets with their
+/// deadlines to the buckets that the Redis port serves. It only reads the source. Keys that differ are overwritten,
+/// so repeat it until applications switch over, and not afterwards. Every key that is skipped or differs is named,
+/// and the exit status is then 3. --dry-run also lists the unsupported commands that the source has served.
+/// See dynamo-migration(7).
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(super) struct Import {
-    /// The file to read; `-` for standard input.
-    #[arg(value_name = "FILE", default_value = "-")]
+    /// The file to read, `-` for standard input, or the URL of a Redis server.
+    #[arg(id = IMPORT_SOURCE, value_name = "FILE", default_value = "-")]
     from: PathBuf,
     #[command(flatten)]
     format: FormatArgs,
@@ -105,6 +115,8 @@ pub(super) struct Import {
     /// Report what would happen to each line, without writing.
     #[arg(short = 'n', long)]
     dry_run: bool,
+    #[command(flatten)]
+    redis: RedisArgs,
 }
 
 impl Subcommand for Import {
@@ -119,11 +131,19 @@ impl Subcommand for Import {
         "jq -c '{key: .id, value: tojson}' carts.jsonl | dynamo-ctl import --bucket carts -o jsonl --only-failures",
     ];
 
+    fn is_read_only(&self) -> bool {
+        self.redis.verify
+    }
+
     fn shape(&self) -> Option<&'static str> {
         Some("import: import-line")
     }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        if let Some(url) = self.from.to_str().filter(|text| is_redis_url(text)) {
+            return Box::pin(redis::run(self, url, app)).await;
+        }
+        self.redis.refuse_for_files()?;
         let client = app.client_for_writes(self.dry_run).await?;
         if let Some(bucket) = &self.bucket {
             known(&client.map(), bucket)?;
@@ -135,23 +155,8 @@ impl Subcommand for Import {
         if let Some(format_description) = &input.format_description {
             app.output.note(&format!("input format: {format_description}"));
         }
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
-        let options = ImportOptions {
-            absent: policy::Absent::Written,
-            purpose: writes::Purpose::Import,
-            policy: self.policy.policy(),
-            get: GetOptions { r: None, strict, timeout },
-            put: PutOptions {
-                w: self.write.w,
-                strict,
-                durability: self.write.durability,
-                timeout,
-                ..PutOptions::default()
-            },
-            dry_run: self.dry_run,
-            linearizable: linearizable_buckets(app, &client).await,
-            is_interrupted: Arc::default(),
-        };
+        let buckets = bucket_configs(app, &client).await;
+        let options = self.options(app, buckets.as_ref());
         let mut running = Importer {
             args: self,
             in_flight: Batches::new(client.clone(), options.clone(), self.concurrency),
@@ -166,6 +171,7 @@ impl Subcommand for Import {
             pace_of_bytes: RateLimiter::new(self.rate_bytes),
             keys: HashSet::new(),
             repeats: Repeats::default(),
+            buckets: buckets.unwrap_or_default(),
             waiting: None,
             is_reading: true,
             end: None,
@@ -187,6 +193,22 @@ impl Subcommand for Import {
 }
 
 impl Import {
+    fn options(&self, app: &App, buckets: Option<&BTreeMap<BucketId, BucketConfig>>) -> ImportOptions {
+        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
+        let (w, durability) = (self.write.w, self.write.durability);
+        ImportOptions {
+            absent: policy::Absent::Written,
+            purpose: writes::Purpose::Import,
+            policy: self.policy.policy(),
+            get: GetOptions { r: None, strict, timeout },
+            put: PutOptions { w, strict, durability, timeout, ..PutOptions::default() },
+            dry_run: self.dry_run,
+            linearizable: buckets.map(linearizable_of),
+            is_interrupted: Arc::default(),
+            deadline_tolerance_ms: None,
+        }
+    }
+
     fn resume_state(&self, client: &Client) -> Result<ImportCheckpoint, Problem> {
         let (cluster, policy) = (client.map().cluster, self.policy.policy());
         let fresh = ImportCheckpoint::new(cluster, &self.from, policy, self.bucket.clone());
@@ -252,6 +274,8 @@ struct Importer<'a> {
     /// The keys in flight. Lines with the same key are imported sequentially.
     keys: HashSet<(Name, Key)>,
     repeats: Repeats,
+    /// The buckets that have had no warning about a collection limit.
+    buckets: BTreeMap<BucketId, BucketConfig>,
     /// The next line, held until the rate and concurrency limits admit it.
     waiting: Option<ImportLine>,
     is_reading: bool,
@@ -363,7 +387,9 @@ impl Importer<'_> {
             Ok(Line::End(end)) => self.tally.end(end),
             Ok(Line::Record(record)) => {
                 self.tally.read_record();
-                self.waiting = Some(self.work(number, bytes, record));
+                let work = self.work(number, bytes, record);
+                self.warn_if_over_limit(&work, app);
+                self.waiting = Some(work);
             }
             Err(error) => {
                 self.tally.read_record();
@@ -392,6 +418,25 @@ impl Importer<'_> {
         let bucket =
             self.args.bucket.clone().or(bucket).unwrap_or_else(|| "default".parse().expect("a valid name"));
         ImportLine { line, bucket, key, siblings, bytes }
+    }
+
+    /// Such a collection is imported whole, but then rejects additions.
+    fn warn_if_over_limit(&mut self, work: &ImportLine, app: &mut App) {
+        let Some((collection, _)) = replace::collection_of(work) else { return };
+        let Some((id, bucket)) = self.buckets.iter().find(|(_, bucket)| bucket.name == work.bucket) else {
+            return;
+        };
+        let limits = bucket.collection_limits;
+        if collection.len() as u64 > limits.entries_max()
+            || collection.bytes() as u64 > limits.bytes_max(u64::MAX)
+        {
+            let (key, name) = (preview(work.key.as_bytes(), 60), &work.bucket);
+            let note = format!(
+                "note: `{key}` exceeds a collection limit of bucket {name}, so it cannot grow; `dynamo-ctl doctor` names such keys"
+            );
+            self.display.above(&mut app.output, &[note]);
+            self.buckets.remove(&{ *id });
+        }
     }
 
     fn ended(&mut self, mut result: LineResult, key: &(Name, Key), app: &mut App) {

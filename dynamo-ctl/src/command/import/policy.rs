@@ -99,6 +99,8 @@ pub(crate) enum LineOutcome {
     Kept,
     /// The values had already expired.
     Expired,
+    /// The key was deleted, because the source does not have it.
+    Deleted,
     /// The line was not imported, or only in part.
     Failed,
 }

@@ -45,6 +45,18 @@ pub(super) struct Summary {
     /// Whether the export's trailer confirms that it is complete; null if the input is not an export.
     pub(super) export_is_whole: Option<bool>,
     pub(super) is_interrupted: bool,
+    /// Keys that a Redis source no longer has.
+    pub(super) deleted: u64,
+    /// Whether the keys were only compared with a Redis source. Those that differ count as failed.
+    pub(super) verify: bool,
+    /// In a dry run, the calls of each command that a Redis source has served and the Redis port lacks.
+    pub(super) unsupported_commands: Vec<UnsupportedCommand>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(super) struct UnsupportedCommand {
+    pub(super) name: String,
+    pub(super) calls: u64,
 }
 
 impl Summary {
@@ -57,6 +69,7 @@ impl Summary {
             LineOutcome::Unchanged => &mut self.unchanged,
             LineOutcome::Kept => &mut self.kept,
             LineOutcome::Expired => &mut self.expired,
+            LineOutcome::Deleted => &mut self.deleted,
             LineOutcome::Failed => &mut self.failed,
         }
     }
@@ -73,10 +86,11 @@ impl Summary {
             (self.completed, "completed"),
             (self.replaced, "replaced"),
             (self.added, "added as siblings"),
-            (self.unchanged, "unchanged"),
+            (self.unchanged, if self.verify { "equal" } else { "unchanged" }),
+            (self.deleted, "deleted"),
             (self.kept, "skipped (key exists)"),
             (self.expired, "expired"),
-            (self.failed, "failed"),
+            (self.failed, if self.verify { "different" } else { "failed" }),
         ];
         let counts = counts.into_iter().filter(|(number, _)| *number > 0);
         let mut parts: Vec<String> = counts.map(|(number, outcome)| format!("{number} {outcome}")).collect();
@@ -89,7 +103,7 @@ impl Summary {
         if self.done_before > 0 {
             parts.push(format!("{} imported earlier", count(self.done_before, "line")));
         }
-        let would = if self.dry_run { "(dry run) " } else { "" };
+        let would = if self.dry_run && !self.verify { "(dry run) " } else { "" };
         let ms = self.took_ms.max(1);
         let rate = self.lines.saturating_mul(1000) / ms;
         let bytes = format_bytes(self.bytes.saturating_mul(1000) / ms);

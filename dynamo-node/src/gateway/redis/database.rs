@@ -11,6 +11,7 @@ use shared::error::Failure;
 use shared::id::{Name, RequestId};
 use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
+use shared::redis::{DEFAULT_DATABASES, default_bucket};
 use shared::token::Token;
 use shared::wire::client::Got;
 use shared::wire::types::DataType;
@@ -24,9 +25,6 @@ use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
 use crate::gateway::backend::{Backend, Bucket, TIMEOUT};
 use crate::gateway::memory::value_bytes;
-
-/// The same default as in Redis.
-const DATABASES: usize = 16;
 
 /// The number of the database that stores scripts. No client can select it.
 const SCRIPTS: usize = usize::MAX;
@@ -43,15 +41,11 @@ pub(super) struct Database {
 }
 
 pub(super) fn database_count(config: &GatewayConfig) -> usize {
-    if config.databases.is_empty() { DATABASES } else { config.databases.len() }
+    if config.databases.is_empty() { DEFAULT_DATABASES } else { config.databases.len() }
 }
 
 fn bucket_name(config: &GatewayConfig, number: usize) -> Name {
-    config
-        .databases
-        .get(number)
-        .cloned()
-        .unwrap_or_else(|| format!("redis-{number}").parse().expect("a word and a number are a name"))
+    config.databases.get(number).cloned().unwrap_or_else(|| default_bucket(number))
 }
 
 /// The first argument as a key.

@@ -314,3 +314,15 @@ pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Er
         || (command.arity < 0 && arguments > least && arguments.is_multiple_of(command.step.max(1)));
     if fits { Ok(command) } else { Err(Error::arity(command.name)) }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tools_know_every_command() {
+        let mut served: Vec<_> = COMMANDS.iter().map(|command| command.name).collect();
+        served.sort_unstable();
+        assert_eq!(served, shared::redis::commands().collect::<Vec<_>>());
+    }
+}

@@ -37,6 +37,12 @@ pub(in super::super) struct FormatArgs {
     columns: Columns,
 }
 
+impl FormatArgs {
+    pub(in super::super) fn is_given(&self) -> bool {
+        self.format.is_some() || self.columns != Columns::default()
+    }
+}
+
 /// An input whose format has been detected.
 pub(super) struct DetectedInput {
     pub(super) records: Records<Box<dyn BufRead + Send>>,

@@ -24,7 +24,7 @@ const SEPARATORS: [(u8, &str); 4] = [(b'\t', "tab"), (b',', "`,`"), (b';', "`;`"
 const WHOLE_ROW: &str = "*";
 
 /// Column options for CSV and TSV.
-#[derive(Debug, Clone, Default, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub(in super::super) struct Columns {
     /// CSV and TSV: the key column [default: key].
     #[arg(long, value_name = "COLUMN")]

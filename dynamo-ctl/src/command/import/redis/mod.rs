@@ -1,0 +1,163 @@
+//! `import redis://`: copies the keys of a Redis server, or compares them with the cluster's.
+
+mod info;
+mod read;
+mod source;
+mod target;
+mod transfer;
+
+use std::time::Instant;
+
+use self::info::ServerInfo;
+use self::source::Source;
+use self::transfer::Transfer;
+use super::Import;
+use super::apply::ImportOptions;
+use super::policy::Policy;
+use super::tally::Tally;
+use crate::dump::databases::RedisPort;
+use crate::prelude::*;
+
+/// Deadlines this close count as equal. Those computed from a remaining TTL vary with the latency.
+const DEADLINE_TOLERANCE_MS: u64 = 2_000;
+
+/// A put's TTL counts from the sender's clock, which also decides what has expired.
+const SKEW_MAX_MS: u64 = 10_000;
+
+/// The options for a Redis source.
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[command(next_help_heading = "Redis source")]
+pub(super) struct RedisArgs {
+    /// Compare both sides without writing, and name every key that differs.
+    #[arg(long, conflicts_with_all = ["dry_run", "delete"])]
+    pub(super) verify: bool,
+    /// Also delete the keys that the source does not have. An empty database must be named in the URL.
+    #[arg(long)]
+    delete: bool,
+    /// With --delete: do not ask for confirmation.
+    #[arg(short, long, requires = "delete")]
+    yes: bool,
+    /// Read the password from this file [default: the variable `REDISCLI_AUTH`].
+    #[arg(long, value_name = "FILE")]
+    redis_password_file: Option<PathBuf>,
+    /// The CA certificates of the source, in PEM [default: the system's].
+    #[arg(long, value_name = "FILE")]
+    redis_ca: Option<PathBuf>,
+    /// A client certificate for the source, in PEM.
+    #[arg(long, value_name = "FILE", requires = "redis_key")]
+    redis_cert: Option<PathBuf>,
+    /// The private key of that certificate, in PEM.
+    #[arg(long, value_name = "FILE", requires = "redis_cert")]
+    redis_key: Option<PathBuf>,
+}
+
+impl RedisArgs {
+    pub(super) fn refuse_for_files(&self) -> Result<(), Problem> {
+        if *self == Self::default() {
+            return Ok(());
+        }
+        Err(Problem::usage(
+            "--verify, --delete and the --redis options need a redis:// URL; nothing was changed",
+        )
+        .with_hint("to compare a file with the cluster, use --dry-run"))
+    }
+}
+
+pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit, Stop> {
+    refuse_file_options(args)?;
+    let (began, is_read_only) = (Instant::now(), args.dry_run || args.redis.verify);
+    let source = Source::new(url, &args.redis)?;
+    let client = app.client_for_writes(is_read_only).await?;
+    let members = Members::find(app).await?;
+    let port = RedisPort::find(&members).await?;
+    check_local_clock(port.clock_offset_ms)?;
+    let mut connection = source.connect(source.database.unwrap_or(0)).await?;
+    let info = ServerInfo::fetch(&mut connection).await?;
+    info.check()?;
+    let clock = info.clock(&mut connection, port.clock_offset_ms, &mut app.output).await;
+    let mut tally = Tally::new(args.resume_state(&client)?, None, is_read_only, args.only_failures);
+    tally.summary.verify = args.redis.verify;
+    if args.dry_run {
+        tally.summary.unsupported_commands =
+            info::unsupported_commands(&mut connection, &mut app.output).await;
+    }
+
+    let mut targets = target::choose(&info, source.database, args.bucket.as_ref(), &port, &mut app.output)?;
+    target::prepare(app, &members, &client, &mut targets, is_read_only).await?;
+    let options = ImportOptions {
+        policy: Policy::Update,
+        dry_run: is_read_only,
+        deadline_tolerance_ms: Some(DEADLINE_TOLERANCE_MS),
+        ..args.options(app, None)
+    };
+    let mut transfer = Transfer::new(args, client, options, tally, info.keys(&targets), &app.output);
+    let result = transfer.run(app, &source, &targets, clock).await;
+    let mut tally = transfer.finish(&mut app.output)?;
+    tally.finish(began.elapsed(), result.is_ok())?;
+    tally.print(&mut app.output)?;
+    match result {
+        Err(Stop::Problem(problem)) => Err(tally.summary.with_outcome(*problem).into()),
+        result => result.and_then(|()| exit_status(&tally, &mut app.output)),
+    }
+}
+
+fn refuse_file_options(args: &Import) -> Result<(), Problem> {
+    let unsuitable = [
+        ("--resume", args.resume.is_some()),
+        ("--allow-partial", args.allow_partial),
+        ("--if-absent", args.policy.policy() == Policy::IfAbsent),
+        ("--siblings", args.policy.policy() == Policy::Siblings),
+        ("a format or column option", args.format.is_given()),
+    ];
+    unsuitable.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), |(option, _)| {
+        Err(Problem::usage(format!("{option} does not apply to a Redis source; nothing was changed"))
+            .with_hint(
+                "each run makes the cluster's keys equal to the source's, and writes only the differences",
+            ))
+    })
+}
+
+fn check_local_clock(offset_ms: i64) -> Result<(), Problem> {
+    if offset_ms.unsigned_abs() <= SKEW_MAX_MS {
+        return Ok(());
+    }
+    let skew = format_duration(offset_ms.unsigned_abs());
+    Err(Problem::new(
+        Exit::Refused,
+        "refused",
+        format!("this machine's clock differs from the cluster's by {skew}; nothing was changed"),
+    )
+    .because("keys would expire at the wrong time")
+    .with_hint("synchronise the clocks, or run the import on a node"))
+}
+
+fn exit_status(tally: &Tally, output: &mut Output) -> Result<Exit, Stop> {
+    let summary = &tally.summary;
+    if summary.is_interrupted {
+        output.interrupted("run the same command again; it writes only the differences");
+        return Ok(Exit::Interrupted);
+    }
+    let commands = summary.unsupported_commands.iter();
+    let commands: Vec<_> =
+        commands.map(|command| format!("{} ({})", command.name, count(command.calls, "call"))).collect();
+    let unsupported = (!commands.is_empty())
+        .then(|| format!("the source has served unsupported commands: {}", commands.join(", ")));
+    let problem = match (&tally.first_failure, unsupported) {
+        (None, None) => return Ok(Exit::Ok),
+        (None, Some(error)) => Problem::new(Exit::Partly, "import-partial", error).with_hint(
+            "check whether your applications send them; the counts date from the source's start or last CONFIG RESETSTAT",
+        ),
+        (Some(first), unsupported) => {
+            unsupported.iter().for_each(|note| output.note(note));
+            let outcome = match (summary.verify, summary.dry_run) {
+                (true, _) => "differ",
+                (_, true) => "would not be imported",
+                _ => "were not imported",
+            };
+            let error = format!("{} of {} keys {outcome}", summary.failed, summary.lines);
+            let hint = first.hint.as_deref().unwrap_or("run the same command again");
+            Problem::new(Exit::Partly, "import-partial", error).because(first.describe()).with_hint(hint)
+        }
+    };
+    Err(summary.with_outcome(problem).into())
+}
