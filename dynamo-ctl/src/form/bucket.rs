@@ -140,16 +140,10 @@ impl BucketForm {
         limits.into_iter().flatten().reduce(|bytes, keys| format!("{bytes}, {keys}"))
     }
 
-    /// The limits of sets and maps, unless the bucket cannot hold any and has the defaults.
-    fn collections(&self) -> Option<String> {
-        let is_set =
-            [self.collection_entries_max_from, self.collection_bytes_max_from].contains(&Source::Bucket);
-        (is_set || self.linearizable || self.conflict_policy == ConflictPolicy::Lww)
-            .then(|| self.collection_limits())
-    }
-
-    fn collection_limits(&self) -> String {
-        format!("{} entries, {}", self.collection_entries_max, format_bytes(self.collection_bytes_max))
+    /// Whether the bucket can hold sets and maps, or has limits for them.
+    fn has_collections(&self) -> bool {
+        let sources = [self.collection_entries_max_from, self.collection_bytes_max_from];
+        self.linearizable || self.conflict_policy == ConflictPolicy::Lww || sources.contains(&Source::Bucket)
     }
 
     /// Formats a usage figure, with `~` if it is an estimate.
@@ -163,8 +157,8 @@ impl BucketForm {
     }
 
     /// The name, formatted value and source of each setting.
-    fn settings(&self) -> [(&'static str, String, Source); 8] {
-        [
+    fn settings(&self, with_collections: bool) -> Vec<(&'static str, String, Source)> {
+        let mut settings = vec![
             ("r", self.r.to_string(), self.r_from),
             ("w", self.w.to_string(), self.w_from),
             (
@@ -177,17 +171,30 @@ impl BucketForm {
             ("value-max", format_bytes(self.value_bytes_max), self.value_bytes_max_from),
             ("ttl", time_to_live(self.time_to_live_ms), self.time_to_live_from),
             ("siblings-max", self.siblings_max.to_string(), self.siblings_max_from),
-        ]
+        ];
+        if with_collections {
+            settings.extend([
+                (
+                    "collection-entries-max",
+                    self.collection_entries_max.to_string(),
+                    self.collection_entries_max_from,
+                ),
+                (
+                    "collection-bytes-max",
+                    format_bytes(self.collection_bytes_max),
+                    self.collection_bytes_max_from,
+                ),
+            ]);
+        }
+        settings
     }
 
     /// The bucket's name, then one setting per line.
     pub fn lines(&self) -> Vec<String> {
-        let mut rows = self
-            .settings()
-            .map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)])
-            .to_vec();
+        let settings = self.settings(self.has_collections()).into_iter();
+        let mut rows: Vec<_> =
+            settings.map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)]).collect();
         let usage = [
-            ("collections", self.collections()),
             ("quota", self.quota()),
             ("keys", self.figure(self.keys)),
             ("expiring", self.figure(self.expiring_keys)),
@@ -205,15 +212,11 @@ impl BucketForm {
 
     /// One setting per line, showing changes from `before` as `old -> new`.
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
-        let rows =
-            before.settings().into_iter().zip(self.settings()).map(|((name, was, _), (_, is, from))| {
-                vec![name.to_owned(), becomes(&was, &is), variant_name(&from)]
-            });
+        let with_collections = before.has_collections() || self.has_collections();
+        let rows = before.settings(with_collections).into_iter().zip(self.settings(with_collections)).map(
+            |((name, was, _), (_, is, from))| vec![name.to_owned(), becomes(&was, &is), variant_name(&from)],
+        );
         let mut rows: Vec<Vec<String>> = rows.collect();
-        let [was, is] = [before, self].map(Self::collection_limits);
-        if self.collections().is_some() || (was != is && before.collections().is_some()) {
-            rows.push(vec!["collections".to_owned(), becomes(&was, &is)]);
-        }
         if before.quota().or(self.quota()).is_some() {
             let [was, is] = [before, self].map(|form| form.quota().unwrap_or("none".to_owned()));
             rows.push(vec!["quota".to_owned(), becomes(&was, &is)]);
@@ -233,7 +236,7 @@ impl BucketForm {
 
     /// The value of a setting, with a star if the bucket overrides the default.
     fn setting(&self, name: &str) -> Cell {
-        let setting = self.settings().into_iter().find(|(known, ..)| *known == name);
+        let setting = self.settings(false).into_iter().find(|(known, ..)| *known == name);
         or_dash(setting.map(|(_, value, from)| if from == Source::Bucket { value + "*" } else { value }))
     }
 }

@@ -23,7 +23,8 @@ async fn bucket_set_creates_or_updates() {
     with_carts(&fixture);
     let dry = fixture.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
     assert!(dry.out.starts_with("would create:\nbucket clicks\n"), "{dry:?}");
-    assert!(dry.out.contains("\nttl           1h0m    bucket\n"), "{dry:?}");
+    assert!(dry.out.contains("\nttl                     1h0m    bucket\n"), "{dry:?}");
+    assert!(dry.out.contains("\ncollection-entries-max  4096    default\n"), "{dry:?}");
     assert!(dry.err.contains("only the newest of concurrent writes"), "{dry:?}");
     assert!(fixture.with(|fake| fake.commands.is_empty()));
 

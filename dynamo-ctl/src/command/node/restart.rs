@@ -65,6 +65,7 @@ impl Subcommand for NodeRestart {
     const EFFECT: Effect = Effect::changes::<RestartedNode>();
     const EXITS: Exits = &[exit::CONNECT, exit::NODE_ACTION, &[Exit::NotFinished]];
     const EXAMPLES: &[&str] = &[
+        "dynamo-ctl node restart --command ./restart-node.sh",
         r#"dynamo-ctl node restart --command 'ssh "root@$NODE_HOST" systemctl restart dynamo-node'"#,
         r#"dynamo-ctl node restart node-2 node-3 --command 'kubectl delete pod "$NODE_NAME"' --dry-run"#,
     ];
