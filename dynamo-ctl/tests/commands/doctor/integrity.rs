@@ -25,7 +25,8 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
     fixture.expect(0, &format!("put kept {VALUE} --w 3"));
     assert_eq!(fixture.first_line(1, "redis", "SET first x"), "+OK");
 
-    fs::remove_dir_all(&data[0]).unwrap();
+    // The running node may create a file meanwhile.
+    assert!(await_until(TIMEOUT, || fs::remove_dir_all(&data[0]).is_ok()));
     assert_ne!(fixture.run("put unsafe x --w 3 --timeout 1s").code, 0);
     let found = fixture.first(Check::Refuses, "node-1 has lost its data files", |_| ());
     assert_eq!(found.severity, "critical");
