@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::ClusterState;
+use dynamo_core::state::{ClusterState, Status};
 use shared::id::NodeId;
 use shared::wire::node::NodeReport;
 use tokio::sync::watch;
@@ -38,12 +38,25 @@ pub(crate) enum Unready {
     CatchingUp { compared: u32, owned: u32 },
 }
 
+/// How a node is connected to its cluster. Sentinel clients move to another node unless it is `Connected`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Membership {
+    /// Also a node that has not joined yet.
+    Connected,
+    /// All its peers are down.
+    Isolated,
+    Leaving,
+    Left,
+}
+
 /// The node's health and shutdown state.
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     state: Mutex<State>,
     closing: watch::Sender<bool>,
     is_outdated: OnceLock<Arc<AtomicBool>>,
+    membership: watch::Sender<Membership>,
+    has_sentinel_clients: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -69,7 +82,13 @@ impl Lifecycle {
             cluster: Some(Unready::Waiting),
             replica: Some(Unready::Starting),
         };
-        Self { state: Mutex::new(state), closing: watch::Sender::new(false), is_outdated: OnceLock::new() }
+        Self {
+            state: Mutex::new(state),
+            closing: watch::Sender::new(false),
+            is_outdated: OnceLock::new(),
+            membership: watch::Sender::new(Membership::Connected),
+            has_sentinel_clients: AtomicBool::new(false),
+        }
     }
 
     /// Why the liveness check fails.
@@ -112,6 +131,32 @@ impl Lifecycle {
         async move { drop(closing.wait_for(|is_closing| *is_closing).await) }
     }
 
+    pub(crate) fn membership(&self) -> Membership {
+        *self.membership.borrow()
+    }
+
+    /// Records that Sentinel discovery may have sent clients here.
+    pub(crate) fn expect_sentinel_clients(&self) {
+        self.has_sentinel_clients.store(true, Relaxed);
+    }
+
+    /// Resolves when a Redis connection that opens now should close, since only that makes a client look for another node.
+    /// Without Sentinel, clients would come straight back, so they stay until the node has left.
+    pub(crate) fn failover(&self) -> impl Future<Output = ()> + Send {
+        let mut membership = self.membership.subscribe();
+        async move {
+            while membership.changed().await.is_ok() {
+                match *membership.borrow_and_update() {
+                    Membership::Left => return,
+                    Membership::Isolated | Membership::Leaving if self.has_sentinel_clients.load(Relaxed) => {
+                        return;
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
     /// Fails readiness from now on. Requests are still served.
     pub(crate) fn begin_stop(&self) {
         self.state().is_stopping = true;
@@ -135,7 +180,7 @@ impl Lifecycle {
         if is_down { down.insert(peer) } else { down.remove(&peer) }
     }
 
-    pub(crate) fn set_cluster(&self, cluster: Option<&ClusterState>, has_left: bool) {
+    pub(crate) fn set_cluster(&self, node: NodeId, cluster: Option<&ClusterState>, has_left: bool) {
         let mut state = self.state();
         state.down.retain(|peer| cluster.is_some_and(|cluster| cluster.members.contains_key(peer)));
         state.cluster = match cluster {
@@ -154,6 +199,17 @@ impl Lifecycle {
                 missing_quorum(lists, &state.down, needed)
             }
         };
+        let membership = match cluster.map(|cluster| &cluster.members) {
+            _ if has_left => Membership::Left,
+            Some(members) if members.len() > 1 && state.down.len() + 1 >= members.len() => {
+                Membership::Isolated
+            }
+            Some(members) if members.get(&node).is_some_and(|own| own.status == Status::Leaving) => {
+                Membership::Leaving
+            }
+            _ => Membership::Connected,
+        };
+        self.membership.send_if_modified(|current| std::mem::replace(current, membership) != membership);
     }
 
     pub(crate) fn set_replica(&self, status: &NodeReport) {

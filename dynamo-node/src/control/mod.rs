@@ -18,7 +18,7 @@ use shared::compat::{decode_command, decode_query};
 use shared::error::Failure;
 use shared::wire::Plane;
 use shared::wire::admin::{AdminResult, Done};
-use shared::wire::control::Command;
+use shared::wire::control::{Command, Query};
 use shared::wire::node::NodeReport;
 use shared::wire::plan::Author;
 use tokio::sync::mpsc::UnboundedSender;
@@ -63,6 +63,10 @@ impl Call<'_> {
         let (roles, handler) = table::query(&query);
         if let Err(failure) = roles.check(self.connection.identity().role) {
             return self.reject("look", failure);
+        }
+        // A peer asks for this to send its Sentinel clients here.
+        if matches!(query, Query::Configuration) && self.connection.identity().node.is_some() {
+            self.server.lifecycle.expect_sentinel_clients();
         }
         let to = ReportTo(self.responder, format);
         match handler {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use dynamo_core::state::{Member, Status};
 use futures_util::future::join_all;
 use shared::id::NodeId;
 use shared::wire::control::Query;
@@ -11,6 +12,7 @@ use shared::wire::node::{ConfigurationReport, NodeReport};
 use tokio::sync::Mutex;
 
 use crate::context::ServerContext;
+use crate::lifecycle::Membership;
 
 /// Below the second after which clients commonly give up on a Sentinel.
 const PEER_TIMEOUT: Duration = Duration::from_millis(400);
@@ -35,7 +37,12 @@ impl Endpoints {
     /// `None` unless the node is a member.
     pub(super) fn own(server: &ServerContext) -> Option<Endpoint> {
         let address = server.metadata.borrow().as_ref()?.state.members.get(&server.node)?.address;
-        endpoint(server.node, address, &server.configuration.borrow(), server.lifecycle.unready().is_none())
+        let is_ready = match server.lifecycle.membership() {
+            Membership::Left => return None,
+            Membership::Leaving => false,
+            Membership::Connected | Membership::Isolated => server.lifecycle.unready().is_none(),
+        };
+        endpoint(server.node, address, &server.configuration.borrow(), is_ready)
     }
 
     /// The other members that have a Redis port. One that does not respond keeps its last address, and is not ready.
@@ -48,7 +55,8 @@ impl Endpoints {
                 + 3 * Duration::from_millis(
                     server.farthest_rtt_ms.load(std::sync::atomic::Ordering::Relaxed),
                 );
-            let ask = async |node: NodeId, address: SocketAddr| {
+            let ask = async |node: NodeId, member: &Member| {
+                let address = member.address;
                 let status = sources.ask_peer::<NodeReport>(address, &Query::Status, timeout);
                 let (configuration, status) =
                     tokio::join!(sources.ask_peer(address, &Query::Configuration, timeout), status);
@@ -57,13 +65,13 @@ impl Endpoints {
                         node,
                         address,
                         &configuration,
-                        status.is_some_and(|status| is_ready(&status)),
+                        member.status != Status::Leaving && status.is_some_and(|status| is_ready(&status)),
                     ),
                     None => known.get(&node).map(|last| Endpoint { is_ready: false, ..last.clone() }),
                 }
             };
             let others = metadata.state.members.iter().filter(|(node, _)| **node != server.node);
-            let found = join_all(others.map(|(&node, member)| ask(node, member.address))).await;
+            let found = join_all(others.map(|(&node, member)| ask(node, member))).await;
             (*asked, *known) =
                 (Some(Instant::now()), found.into_iter().flatten().map(|peer| (peer.node, peer)).collect());
         }
@@ -72,7 +80,10 @@ impl Endpoints {
 }
 
 fn is_ready(status: &NodeReport) -> bool {
-    status.drain.is_none() && status.store.refuses_writes.is_none() && status.lacking.is_empty()
+    status.drain.is_none()
+        && status.store.refuses_writes.is_none()
+        && status.lacking.is_empty()
+        && status.partitions_compared >= status.partitions_owned
 }
 
 /// The advertised host is preferred, since that is in the node's certificate.

@@ -29,7 +29,7 @@ impl Runtime {
 
     pub(crate) fn update_readiness(&self) {
         let cluster = self.node.metadata().map(|metadata| &metadata.state);
-        self.server.lifecycle.set_cluster(cluster, self.node.has_left());
+        self.server.lifecycle.set_cluster(self.server.node, cluster, self.node.has_left());
     }
 
     pub(super) fn log(&self, notice: &Notice) {

@@ -16,6 +16,26 @@ fn sentinel_clients_survive_a_kill_and_a_rolling_restart() {
 }
 
 #[test]
+fn sentinel_clients_leave_an_isolated_node() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(
+            &lab,
+            &lab.dev(&["--nodes", "3", "--zones", "3", "--latency", "1ms", "--partitions", "16"]),
+            "sentinel_isolated",
+        );
+    }
+}
+
+#[test]
+fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel_decommission");
+    }
+}
+
+#[test]
 fn rename_keeps_type_and_ttl_and_drops_no_concurrent_write() {
     let lab = Lab::new();
     if lab.has(REDIS_PY) {

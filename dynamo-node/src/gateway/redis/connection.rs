@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use futures_util::future::select;
 use shared::error::ErrorCode;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, interval, sleep};
@@ -72,7 +73,9 @@ impl Connection<'_> {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let (mut is_flushed, mut is_eof) = (true, false);
         let mut checks = interval(CHECK_INTERVAL);
-        let mut closing = pin!(self.backend.lifecycle().closing());
+        let lifecycle = self.backend.lifecycle();
+        let (stopping, failover) = (pin!(lifecycle.closing()), pin!(lifecycle.failover()));
+        let mut closing = select(stopping, failover);
         loop {
             self.start_commands().await;
             let is_quiet = self.running.is_empty();
@@ -112,7 +115,7 @@ impl Connection<'_> {
                     self.check_timeouts()?;
                 }
                 // Clients reconnect after a closed connection, but pass an error reply on to the application.
-                () = &mut closing, if is_answered && !has_partial_input && self.session.is_between_requests() => return Ok(()),
+                _ = &mut closing, if is_answered && !has_partial_input && self.session.is_between_requests() => return Ok(()),
             }
         }
     }

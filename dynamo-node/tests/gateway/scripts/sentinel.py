@@ -27,6 +27,8 @@ same(nodes[0].execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "another"),
 eventually(lambda: sorted(int(peer["port"]) for peer in nodes[0].sentinel_sentinels("dev")) == sorted(PORTS[1:]))
 shell("dynamo-ctl node drain node-1")
 eventually(lambda: master(1) in PORTS[1:])
+# redis-py closes its whole pool whenever the answer changes.
+eventually(lambda: len({master(1) for _ in range(40)}) == 1)
 shell("dynamo-ctl node drain node-1 --undo")
 eventually(lambda: master(1) == PORTS[0])
 
