@@ -11,8 +11,11 @@ use super::database::{Database, parse_keys, siblings};
 use super::route::Mode;
 use crate::gateway::backend::Bucket;
 
-/// How often the source is copied again because it changed meanwhile.
-const ATTEMPTS_MAX: usize = 8;
+/// How often the source is copied because it keeps changing.
+const COPIES_MAX: usize = 8;
+
+/// After this many conflicts the target is simply busy, and is overwritten as by SET.
+const TARGET_CONFLICTS_MAX: usize = 4;
 
 pub(super) fn check(database: &Database, args: &[Bytes]) -> Result<(), Error> {
     if !database.backend.config.multi_key_transactions {
@@ -29,15 +32,26 @@ pub(super) async fn rename(database: &Database, args: &[Bytes]) -> Outcome {
     let [source, target] = keys.as_slice() else { return Err(Error::arity("rename")) };
     let bucket = database.existing_bucket().await?.ok_or_else(no_such_key)?;
     let partly = |error: Error| error.with_note("RENAME is not atomic, so both keys may exist");
-    for attempt in 0..ATTEMPTS_MAX {
-        let Some((version, copy)) = read(database, source).await? else {
-            // After the first copy, another client has deleted or renamed the source.
-            return if attempt == 0 { Err(no_such_key()) } else { Ok(OK) };
+    let (mut copies, mut conflicts) = (0, 0);
+    while copies < COPIES_MAX {
+        // The target is read first. If another client completes the same RENAME, a late copy must not undo what it writes next.
+        let both = async { Ok((database.fetch(target).await?, read(database, source).await?)) }.await;
+        let (before, found) = if copies == 0 { both } else { both.map_err(partly) }?;
+        let Some((version, copy)) = found else {
+            // The copy is not removed, since the other client may have renamed the source to the same target.
+            let note = "it was renamed or deleted meanwhile, and the target has a copy";
+            return Err(if copies == 0 { no_such_key() } else { no_such_key().with_note(note) });
         };
         if source == target {
             return Ok(OK);
         }
-        run(database, bucket, target, copy, Mode::Conditional).await.map_err(partly)?;
+        let before = before.filter(|_| conflicts < TARGET_CONFLICTS_MAX);
+        let mode = before.map_or(Mode::Conditional, |got| Mode::IfVersion(Version::of(&got)));
+        if !run(database, bucket, target, copy, mode).await.map_err(partly)? {
+            conflicts += 1;
+            continue;
+        }
+        copies += 1;
         // Deleting any other version would drop a concurrent write.
         if run(database, bucket, source, Operation::Delete, Mode::IfVersion(version)).await.map_err(partly)? {
             return Ok(OK);

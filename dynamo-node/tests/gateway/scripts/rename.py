@@ -1,6 +1,7 @@
 """RENAME through node 2. Node 1 has multi_key_transactions = false."""
 
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import redis
 from common import error_of, port, same, shell
@@ -49,3 +50,29 @@ while adder.is_alive():
         assert "no such key" in str(error) or "keeps changing" in str(error), error
 names = ["inbox", *(f"batch-{batch}" for batch in range(1, batches + 1))]
 same(set().union(*(r.smembers(name) for name in names)), {str(member) for member in range(300)})
+
+
+def claim(client: redis.Redis, source: str, target: str) -> bool:
+    """Renames a hash, and then adds a field to it."""
+    try:
+        client.rename(source, target)
+    except redis.ResponseError as error:
+        assert str(error).startswith("no such key"), error
+        return False
+    client.hset(target, "claimed", "yes")
+    return True
+
+
+# Of concurrent renames one succeeds, and the others do not overwrite what the winner then writes.
+with ThreadPoolExecutor(4) as pool:
+    for number in range(60):
+        r.hset(f"job-{number}", "task", "mail")
+        targets = [f"taken-{number}-{worker * (number % 2)}" for worker in range(4)]
+        won = list(pool.map(claim, [r, other] * 2, [f"job-{number}"] * 4, targets))
+        same(sum(won), 1)
+        same(r.hgetall(targets[won.index(True)]), {"task": "mail", "claimed": "yes"})
+
+    # Renames of different keys to one target all succeed.
+    r.mset({f"draft-{number}": number for number in range(60)})
+    assert all(pool.map(lambda number: r.rename(f"draft-{number}", "published"), range(60)))
+    same(r.keys("draft-*"), [])
