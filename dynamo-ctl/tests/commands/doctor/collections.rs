@@ -24,6 +24,13 @@ fn a_full_collection_is_named_until_its_limit_is_raised() {
     for node in 1..=3 {
         fixture.cluster.reconfigure(node, "redis_listen", "redis_listen");
     }
+    assert_eq!(fixture.find(Check::CollectionLimit, None, &[]).what, what);
+    // A store of release 0.3 has no such list.
+    (1..=3).for_each(|node| fixture.cluster.terminate(node));
+    for node in 1..=3 {
+        std::fs::remove_file(fixture.cluster.node(node).join("data/COLLECTIONS")).unwrap();
+        fixture.cluster.restart(node);
+    }
     let found = fixture.find(Check::CollectionLimit, None, &[]);
     assert_eq!(found.what, what);
     fixture.fix(succeeds("set add -b shop index one-more"), |fixture| fixture.run_steps(&found));

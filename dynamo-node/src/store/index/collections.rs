@@ -1,7 +1,7 @@
 //! The largest sets and maps of each bucket, which every write updates in memory.
 //!
 //! The store does not know the limits, so it ranks by entries and by bytes. A collection that was left out is
-//! considered again at its next write.
+//! considered again at its next write or recount.
 
 use std::collections::BTreeMap;
 
@@ -20,22 +20,29 @@ pub(crate) struct CollectionSize {
     pub(crate) expires_ms: Option<u64>,
 }
 
+impl CollectionSize {
+    /// `None` unless the record is a set or a map.
+    pub(crate) fn of(row: &Row, record: &Record) -> Option<Self> {
+        let (entries, bytes) = record.collection_size()?;
+        Some(Self { row: row.clone(), entries, bytes, expires_ms: record.expires().map(|time| time.0) })
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct LargestCollections(BTreeMap<BucketId, Vec<CollectionSize>>);
 
 impl LargestCollections {
-    /// Accounts for a write, or for a removal without a record.
-    pub(crate) fn replace(&mut self, row: &Row, record: Option<&Record>) {
+    /// Accounts for a record that was written, removed or recounted.
+    pub(crate) fn replace(&mut self, row: &Row, size: Option<CollectionSize>) {
         if let Some(kept) = self.0.get_mut(&row.bucket()) {
             kept.retain(|size| size.row != *row);
         }
-        let Some((entries, bytes)) = record.and_then(Record::collection_size) else { return };
+        let Some(size) = size else { return };
         let kept = self.0.entry(row.bucket()).or_default();
-        if is_outranked(kept, entries, bytes, KEPT) {
+        if is_outranked(kept, size.entries, size.bytes, KEPT) {
             return;
         }
-        let expires_ms = record.and_then(Record::expires).map(|time| time.0);
-        kept.push(CollectionSize { row: row.clone(), entries, bytes, expires_ms });
+        kept.push(size);
         // Each one also counts itself.
         while let Some(at) =
             kept.iter().position(|size| is_outranked(kept, size.entries, size.bytes, KEPT + 1))

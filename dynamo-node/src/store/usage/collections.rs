@@ -54,28 +54,28 @@ impl StoreState {
         near
     }
 
-    /// Sizes are read from the records, so a stale file does no harm.
-    pub(super) fn load_collections(&self) {
-        let Ok(file) = std::fs::read(self.dir.join(FILE)) else { return };
+    /// Returns whether the file was readable. Sizes are read from the records, so a stale file does no harm.
+    pub(super) fn load_collections(&self) -> bool {
+        let Ok(file) = std::fs::read(self.dir.join(FILE)) else { return false };
         let keys = encoding::decode_hashed(&file)
             .ok()
             .and_then(|bytes| decode_plain::<Vec<(BucketId, Key)>>("collections", bytes).ok());
-        for (bucket, key) in keys.unwrap_or_default() {
+        let Some(keys) = keys else { return false };
+        for (bucket, key) in keys {
             let row = Row::new(bucket, key);
             if let Ok(Some(object)) = self.read_object(&row) {
-                self.usage(self.shard_of(row.token())).collections.replace(&row, Some(&object.record));
+                self.usage(self.shard_of(row.token()))
+                    .collections
+                    .replace(&row, CollectionSize::of(&row, &object.record));
             }
         }
+        true
     }
 
     pub(super) fn save_collections(&self) {
         let mut all = Vec::new();
         for shard in 0..self.usage.len() {
             all.extend(self.usage(shard).collections.iter().cloned());
-        }
-        if all.is_empty() {
-            _ = std::fs::remove_file(self.dir.join(FILE));
-            return;
         }
         // The default limits allow 64 bytes for each entry.
         all.sort_by_key(|size| Reverse(size.bytes.max(size.entries * 64)));

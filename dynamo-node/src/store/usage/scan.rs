@@ -8,6 +8,7 @@ use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKey
 
 use crate::store::StoreState;
 use crate::store::format::encoding;
+use crate::store::index::collections::CollectionSize;
 use crate::store::index::usage::{adjust, usage_of};
 use crate::store::read::scan::ScanRange;
 
@@ -16,9 +17,14 @@ const RECOUNT_PAGE: (usize, usize) = (128, 128 << 10);
 
 const LARGEST_PAGE: (usize, usize) = (4_096, 4 << 20);
 
+struct Size {
+    usage: Usage,
+    siblings: u64,
+    collection: Option<CollectionSize>,
+}
+
 struct Page {
-    /// With their usage and number of siblings.
-    rows: Vec<(Row, (Usage, u64))>,
+    rows: Vec<(Row, Size)>,
     next: Option<Row>,
 }
 
@@ -36,8 +42,9 @@ impl StoreState {
         // A failed scan queues its block for repair, and is retried later.
         let page =
             self.size_page(usage.partitions?, partition, recount.cursor.as_ref(), RECOUNT_PAGE).ok()?;
-        for (row, (size, _)) in page.rows {
-            adjust(&mut recount.counts, row.bucket(), Usage::default(), size);
+        for (row, size) in page.rows {
+            adjust(&mut recount.counts, row.bucket(), Usage::default(), size.usage);
+            usage.collections.replace(&row, size.collection);
         }
         recount.cursor = page.next;
         if recount.cursor.is_none() {
@@ -55,11 +62,11 @@ impl StoreState {
         let after = query.after.map(|(bucket, key)| Row::new(bucket, key));
         let page = self.size_page(partitions, query.partition, after.as_ref(), LARGEST_PAGE)?;
         let mut largest = LargestKeysPage::default();
-        for (row, (size, siblings)) in page.rows {
-            if size.bytes >= query.bytes_min.max(1)
+        for (row, Size { usage, siblings, .. }) in page.rows {
+            if usage.bytes >= query.bytes_min.max(1)
                 && query.bucket.is_none_or(|bucket| bucket == row.bucket())
             {
-                largest.keys.push(KeySize::new(row.bucket(), row.key().clone(), size.bytes, siblings));
+                largest.keys.push(KeySize::new(row.bucket(), row.key().clone(), usage.bytes, siblings));
             }
         }
         KeySize::keep_largest(&mut largest.keys, query.limit.min(LARGEST_KEYS_MAX));
@@ -74,8 +81,12 @@ impl StoreState {
         after: Option<&Row>,
         limits: (usize, usize),
     ) -> Result<Page, Corrupt> {
-        let measure = |row: &Row, record: &Record| (usage_of(row, record), record.siblings.len() as u64);
-        let bytes = |(usage, _): &(Usage, u64)| usize::try_from(usage.bytes).unwrap_or(limits.1);
+        let measure = |row: &Row, record: &Record| Size {
+            usage: usage_of(row, record),
+            siblings: record.siblings.len() as u64,
+            collection: CollectionSize::of(row, record),
+        };
+        let bytes = |size: &Size| usize::try_from(size.usage.bytes).unwrap_or(limits.1);
         let range =
             ScanRange::objects(partitions.first_token(partition), partitions.last_token(partition), after);
         let overlaid = self.overlaid(&range, |overlay| &overlay.objects).into_iter().map(|(row, last)| {

@@ -21,13 +21,17 @@ pub(super) type Saved = BTreeMap<PartitionId, (Option<u128>, ByBucket)>;
 impl StoreState {
     /// Call this before the shards start. A missing or corrupt file only causes a recount.
     pub(in crate::store) fn load_usage(&self) {
+        let has_collections = self.load_collections();
         if let Ok(file) = std::fs::read(self.dir.join(FILE))
             && let Ok(bytes) = encoding::decode_hashed(&file)
-            && let Ok((partitions, saved)) = decode_plain("usage", bytes)
+            && let Ok((partitions, mut saved)) = decode_plain::<(Partitions, Saved)>("usage", bytes)
         {
+            // Release 0.3 kept no list of the largest collections. A recount finds them.
+            if !has_collections {
+                saved.values_mut().for_each(|(root, _)| *root = None);
+            }
             self.reset_usage(partitions, saved);
         }
-        self.load_collections();
     }
 
     pub(super) fn reset_usage(&self, partitions: Partitions, mut saved: Saved) {
@@ -63,10 +67,11 @@ impl StoreState {
         };
         let saved: Saved = partitions.iter().map(of_partition).collect();
         let bytes = encoding::encode_hashed(&encode_plain(&(partitions, saved)));
+        // First, since a saved root prevents the recount that would find them.
+        self.save_collections();
         if let Err(error) = self.directory.replace_by(FILE, |_| bytes) {
             tracing::warn!(%error, "cannot save the bucket usage; it will be recounted after a restart");
         }
-        self.save_collections();
     }
 
     fn root(&self, partitions: Partitions, partition: PartitionId) -> u128 {

@@ -17,6 +17,7 @@ use crate::store::engine::RowWrite;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::SizeDelta;
+use crate::store::index::collections::CollectionSize;
 use crate::store::index::counters::count;
 use crate::store::index::usage::usage_of;
 use crate::store::read::overlay::{CachedObject, Overlay, PendingHint};
@@ -52,7 +53,7 @@ impl StoreState {
         for change in changes {
             match &change {
                 Change::Object { row, record, replaces, .. } => {
-                    usage.collections.replace(row, Some(record));
+                    usage.collections.replace(row, CollectionSize::of(row, record));
                     usage.replace(
                         row,
                         self.replaced_usage(row, replaces.is_some(), read_set),
