@@ -41,7 +41,7 @@ fn quota_patch(quota: Quota) -> BucketConfigPatch {
     patch
 }
 
-/// The size that nodes compare with the value limit.
+/// The size that nodes compare with the value limit. Those of release 0.3 include the encoding of a collection.
 fn request_bytes(version: &ImportSibling) -> u64 {
     match &version.collection {
         Some(collection) => Operation::Replace(collection.clone(), Expiry::Never).value_bytes() as u64,

@@ -62,7 +62,12 @@ pub fn check(update: &Update, value_bytes_max: u64) -> Result<(), Failure> {
         .iter()
         .filter_map(Operation::value)
         .try_for_each(|value| fits(value.len(), value_bytes_max))?;
-    fits(update.value_bytes(), value_bytes_max + EXTRA_BYTES_MAX)
+    let bytes = match update.operations.as_slice() {
+        // Measured like its limit, without the encoding, so that a full collection can be imported or renamed.
+        [Operation::Replace(collection, _)] => collection.bytes(),
+        _ => update.value_bytes(),
+    };
+    fits(bytes, value_bytes_max + EXTRA_BYTES_MAX)
 }
 
 /// Evaluates an update against the unexpired siblings that a get would return. After an error nothing is to be written.

@@ -100,6 +100,11 @@ same((imported(3, url)["named"], new[0].sadd("index", "more"), new[0].hstrlen("p
 old[0].delete(*unfit)
 assert "LPUSH (1 call)" in ctl(3, "import", url, "--dry-run").stderr
 
+# A hash at both of the highest limits fits.
+shell("dynamo-ctl bucket set redis-2 --collection-entries-max 32768 --collection-bytes-max 1MiB")
+old[2].hset("full", mapping={f"{n:016}": bytes(16) for n in range(32768)})
+same((imported(0, f"{url}/2")["written"], new[2].rename("full", "moved"), new[2].hlen("moved")), (1, True, 32768))
+
 # A wrong clock must not change how long a session lasts.
 skewed = {"LD_PRELOAD": os.path.abspath("clock.so"), "CLOCK_AHEAD_S": "3600"}
 assert "clock" in ctl(9, "import", url, **skewed).stderr
