@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use dynamo_client::node_bundle::NodeBundle;
 use dynamo_client::{Pair, Profile};
 use dynamo_transport::authority::{describe, names_of};
-use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued, Subject, files};
+use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued, Subject, Window, files};
 use shared::id::ClusterId;
-use shared::wire::cluster::Status;
+use shared::wire::cluster::{Revoked, Status};
 
 use super::file::{ClusterFile, NodeEntry};
 use crate::command::cert::authority::{authority, ca_paths, random, read_pem, window};
@@ -119,9 +119,10 @@ impl Subcommand for ClusterPrepare {
         app.global.profile = Some(file.name.clone());
         let members =
             if existing.is_some() { Members::find_within(app, STATUS_TIMEOUT).await.ok() } else { None };
-        let known = members.map(|members| members.view.nodes).unwrap_or_default();
+        let (known, revoked) =
+            members.map(|members| (members.view.nodes, members.view.revoked)).unwrap_or_default();
         for (name, node) in &file.nodes {
-            let wanted = Bundling { file: &file, name, node, ca: &ca, known: &known };
+            let wanted = Bundling { file: &file, name, node, ca: &ca, known: &known, revoked: &revoked };
             rows.push(
                 wanted
                     .write(&mut app.output, &mut issuer, base.join(format!("bundles/{name}.bundle")))
@@ -240,6 +241,7 @@ struct Bundling<'a> {
     ca: &'a str,
     /// The nodes of the running cluster, if it responds.
     known: &'a [NodeView],
+    revoked: &'a [Revoked],
 }
 
 impl Bundling<'_> {
@@ -264,7 +266,10 @@ impl Bundling<'_> {
         let is_suitable = |old: &&NodeBundle| {
             let has_names = names_of(&old.certificate)
                 .is_ok_and(|own| names.iter().all(|name| own.contains(name) || name == "dynamo"));
-            old_id == Some(id) && has_names && is_fresh(self.ca, &old.certificate, &old.key)
+            old_id == Some(id)
+                && has_names
+                && !self.is_revoked(&old.certificate)
+                && is_fresh(self.ca, &old.certificate, &old.key)
         };
         let (certificate, key) = if let Some(old) = old.as_ref().filter(is_suitable) {
             (old.certificate.clone(), old.key.clone())
@@ -292,6 +297,15 @@ impl Bundling<'_> {
             name: self.name.to_string(),
             result: outcome(old.is_some(), old == Some(bundle)),
             path,
+        })
+    }
+
+    /// Also true if a later certificate of the node may have been revoked, which `install` would prefer to this one.
+    fn is_revoked(&self, certificate: &str) -> bool {
+        let Ok(own) = Identity::from_pem(certificate) else { return false };
+        self.revoked.iter().any(|revoked| {
+            let was_issued_before = own.not_before <= Window::days_from(revoked.at_ms / 1000, 0).not_before;
+            revoked.serial == own.serial || (was_issued_before && revoked.holder == Some(own.to_string()))
         })
     }
 

@@ -34,6 +34,24 @@ fn a_rolling_restart_stops_at_the_first_failure() {
 }
 
 #[test]
+fn a_node_with_a_revoked_certificate_returns_with_its_next_bundle() {
+    let site = Site::with_three_nodes();
+    // First the certificate in the bundle, and then a renewed one, which is newer than the bundle.
+    for renews in [false, true] {
+        if renews {
+            site.admin(0, "dynamo-ctl cert renew --nodes --dir authority");
+        }
+        site.admin(0, "dynamo-ctl cert revoke node-c --confirm=node-c");
+        let prepare = "dynamo-ctl cluster prepare cluster.toml --jq '.items[] | select(.result != \"unchanged\") | .name'";
+        assert_eq!(site.admin(0, prepare).text(), "node-c\n");
+        site.admin(0, "ssh root@192.0.2.3 dynamo-node install - < bundles/node-c.bundle");
+        let has_returned = || site.run("admin", "dynamo-ctl put --update greeting again --w 3").code == 0;
+        assert!(await_until(TIMEOUT, has_returned), "{}", site.log("c"));
+        assert!(await_until(TIMEOUT, || site.admin(0, prepare).text().is_empty()), "every run reissues it");
+    }
+}
+
+#[test]
 fn a_reader_can_back_up_but_cannot_write_through_any_interface() {
     let site = Site::with_three_nodes();
     site.admin(0, "dynamo-ctl set add --bucket sessions tags a && dynamo-ctl bucket set locks --linearizable && dynamo-ctl put --bucket locks key 1");
