@@ -12,6 +12,7 @@ client = redis.Sentinel([("127.0.0.1", number) for number in PORTS], socket_time
 client.set(0, 0)
 same(client.connection_pool.master_address[1], PORTS[0])
 
+shell("""dynamo-ctl status --until '.health == "healthy"'""")
 shell("dynamo-ctl node decommission node-1")
 leaving, written = subprocess.Popen(["dynamo-ctl", "plan", "commit", "--yes", "--wait"]), 1
 while leaving.poll() is None:
