@@ -95,9 +95,10 @@ fn bench_measures_load_and_cleans_up() {
     assert_eq!(lab.ctl(&["get", "mine:1"]).text(), "milk");
 
     // Without a quorum, all requests and the cleanup fail, but the results are still reported.
+    // The timeout must outlast failure detection, or the node's error races with the client's own timeout.
     cluster.kill9(2);
     cluster.kill9(3);
-    let line = "bench --no-fill --keys 2 --count 4 --warm-up 0s --timeout 500ms --prefix c: --hdr failed.hgrm --timeline failed.csv --gate p50<1h";
+    let line = "bench --no-fill --keys 2 --count 4 --warm-up 0s --prefix c: --hdr failed.hgrm --timeline failed.csv --gate p50<1h";
     let line: Vec<&str> = line.split(' ').collect();
     let failed = lab.ctl(&line).expect_code(15);
     assert!(failed.text().contains("gate p50<1h: missed, too many operations failed"), "{}", failed.text());
@@ -106,10 +107,9 @@ fn bench_measures_load_and_cleans_up() {
     assert!(failed.text().contains("4 failed: "), "{}", failed.text());
     let expected = "note: some of keys c:0 to c:1 may remain in bucket default\nerror: ";
     assert!(failed.stderr.starts_with(expected), "{}", failed.stderr);
-    let not_looked =
-        lab.ctl(&["bench", "--keys", "2", "--prefix", "c:", "--timeout", "500ms"]).expect_code(6);
+    let not_looked = lab.ctl(&["bench", "--keys", "2", "--prefix", "c:"]).expect_code(6);
     assert!(not_looked.stderr.starts_with("error: "), "nothing was written: {}", not_looked.stderr);
-    let not_filled = lab.ctl(&["bench", "--keys", "2", "--timeout", "500ms"]).expect_code(6);
+    let not_filled = lab.ctl(&["bench", "--keys", "2"]).expect_code(6);
     assert!(not_filled.stderr.contains("may remain in bucket default"), "{}", not_filled.stderr);
     let text = fs::read_to_string(lab.path().join("failed.hgrm")).unwrap();
     assert!(text.contains("Total count    =            0"), "{text}");

@@ -105,7 +105,7 @@ fn trace_shows_responding_and_failed_replicas() {
     assert_eq!(nothing["verdict"]["found"], false);
 
     cluster.kill9(3);
-    let failed = json(&lab, 6, &["trace", "cart:42", "--r", "3", "--strict", "--timeout", "5s"]);
+    let failed = json(&lab, 6, &["trace", "cart:42", "--r", "3", "--strict"]);
     assert_eq!(failed["verdict"]["ok"], false, "{failed}");
     let absent = steps(&failed, "failed");
     assert!(absent.iter().any(|event| event["node"] == "node-3"), "{failed}");

@@ -54,7 +54,7 @@ fn status_and_requests_degrade_as_nodes_fail() {
     assert_eq!(expect(&lab, 0, &["keys"]).text(), "cart\n", "one owner of each partition is enough");
 
     cluster.kill9(2);
-    let alone = expect(&lab, 6, &["get", "cart", "--timeout", "4s"]);
+    let alone = expect(&lab, 6, &["get", "cart"]);
     // Once the other two are marked down, the coordinator fails without contacting them.
     let texts = ["of 2 required replicas responded", "too few replicas are reachable (2 required)"];
     assert!(texts.iter().any(|text| alone.stderr.contains(text)), "{}", alone.stderr);
