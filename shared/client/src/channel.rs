@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use dynamo_transport::{Connection, Credentials, Endpoint, Identity, Pool};
+use dynamo_transport::{Connection, Credentials, Endpoint, Pool};
 use futures_util::future::{OptionFuture, join};
 use serde::de::DeserializeOwned;
 use shared::compat;
@@ -98,11 +98,9 @@ impl Channel {
         self.pool.endpoint().shutdown("done", limit).await;
     }
 
-    /// The subject and validity of the certificate that a node presents.
-    pub(crate) async fn identity(&self, address: SocketAddr) -> Option<Identity> {
-        let deadline = deadline_after(self.timeout);
-        let connection = self.pool.connection(address, self.plane, deadline).await.ok()?;
-        Some(connection.identity().clone())
+    /// The connection to a node, for inspecting its certificate.
+    pub(crate) async fn connection(&self, address: SocketAddr) -> Option<Connection> {
+        self.pool.connection(address, self.plane, deadline_after(self.timeout)).await.ok()
     }
 
     pub(crate) async fn query<T: FromReport>(

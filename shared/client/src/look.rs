@@ -99,7 +99,12 @@ impl Observer {
 
     /// The identity in a node's certificate. Connects if necessary.
     pub async fn identity(&self, address: SocketAddr) -> Option<Identity> {
-        self.channel.identity(address).await
+        Some(self.channel.connection(address).await?.identity().clone())
+    }
+
+    /// The host names and IP addresses in a node's certificate. Connects if necessary.
+    pub async fn certificate_names(&self, address: SocketAddr) -> Option<Vec<String>> {
+        Some(self.channel.connection(address).await?.certificate_names())
     }
 
     /// Sends a [`Query`] to one node. Fails without sending it if the node's release has no such query.

@@ -100,7 +100,7 @@ impl Subcommand for Apply {
         let head = Applied { cluster: file.name.clone(), dry_run: self.dry_run, changed };
         app.output.document(&Document { kind: "apply", head, lines: vec![line], items: difference.rows })?;
         if needs_install {
-            app.output.note("for the nodes marked `install`, run `dynamo-ctl cluster prepare`, install their bundles, and run `dynamo-ctl node restart`");
+            app.output.note("for the nodes marked `install`, run `dynamo-ctl cluster prepare`, and install their bundles; a changed address or port also needs `dynamo-ctl node restart`");
         }
         Ok(exit)
     }

@@ -128,7 +128,7 @@ impl Difference {
             let Some(entry) = file.nodes.get(&node.name) else { continue };
             let Some(listeners) = listeners else {
                 app.output.note(&format!(
-                    "{} does not respond, so its address and ports were not compared",
+                    "{} does not respond, so its address, ports and names were not compared",
                     node.name
                 ));
                 continue;
@@ -149,6 +149,16 @@ impl Difference {
                 &node.name,
                 ports.chain([("address", (address, entry.address.clone()))]),
             );
+            let missing: Vec<String> =
+                file.gateway_names().into_iter().filter(|name| !listeners.names.contains(name)).collect();
+            if !missing.is_empty() {
+                difference.add(
+                    Action::Install,
+                    "node",
+                    &node.name,
+                    format!("its certificate lacks {}", missing.join(", ")),
+                );
+            }
         }
         difference.compare_buckets(
             file,

@@ -7,13 +7,14 @@ use shared::quorum::Quorum;
 use shared::wire::cluster::Status;
 
 use super::bucket::{BucketEntry, is_implicit};
-use super::file::{Contents, Gateway, NodeEntry};
-use super::listeners;
+use super::file::{Contents, Gateway, NodeEntry, certificate_name};
+use super::listeners::{self, Listeners};
+use crate::command::cert::issue::parse_san;
 use crate::prelude::*;
 
 /// Print the cluster file of a running cluster.
 ///
-/// `apply` finds no differences in it. It lacks the `names` of the gateway, which are in the certificates. If a node does not
+/// `apply` finds no differences in it. The gateway's `names` are those that the nodes' certificates share. If a node does not
 /// respond, its ports are left out, and the exit status is 3.
 #[derive(Debug, Args)]
 pub(in crate::command) struct ClusterExport {}
@@ -38,6 +39,7 @@ impl Subcommand for ClusterExport {
             found.iter().map(|(_, listeners)| listeners.as_ref().map(|listeners| listeners.ports)).collect();
         let common =
             ports.first().copied().flatten().filter(|first| ports.iter().all(|ports| *ports == Some(*first)));
+        let mut names = shared_names(found.iter().filter_map(|(_, listeners)| listeners.as_ref()));
         let mut nodes = BTreeMap::new();
         for (node, listeners) in found {
             if listeners.is_none() {
@@ -52,6 +54,9 @@ impl Subcommand for ClusterExport {
                 NodeEntry { address, zone: Some(node.zone.clone()), weight, http_port, redis_port },
             );
         }
+        // A node's certificate gets its own host without being listed.
+        names.retain(|name| !nodes.values().all(|node| certificate_name(node.host()).as_ref() == Some(name)));
+        let [http_port, redis_port] = common.map_or([None; 2], |ports| ports.map(Some));
         let (settings, buckets, replicas) =
             (members.settings().await?, members.buckets().await?, members.view.quorum.n());
         let majority = Quorum::majority(replicas).ok().map(Quorum::r);
@@ -64,11 +69,8 @@ impl Subcommand for ClusterExport {
             w: Some(settings.w).filter(|w| Some(*w) != majority),
             strict: settings.strict.then_some(true),
             durability: Some(settings.durability).filter(|durability| *durability != Durability::Synced),
-            gateway: common.map(|[http, redis]| Gateway {
-                http_port: Some(http),
-                redis_port: Some(redis),
-                names: Vec::new(),
-            }),
+            gateway: Some(Gateway { http_port, redis_port, names })
+                .filter(|gateway| *gateway != Gateway::default()),
             nodes,
             buckets: buckets
                 .filter(|(name, entry)| !is_implicit(name) || *entry != BucketEntry::default())
@@ -82,4 +84,14 @@ impl Subcommand for ClusterExport {
         }
         Ok(if ports.contains(&None) { Exit::Partly } else { Exit::Ok })
     }
+}
+
+/// The names that are in every certificate, and valid in a cluster file.
+fn shared_names<'a>(mut nodes: impl Iterator<Item = &'a Listeners>) -> Vec<String> {
+    let mut names = nodes.next().map(|first| first.names.clone()).unwrap_or_default();
+    names.retain(|name| parse_san(name).is_ok());
+    for node in nodes {
+        names.retain(|name| node.names.contains(name));
+    }
+    names
 }

@@ -1,7 +1,7 @@
 //! The cluster file. Every error names its line.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use dynamo_client::address::is_written_well;
 use serde::Deserialize;
@@ -68,6 +68,11 @@ impl NodeEntry {
     pub(super) fn host(&self) -> &str {
         self.address.rsplit_once(':').map_or("", |(host, _)| host).trim_matches(['[', ']'])
     }
+}
+
+/// A name in the form that is read back from a certificate. `None` for the name that every node has.
+pub(super) fn certificate_name(name: &str) -> Option<String> {
+    (name != "dynamo").then(|| name.parse::<IpAddr>().map_or_else(|_| name.to_owned(), |ip| ip.to_string()))
 }
 
 /// A valid cluster file.
@@ -177,6 +182,14 @@ impl ClusterFile {
     pub(super) fn ports(&self, node: &NodeEntry) -> [Option<u16>; 2] {
         let all = self.gateway.clone().unwrap_or_default();
         [node.http_port.or(all.http_port), node.redis_port.or(all.redis_port)]
+    }
+
+    pub(super) fn gateway_names(&self) -> BTreeSet<String> {
+        self.gateway
+            .iter()
+            .flat_map(|gateway| &gateway.names)
+            .filter_map(|name| certificate_name(name))
+            .collect()
     }
 
     pub(super) fn addresses(&self) -> Vec<String> {

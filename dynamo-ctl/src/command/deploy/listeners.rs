@@ -1,4 +1,4 @@
-//! The addresses that a running node was configured with.
+//! The addresses and names that a running node was configured with.
 
 use futures_util::future::join_all;
 use shared::wire::node::ConfigurationReport;
@@ -11,6 +11,8 @@ pub(super) struct Listeners {
     pub(super) address: String,
     /// The HTTP and Redis ports; 0 if closed.
     pub(super) ports: [u16; 2],
+    /// The host names and IP addresses in its certificate.
+    pub(super) names: Vec<String>,
 }
 
 /// Each member with its listeners, or `None` if it does not respond.
@@ -32,6 +34,7 @@ pub(super) async fn of_members(members: &Members, timeout: Duration) -> Vec<(&No
         };
         Some(Listeners {
             address,
+            names: members.observer().certificate_names(node.address).await?,
             ports: ["gateway.http_listen", "gateway.redis_listen"].map(|name| port(value(name)).unwrap_or(0)),
         })
     };

@@ -1,15 +1,14 @@
 //! `cluster prepare`: creates what a cluster file needs and does not have yet.
 
-use std::collections::BTreeSet;
-
 use dynamo_client::node_bundle::NodeBundle;
 use dynamo_client::{Pair, Profile};
 use dynamo_transport::authority::{describe, names_of};
 use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued, Subject, Window, files};
+use futures_util::future::join_all;
 use shared::id::ClusterId;
 use shared::wire::cluster::{Revoked, Status};
 
-use super::file::{ClusterFile, NodeEntry};
+use super::file::{ClusterFile, NodeEntry, certificate_name};
 use crate::command::cert::authority::{authority, ca_paths, random, read_pem, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::{expiry, init};
@@ -119,10 +118,22 @@ impl Subcommand for ClusterPrepare {
         app.global.profile = Some(file.name.clone());
         let members =
             if existing.is_some() { Members::find_within(app, STATUS_TIMEOUT).await.ok() } else { None };
+        let installed = match &members {
+            Some(members) => installed_certificates(members).await,
+            None => Vec::new(),
+        };
         let (known, revoked) =
             members.map(|members| (members.view.nodes, members.view.revoked)).unwrap_or_default();
         for (name, node) in &file.nodes {
-            let wanted = Bundling { file: &file, name, node, ca: &ca, known: &known, revoked: &revoked };
+            let wanted = Bundling {
+                file: &file,
+                name,
+                node,
+                ca: &ca,
+                known: &known,
+                revoked: &revoked,
+                installed: &installed,
+            };
             rows.push(
                 wanted
                     .write(&mut app.output, &mut issuer, base.join(format!("bundles/{name}.bundle")))
@@ -233,6 +244,21 @@ async fn prepare_admin(
     })
 }
 
+/// The certificate that a running member presents.
+struct Installed {
+    identity: Identity,
+    names: Vec<String>,
+}
+
+async fn installed_certificates(members: &Members) -> Vec<Installed> {
+    let observer = members.observer();
+    let ask = async |node: &NodeView| {
+        let identity = observer.identity(node.address).await?;
+        Some(Installed { identity, names: observer.certificate_names(node.address).await? })
+    };
+    join_all(members.members().map(ask)).await.into_iter().flatten().collect()
+}
+
 /// The inputs of one node's bundle.
 struct Bundling<'a> {
     file: &'a ClusterFile,
@@ -242,6 +268,7 @@ struct Bundling<'a> {
     /// The nodes of the running cluster, if it responds.
     known: &'a [NodeView],
     revoked: &'a [Revoked],
+    installed: &'a [Installed],
 }
 
 impl Bundling<'_> {
@@ -258,17 +285,16 @@ impl Bundling<'_> {
             .filter(|own| own.name == *self.name)
             .and_then(|own| own.node);
         let id = self.id(old_id)?;
-        let more = self.file.gateway.iter().flat_map(|gateway| gateway.names.iter().map(String::as_str));
-        let normalised = |name: &str| {
-            name.parse::<std::net::IpAddr>().map_or_else(|_| name.to_owned(), |ip| ip.to_string())
-        };
-        let names = Vec::from_iter(more.chain([self.node.host()]).map(normalised).collect::<BTreeSet<_>>());
+        let mut names = self.file.gateway_names();
+        names.extend(certificate_name(self.node.host()));
+        let names = Vec::from_iter(names);
         let is_suitable = |old: &&NodeBundle| {
-            let has_names = names_of(&old.certificate)
-                .is_ok_and(|own| names.iter().all(|name| own.contains(name) || name == "dynamo"));
+            let has_names =
+                names_of(&old.certificate).is_ok_and(|own| names.iter().all(|name| own.contains(name)));
             old_id == Some(id)
                 && has_names
                 && !self.is_revoked(&old.certificate)
+                && !self.predates_unsuitable(&old.certificate, &names)
                 && is_fresh(self.ca, &old.certificate, &old.key)
         };
         let (certificate, key) = if let Some(old) = old.as_ref().filter(is_suitable) {
@@ -306,6 +332,16 @@ impl Bundling<'_> {
         self.revoked.iter().any(|revoked| {
             let was_issued_before = own.not_before <= Window::days_from(revoked.at_ms / 1000, 0).not_before;
             revoked.serial == own.serial || (was_issued_before && revoked.holder == Some(own.to_string()))
+        })
+    }
+
+    /// Whether the node has a later certificate that must be replaced. `install` would keep that one.
+    fn predates_unsuitable(&self, certificate: &str, wanted: &[String]) -> bool {
+        let Ok(own) = Identity::from_pem(certificate) else { return false };
+        self.installed.iter().any(|Installed { identity, names }| {
+            let is_revoked = self.revoked.iter().any(|revoked| revoked.serial == identity.serial);
+            let lacks_name = wanted.iter().any(|name| !names.contains(name));
+            identity.node == own.node && identity.not_before > own.not_before && (is_revoked || lacks_name)
         })
     }
 

@@ -1,5 +1,8 @@
 //! `apply`, `cluster export` and `dynamo-node install`, beyond the first-cluster page.
 
+use dynamo_testkit::await_until;
+use dynamo_testkit::wait::TIMEOUT;
+
 use crate::shape_registry::ShapeRegistry;
 use crate::site::Site;
 
@@ -58,6 +61,27 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
     let installed = site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
     assert!(installed.text().contains("needs `dynamo-ctl node restart`"), "{}", installed.text());
+}
+
+#[test]
+fn a_gateway_name_is_drift_until_every_node_presents_it() {
+    let site = Site::with_three_nodes();
+    site.admin(0, r#"sed -i '/^redis_port/a names = ["kv.example", "2001:db8:0::1"]' cluster.toml"#);
+    let drift = site.admin(10, CHECK);
+    assert_eq!(drift.text().matches("lacks 2001:db8::1, kv.example").count(), 3, "{}", drift.text());
+
+    // A renewal keeps the old names, and `install` prefers its certificates to those of earlier bundles.
+    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    site.admin(0, "sleep 1");
+    site.admin(0, "dynamo-ctl cert renew --nodes --dir authority");
+    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    for (host, node) in [(1, "a"), (2, "b"), (3, "c")] {
+        site.admin(10, CHECK);
+        site.admin(0, &format!("ssh root@192.0.2.{host} dynamo-node install - < bundles/node-{node}.bundle"));
+    }
+    assert!(await_until(TIMEOUT, || site.run("admin", CHECK).code == 0), "a node kept its certificate");
+    let exported = site.admin(0, "dynamo-ctl cluster export");
+    assert!(exported.text().contains(r#"names = ["2001:db8::1", "kv.example"]"#), "{}", exported.text());
 }
 
 #[test]

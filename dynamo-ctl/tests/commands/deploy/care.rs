@@ -37,11 +37,14 @@ fn a_rolling_restart_stops_at_the_first_failure() {
 fn a_node_with_a_revoked_certificate_returns_with_its_next_bundle() {
     let site = Site::with_three_nodes();
     // First the certificate in the bundle, and then a renewed one, which is newer than the bundle.
-    for renews in [false, true] {
+    let by_serial = "--serial $(dynamo-ctl cert revoke node-c --dry-run --jq .serial)";
+    for (renews, selector) in [(false, "node-c"), (true, "node-c"), (true, by_serial)] {
         if renews {
+            // Certificates have timestamps in seconds.
+            site.admin(0, "sleep 1");
             site.admin(0, "dynamo-ctl cert renew --nodes --dir authority");
         }
-        site.admin(0, "dynamo-ctl cert revoke node-c --confirm=node-c");
+        site.admin(0, &format!("dynamo-ctl cert revoke {selector} --confirm=node-c"));
         let prepare = "dynamo-ctl cluster prepare cluster.toml --jq '.items[] | select(.result != \"unchanged\") | .name'";
         assert_eq!(site.admin(0, prepare).text(), "node-c\n");
         site.admin(0, "ssh root@192.0.2.3 dynamo-node install - < bundles/node-c.bundle");

@@ -165,9 +165,15 @@ fn identity_of(connection: &quinn::Connection) -> Result<Identity, NotAnIdentity
 pub(crate) fn identity_with_access(
     connection: &quinn::Connection,
 ) -> Result<(Identity, bool), NotAnIdentity> {
+    Identity::with_access(&peer_certificate(connection)?)
+}
+
+pub(crate) fn peer_certificate(
+    connection: &quinn::Connection,
+) -> Result<CertificateDer<'static>, NotAnIdentity> {
     let chain = connection.peer_identity().and_then(|any| any.downcast::<Vec<CertificateDer<'_>>>().ok());
-    let own = chain.as_deref().and_then(|chain| chain.first());
-    Identity::with_access(own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))?)
+    let own = chain.and_then(|chain| chain.into_iter().next());
+    own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))
 }
 
 /// Converts an IPv4-mapped address from a dual-stack socket back to IPv4.

@@ -15,12 +15,14 @@ use shared::wire::{Plane, Protocol};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::error::LinkError;
+use crate::link::admission::peer_certificate;
 use crate::link::batch::MessageBatch;
 use crate::link::closing::Close;
 use crate::link::incoming::Incoming;
 use crate::link::lane::{LaneId, Outgoing, QueueDelay, Urgency};
 use crate::link::state::{Link, outgoing};
 use crate::link::stream::BATCH_BYTES;
+use crate::pki::authority::names_of_der;
 use crate::pki::identity::Identity;
 
 /// A connection is retired from the pool for the last 1/N of its maximum age.
@@ -224,6 +226,11 @@ impl Connection {
             rtt: path.rtt,
             expired: LaneId::ALL.iter().map(|&id| self.link().lane(id).expired.load(Relaxed)).sum(),
         }
+    }
+
+    /// The host names and IP addresses in the peer's certificate.
+    pub fn certificate_names(&self) -> Vec<String> {
+        peer_certificate(&self.link().quinn).and_then(|der| names_of_der(&der)).unwrap_or_default()
     }
 
     /// The number of datagrams received. Peers acknowledge within milliseconds, so if this stops growing

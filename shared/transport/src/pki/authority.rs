@@ -409,9 +409,12 @@ fn subject_alt_name(name: &str) -> Result<SanType, AuthorityError> {
 
 /// The host names and IP addresses among a PEM certificate's subject alternative names.
 pub fn names_of(certificate_pem: &str) -> Result<Vec<String>, NotAnIdentity> {
-    let unreadable = |error: String| NotAnIdentity::Unreadable(error);
-    let der = pem::certificate(certificate_pem).map_err(unreadable)?;
-    let (_, certificate) = X509Certificate::from_der(&der).map_err(|error| unreadable(error.to_string()))?;
+    names_of_der(&pem::certificate(certificate_pem).map_err(NotAnIdentity::Unreadable)?)
+}
+
+pub(crate) fn names_of_der(der: &[u8]) -> Result<Vec<String>, NotAnIdentity> {
+    let unreadable = NotAnIdentity::Unreadable;
+    let (_, certificate) = X509Certificate::from_der(der).map_err(|error| unreadable(error.to_string()))?;
     let named = certificate.subject_alternative_name().map_err(|error| unreadable(error.to_string()))?;
     let names = named.iter().flat_map(|names| &names.value.general_names);
     Ok(names
