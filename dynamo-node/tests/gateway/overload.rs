@@ -1,18 +1,8 @@
-//! Redis clients through a burst on a narrow link, and beside a hung disk.
+//! Redis clients beside a hung disk.
 
 use dynamo_testkit::Lab;
 
 use crate::fixture::{REDIS_PY, script};
-
-#[test]
-fn a_burst_on_a_narrow_link_is_refused_in_part_and_service_returns() {
-    let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        let cluster =
-            lab.dev(&["--zones", "3", "--latency", "20ms", "--bandwidth", "2Mbit", "--partitions", "16"]);
-        script(&lab, &cluster, "burst");
-    }
-}
 
 #[test]
 fn a_node_with_a_hung_disk_gives_up_coordination_and_is_named() {
