@@ -10,7 +10,7 @@ from common import eventually, port, same
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-client = redis.Redis(port=port("redis", 1), retry=Retry(NoBackoff(), 0), max_connections=1000, socket_timeout=50)
+client = redis.Redis(port=port("redis", 1), retry=Retry(NoBackoff(), 0), max_connections=1000)
 pool, numbers, acknowledged = ThreadPoolExecutor(300), itertools.count(), {}
 client.set("small", "1")
 
