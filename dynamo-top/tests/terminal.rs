@@ -164,7 +164,7 @@ fn respects_no_color(home: &Home) {
 /// The error output of a run that exits before setting up the terminal.
 fn refused(home: &Home) -> String {
     let mut pty = Pty::start(&home.top(), 200, 24);
-    assert_eq!(pty.wait_for_exit().exit_code(), 2);
+    assert_eq!(pty.wait_for_exit().code(), Some(2));
     pty.assert_restored();
     pty.since(0)
 }
@@ -196,7 +196,7 @@ fn panic_on_any_thread_restores_terminal_and_prints() {
             .env(PANIC_THREAD_VAR, thread);
         let mut pty = Pty::start(&command, 80, 24);
         let status = pty.wait_for_exit();
-        assert_eq!(status.exit_code(), 101);
+        assert_eq!(status.code(), Some(101));
         pty.assert_restored();
         let written = pty.since(0);
         let (_, behind) = written.rsplit_once("\u{1b}[?1049l").unwrap();

@@ -2,12 +2,14 @@
 //! never fixed delays.
 
 use std::io::{Read, Write};
-use std::process::Command;
+use std::process::{Child, Command, ExitStatus};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native_pty_system};
+use pty_process::{Size, blocking};
+use rustix::process::Pid;
+use rustix::termios::{LocalModes, tcgetattr};
 
 /// Generous, because only a failing test reaches it. Waits normally take under a second.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -25,18 +27,19 @@ struct Output {
 
 /// A pseudo-terminal and its child process.
 pub(crate) struct Pty {
-    master: Box<dyn MasterPty + Send>,
-    writer: Box<dyn Write + Send>,
-    child: Box<dyn Child + Send + Sync>,
+    master: Arc<blocking::Pty>,
+    child: Child,
     written: Arc<(Mutex<Output>, Condvar)>,
-    local_flags_before: String,
+    local_flags_before: LocalModes,
 }
 
 impl Pty {
     /// Spawns a command with its environment, defaulting to a 256-colour terminal and a UTF-8 locale.
     pub(crate) fn start(command: &Command, columns: u16, rows: u16) -> Self {
-        let pair = native_pty_system().openpty(size(columns, rows)).unwrap();
-        let mut builder = CommandBuilder::new(command.get_program());
+        let (master, slave) = blocking::open().unwrap();
+        let master = Arc::new(master);
+        master.resize(Size::new(rows, columns)).unwrap();
+        let mut builder = Command::new(command.get_program());
         builder.args(command.get_args());
         for (name, value) in
             [("TERM", "xterm-256color"), ("LC_ALL", "C.UTF-8"), ("PS1", "shell> "), ("ENV", "")]
@@ -50,26 +53,22 @@ impl Pty {
             match value {
                 Some(value) => builder.env(name, value),
                 None => builder.env_remove(name),
-            }
+            };
         }
-        let local_flags_before = local_flags(pair.master.as_ref());
+        let local_flags_before = local_flags(&master);
         let written = Arc::new((Mutex::new(Output::new(columns, rows)), Condvar::new()));
-        spawn_reader(pair.master.try_clone_reader().unwrap(), Arc::clone(&written));
-        let child = pair.slave.spawn_command(builder).unwrap();
-        let writer = pair.master.take_writer().unwrap();
-        // Close our copy, so that the reader sees EOF when the child exits.
-        drop(pair.slave);
-        Self { master: pair.master, writer, child, written, local_flags_before }
+        spawn_reader(Arc::clone(&master), Arc::clone(&written));
+        let child = blocking::Command::from(builder).spawn(slave).unwrap();
+        Self { master, child, written, local_flags_before }
     }
 
     pub(crate) fn press(&mut self, keys: &str) {
-        self.writer.write_all(keys.as_bytes()).unwrap();
-        self.writer.flush().unwrap();
+        self.master.as_ref().write_all(keys.as_bytes()).unwrap();
     }
 
     pub(crate) fn resize(&mut self, columns: u16, rows: u16) {
         self.lock().parser.screen_mut().set_size(rows.try_into().unwrap(), columns.try_into().unwrap());
-        self.master.resize(size(columns, rows)).unwrap();
+        self.master.resize(Size::new(rows, columns)).unwrap();
     }
 
     /// Waits until the screen satisfies the predicate, and returns its contents.
@@ -112,9 +111,8 @@ impl Pty {
         self.child.wait().unwrap()
     }
 
-    pub(crate) fn pid(&self) -> rustix::process::Pid {
-        let id = self.child.process_id().and_then(|id| i32::try_from(id).ok());
-        id.and_then(rustix::process::Pid::from_raw).unwrap()
+    pub(crate) fn pid(&self) -> Pid {
+        Pid::from_child(&self.child)
     }
 
     /// Whether the main screen and cursor are shown, with mouse capture and bracketed paste off.
@@ -131,7 +129,7 @@ impl Pty {
         let screen = written.parser.screen();
         assert!(Self::looks_restored(screen), "{}", screen.contents());
         drop(written);
-        assert_eq!(local_flags(self.master.as_ref()), self.local_flags_before, "echo, lines and signals");
+        assert_eq!(local_flags(&self.master), self.local_flags_before, "echo, lines and signals");
     }
 
     fn lock(&self) -> MutexGuard<'_, Output> {
@@ -159,21 +157,17 @@ impl Output {
     }
 }
 
-fn size(columns: u16, rows: u16) -> PtySize {
-    PtySize { rows, cols: columns, pixel_width: 0, pixel_height: 0 }
-}
-
 /// The termios flags that raw mode clears: echo, line buffering and signals.
-fn local_flags(master: &(dyn MasterPty + Send)) -> String {
-    format!("{:?}", master.get_termios().unwrap().local_flags)
+fn local_flags(master: &blocking::Pty) -> LocalModes {
+    tcgetattr(master).unwrap().local_modes
 }
 
-fn spawn_reader(mut reader: Box<dyn Read + Send>, written: Arc<(Mutex<Output>, Condvar)>) {
+fn spawn_reader(master: Arc<blocking::Pty>, written: Arc<(Mutex<Output>, Condvar)>) {
     thread::spawn(move || {
         let mut bytes = [0; 8192];
         loop {
             // Some systems report EOF on a pseudo-terminal as an error.
-            let count = reader.read(&mut bytes).unwrap_or(0);
+            let count = master.as_ref().read(&mut bytes).unwrap_or(0);
             let mut known = written.0.lock().unwrap_or_else(PoisonError::into_inner);
             known.parser.process(&bytes[..count]);
             known.raw.extend_from_slice(&bytes[..count]);
