@@ -1,0 +1,100 @@
+//! Every mutant is caught within a bounded number of seeds, by a check that is meant for it.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+
+use dynamo_core::flaws::Flaws;
+use dynamo_sim::check::Check;
+use dynamo_sim::mutant::Mutant;
+use dynamo_sim::options::Options;
+use dynamo_sim::run::run;
+use dynamo_sim::trace::Trace;
+
+/// The first seed that catches a mutant is below this.
+const SEEDS_MAX: u64 = 500;
+
+/// Mutants that few seeds catch, with one that does: the search begins there.
+/// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
+const CAUGHT_BY: &[(Mutant, u64)] = &[
+    (Mutant::IgnoresAccepted, 186),
+    (Mutant::ReapsOverLeftovers, 203),
+    (Mutant::RestoresUnnoticed, 200),
+    (Mutant::AbsenceAlwaysCounts, 146),
+    (Mutant::MinterOutlivesForgetting, 7),
+    (Mutant::RetrySaidToBeSentOnce, 229),
+    (Mutant::IgnoresBallots, 38),
+    (Mutant::RestampsDuplicates, 48),
+    (Mutant::ScanOmitsTombstones, 20),
+    (Mutant::ReapsEntries, 36),
+    (Mutant::PartitionActor, 43),
+    (Mutant::SingleClockExpiry, 39),
+    (Mutant::UnknownSaidToBeRefused, 43),
+];
+
+/// The number of seeds that also run without the bug, besides the one that caught it.
+const SOUND_SEEDS: u64 = 3;
+
+/// The number of mutants tested in parallel.
+const THREADS: usize = 2;
+
+/// Returns an error message if the mutant escapes, or if its runs also fail without it.
+#[expect(clippy::print_stderr, reason = "shows how to update `CAUGHT_BY`")]
+fn test_mutant(mutant: Mutant, expected_checks: &[Check]) -> Option<String> {
+    let first = CAUGHT_BY.iter().find(|(caught, _)| *caught == mutant).map_or(0, |&(_, seed)| seed);
+    let catches = |seed: &u64| {
+        let report = run(Options::for_mutant(*seed, mutant), Trace::default());
+        report.violations.iter().any(|violation| expected_checks.contains(&violation.check))
+    };
+    let Some(seed) = (first..SEEDS_MAX).chain(0..first).find(catches) else {
+        return Some("it is not caught".to_owned());
+    };
+    if seed != first {
+        eprintln!("{mutant:?}: caught by seed {seed}, searching from {first}");
+    }
+    // Runs without the flaw show that the flaw was caught, and not the faults that expose it.
+    (0..SOUND_SEEDS).chain((seed >= SOUND_SEEDS).then_some(seed)).find_map(|seed| {
+        let mut sound = Options { mutant: None, ..Options::for_mutant(seed, mutant) };
+        sound.setup.config.flaws = Flaws::default();
+        let report = run(sound, Trace::default());
+        (!report.violations.is_empty()).then(|| format!("a sound cluster is blamed too: {report}"))
+    })
+}
+
+#[test]
+fn every_mutant_is_caught_by_its_intended_check() {
+    // Use a shared work queue, since some mutants take a thousand times as long as others.
+    let next = AtomicUsize::new(0);
+    let test_mutants = || {
+        let mut errors = Vec::new();
+        while let Some((mutant, name, expected_checks)) =
+            Mutant::ALL.get(next.fetch_add(1, Ordering::Relaxed))
+        {
+            errors.extend(test_mutant(*mutant, expected_checks).map(|wrong| format!("{name}: {wrong}")));
+        }
+        errors
+    };
+    let errors: Vec<String> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..THREADS).map(|_| scope.spawn(test_mutants)).collect();
+        workers.into_iter().flat_map(|test_mutant| test_mutant.join().unwrap()).collect()
+    });
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+/// Whether Cargo enables the core's `flaws` feature when it builds these packages.
+fn is_built_with_flaws(packages: &[&str]) -> bool {
+    let output = std::process::Command::new(env!("CARGO"))
+        .args(["tree", "--frozen", "--edges=no-dev", "--prefix=none", "--format={lib} {f}"])
+        .args(packages.iter().flat_map(|package| ["--package", package]))
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .expect("cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let tree = String::from_utf8_lossy(&output.stdout);
+    tree.lines().any(|line| line.starts_with("dynamo_core ") && line.contains("flaws"))
+}
+
+#[test]
+fn the_programs_are_built_without_flaws() {
+    assert!(is_built_with_flaws(&["dynamo-sim"]));
+    assert!(!is_built_with_flaws(&["dynamo-node", "dynamo-ctl", "dynamo-top"]));
+}

@@ -1,0 +1,77 @@
+//! Figures and labels mean the same at every size, and need no help page.
+
+use dynamo_top::input::poller::Response;
+use dynamo_top::tui::pane::{NODE_COLUMNS, Pane};
+use dynamo_top::tui::widget::table::Sort;
+use ratatui::style::Modifier;
+use shared::id::NodeId;
+use shared::wire::control::Report;
+use shared::wire::node::NodeReport;
+use shared::wire::telemetry::Histogram;
+
+use super::reports::{busy, press, replay, with};
+use super::{assert_shows, names, play_with};
+use crate::fixture::{START_MS, address, empty, frame_of, one_died, screen_of, until};
+
+#[test]
+fn percentiles_cover_the_same_minute_at_every_width() {
+    let mut app = empty();
+    for (seconds, us) in [(0..30, 900_000), (30..35, 50_000), (35..90, 4_000)] {
+        play_with(&mut app, seconds, |sample| {
+            sample.puts.latencies = Histogram::new(vec![(us, 50)]).unwrap();
+        });
+    }
+    for width in [56, 80, 140, 200] {
+        assert_shows(&screen_of(&app, width, 60), &["WRITE LATENCY (ms, last 60s) p50 4.1 p99 51 "]);
+    }
+}
+
+#[test]
+fn the_objective_line_and_the_markers_are_labelled() {
+    for (width, height) in [(80, 24), (120, 40), (200, 60)] {
+        assert_shows(&screen_of(&one_died(), width, height), &["┄ 20 │", "D down S started"]);
+    }
+}
+
+#[test]
+fn a_large_screen_has_every_column_and_lists_clients_and_buckets() {
+    let mut app = busy();
+    for pane in Pane::all() {
+        app.ui.pane = pane;
+        let screen = screen_of(&app, 200, 60);
+        // An ellipsis in the margin only marks further rows.
+        assert!(!screen.replace("\n …", "").contains('…'), "{screen}");
+        if matches!(pane, Pane::Overview | Pane::Nodes) {
+            assert_shows(&screen, &NODE_COLUMNS.map(|column| column.title));
+            assert_shows(&screen, &["token:shop", "logs 20 2.0M"]);
+        }
+    }
+    assert_shows(
+        &press(&mut app, "3"),
+        &["CPU% MEM DISK FREE DISK R/s DISK W/s", "124 60M 41M 1.0G 12k 3.4M"],
+    );
+}
+
+#[test]
+fn the_heat_map_cursor_is_visible_while_history_is_short() {
+    let mut app = until(10);
+    press(&mut app, "4k");
+    let frame = frame_of(&app, 80, 24);
+    assert!((0..24).any(|y| frame[(79, y)].modifier.contains(Modifier::REVERSED)));
+}
+
+#[test]
+fn uptime_sorts_by_duration() {
+    let mut app = until(10);
+    for (n, uptime_ms) in [(1, 59_000), (2, 7_200_000), (3, 600_000)] {
+        let status =
+            with(|status: &mut NodeReport| (status.whoami.node, status.uptime_ms) = (NodeId(n), uptime_ms));
+        replay(
+            &mut app,
+            &Response::new(START_MS + 10_060, address(n), Ok(vec![Report::Status(status.into())])),
+        );
+    }
+    let column = NODE_COLUMNS.iter().position(|column| column.title == "UPTIME").unwrap();
+    app.ui.sort = Some(Sort { column, descending: true });
+    assert_eq!(names(&app), ["node-2", "node-3", "node-1"]);
+}

@@ -1,0 +1,33 @@
+//! From the ring to a range's partitions, owners and keys.
+
+use dynamo_top::input::poller::Response;
+use shared::id::NodeId;
+use shared::token::Partitions;
+use shared::wire::control::Report;
+
+use super::reports::{press, replay};
+use super::{assert_shows, play_with};
+use crate::fixture::{self, START_MS, address};
+
+#[test]
+fn every_hot_range_is_counted_and_can_be_opened() {
+    let mut app = fixture::empty();
+    play_with(&mut app, 0..10, |sample| sample.ranges[200..207].iter_mut().for_each(|range| range.gets = 10));
+    assert_shows(&press(&mut app, ""), &["RING LOAD 8 hot ranges"]);
+    let hottest = ["RANGE 77 ", "19 node-1 node-2 node-3 ok", "default cart:42 90", "dynamo-ctl rebalance"];
+    assert_shows(&press(&mut app, "2\n"), &hottest);
+    assert_shows(&press(&mut app, "n"), &["RANGE 200 ", "50 node-1", "none among the 20 hottest"]);
+    assert_shows(&press(&mut app, "nnnnnnn"), &hottest);
+    assert_shows(&press(&mut app, "\x1bl"), &["RING LOAD", "range 78: "]);
+}
+
+#[test]
+fn a_range_with_many_partitions_scrolls() {
+    let (mut app, mut map) = (fixture::until(10), fixture::map());
+    (map.version, map.partitions) = (8, Partitions::new(4_096).unwrap());
+    map.replicas = vec![map.replicas[0].clone(); 4_096];
+    map.replicas[1_247] = [3, 1, 2].map(NodeId).into();
+    replay(&mut app, &Response::new(START_MS + 10_060, address(1), Ok(vec![Report::Map(map.into())])));
+    assert_shows(&press(&mut app, "2\n"), &["1232 node-1 node-2 node-3 ok cart:42"]);
+    assert_shows(&press(&mut app, "G"), &["1247 node-3 node-1 node-2", "default cart:42"]);
+}

@@ -1,0 +1,251 @@
+//! The panes that show reports. Every report passes through the recording format.
+
+use crossterm::event::KeyCode;
+use dynamo_top::app::{App, Event};
+use dynamo_top::batch::sheet;
+use dynamo_top::input::poller::{Lookup, Response, Scan, Scope};
+use dynamo_top::input::recording;
+use dynamo_top::tui::keymap::Keymap;
+use dynamo_top::tui::pane::Pane;
+use shared::id::{BucketId, NodeId};
+use shared::key::Key;
+use shared::wire::Protocol;
+use shared::wire::clients::{
+    ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port, PortStats,
+};
+use shared::wire::conditional::ConditionalReport;
+use shared::wire::control::Report;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::options::BucketOptions;
+use shared::wire::slowlog::{SlowLogPage, SlowRequest};
+use shared::wire::telemetry::Histogram;
+use shared::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
+
+use super::model;
+use crate::fixture::{self, START_MS, address, screen_of};
+
+pub(crate) const AWKWARD_KEY: &[u8] = b"a\x1b[2J\n\xff";
+
+pub(crate) fn with<T: Default>(set: impl FnOnce(&mut T)) -> T {
+    let mut value = T::default();
+    set(&mut value);
+    value
+}
+
+pub(crate) fn replay(app: &mut App, response: &Response) {
+    app.update(Event::Response(recording::read(Protocol::NEWEST, &recording::write(response)).unwrap()));
+}
+
+pub(crate) fn press(app: &mut App, keys: &str) -> String {
+    for key in keys.chars() {
+        let code = match key {
+            '\n' => KeyCode::Enter,
+            '\x1b' => KeyCode::Esc,
+            key => KeyCode::Char(key),
+        };
+        app.press(code.into(), &Keymap::default(), &model(app));
+    }
+    screen_of(app, 80, 24)
+}
+
+fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64) -> ClientStats {
+    with(|client: &mut ClientStats| {
+        client.id = ClientId::new(credential(name.parse().unwrap()), Some([10, 0, 0, 7].into()), Port::Http);
+        (client.connections, client.per_kilosecond.requests) = (4, per_s * 1_000);
+        client.per_kilosecond.bytes_in = per_s * 512_000;
+        client.latency = Histogram::new(vec![(4_000, per_s)]).unwrap();
+    })
+}
+
+/// From second 15 on, a revoked token is rejected.
+fn clients(second: u64) -> ClientsReport {
+    let mut report = ClientsReport::default();
+    (report.now_ms, report.recent_ms) = (START_MS + second * 1_000, second * 1_000);
+    report
+        .ports
+        .push(with(|port: &mut PortStats| (port.port, port.open, port.max) = (Port::Http, 8, Some(1_024))));
+    report.clients.push(client(Credential::Token, "shop", 150));
+    if second >= 15 {
+        let mut revoked = client(Credential::RevokedToken, "cron", 20);
+        (revoked.per_kilosecond.errors, revoked.per_kilosecond.rejected) = (20_000, 20_000);
+        (revoked.recent.requests, revoked.recent.errors) = (100, 100);
+        report.errors.push(with(|errors: &mut ClientErrors| {
+            (errors.client, errors.code) = (revoked.id.clone(), "unauthenticated".into());
+            (errors.recent, errors.last_ms) = (100, report.now_ms);
+        }));
+        report.clients.push(revoked);
+    }
+    report
+}
+
+fn reports(second: u64) -> Vec<Report> {
+    let mut link = PeerLink::new(NodeId(2), "node-2".into());
+    (link.rtt_us, link.mtu) = (Some(420), Some(1_452));
+    link.recent.add_second(1_000, 12);
+    let node = with(|node: &mut NodeReport| {
+        (node.uptime_ms, node.compaction_backlog, node.peers) = (second * 1_000, 3, vec![link]);
+        (node.descriptors_open, node.descriptors_limit) = (Some(61), Some(4_096));
+        node.process.cpu_us = Some(second * 62_000);
+        (node.process.disk_read_bytes, node.process.disk_write_bytes) = (Some(12_000), Some(3_400_000));
+        node.memory_limit_bytes = Some(8_000_000_000);
+    });
+    let bucket = |id, name: &str, bytes, quota| {
+        let options = with(|options: &mut BucketOptions| options.quota.bytes = quota);
+        BucketUsage::new(BucketId(id), name.parse().unwrap(), Usage::new(second, bytes, 0), options)
+    };
+    let buckets = vec![bucket(1, "default", 5_000, None), bucket(2, "logs", 2_000_000, Some(4_000_000))];
+    let slow = with(|slow: &mut SlowRequest| {
+        (slow.id, slow.at_ms, slow.node) = (second, START_MS + second * 1_000 - 500, "node-1".into());
+        (slow.client, slow.operation) = (client(Credential::Token, "shop", 1).id, "put".into());
+        (slow.bucket, slow.replica) = ("default".parse().ok(), Some("node-3".into()));
+        (slow.total_us, slow.disk_us, slow.network_us) = (250_000, 248_000, 2_000);
+        slow.key = (second == 10).then(|| AWKWARD_KEY.into());
+    });
+    let conditional = with(|report: &mut ConditionalReport| {
+        if second >= 15 {
+            (report.window_ms, report.recent.applied, report.recent.not_met) = (10_000, 300, 100);
+            (report.recent.queued, report.recent.retries) = (200, 40);
+            report.recent.latency = Histogram::new(vec![(6_000, 390), (40_000, 10)]).unwrap();
+        }
+    });
+    vec![
+        Report::Clients(clients(second)),
+        Report::Node(Box::new(node)),
+        Report::BucketUsage(with(|usage: &mut UsageReport| usage.buckets = buckets)),
+        Report::SlowLog(with(|page: &mut SlowLogPage| {
+            (page.entries, page.threshold_us) = (vec![slow], 100_000);
+        })),
+        Report::Conditional(conditional),
+    ]
+}
+
+/// Twenty seconds, with reports from node-1 every five. The other nodes are of an older release.
+pub(crate) fn busy() -> App {
+    let mut app = fixture::empty();
+    for second in 1..=20 {
+        fixture::play(&mut app, second - 1);
+        if second % 5 == 0 {
+            replay(&mut app, &Response::new(START_MS + second * 1_000 + 60, address(1), Ok(reports(second))));
+        }
+    }
+    app
+}
+
+#[test]
+fn each_pane_fits_80x24() {
+    for (name, keys) in
+        [("clients", "Cj"), ("buckets", "B"), ("slowlog", "4\n"), ("detail", "j\n"), ("nodes", "3")]
+    {
+        insta::assert_snapshot!(name, press(&mut busy(), keys));
+    }
+}
+
+#[test]
+fn rejected_requests_are_failures_and_a_finding() {
+    let mut app = busy();
+    assert!(press(&mut app, "").contains("20 fail/s"));
+    let now = model(&app);
+    assert_eq!(now.nodes.rows[0].failures_per_s, Some(20.0));
+    assert!(now.findings.iter().any(|finding| finding.text.contains("cron")), "{:?}", now.findings);
+}
+
+#[test]
+fn rewinding_shows_the_reports_of_that_time() {
+    let mut app = busy();
+    let past = press(&mut app, "C<");
+    assert!(past.contains("token:shop") && !past.contains("cron") && !past.contains("fail/s"), "{past}");
+    assert_eq!(model(&app).buckets.unwrap().rows[0].keys, 10);
+    press(&mut app, "3\n");
+    assert_eq!(model(&app).node_detail.unwrap()[0].uptime_ms, Some(10_000));
+    assert_eq!(model(&app).nodes.rows[0].cpu_share, Some(0.62));
+    assert!(press(&mut app, "C<").contains("no report at this time"));
+}
+
+#[test]
+fn enter_on_the_heat_map_opens_that_moment_and_keys_stay_text() {
+    let mut app = busy();
+    let screen = press(&mut app, "4<\n");
+    assert!(screen.contains("10:00:09 to 10:00:11") && screen.contains(r"a\u{1b}[2J\n\xff"), "{screen}");
+    let sheet = sheet::of(&model(&app), Pane::Slowlog);
+    assert_eq!(sheet.csv(0).matches(char::is_control).collect::<String>(), "\n");
+    assert_eq!(sheet.table().matches(char::is_control).collect::<String>(), "\n\n");
+    assert!(press(&mut app, "..").contains("the previous one was at 10:00:09"));
+    assert!(press(&mut app, "\x1b").contains("WRITE LATENCY"));
+    assert_eq!(app.ui.pane, Pane::Latency);
+}
+
+#[test]
+fn only_enter_on_a_bucket_scans_it() {
+    let mut app = busy();
+    press(&mut app, "B/default\n");
+    assert_eq!(app.poll_targets().lookup, None);
+    assert!(press(&mut app, "\n").contains("scanning"));
+    let scope = Scope { bucket: Some(BucketId(1)) };
+    assert_eq!(app.poll_targets().lookup, Some(Lookup::LargestKeys(scope)));
+    let key = KeySize::new(BucketId(1), Key::new(AWKWARD_KEY).unwrap(), 900_000, 1);
+    for (keys, shown) in
+        [(Err("wrong role".into()), "scan failed: wrong role"), (Ok(vec![key]), r"default a\u{1b}")]
+    {
+        let response = Response::new(START_MS + 20_100, address(1), Ok(Vec::new()));
+        replay(&mut app, &Response { scan: Some(Scan { scope, keys }), ..response });
+        assert!(press(&mut app, "").contains(shown), "{shown}");
+    }
+    assert!(press(&mut app, "\x1b").contains("BUCKETS"));
+    assert_eq!(app.poll_targets().lookup, None);
+}
+
+#[test]
+fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
+    let (mut app, mut report) = (busy(), ClientsReport::default());
+    report.clients = (1..=10_000).map(|n| client(Credential::Token, &format!("app-{n}"), n)).collect();
+    report.clients[0].connections = 900;
+    replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
+    let screen = press(&mut app, "Csss");
+    assert!(screen.contains("▶ token:app-1 ") && screen.contains("9872 more not shown"), "{screen}");
+}
+
+#[test]
+fn old_and_silent_nodes_have_no_reports() {
+    let mut app = busy();
+    let old = press(&mut app, "3jj\n");
+    assert!(old.contains("41MB used") && old.contains("release 0.3"), "{old}");
+    replay(&mut app, &Response::new(START_MS + 21_000, address(1), Err("timeout".into())));
+    assert_eq!((model(&app).clients, model(&app).head.failures_per_s), (None, Some(0.0)));
+    assert!(press(&mut fixture::one_died(), "3\n").contains("no data from node-3: no response"));
+}
+
+#[test]
+fn conditional_writes_appear_only_while_there_are_any() {
+    let mut app = busy();
+    let screen = press(&mut app, "4");
+    assert!(screen.contains("CONDITIONAL WRITES 40/s  p50 6.0 ms  p99 40 ms"), "{screen}");
+    assert!(screen.contains("50.0% queued  0.10 retries/request  25.0% condition not met"), "{screen}");
+    assert!(!press(&mut app, "<").contains("CONDITIONAL"));
+}
+
+#[test]
+fn a_recording_of_release_0_3_joins_the_status_with_its_measurements() {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    use shared::wire::control::Tuning;
+    use shared::wire::look::Seen;
+    use shared::wire::protocol::encode_for;
+
+    let (mut app, protocol, at_ms) = (fixture::until(20), Protocol::numbered(3), START_MS + 20_060);
+    let node = with(|node: &mut NodeReport| {
+        (node.whoami.node, node.whoami.state_version) = (NodeId(1), Some(7));
+        (node.wall_ms, node.whoami.program) = (at_ms, "0.3.0".into());
+        (node.descriptors_open, node.descriptors_limit) = (Some(4_090), Some(4_096));
+    });
+    let seen = encode_for(protocol, &Seen::Status(Box::new(node.clone().into())));
+    let reports =
+        encode_for(protocol, &vec![Report::Node(Box::new(node)), Report::Tuning(Tuning::default())]);
+    for (field, bytes) in [("reports", reports), ("seen", seen)] {
+        let line = serde_json::json!({ "at_ms": at_ms, "from": address(1), field: BASE64_STANDARD.encode(bytes.unwrap()) });
+        app.update(Event::Response(recording::read(protocol, &line.to_string()).unwrap()));
+    }
+    press(&mut app, "3j\n");
+    let now = model(&app);
+    assert_eq!(now.nodes.rows[0].program.as_deref(), Some("0.3.0"));
+    assert_eq!(now.node_detail.unwrap()[0].descriptors_open, Some(4_090));
+    assert!(now.findings.iter().any(|finding| finding.text.contains("descriptors")), "{:?}", now.findings);
+}

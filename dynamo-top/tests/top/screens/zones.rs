@@ -1,0 +1,90 @@
+//! Three zones that are 80 ms apart, and a change of the replication factor.
+
+use dynamo_top::app::{App, Event};
+use dynamo_top::batch::sheet;
+use dynamo_top::input::poller::Response;
+use dynamo_top::tui::keymap::Action;
+use dynamo_top::tui::pane::Pane;
+use shared::id::{NodeId, OperationId, PlanId};
+use shared::map::ClusterMap;
+use shared::quorum::Quorum;
+use shared::wire::control::Report;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::operation::{Operation, OperationState};
+use shared::wire::plan::Author;
+use shared::wire::replication::{ReplicasChange, ReplicationReport};
+
+use super::{act, model};
+use crate::fixture::{self, START_MS, address, screen_of};
+
+fn links(from: u64) -> Report {
+    let link = |to| {
+        let mut link = PeerLink::new(NodeId(to), format!("node-{to}"));
+        (link.rtt_us, link.base_rtt_us, link.sent_bytes_per_second) = (Some(82_000), Some(80_000), 25_000);
+        link
+    };
+    let mut report = NodeReport::default();
+    report.peers = (1..=3).filter(|to| *to != from).map(link).collect();
+    Report::Node(Box::new(report))
+}
+
+fn apart(seconds: u64) -> App {
+    let mut app = fixture::empty();
+    for second in 0..seconds {
+        fixture::play(&mut app, second);
+        for node in (1..=3).filter(|node| *node < 3 || second < fixture::DEATH_S) {
+            let at_ms = START_MS + (second + 1) * 1_000 + 30;
+            app.update(Event::Response(Response::new(at_ms, address(node), Ok(vec![links(node)]))));
+        }
+    }
+    app
+}
+
+#[test]
+fn a_lost_zone_is_one_finding_beside_its_backlog() {
+    let mut app = apart(60);
+    let lost = model(&app);
+    assert_eq!((lost.findings[0].code, lost.findings[1].symptom, lost.head.down), ("zone-down", false, 1));
+    let csv = sheet::of(&lost, Pane::Zones).csv(0);
+    assert!(csv.starts_with("0,zone-1,zone-3,down,,80000,25000,180,14500,0,,\n"), "{csv}");
+    insta::assert_snapshot!("overview_80x24", &screen_of(&app, 80, 24));
+    insta::assert_snapshot!("overview_200x60", &screen_of(&app, 200, 60));
+    act(&mut app, &[Action::Show(Pane::Zones)]);
+    insta::assert_snapshot!("pane", &screen_of(&app, 80, 24));
+}
+
+#[test]
+fn a_shrinking_replication_factor_is_named_and_loses_no_quorum() {
+    let mut app = fixture::until(10);
+    let (mut map, mut view) = (ClusterMap { version: 8, ..fixture::map() }, fixture::cluster());
+    map.replicas.iter_mut().step_by(2).for_each(|owners| owners.truncate(1));
+    view.operations.push(Operation {
+        id: OperationId(1),
+        plan: PlanId(1),
+        changes: Vec::new(),
+        author: Author { name: "ann".into(), serial: "5e".into() },
+        started_ms: START_MS,
+        ended_ms: None,
+        state: OperationState::Running,
+        partitions: 64,
+        waiting: 32,
+        joint: 0,
+        handed_over: 0,
+        settled: 32,
+        dropping: Vec::new(),
+        stalled: None,
+    });
+    let mut report = ReplicationReport::unchanged(Quorum::DEFAULT, 32);
+    report.operations.insert(OperationId(1), ReplicasChange::new(3, 1));
+    let reports = vec![Report::Map(map.into()), Report::Cluster(view.into()), Report::Replication(report)];
+    app.update(Event::Response(Response::new(START_MS + 10_040, address(1), Ok(reports))));
+    let changing = model(&app);
+    assert_eq!(changing.ring.partitions_without_quorum, 0);
+    assert!(
+        changing.findings.iter().all(|finding| !finding.code.ends_with("quorum")),
+        "{:?}",
+        changing.findings
+    );
+    assert_eq!(changing.moves.operations[0].what, "replication factor 3 to 1");
+    assert!(screen_of(&app, 80, 24).contains("N3->1"));
+}
