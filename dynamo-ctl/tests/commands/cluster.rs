@@ -1,7 +1,6 @@
 //! Cluster bootstrap, status, settings and node failures.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::process::{Child, Stdio};
 
 use dynamo_testkit::{Lab, Output, await_until, wait::TIMEOUT};
@@ -112,8 +111,7 @@ impl Drop for Node {
 
 fn node(lab: &Lab, name: &str) -> Node {
     expect(lab, 0, &["cert", "issue", "--dir", "authority", "--role", "node", "--name", name, "--out", name]);
-    let port = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let address = format!("127.0.0.1:{port}");
+    let address = dynamo_testkit::network::free_address().to_string();
     let dir = lab.path().join(name);
     let (at, tls) = (dir.display(), dir.join(name).display().to_string());
     let config = format!(

@@ -219,6 +219,8 @@ pub(super) fn is_free(address: SocketAddr) -> bool {
 
 /// Reserves a port against other development clusters until this process exits, even while its node is down.
 /// Returns `false` if it is already reserved.
+///
+/// Call it before probing the port: a probe binds it, which would fail the start of another cluster's node.
 pub(super) fn claim(protocol: &str, port: u16) -> bool {
     let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-{protocol}-{port}"));
     let claimed = name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget);
@@ -252,7 +254,7 @@ fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
         let width = u32::from(FREE_PORTS.end - FREE_PORTS.start);
         let offset = u16::try_from(drawn % width).map_err(|_| DevError::NoPorts)?;
         let port = FREE_PORTS.start + offset;
-        if is_free((Ipv4Addr::LOCALHOST, port).into()) && claim("udp", port) {
+        if claim("udp", port) && is_free((Ipv4Addr::LOCALHOST, port).into()) {
             taken.push(port);
         }
     }

@@ -44,7 +44,7 @@ fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
         (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
     ports
         .find(|address| {
-            std::net::TcpListener::bind(address).is_ok() && manifest::claim("tcp", address.port())
+            manifest::claim("tcp", address.port()) && std::net::TcpListener::bind(address).is_ok()
         })
         .unwrap_or(listen)
 }

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
@@ -75,7 +75,8 @@ pub(crate) struct Fixture {
 
 impl Fixture {
     pub(crate) fn new() -> Self {
-        Self { home: tempfile::tempdir().unwrap(), ip: own_ip(), authority: authority() }
+        let ip = format!("{}.1", dynamo_testkit::own_network()).parse().unwrap();
+        Self { home: tempfile::tempdir().unwrap(), ip, authority: authority() }
     }
 
     /// Where node `n` listens, whether it runs or not.
@@ -286,13 +287,6 @@ pub(crate) fn credentials(
     let issued = signed_by.issue(subject, window).unwrap();
     let both = format!("{}{}", signed_by.certificate_pem(), trusts.certificate_pem());
     Credentials::from_pem(&both, &issued.certificate_pem, &issued.key_pem, &clock).unwrap()
-}
-
-/// A loopback address that no other test uses at the same time, so that ports on it can be kept over restarts.
-fn own_ip() -> Ipv4Addr {
-    static TAKEN: AtomicU8 = AtomicU8::new(0);
-    let [.., high, low] = std::process::id().to_be_bytes();
-    Ipv4Addr::new(127, high | 1, low, 1 + TAKEN.fetch_add(1, Relaxed))
 }
 
 pub(crate) async fn pause() {

@@ -118,7 +118,7 @@ async fn sigterm_stops_a_node_with_a_hung_disk() {
     assert!(std::process::Command::new("mkfifo").arg(&file).status().unwrap().success());
     let mut node = fixture.spawn(1);
     // The node installs its signal handlers and binds its address before it opens the store.
-    while std::net::UdpSocket::bind(fixture.address(1)).is_ok() {
+    while !dynamo_testkit::network::is_bound(fixture.address(1)) {
         crate::fixture::pause().await;
     }
     node.signal(Signal::TERM);

@@ -10,8 +10,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::addition::{ExtraNode, free_address};
+use crate::addition::ExtraNode;
 use crate::lab::Home;
+use crate::network::free_address;
 use crate::output::{Output, await_exit, code, run};
 use crate::process::{self, Signal};
 use crate::wait::{TIMEOUT, await_until};
@@ -207,7 +208,7 @@ impl Cluster {
     /// Gives a stopped node a new port and these seeds. Returns its new address.
     pub fn relocate(&mut self, n: usize, seeds: &[SocketAddr]) -> SocketAddr {
         self.assert_no_zones();
-        let address = free_address(&self.ready.addresses);
+        let address = free_address();
         let file = self.node(n).join("node.toml");
         let before = fs::read_to_string(&file).expect("it has run");
         let is_other = |line: &&str| !line.starts_with("listen") && !line.starts_with("seeds");

@@ -6,6 +6,7 @@
 //! | [`cluster`] | runs `dynamo-node dev` and injects node failures |
 //! | [`disk`] | copies and corrupts a stopped node's data |
 //! | [`corruption`] | the ways to corrupt a single file |
+//! | [`network`] | reserves loopback addresses and ports |
 //! | [`relay`] | packet loss between the nodes of a cluster |
 //! | [`output`] | a finished program's exit status and output |
 //! | [`handout`] | checks man pages and completions against the command definitions |
@@ -14,7 +15,7 @@
 //! | [`wait`] | waits for a condition; the only module that sleeps |
 //!
 //! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds and rebuilds the
-//! programs), `network` (loopback addresses), `optional_tools` (hides tools that a test has not declared) and
+//! programs), `optional_tools` (hides tools that a test has not declared) and
 //! `process` (signals and `/proc`, so the tests require Linux).
 //!
 //! The crate deliberately knows nothing about the protocol. It depends only on the programs' command lines,
@@ -29,7 +30,7 @@ pub mod corruption;
 pub mod disk;
 pub mod handout;
 pub mod lab;
-mod network;
+pub mod network;
 mod optional_tools;
 pub mod output;
 pub mod prerequisite;

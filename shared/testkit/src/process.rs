@@ -25,12 +25,12 @@ pub(crate) fn state(pid: i32) -> Option<char> {
 
 /// Whether a process is alive. A stopped process is, and a zombie is not.
 ///
-/// Every thread is checked: a killed process appears dead once its main thread exits, while another thread
-/// may still hold the port.
+/// A killed process is a zombie once its main thread exits, while another thread may still hold its ports. Threads are
+/// counted rather than listed, because a listing ends early at a thread that has just exited.
 pub fn is_alive(pid: i32) -> bool {
-    let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
-    let ids = threads.flatten().filter_map(|thread| thread.file_name().to_str()?.parse().ok());
-    ids.filter_map(state).any(|state| !matches!(state, 'Z' | 'X'))
+    let Ok(status) = fs::read_to_string(format!("/proc/{pid}/status")) else { return false };
+    let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default().trim();
+    !field("State:").starts_with(['Z', 'X']) || !matches!(field("Threads:"), "0" | "1")
 }
 
 /// All live processes marked with this home, regardless of their parent.

@@ -1,7 +1,6 @@
 //! A real S3 server, SeaweedFS, on a loopback address of its own.
 
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-
+use dynamo_testkit::network::reserve;
 use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until, own_network};
 
@@ -15,9 +14,8 @@ pub(super) struct S3Server {
 }
 
 /// SeaweedFS names Unix sockets in /tmp after its ports, so servers on different addresses must not share those.
-fn own_ports() -> [u32; 4] {
-    static STARTED: AtomicU32 = AtomicU32::new(0);
-    let first = 2_000 + (std::process::id() * 4 + STARTED.fetch_add(1, Relaxed)) % 1_000 * 4;
+fn own_ports() -> [u16; 4] {
+    let first = 2_000 + reserve("dynamo-test-s3", 0..1_000).next().unwrap() * 4;
     [0, 1, 2, 3].map(|offset| first + offset)
 }
 
