@@ -61,7 +61,7 @@ impl Lab {
         self.home.place("state")
     }
 
-    /// The path of an up-to-date workspace binary.
+    /// The path of a workspace binary.
     pub fn bin(&self, name: &str) -> PathBuf {
         binaries::path(name)
     }

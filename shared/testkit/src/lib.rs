@@ -14,7 +14,7 @@
 //! | [`prerequisite`] | reports a check that this machine cannot run |
 //! | [`wait`] | waits for a condition; the only module that sleeps |
 //!
-//! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds and rebuilds the
+//! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds the
 //! programs), `optional_tools` (hides tools that a test has not declared) and
 //! `process` (signals and `/proc`, so the tests require Linux).
 //!
