@@ -64,6 +64,6 @@ fn audit_lists_changes_and_detects_tampering() {
     assert_eq!(head["holds"], false);
 
     cluster.kill9(2);
-    let partly = lab.ctl(&["audit", "list", "--timeout", "2s"]).expect_code(3).text().to_owned();
+    let partly = lab.ctl(&["audit", "list"]).expect_code(3).text().to_owned();
     assert!(partly.contains("! cannot read the audit log of node-2: "), "{partly}");
 }

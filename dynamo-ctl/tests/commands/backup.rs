@@ -82,7 +82,7 @@ fn lost_cluster_is_restored_onto_new_nodes() {
         "{first} {second}"
     );
     cluster.kill9(3);
-    let failed = old.bash("dynamo-ctl backup create backups --timeout 2s --retry-for none");
+    let failed = old.bash("dynamo-ctl backup create backups --retry-for none");
     assert!(
         failed.code != 0 && failed.stderr.contains("from 2 replicas"),
         "one replica is no quorum: {failed:?}"

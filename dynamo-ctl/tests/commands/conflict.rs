@@ -191,7 +191,7 @@ fn conflicts_are_listed_counted_and_shown_with_replicas() {
 
     // One owner per key is enough, and the down node is reported.
     cluster.kill9(2);
-    let listed = expect(&lab, 0, &["conflict", "list", "-o", "name", "--timeout", "3s"]);
+    let listed = expect(&lab, 0, &["conflict", "list", "-o", "name"]);
     assert_eq!(listed.text().lines().count(), 2);
     assert!(listed.stderr.contains("cannot query node-2"), "{listed:?}");
     let shown = expect(&lab, 0, &[&["conflict", "show", "cart:2"], WAIT_TIMEOUT].concat());

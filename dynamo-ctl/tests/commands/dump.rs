@@ -238,19 +238,15 @@ fn interrupted_import_and_export_resume() {
     // With two of three nodes down, failures are reported. The same command retries them after recovery.
     cluster.kill9(2);
     cluster.kill9(3);
-    let gone = expect(
-        &lab,
-        3,
-        &["export", "--to", "gone", "--resume", "gone.far", "--timeout", "2s", "--concurrency", "512"],
-    );
+    let gone = expect(&lab, 3, &["export", "--to", "gone", "--resume", "gone.far", "--concurrency", "512"]);
     assert!(gone.stderr.starts_with("error: ") && gone.stderr.contains("hint: "), "{}", gone.stderr);
     fs::write(lab.path().join("few"), lines_of(3) + "{\"key\":\"new\",\"value\":\"1\"}\n").unwrap();
-    let few = ["few", "--resume", "few.far", "--timeout", "2s"];
+    let few = ["few", "--resume", "few.far"];
     assert_eq!(import(&lab, 3, &few, "")["failed"], 4);
     cluster.restart(2);
     cluster.restart(3);
     let is_done = await_until(Duration::from_mins(1), || {
-        lab.ctl(&["export", "--to", "gone", "--resume", "gone.far", "--timeout", "2s"]).code == 0
+        lab.ctl(&["export", "--to", "gone", "--resume", "gone.far"]).code == 0
     });
     assert!(is_done, "the nodes are back");
     assert_eq!(records(&fs::read_to_string(lab.path().join("gone")).unwrap()).len(), 400);

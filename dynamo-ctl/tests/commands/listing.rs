@@ -33,6 +33,6 @@ fn keys_and_export_are_complete_after_a_pause_and_fail_without_a_quorum() {
     cluster.kill9(3);
     for verb in ["export", "keys"] {
         assert_eq!(listed(&lab, 0, &[verb, "--r", "1"]), KEYS, "{verb}");
-        assert_eq!(listed(&lab, 3, &[verb, "--timeout", "3s"]), 0, "{verb}");
+        assert_eq!(listed(&lab, 3, &[verb]), 0, "{verb}");
     }
 }

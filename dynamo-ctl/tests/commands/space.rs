@@ -60,8 +60,9 @@ fn each_key_counts_once_with_a_node_down_after_a_crash_and_during_a_move() {
     assert!(await_until(TIMEOUT, || {
         let shown = run(&lab, "bucket show carts");
         assert!(shown["keys"] == 1401 || shown["estimated"] == true, "{shown}");
-        lab.ctl(&["op", "wait", "--timeout", "100ms"]).code == 0
+        lab.ctl(&["op", "list", "--jq", "all(.items[]; .ended)"]).text() == "true\n"
     }));
+    lab.ctl(&["op", "wait"]).expect_code(0);
     check();
     run(&lab, "bucket delete carts --confirm carts");
     run(&lab, "bucket set carts");

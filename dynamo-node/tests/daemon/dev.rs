@@ -381,10 +381,10 @@ fn zones_are_cut_and_healed_and_survive_a_restart_with_an_extra_node() {
         let line = stdout_lines.iter().find(|line| line.contains(verb)).unwrap();
         lab.shell(line).expect_code(0).text().to_owned()
     };
-    let all_three = ["put", "k", "v", "--w", "3", "--timeout", "2s"];
+    let all_three = ["put", "k", "v", "--w", "3"];
 
     assert!(paste(" cut c ").contains("cut off"));
-    assert_ne!(lab.ctl(&all_three).code, 0);
+    assert_ne!(lab.ctl(&[&all_three[..], &["--timeout", "2s"]].concat()).code, 0);
     assert!(dev(&["cut", "x"]).expect_code(2).stderr.contains("the zones are a, b, c"));
     dev(&["--clean", "heal"]).expect_code(2);
     assert!(!paste(" heal ").contains("cut off"));

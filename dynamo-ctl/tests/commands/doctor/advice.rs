@@ -70,7 +70,7 @@ impl Fixture {
     /// Repeats a command until a jq condition holds for its output.
     pub(crate) fn until(&self, line: &str, condition: &str) {
         let options = ["--until", condition, "--watch=200ms", "--timeout", WAIT_TIMEOUT];
-        self.run_with_retries(&line.split(' ').chain(options).collect::<Vec<_>>()).expect_code(0);
+        self.ctl(&line.split(' ').chain(options).collect::<Vec<_>>()).expect_code(0);
     }
 
     /// Runs a line that must succeed. A node that is only suspected can briefly block a ring change.
@@ -100,10 +100,10 @@ impl Fixture {
 
 /// A check for [`Fixture::fix`]: the command exits 0.
 pub(crate) fn succeeds(line: &str) -> impl Fn(&Fixture) -> bool + Copy {
-    move |fixture| fixture.run(&format!("{line} --timeout 2s")).code == 0
+    move |fixture| fixture.run(line).code == 0
 }
 
 /// A check for [`Fixture::fix`]: the command prints exactly `text`.
 pub(crate) fn prints(line: &str, text: &str) -> impl Fn(&Fixture) -> bool + Copy {
-    move |fixture| fixture.run(&format!("{line} --timeout 2s")).text().trim() == text
+    move |fixture| fixture.run(line).text().trim() == text
 }

@@ -54,7 +54,7 @@ fn healthy_baseline(fixture: &Fixture) {
         "--timeout",
         WAIT_TIMEOUT,
     ];
-    fixture.run_with_retries(&line).expect_code(0);
+    fixture.ctl(&line).expect_code(0);
     let report = fixture.expect(0, "doctor --except late,slow-replica,objective,lossy-link");
     assert!(report.text().starts_with("no ") && report.text().contains(" (3 nodes checked"), "{report:?}");
 }

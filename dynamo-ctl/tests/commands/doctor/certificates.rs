@@ -132,7 +132,7 @@ fn distribute_ca(fixture: &Fixture) {
 /// Unlike SIGHUP, this waits for the nodes.
 fn reload(fixture: &Fixture) {
     for node in ["node-1", "node-2", "node-3"] {
-        fixture.run_with_retries(&["node", "reload", node]).expect_code(0);
+        fixture.ctl(&["node", "reload", node]).expect_code(0);
     }
 }
 

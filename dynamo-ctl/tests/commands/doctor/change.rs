@@ -91,7 +91,7 @@ fn stalls(fixture: &mut Fixture) {
         "--timeout",
         WAIT_TIMEOUT,
     ];
-    fixture.run_with_retries(&is_filling).expect_code(0);
+    fixture.ctl(&is_filling).expect_code(0);
     fixture.cluster.kill9(3);
     fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
     fixture.expect(0, "transfer limit --bytes-per-second none");

@@ -12,10 +12,7 @@ use serde_json::Value;
 use super::{Fixes, guard};
 
 /// The timeout of one waiting command. It must stay below the testkit's time limit for a program.
-pub(crate) const WAIT_TIMEOUT: &str = "50s";
-
-/// The number of attempts for a waiting command.
-const TRIES: usize = 4;
+pub(crate) const WAIT_TIMEOUT: &str = "2m";
 
 /// A cluster, and the findings triggered on it so far.
 pub(crate) struct Fixture {
@@ -90,14 +87,7 @@ impl Fixture {
 
     pub(crate) fn await_healthy(&self) {
         let whole = ".health == \"healthy\" and ([.uncompared[]] | add // 0) == 0";
-        self.run_with_retries(&["health", "--until", whole, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
-            .expect_code(0);
-    }
-
-    /// Runs a waiting command, and retries if it times out.
-    pub(crate) fn run_with_retries(&self, line: &[&str]) -> Output {
-        let tries = (1..TRIES).map(|_| self.ctl(line)).find(|output| !matches!(output.code, 7 | 8));
-        tries.unwrap_or_else(|| self.ctl(line))
+        self.ctl(&["health", "--until", whole, "--watch=200ms", "--timeout", WAIT_TIMEOUT]).expect_code(0);
     }
 
     pub(crate) fn ctl(&self, line: &[&str]) -> Output {
@@ -218,7 +208,7 @@ impl Fixture {
             "-o",
             "json",
         ];
-        let output = self.run_with_retries(&[&line[..], &threshold_args(thresholds)[..]].concat());
+        let output = self.ctl(&[&line[..], &threshold_args(thresholds)[..]].concat());
         if output.code != 0 {
             let logs: Vec<String> =
                 (1..=self.cluster.addresses().len()).map(|n| self.cluster.log(n)).collect();

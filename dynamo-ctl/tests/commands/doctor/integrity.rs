@@ -61,7 +61,7 @@ fn nodes_without_their_files_are_read_only_and_can_be_backed_up() {
         fixture.cluster.restart(n);
         let has_all = format!(".items[{}].records == ([.items[].records] | max)", n - 1);
         fixture
-            .run_with_retries(&["status", "--until", &has_all, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
+            .ctl(&["status", "--until", &has_all, "--watch=200ms", "--timeout", WAIT_TIMEOUT])
             .expect_code(0);
     }
     fixture.await_healthy();

@@ -56,7 +56,7 @@ fn faults_of_data_and_settings_are_named_first() {
     );
     fixture.follow(&pending, "77");
     fixture.fix(has_setting("core.clock_entries_max", "77"), |fixture| {
-        fixture.run_with_retries(&["node", "drain", "node-2"]).expect_code(0);
+        fixture.ctl(&["node", "drain", "node-2"]).expect_code(0);
         fixture.cluster.terminate(2);
         fixture.cluster.restart(2);
     });

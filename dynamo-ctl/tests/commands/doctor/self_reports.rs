@@ -22,12 +22,7 @@ fn a_node_names_its_own_trouble_until_it_ends() {
             && failing.shows("does not match the certificate"),
         "{failing:?}"
     );
-    assert!(
-        fixture
-            .run_with_retries(&["node", "drain", "node-2", "--dry-run"])
-            .stderr
-            .contains("would not start again")
-    );
+    assert!(fixture.ctl(&["node", "drain", "node-2", "--dry-run"]).stderr.contains("would not start again"));
     fs::write(&key, good).unwrap();
     fixture.await_cleared(Check::Failing, Some("node-2"), &[]);
 

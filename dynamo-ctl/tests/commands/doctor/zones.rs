@@ -30,7 +30,7 @@ fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
         "reads, writes, conditional writes and metadata changes still work",
         |_| (),
     );
-    fixture.run_with_retries(&["put", "cart", "milk"]).expect_code(0);
+    fixture.ctl(&["put", "cart", "milk"]).expect_code(0);
     fixture.until("status", "(.findings | length) == 1 and .zones[2].nodes_up == 0 and .zones[2].hints > 0");
     fixture.find(Check::Down, Some("node-6"), &[]);
 
@@ -70,7 +70,7 @@ fn one_zone_can_be_drained_and_a_second_cannot() {
     assert_eq!(fixture.json(11, "health --if-lost b,c")["metadata_majority"], false);
     assert!(fixture.expect(4, "node drain d").stderr.contains("the zones are a, b, c"));
 
-    let drained = fixture.run_with_retries(&["node", "drain", "c", "--timeout", WAIT_TIMEOUT]).expect_code(0);
+    let drained = fixture.ctl(&["node", "drain", "c", "--timeout", WAIT_TIMEOUT]).expect_code(0);
     assert!(drained.text().contains("zone c (node-3, node-6) is drained: it can be stopped"), "{drained:?}");
     let refused = fixture.expect(9, "node drain --zone b");
     assert!(refused.stderr.contains("node-3 is draining, node-6 is draining"), "{refused:?}");
