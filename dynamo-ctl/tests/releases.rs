@@ -31,7 +31,7 @@ impl Releases {
         let old = std::env::var_os("DYNAMO_RELEASED")
             .expect("DYNAMO_RELEASED names the directory of an earlier release");
         let (lab, old) = (Lab::new(), Some(fs::canonicalize(old).unwrap()));
-        assert!(lab.has("type curl redis-cli"));
+        lab.require("type curl redis-cli");
         lab.install(old.as_deref());
         let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
         let release = version.text().split_whitespace().nth(1).unwrap().to_owned();

@@ -296,6 +296,7 @@ fn man_pages_and_completions_are_current() {
 }
 
 #[test]
+#[ignore = "needs mandoc, zsh and fish"]
 fn man_pages_and_completions_are_valid() {
     handouts().check();
 }

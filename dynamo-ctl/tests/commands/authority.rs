@@ -56,9 +56,7 @@ fn documented_ca_rotation_causes_no_downtime() {
 #[test]
 fn certificates_from_openssl_work_and_a_missing_name_is_caught() {
     let site = Site::new();
-    if !site.lab.has("type openssl") {
-        return;
-    }
+    site.lab.require("type openssl");
     steps(AUTHORITY).iter().filter(|step| step.machine == "ca").for_each(|step| site.follow(step));
     let run = |code, line: &str| site.expect("ca", code, line);
     let node = "DYNAMO_NODE_LISTEN=192.0.2.1:7400 DYNAMO_NODE_DATA_DIR=data DYNAMO_NODE_TLS_CA=ca.pem DYNAMO_NODE_CONFIG=/dev/null \

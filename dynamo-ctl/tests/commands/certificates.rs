@@ -83,7 +83,6 @@ fn encrypted_ca_requires_its_passphrase() {
     let authority = json(&expect(&lab, 0, "cert inspect ca/ca.pem -o json"));
     assert_eq!((&authority["role"], &authority["cluster"]), (&"authority".into(), &made["cluster"]));
 
-    if lab.has("command -v openssl") {
-        lab.shell("openssl pkey -in ca/ca.key -passin file:secret -noout").expect_code(0);
-    }
+    lab.require("command -v openssl");
+    lab.shell("openssl pkey -in ca/ca.key -passin file:secret -noout").expect_code(0);
 }

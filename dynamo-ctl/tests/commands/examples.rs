@@ -318,11 +318,6 @@ pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
     runner.failures.into_inner().unwrap()
 }
 
-/// Whether a command line starts this program, in a pipeline or a quoted command.
-fn runs(line: &str, program: &str) -> bool {
-    line.split(['|', '"']).any(|command| command.split_whitespace().next() == Some(program))
-}
-
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
@@ -339,18 +334,14 @@ fn every_example_does_what_it_shows() {
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "32"]);
     cluster.add(None);
     let runner = Runner { lab, failures: Mutex::default() };
-    let missing: Vec<_> =
-        ["jq", "man"].into_iter().filter(|tool| !runner.lab.has(&format!("type {tool}"))).collect();
+    runner.lab.require("type jq man");
     for rule in &rules.0 {
         if let Directive::Setup(line) = &rule.directive {
             runner.run_setup("everything", line, PLAIN);
         }
     }
-    let is_run = |(step, plan): &(&Step, Plan<'_>)| {
-        !plan.is_skipped && !missing.iter().any(|tool| runs(&step.command, tool))
-    };
     let planned = |step| (step, Plan::of(&rules, step));
-    run_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
+    run_manual(&runner, manual.iter().map(planned).filter(|(_, plan)| !plan.is_skipped).collect());
     let failures = runner.failures.lock().unwrap();
     assert!(failures.is_empty(), "examples failed; fix them, or add a rule to examples.txt:\n{failures}");
 }

@@ -36,9 +36,7 @@ fn shell(lab: &Lab, line: &str) -> Output {
 #[test]
 fn recipes_import_the_output_of_other_stores() {
     let lab = Lab::new();
-    if !lab.has("type jq") {
-        return;
-    }
+    lab.require("type jq");
     let _cluster = lab.dev(&["--partitions", "16"]);
     let programs = lab.path().join("bin");
     fs::create_dir(&programs).unwrap();
@@ -111,9 +109,7 @@ fn recipes_neither_change_nor_drop_data_silently() {
     run(0, recipe("Cassandra"), concat!("id,body\r\n", r#"C:\\dir,"\\""caf\\u00e9\n\t\xa0""#));
     assert_eq!(expect(&lab, 0, &["get", r"C:\dir"]).text(), "\\\"caf\\u00e9\n\t\u{a0}");
 
-    if !lab.has("type jq") {
-        return;
-    }
+    lab.require("type jq");
     let orders = r#"{"Items": [{"PK": {"N": "7"}, "SK": {"S": "a"}}, {"PK": {"N": "7"}, "SK": {"S": "b"}}]}"#;
     assert!(run(3, recipe("DynamoDB"), orders).stderr.contains("the key is null"));
     let without_sort_key = recipe("DynamoDB").replace(".id", ".PK");
@@ -144,9 +140,7 @@ fn a_token_can_precede_the_first_write_to_its_redis_database() {
 #[test]
 fn huge_ttl_survives_a_round_trip_through_jq() {
     let lab = Lab::new();
-    if !lab.has("type jq") {
-        return;
-    }
+    lab.require("type jq");
     let _cluster = lab.dev(&["--partitions", "16"]);
     expect(&lab, 0, &["put", "k", "v", "--ttl", "18446744073709551615s"]);
     let back =

@@ -35,17 +35,17 @@ fn each_finding_has_an_alert() {
     }
     assert_eq!(fs::read_to_string(path).unwrap(), rules, "UPDATE=1 regenerates it");
     let lab = Lab::new();
-    if lab.has("type promtool") {
-        lab.bash(&format!("cd '{PACKAGING}/prometheus' && promtool check config prometheus.yml && promtool test rules tests.yml")).expect_code(0);
-    }
+    lab.require("type promtool");
+    lab.bash(&format!(
+        "cd '{PACKAGING}/prometheus' && promtool check config prometheus.yml && promtool test rules tests.yml"
+    ))
+    .expect_code(0);
 }
 
 #[test]
 fn prometheus_fills_the_dashboard_and_sees_a_node_die() {
     let lab = Lab::new();
-    if !lab.has("type prometheus promtool curl") {
-        return;
-    }
+    lab.require("type prometheus promtool curl");
     let (mut cluster, host) = (lab.dev(&["--partitions", "16"]), format!("{}.1", own_network()));
     let config = cluster.node(1).join("node.toml");
     fs::write(

@@ -90,29 +90,21 @@ fn completions_and_man_pages_install_work_and_uninstall() {
     offered(|| in_bash(&lab, "dynamo-ctl node join "), &waiting);
     offered(|| in_bash(&lab, "dynamo-ctl get k --bucket=c"), &["carts".to_owned()]);
     assert_eq!(in_bash(&lab, "dynamo-ctl --profile d"), ["dev"]);
-    if lab.has("command -v fish") {
-        offered(|| in_fish(&lab, "dynamo-ctl node leave "), &members);
-        assert!(in_fish(&lab, "dynamo-ctl rep").contains(&"repair".to_owned()));
-    }
-    if lab.has("command -v zsh") {
-        in_zsh(&lab, "dynamo-ctl node leave node-", "node-3").expect_code(0);
-    }
-    if lab.has("command -v man") {
-        let manual = lab.path().join("data/man").display().to_string();
-        let man =
-            |page: &str| lab.shell_in(lab.path(), &format!("man {page} | cat"), &[("MANPATH", &manual)]);
-        for (page, words) in [
-            ("dynamo", "WHEN NOT TO USE DYNAMO"),
-            ("dynamo-ctl-put", "SYNOPSIS"),
-            ("dynamo-node.toml", "ping_interval_ms"),
-        ] {
-            let shown = man(page).expect_code(0);
-            assert!(
-                shown.text().to_lowercase().contains(&words.to_lowercase()),
-                "man {page}: {}",
-                shown.text()
-            );
-        }
+    lab.require("command -v fish");
+    offered(|| in_fish(&lab, "dynamo-ctl node leave "), &members);
+    assert!(in_fish(&lab, "dynamo-ctl rep").contains(&"repair".to_owned()));
+    lab.require("command -v zsh");
+    in_zsh(&lab, "dynamo-ctl node leave node-", "node-3").expect_code(0);
+    lab.require("command -v man");
+    let manual = lab.path().join("data/man").display().to_string();
+    let man = |page: &str| lab.shell_in(lab.path(), &format!("man {page} | cat"), &[("MANPATH", &manual)]);
+    for (page, words) in [
+        ("dynamo", "WHEN NOT TO USE DYNAMO"),
+        ("dynamo-ctl-put", "SYNOPSIS"),
+        ("dynamo-node.toml", "ping_interval_ms"),
+    ] {
+        let shown = man(page).expect_code(0);
+        assert!(shown.text().to_lowercase().contains(&words.to_lowercase()), "man {page}: {}", shown.text());
     }
 
     // With the cluster down, cached names are still offered, and no error is shown.

@@ -12,9 +12,7 @@ use super::examples::{readme_examples, run_in_order};
 #[test]
 fn the_commands_of_the_readme_work_in_order() {
     let lab = Lab::new();
-    if !lab.has("command -v jq && command -v curl && command -v redis-cli") {
-        return;
-    }
+    lab.require("command -v jq && command -v curl && command -v redis-cli");
     let mut cluster = lab.dev(&["--partitions", "32"]);
     cluster.add(None);
     let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();

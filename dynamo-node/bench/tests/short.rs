@@ -5,6 +5,7 @@ use std::process::Command;
 use dynamo_testkit::Lab;
 
 #[test]
+#[ignore = "long suite"]
 fn baseline_and_store_run_all_their_workloads() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
@@ -24,6 +25,7 @@ fn baseline_and_store_run_all_their_workloads() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
@@ -37,6 +39,7 @@ fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn the_wide_area_run_fills_its_three_tables() {
     let lab = Lab::new();
     let programs = ["dynamo-node", "dynamo-ctl"].map(|name| lab.bin(name));
@@ -53,13 +56,12 @@ fn the_wide_area_run_fills_its_three_tables() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn a_pinned_node_has_a_rate_for_each_command() {
     let lab = Lab::new();
-    if !lab.has("type redis-benchmark taskset") {
-        return;
-    }
+    lab.require("type redis-benchmark taskset");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["cores", "--processors", "1", "--rounds", "1"]);
+    bench.args(["cores", "--processors", "1", "--rounds", "1", "--requests", "2000"]);
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

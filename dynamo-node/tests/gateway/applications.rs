@@ -32,9 +32,7 @@ fn carts(lab: &Lab, cluster: &Cluster) {
 #[test]
 fn clients_of_other_languages_are_served() {
     let lab = Lab::new();
-    if !lab.has(CLIENTS) {
-        return;
-    }
+    lab.require(CLIENTS);
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     carts(&lab, &cluster);
     script(&lab, &cluster, "over_http");
@@ -58,38 +56,34 @@ fn clients_of_other_languages_are_served() {
 #[test]
 fn random_commands_get_the_replies_of_redis() {
     let lab = Lab::new();
-    if lab.has("type python3 redis-cli redis-server") {
-        script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "like_redis_random");
-    }
+    lab.require("type python3 redis-cli redis-server");
+    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "like_redis_random");
 }
 
 #[test]
 fn redis_counters_sets_and_hashes_lose_no_update_and_need_no_majority() {
     let lab = Lab::new();
-    if lab.has("type redis-cli && python3 -c 'import redis'") {
-        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
-        script(&lab, &cluster, "typed_keys");
-        cluster.terminate(2);
-        cluster.terminate(3);
-        script(&lab, &cluster, "typed_keys_minority");
-    }
+    lab.require("type redis-cli && python3 -c 'import redis'");
+    let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+    script(&lab, &cluster, "typed_keys");
+    cluster.terminate(2);
+    cluster.terminate(3);
+    script(&lab, &cluster, "typed_keys_minority");
 }
 
 #[test]
 fn a_redis_cart_is_writable_on_both_sides_of_a_partition() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]), "typed_keys_split");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]), "typed_keys_split");
 }
 
 #[test]
 fn frameworks_run_unmodified_while_a_node_is_killed() {
     let lab = Lab::new();
-    if lab.has(FRAMEWORKS) {
-        let cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
-        for name in ["libraries", "libraries_node_killed", "libraries"] {
-            script(&lab, &cluster, name);
-        }
+    lab.require(FRAMEWORKS);
+    let cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+    for name in ["libraries", "libraries_node_killed", "libraries"] {
+        script(&lab, &cluster, name);
     }
 }

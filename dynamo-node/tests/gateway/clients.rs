@@ -9,35 +9,30 @@ const TOOLS: &str = "type redis-cli && python3 -c 'import redis'";
 #[test]
 fn clients_are_counted_named_and_limited_over_every_protocol() {
     let lab = Lab::new();
-    if lab.has(TOOLS) {
-        let cluster = with_metrics(&lab, "2");
-        script(&lab, &cluster, "accounting");
-    }
+    lab.require(TOOLS);
+    let cluster = with_metrics(&lab, "2");
+    script(&lab, &cluster, "accounting");
 }
 
 #[test]
 fn a_failure_has_the_same_code_on_every_interface() {
     let lab = Lab::new();
-    if lab.has("type python3") {
-        script(&lab, &with_metrics(&lab, "1"), "error_codes");
-    }
+    lab.require("type python3");
+    script(&lab, &with_metrics(&lab, "1"), "error_codes");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn a_node_out_of_connections_or_descriptors_answers_with_an_error() {
     let lab = Lab::new();
-    if lab.has(TOOLS) {
-        script(&lab, &with_metrics(&lab, "1"), "descriptors");
-    }
+    lab.require(TOOLS);
+    script(&lab, &with_metrics(&lab, "1"), "descriptors");
 }
 
 #[test]
 fn the_slow_log_blames_a_remote_disk_even_for_forwarded_writes() {
     let lab = Lab::new();
-    if !lab.has(TOOLS) {
-        return;
-    }
+    lab.require(TOOLS);
     let library = lab.clock_library();
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     cluster.terminate(3);

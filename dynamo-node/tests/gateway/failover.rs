@@ -7,38 +7,34 @@ use crate::fixture::{REDIS_PY, configured, script};
 #[test]
 fn sentinel_clients_survive_a_kill_and_a_rolling_restart() {
     let lab = Lab::new();
-    if lab.has(&format!("{REDIS_PY} && node -e 'require(\"ioredis\")'")) {
-        let mut cluster = lab.dev(&["--partitions", "16"]);
-        cluster.reconfigure(1, "anonymous = true", "anonymous = false");
-        lab.await_health();
-        script(&lab, &cluster, "sentinel");
-    }
+    lab.require(&format!("{REDIS_PY} && node -e 'require(\"ioredis\")'"));
+    let mut cluster = lab.dev(&["--partitions", "16"]);
+    cluster.reconfigure(1, "anonymous = true", "anonymous = false");
+    lab.await_health();
+    script(&lab, &cluster, "sentinel");
 }
 
 #[test]
 fn sentinel_clients_leave_an_isolated_node() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(
-            &lab,
-            &lab.dev(&["--nodes", "3", "--zones", "3", "--latency", "1ms", "--partitions", "16"]),
-            "sentinel_isolated",
-        );
-    }
+    lab.require(REDIS_PY);
+    script(
+        &lab,
+        &lab.dev(&["--nodes", "3", "--zones", "3", "--latency", "1ms", "--partitions", "16"]),
+        "sentinel_isolated",
+    );
 }
 
 #[test]
 fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel_decommission");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel_decommission");
 }
 
 #[test]
 fn rename_keeps_type_and_ttl_and_drops_no_concurrent_write() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &configured(&lab, "3", "[gateway]\nmulti_key_transactions = false"), "rename");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &configured(&lab, "3", "[gateway]\nmulti_key_transactions = false"), "rename");
 }

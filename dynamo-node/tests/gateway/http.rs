@@ -7,32 +7,29 @@ use crate::fixture::{script, with_metrics};
 #[test]
 fn watchers_of_a_key_share_one_poll() {
     let lab = Lab::new();
-    if lab.has("command -v python3") {
-        script(&lab, &with_metrics(&lab, "1"), "watchers");
-    }
+    lab.require("command -v python3");
+    script(&lab, &with_metrics(&lab, "1"), "watchers");
 }
 
 #[test]
 fn counters_sets_and_maps_are_served_over_http() {
     let lab = Lab::new();
-    if lab.has("command -v python3") {
-        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
-        script(&lab, &cluster, "types_http");
-        cluster.terminate(2);
-        cluster.terminate(3);
-        script(&lab, &cluster, "types_http_minority");
-    }
+    lab.require("command -v python3");
+    let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
+    script(&lab, &cluster, "types_http");
+    cluster.terminate(2);
+    cluster.terminate(3);
+    script(&lab, &cluster, "types_http_minority");
 }
 
 #[test]
 fn http_writes_honour_preconditions() {
     let lab = Lab::new();
-    if lab.has("type python3") {
-        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
-        lab.ctl(&["bucket", "set", "exact", "--linearizable"]).expect_code(0);
-        script(&lab, &cluster, "conditional_http");
-        cluster.terminate(2);
-        cluster.terminate(3);
-        script(&lab, &cluster, "conditional_http_minority");
-    }
+    lab.require("type python3");
+    let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
+    lab.ctl(&["bucket", "set", "exact", "--linearizable"]).expect_code(0);
+    script(&lab, &cluster, "conditional_http");
+    cluster.terminate(2);
+    cluster.terminate(3);
+    script(&lab, &cluster, "conditional_http_minority");
 }

@@ -7,23 +7,20 @@ use crate::fixture::{REDIS_PY, configured, script};
 #[test]
 fn connections_share_one_memory_budget_and_limits_have_error_replies() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &configured(&lab, "1", "[gateway]\nmemory_bytes_max = 33554432"), "gateway_limits");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &configured(&lab, "1", "[gateway]\nmemory_bytes_max = 33554432"), "gateway_limits");
 }
 
 #[test]
 fn limits_leave_keys_whole_and_scripts_of_other_tokens_working() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "2", "--partitions", "8"]), "script_limits");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "2", "--partitions", "8"]), "script_limits");
 }
 
 #[test]
 fn a_quota_stops_writes_on_every_interface_until_keys_are_deleted() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "quota");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "quota");
 }

@@ -7,7 +7,6 @@ use crate::fixture::{REDIS_PY, script};
 #[test]
 fn a_prefix_is_listed_without_paging_through_other_keys() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--partitions", "16"]), "listings");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--partitions", "16"]), "listings");
 }

@@ -7,7 +7,6 @@ use crate::fixture::{REDIS_PY, script};
 #[test]
 fn mass_deletions_are_audited_and_a_token_can_lack_flushdb() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "mass_deletion");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "mass_deletion");
 }

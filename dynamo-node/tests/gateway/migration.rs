@@ -9,27 +9,24 @@ const TOOLS: &str = "type redis-server redis-cli openssl && python3 -c 'import d
 #[test]
 fn every_key_is_copied_or_named() {
     let lab = Lab::new();
-    if lab.has(TOOLS) {
-        lab.clock_library();
-        script(&lab, &lab.dev(&["--partitions", "16"]), "migration");
-    }
+    lab.require(TOOLS);
+    lab.clock_library();
+    script(&lab, &lab.dev(&["--partitions", "16"]), "migration");
 }
 
 #[test]
 fn a_source_with_tls_and_users_goes_to_the_configured_buckets() {
     let lab = Lab::new();
-    if lab.has(TOOLS) {
-        let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
-        cluster.reconfigure(1, "[gateway]", "[gateway]\ndatabases = [\"default\", \"carts\"]");
-        lab.await_health();
-        script(&lab, &cluster, "migration_secure");
-    }
+    lab.require(TOOLS);
+    let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
+    cluster.reconfigure(1, "[gateway]", "[gateway]\ndatabases = [\"default\", \"carts\"]");
+    lab.await_health();
+    script(&lab, &cluster, "migration_secure");
 }
 
 #[test]
 fn a_django_user_stays_logged_in() {
     let lab = Lab::new();
-    if lab.has(TOOLS) {
-        script(&lab, &lab.dev(&["--partitions", "16"]), "migration_django");
-    }
+    lab.require(TOOLS);
+    script(&lab, &lab.dev(&["--partitions", "16"]), "migration_django");
 }

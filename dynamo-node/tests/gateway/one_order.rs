@@ -18,9 +18,7 @@ const SHARDS: usize = 12;
 #[test]
 fn raced_writes_match_a_serial_order_on_redis() {
     let lab = Lab::new();
-    if !lab.has("type python3 redis-cli redis-server") {
-        return;
-    }
+    lab.require("type python3 redis-cli redis-server");
     let cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     let line = format!("python3 -B '{SCRIPTS}/raced_pairs.py'");
     for shard in (0..SHARDS).map(|shard| format!("{shard}/{SHARDS}")) {

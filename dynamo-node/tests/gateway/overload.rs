@@ -1,4 +1,4 @@
-//! Redis clients beside a hung disk.
+//! Redis clients beside a hung disk, and in a burst on a narrow link.
 
 use dynamo_testkit::Lab;
 
@@ -7,9 +7,7 @@ use crate::fixture::{REDIS_PY, script};
 #[test]
 fn a_node_with_a_hung_disk_gives_up_coordination_and_is_named() {
     let lab = Lab::new();
-    if !lab.has(REDIS_PY) {
-        return;
-    }
+    lab.require(REDIS_PY);
     let library = lab.clock_library();
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     let marker = cluster.directory().join("hung");
@@ -20,4 +18,13 @@ fn a_node_with_a_hung_disk_gives_up_coordination_and_is_named() {
     );
     lab.await_health();
     script(&lab, &cluster, "hung_disk");
+}
+
+#[test]
+fn a_burst_on_a_narrow_link_is_refused_in_part_and_service_returns() {
+    let lab = Lab::new();
+    lab.require(REDIS_PY);
+    let cluster =
+        lab.dev(&["--zones", "3", "--latency", "20ms", "--bandwidth", "2Mbit", "--partitions", "16"]);
+    script(&lab, &cluster, "burst");
 }

@@ -82,9 +82,7 @@ fn expect_refusal(lab: &Lab, arguments: &str, reason: &str) {
 #[test]
 fn every_node_restarts_behind_the_haproxy_of_the_manual_without_an_exception() {
     let lab = Lab::new();
-    if !lab.has("PATH=$PATH:/usr/sbin; type haproxy openssl curl && python3 -c 'import redis'") {
-        return;
-    }
+    lab.require("PATH=$PATH:/usr/sbin; type haproxy openssl curl && python3 -c 'import redis'");
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
     assert_eq!(ask(&mut connect(&cluster.gateway(1, "redis")), "SET first 1"), "+OK");
     let token = lab.ctl(&["token", "issue", "shop"]).expect_code(0);
@@ -169,9 +167,7 @@ fn drain_and_readiness_follow_the_quorum() {
 #[test]
 fn the_gateway_presents_an_ordinary_certificate_and_reloads_it() {
     let lab = Lab::new();
-    if !lab.has("type openssl curl") {
-        return;
-    }
+    lab.require("type openssl curl");
     let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     let host = format!("{}.1", own_network());
     reconfigure(&mut cluster, 1, "", &host, &certificate(&lab, RSA, &host));

@@ -7,23 +7,20 @@ use crate::fixture::{REDIS_PY, configured, script};
 #[test]
 fn the_reply_to_a_transaction_agrees_with_what_it_wrote() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "transactions");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "transactions");
 }
 
 #[test]
 fn conditional_commands_and_scripts_are_atomic_across_nodes() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &lab.dev(&["--nodes", "3", "--partitions", "16"]), "atomic");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &lab.dev(&["--nodes", "3", "--partitions", "16"]), "atomic");
 }
 
 #[test]
 fn a_setting_refuses_transactions_that_are_not_atomic() {
     let lab = Lab::new();
-    if lab.has(REDIS_PY) {
-        script(&lab, &configured(&lab, "1", "[gateway]\nmulti_key_transactions = false"), "one_key_only");
-    }
+    lab.require(REDIS_PY);
+    script(&lab, &configured(&lab, "1", "[gateway]\nmulti_key_transactions = false"), "one_key_only");
 }

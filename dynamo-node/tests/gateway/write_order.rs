@@ -7,9 +7,7 @@ use crate::fixture::{REDIS_PY, script};
 #[test]
 fn skewed_clocks_lose_no_write_through_any_interface() {
     let lab = Lab::new();
-    if !lab.has(REDIS_PY) {
-        return;
-    }
+    lab.require(REDIS_PY);
     let library = lab.clock_library();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     for (node, ahead_s) in [(1, "1"), (3, "7200")] {
@@ -23,9 +21,7 @@ fn skewed_clocks_lose_no_write_through_any_interface() {
 #[test]
 fn a_node_with_stale_metadata_denies_no_key_and_no_token() {
     let lab = Lab::new();
-    if !lab.has(REDIS_PY) {
-        return;
-    }
+    lab.require(REDIS_PY);
     let mut cluster = lab.dev(&["--partitions", "16"]);
     cluster.kill9(3);
     lab.ctl(&["bucket", "set", "redis-0", "--conflicts", "lww"]).expect_code(0);

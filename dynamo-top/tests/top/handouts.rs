@@ -188,6 +188,7 @@ fn handouts_are_fresh() {
 }
 
 #[test]
+#[ignore = "needs mandoc, zsh and fish"]
 fn handouts_are_understood_by_mandoc_and_the_shells() {
     handouts().check();
 }

@@ -8,7 +8,7 @@ use std::process::Command as Process;
 use clap::Command;
 use dynamo_handouts::{Manual, Page, Shell};
 
-use crate::prerequisite::skip;
+use crate::Lab;
 
 pub use dynamo_handouts::Section;
 
@@ -50,22 +50,18 @@ impl Handouts {
 }
 
 /// Lints man pages with mandoc, and checks the syntax of the bash, zsh and fish scripts, given in that order.
-/// Missing tools are reported as skipped.
 pub fn check(manual: &[Page], completions: &[Page]) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let lab = Lab::new();
+    lab.require("type mandoc zsh fish");
     let check_syntax = |reader: &str, arguments: &[&str], pages: &[Page]| {
         let paths = pages.iter().map(|page| {
-            let path = dir.path().join(&page.name);
+            let path = lab.path().join(&page.name);
             fs::write(&path, &page.contents).expect("the folder is ours");
             path
         });
-        match Process::new(reader).args(arguments).args(paths).output() {
-            Ok(read) => {
-                let text = [read.stdout, read.stderr].concat();
-                assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&text));
-            }
-            Err(error) => skip(&format!("{reader} cannot be run: {error}")),
-        }
+        let read = Process::new(reader).args(arguments).args(paths).output().expect("it is installed");
+        let text = [read.stdout, read.stderr].concat();
+        assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&text));
     };
     check_syntax("mandoc", &["-T", "lint", "-W", "error"], manual);
     for (page, shell) in completions.iter().zip(Shell::ALL) {
@@ -133,6 +129,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs mandoc, zsh and fish"]
     fn generated_files_pass_syntax_checks() {
         handouts().check();
     }

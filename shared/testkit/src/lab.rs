@@ -13,9 +13,8 @@ use tempfile::TempDir;
 
 use crate::binaries;
 use crate::cluster::Cluster;
-use crate::optional_tools::{OptionalTools, programs_in};
+use crate::optional_tools::OptionalTools;
 use crate::output::{Output, run};
-use crate::prerequisite::skip;
 use crate::process::{self, MARK, Signal};
 use crate::wait::{TIMEOUT, await_until};
 
@@ -150,26 +149,23 @@ impl Lab {
         self.shell_in(self.path(), line, &[])
     }
 
-    /// Whether optional tools are installed, according to the shell command `probe`. If not, it reports a skip.
+    /// Fails the test unless the shell command `probe` finds its optional tools.
     ///
-    /// Optional programs and Python packages work in this lab only after a probe has named them.
-    pub fn has(&self, probe: &str) -> bool {
+    /// Optional programs and Python packages work in this lab only after a probe has named them. CI sets
+    /// `DYNAMO_NO_OPTIONAL_TOOLS` for plain `cargo test`, which must need none.
+    #[track_caller]
+    pub fn require(&self, probe: &str) {
+        assert!(
+            env::var_os("DYNAMO_NO_OPTIONAL_TOOLS").is_none(),
+            "mark this test #[ignore]: it needs `{probe}`"
+        );
         self.home.tools.declare(probe);
         let probed = self.shell(probe);
-        if probed.code == 0 {
-            return true;
-        }
-        let is_missing =
-            |program: &&str| self.shell(&format!("PATH=$PATH:/usr/sbin; type {program}")).code != 0;
-        let missing: Vec<_> = programs_in(probe).filter(is_missing).collect();
-        // Python and Node.js name a missing package in such a line.
-        let reason = match probed.stderr.lines().find(|line| line.contains("Error: ")) {
-            _ if !missing.is_empty() => format!("{} not found", missing.join(", ")),
-            Some(error) => error.to_owned(),
-            None => format!("`{probe}` failed"),
-        };
-        skip(&format!("{reason}; see .ci/install"));
-        false
+        assert!(
+            probed.code == 0,
+            "`{probe}` failed; run .ci/install, then `source .ci/env`
+{probed:?}"
+        );
     }
 
     /// Starts `dynamo-node dev` on free ports with extra arguments, and waits until it is ready.

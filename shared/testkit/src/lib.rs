@@ -11,7 +11,6 @@
 //! | [`output`] | a finished program's exit status and output |
 //! | [`handout`] | checks man pages and completions against the command definitions |
 //! | [`transcript`] | extracts commands from Markdown |
-//! | [`prerequisite`] | reports a check that this machine cannot run |
 //! | [`wait`] | waits for a condition; the only module that sleeps |
 //!
 //! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds the
@@ -33,7 +32,6 @@ pub mod lab;
 pub mod network;
 mod optional_tools;
 pub mod output;
-pub mod prerequisite;
 mod process;
 pub mod relay;
 pub mod transcript;

@@ -59,11 +59,6 @@ impl Drop for OptionalTools {
     }
 }
 
-/// The optional programs that a shell command names.
-pub(crate) fn programs_in(probe: &str) -> impl Iterator<Item = &str> {
-    words(probe).filter(|word| PROGRAMS.split(' ').any(|program| program == *word))
-}
-
 fn words(probe: &str) -> impl Iterator<Item = &str> {
     probe.split(|character: char| !character.is_alphanumeric() && !"-_".contains(character))
 }
@@ -80,17 +75,19 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs Python"]
     fn python_does_not_reveal_its_packages() {
         let lab = Lab::new();
-        if lab.has("type python3") {
-            assert!(lab.shell("python3 -c 'import redis'").stderr.contains("redis is optional"));
-        }
+        lab.require("type python3");
+        assert!(lab.shell("python3 -c 'import redis'").stderr.contains("redis is optional"));
     }
 
     #[test]
     fn every_program_that_ci_installs_is_hidden() {
         let script = include_str!("../../../.ci/install");
         let tools = script.split_once("for tool in ").unwrap().1.split_once(';').unwrap().0;
-        assert_eq!(programs_in(tools).collect::<Vec<_>>().join(" "), tools);
+        for tool in words(tools) {
+            assert!(PROGRAMS.split(' ').any(|program| program == tool), "{tool}");
+        }
     }
 }

@@ -87,20 +87,19 @@ fn a_reader_can_back_up_but_cannot_write_through_any_interface() {
         let refused = reader(line);
         assert!([3, 13].contains(&refused.code), "{line}: {refused:?}");
     }
-    if site.lab.has("type redis-cli") {
-        let redis = |who: &str, line: &str| {
-            let tls = format!("--tls --cacert {who}/ca.pem --cert {who}/{who}.pem --key {who}/{who}.key");
-            site.admin(0, &format!("redis-cli -h 192.0.2.1 -p 6380 {tls} {line}")).text().to_owned()
-        };
-        assert_eq!(
-            (redis("admin", "set key kept"), redis("backup", "get key")),
-            ("OK\n".into(), "kept\n".into())
-        );
-        for line in ["set key lost", "flushall", r#"eval "return redis.call('del', KEYS[1])" 1 key"#] {
-            assert!(redis("backup", line).contains("is read-only"), "{line}");
-        }
-        assert_eq!(redis("admin", "get key"), "kept\n");
+    site.lab.require("type redis-cli");
+    let redis = |who: &str, line: &str| {
+        let tls = format!("--tls --cacert {who}/ca.pem --cert {who}/{who}.pem --key {who}/{who}.key");
+        site.admin(0, &format!("redis-cli -h 192.0.2.1 -p 6380 {tls} {line}")).text().to_owned()
+    };
+    assert_eq!(
+        (redis("admin", "set key kept"), redis("backup", "get key")),
+        ("OK\n".into(), "kept\n".into())
+    );
+    for line in ["set key lost", "flushall", r#"eval "return redis.call('del', KEYS[1])" 1 key"#] {
+        assert!(redis("backup", line).contains("is read-only"), "{line}");
     }
+    assert_eq!(redis("admin", "get key"), "kept\n");
     site.admin(0, "dynamo-ctl keys --bucket default | wc -l | grep -x 1 && dynamo-ctl keys --bucket sessions | wc -l | grep -x 1");
     assert_eq!(site.admin(0, "dynamo-ctl get greeting").text(), "hello");
 }

@@ -84,7 +84,7 @@ fn a_cluster_is_set_up_twice_maintained_under_load_and_restored_from_s3() {
     site.admin(0, "ssh root@192.0.2.1 dynamo-node install - < bundles/node-a.bundle");
     assert_eq!(processes(&site), renewed, "an old bundle undid the renewal");
 
-    let Some(s3) = S3Server::start(&site.lab) else { return };
+    let s3 = S3Server::start(&site.lab);
     site.admin(0, "dynamo-ctl put --bucket sessions ada open");
     site.admin(0, "dynamo-ctl cert issue --dir authority --role reader --name backup --out backup");
     site.admin(0, "dynamo-ctl --config backup/config.toml profile add first --cert backup/backup.pem --address 192.0.2.1:7400");

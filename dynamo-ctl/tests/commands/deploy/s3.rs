@@ -15,7 +15,7 @@ const URL: &str = "s3://backups/some/prefix";
 #[test]
 fn a_killed_backup_a_concurrent_prune_and_paged_listings_lose_nothing() {
     let lab = Lab::new();
-    let Some(s3) = S3Server::start(&lab) else { return };
+    let s3 = S3Server::start(&lab);
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "64"]);
     let run = |line: &str| lab.bash(&format!("set -o pipefail; {} {line}", s3.exports));
     // 18 buckets make more layers than the 1,000 of one page.

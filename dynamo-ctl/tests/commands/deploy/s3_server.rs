@@ -20,10 +20,8 @@ fn own_ports() -> [u16; 4] {
 }
 
 impl S3Server {
-    pub(super) fn start(lab: &Lab) -> Option<Self> {
-        if !lab.has("type weed") {
-            return None;
-        }
+    pub(super) fn start(lab: &Lab) -> Self {
+        lab.require("type weed");
         let ip = format!("{}.1", own_network());
         let [master, volume, filer, s3] = own_ports();
         std::fs::write(lab.path().join("s3.json"), IDENTITIES).unwrap();
@@ -42,6 +40,6 @@ impl S3Server {
             "echo s3.bucket.create -name backups | weed shell -master={ip}:{master} -filer={ip}:{filer}"
         ))
         .expect_code(0);
-        Some(Self { exports })
+        Self { exports }
     }
 }

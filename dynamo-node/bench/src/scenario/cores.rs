@@ -12,9 +12,6 @@ use crate::report::{begin_table, machine, row};
 use crate::system::dev::DevCluster;
 use crate::system::redis;
 
-/// The commands of a round, and how many of each are sent.
-const COMMANDS: [(&str, u32); 2] = [("SET", 60_000), ("GET", 200_000)];
-
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// The numbers of processors to measure, such as 1,2,4.
@@ -23,6 +20,9 @@ pub(crate) struct Options {
     /// Number of rounds, of which the median is printed.
     #[arg(long, value_name = "COUNT", default_value_t = 5, value_parser = count())]
     rounds: u32,
+    /// Number of GETs in a round. It has three SETs for every ten of them.
+    #[arg(long, value_name = "COUNT", default_value_t = 200_000, value_parser = count())]
+    requests: u32,
     #[command(flatten)]
     locations: Locations,
 }
@@ -44,7 +44,7 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
         for &processors in &options.processors {
             fs::write(&path, format!("threads = {processors}\n{config}"))?;
             cluster.start_node_on(1, &format!("0-{}", processors - 1)).await?;
-            for (command, requests) in COMMANDS {
+            for (command, requests) in [("SET", options.requests.div_ceil(10) * 3), ("GET", options.requests)] {
                 samples
                     .entry((command, processors))
                     .or_default()

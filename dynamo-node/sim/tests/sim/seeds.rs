@@ -1,7 +1,7 @@
 //! Runs a few hundred default seeds, and checks that runs are deterministic.
 
+use std::io;
 use std::process::{Command, Stdio};
-use std::{io, thread};
 
 use dynamo_sim::coverage::Coverage;
 use dynamo_sim::options::Options;
@@ -9,29 +9,29 @@ use dynamo_sim::run::{Report, run};
 use dynamo_sim::trace::Trace;
 
 const SEEDS: u64 = 300;
-const THREADS: u8 = 2;
 
 fn run_seed(seed: u64) -> Report {
     run(Options::of_seed(seed), Trace::default())
 }
 
+fn assert_passes(seed: u64) -> Coverage {
+    let report = run_seed(seed);
+    assert!(report.violations.is_empty(), "{report}");
+    report.coverage
+}
+
 #[test]
+fn the_first_seeds_pass() {
+    for seed in 0..30 {
+        assert_passes(seed);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn default_seeds_pass_with_full_coverage() {
-    let part = |first: u64| -> Coverage {
-        let mut coverage = Coverage::default();
-        for seed in (first..SEEDS).step_by(usize::from(THREADS)) {
-            let report = run_seed(seed);
-            assert!(report.violations.is_empty(), "{report}");
-            coverage.merge(&report.coverage);
-        }
-        coverage
-    };
-    let parts = thread::scope(|scope| {
-        let threads: Vec<_> = (0..THREADS).map(|first| scope.spawn(move || part(u64::from(first)))).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect::<Vec<_>>()
-    });
     let mut coverage = Coverage::default();
-    parts.iter().for_each(|part| coverage.merge(part));
+    (0..SEEDS).for_each(|seed| coverage.merge(&assert_passes(seed)));
     assert_eq!(coverage.missing(), Vec::<&str>::new(), "never happened in {SEEDS} seeds");
 }
 

@@ -6,7 +6,6 @@ use std::process::Command;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::store::{LaneOp, OpKind, StoreOp};
-use dynamo_testkit::prerequisite::skip;
 use rustix::fs::{FallocateFlags, fallocate};
 use shared::level::Durability;
 
@@ -22,8 +21,7 @@ const MIB: u64 = 1024 * 1024;
 /// Passes the mount point to the child process.
 const VARIABLE: &str = "DYNAMO_TEST_SMALL_DISK";
 
-/// Runs a test in a child process with a private tmpfs of `mib` MiB. Skips the test if mounting is not
-/// permitted.
+/// Runs a test in a child process with a private tmpfs of `mib` MiB.
 fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     if let Some(dir) = std::env::var_os(VARIABLE) {
         return run(Path::new(&dir));
@@ -36,11 +34,12 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
         command
     };
     let probe = within(&mount).output();
-    if !probe.as_ref().is_ok_and(|probe| probe.status.success()) {
-        return skip(&format!("{test} needs to mount a tmpfs in a user namespace: {probe:?}"));
-    }
+    assert!(
+        probe.as_ref().is_ok_and(|probe| probe.status.success()),
+        "cannot mount a tmpfs in a user namespace: {probe:?}"
+    );
     let (_, module) = module_path!().split_once("::").unwrap();
-    let script = format!("{mount} && exec \"$0\" --exact {module}::{test}");
+    let script = format!("{mount} && exec \"$0\" --ignored --exact {module}::{test}");
     let ended = within(&script).arg(std::env::current_exe().unwrap()).output().unwrap();
     let output = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
     assert!(ended.status.success() && output.contains(" 1 passed"), "{output}");
@@ -88,6 +87,7 @@ fn drop_all(fixture: &mut Fixture, keys: std::ops::Range<u32>) {
 }
 
 #[test]
+#[ignore = "needs user namespaces"]
 fn reclaiming_space_never_fills_the_disk() {
     let name = "reclaiming_space_never_fills_the_disk";
     on_a_small_disk(name, 384, |disk| {
@@ -113,6 +113,7 @@ fn reclaiming_space_never_fills_the_disk() {
 }
 
 #[test]
+#[ignore = "needs user namespaces"]
 fn the_output_of_a_failed_compaction_is_deleted() {
     let name = "the_output_of_a_failed_compaction_is_deleted";
     on_a_small_disk(name, 352, |disk| {

@@ -1,7 +1,5 @@
 //! Checks that the committed man pages and completions are current. `UPDATE=1` regenerates them.
 
-#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
-
 use std::path::{Path, PathBuf};
 
 use dynamo_ctl::{cli, manual};
@@ -42,6 +40,7 @@ fn every_man_page_and_completion_is_embedded() {
 }
 
 #[test]
+#[ignore = "needs mandoc, zsh and fish"]
 fn man_pages_and_completions_pass_syntax_checks() {
     check(&cli::man_pages(), &manual::completions());
 }

@@ -84,6 +84,7 @@ fn a_reload_applies_limits_names_the_rest_and_rejects_a_bad_file() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_backup_is_remembered_and_resources_are_reported_without_descriptors() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
@@ -104,12 +105,11 @@ fn a_backup_is_remembered_and_resources_are_reported_without_descriptors() {
     cluster.terminate(1);
     cluster.restart(1);
     await_detail(&lab, ".last_backup_ms > 0 and .last_partial_backup_ms > .last_backup_ms");
-    if lab.has("type curl prlimit") {
-        let metric = "dynamo_backup_last_success_timestamp_seconds{scope=\"full\"}";
-        await_output(&lab, &format!("curl -s --noproxy '*' {metrics}/metrics"), metric);
-        lab.bash(&format!("prlimit --pid {} --nofile=3:", cluster.pid(1))).expect_code(0);
-        await_detail(&lab, ".descriptors_limit == 3 and .descriptors_open >= 3 and .memory_bytes > 0");
-    }
+    lab.require("type curl prlimit");
+    let metric = "dynamo_backup_last_success_timestamp_seconds{scope=\"full\"}";
+    await_output(&lab, &format!("curl -s --noproxy '*' {metrics}/metrics"), metric);
+    lab.bash(&format!("prlimit --pid {} --nofile=3:", cluster.pid(1))).expect_code(0);
+    await_detail(&lab, ".descriptors_limit == 3 and .descriptors_open >= 3 and .memory_bytes > 0");
 }
 
 #[test]

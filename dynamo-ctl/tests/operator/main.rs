@@ -1,0 +1,16 @@
+//! An operator's everyday jobs on real clusters: ring changes, rebalancing, conflicts and backups.
+//!
+//! Plain `cargo test` runs these. The other commands are tested in `commands`, which only CI runs.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
+
+mod backup;
+mod conflict;
+mod data;
+mod handouts;
+mod mistakes;
+mod node_info;
+mod rebalance;
+mod restore;
+mod restore_settings;
+mod ring;
