@@ -1,7 +1,7 @@
 //! Renders Markdown as a man page.
 //!
 //! The title, `# name - summary`, becomes the NAME section. Each table row becomes a tagged paragraph, which
-//! fits any terminal width. Lists are not nested.
+//! fits any terminal width. Lists are not nested. Mermaid diagrams are omitted.
 
 use std::mem::take;
 
@@ -116,6 +116,9 @@ impl Writer {
                 };
             }
             Tag::Paragraph => self.paragraph(),
+            Tag::CodeBlock(CodeBlockKind::Fenced(language)) if &*language == "mermaid" => {
+                plain_text(events, end);
+            }
             Tag::CodeBlock(_) => {
                 self.paragraph();
                 verbatim(&mut self.roff, &plain_text(events, end));
@@ -189,6 +192,12 @@ mod tests {
             let page = linked_page("t", "7", markdown, |file| format!("`{file}`(7)"));
             assert!(page.contents.ends_with(roff), "{markdown}\n{}", page.contents);
         }
+    }
+
+    #[test]
+    fn mermaid_diagrams_are_omitted() {
+        let render = |markdown: &str| page("t", "7", markdown).contents;
+        assert_eq!(render("a\n\n```mermaid\nflowchart TD\n    x --> y\n```\n\nb"), render("a\n\nb"));
     }
 
     #[test]
