@@ -9,7 +9,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -146,12 +145,8 @@ fn manual_examples() -> Vec<Step> {
     found
 }
 
-/// The examples in the README and the tutorial, which `readme.rs` runs.
-pub(super) fn readme_examples() -> Vec<Step> {
-    let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let files = ["README.md", "shared/docs/tutorial.md"];
-    files.iter().flat_map(|file| steps(&fs::read_to_string(top.join(file)).unwrap())).collect()
-}
+pub(super) const README: &str = include_str!("../../../README.md");
+pub(super) const TUTORIAL: &str = include_str!("../../../shared/docs/tutorial.md");
 
 /// How an example is scheduled.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -321,7 +316,7 @@ pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
-    let (manual, readme) = (manual_examples(), readme_examples());
+    let (manual, readme) = (manual_examples(), [steps(README), steps(TUTORIAL)].concat());
     assert!(
         manual.len() > 200 && readme.len() > 20,
         "too few examples were found: {}, {}",

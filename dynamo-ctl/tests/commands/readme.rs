@@ -1,20 +1,20 @@
-//! Runs the README and then the tutorial on a new cluster. `examples.txt` names the commands that are skipped.
+//! Runs the README and the tutorial, each on a new cluster. `examples.txt` names the commands that are skipped.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::net::SocketAddr;
 
-use dynamo_testkit::Lab;
+use dynamo_testkit::transcript::steps;
+use dynamo_testkit::{Cluster, Lab};
 
-use super::examples::{readme_examples, run_in_order};
+use super::examples::{README, TUTORIAL, run_in_order};
 
 #[test]
 fn the_commands_of_the_readme_work_in_order() {
     let lab = Lab::new();
-    lab.require("command -v jq && command -v curl && command -v redis-cli");
-    let mut cluster = lab.dev(&["--partitions", "32"]);
-    cluster.add(None);
+    lab.require("type curl redis-cli");
+    let cluster = with_pending_node(&lab);
     let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();
     let port = |setting: &str| {
         let address = config.lines().find_map(|line| line.strip_prefix(setting)).unwrap();
@@ -23,7 +23,7 @@ fn the_commands_of_the_readme_work_in_order() {
     // The README has the default ports of node-1, and this cluster has free ones.
     let http = format!("127.0.0.1:{}/", port("http_listen = "));
     let redis = format!("-p {} ", port("redis_listen = "));
-    let mut steps = readme_examples();
+    let mut steps = steps(README);
     for (program, default, own) in [("curl ", "127.0.0.1:7700/", http), ("redis-cli ", "-p 7800 ", redis)] {
         let calls: Vec<_> = steps.iter_mut().filter(|step| step.command.contains(program)).collect();
         assert!(!calls.is_empty(), "no console block runs {program}");
@@ -34,4 +34,21 @@ fn the_commands_of_the_readme_work_in_order() {
     }
     let failures = run_in_order(lab, &steps);
     assert!(failures.is_empty(), "{failures}");
+}
+
+#[test]
+fn the_commands_of_the_tutorial_work_in_order() {
+    let lab = Lab::new();
+    lab.require("type jq");
+    let _cluster = with_pending_node(&lab);
+    let failures = run_in_order(lab, &steps(TUTORIAL));
+    assert!(failures.is_empty(), "{failures}");
+}
+
+fn with_pending_node(lab: &Lab) -> Cluster {
+    let mut cluster = lab.dev(&["--partitions", "32"]);
+    cluster.add(None);
+    let is_listed = r#"any(.items[]; .name == "node-4")"#;
+    lab.ctl(&["node", "list", "--all", "--until", is_listed, "--watch=200ms"]).expect_code(0);
+    cluster
 }
