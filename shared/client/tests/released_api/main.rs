@@ -1,10 +1,11 @@
-//! Programs written against releases 0.2 and 0.3 keep compiling. Nothing here runs: the check is that it compiles.
+//! Programs written against releases 0.2 to 0.4 keep compiling. Nothing here runs: the check is that it compiles.
 //!
 //! The modules list each public enum, and each struct whose fields are all public, as its release declared it. Adding, removing or
 //! retyping a field or variant breaks the build, and so does `#[non_exhaustive]`. Do not edit a declaration to make it compile: add a
 //! method or a new type to the library instead.
 //!
 //! An `open` type is `#[non_exhaustive]`: it may grow, but keeps what is listed. An `impl` lists method signatures.
+//! `Type: Trait` lists the traits that a type implements, besides `Send` and `Sync`.
 
 /// Stands for a value of exactly this type.
 fn any<T>() -> T {
@@ -46,12 +47,20 @@ macro_rules! released {
             drop(async { crate::is::<$result>(&$name::$method($(crate::any::<$argument>()),*) $(.$wait)?) });
         };)*
     };
+    ($name:ident: $($bounds:tt)+) => {
+        const _: () = {
+            const fn implements<T: Send + Sync + $($bounds)+>() {}
+            implements::<$name>();
+        };
+    };
 }
 
 mod client;
 mod client_0_3;
+mod client_0_4;
 mod common;
 mod exports;
 mod transport;
 mod wire;
 mod wire_0_3;
+mod wire_0_4;
