@@ -5,15 +5,17 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
 
-use dynamo_testkit::{Cluster, Lab, Output, await_until};
+use dynamo_testkit::{Cluster, Lab, Output};
 use serde_json::Value;
+use shared::wire::Protocol;
 
-const LONG_TIMEOUT: &str = "50s";
-const LOAD_MIN: Duration = Duration::from_secs(30);
+/// Only a hang should reach it, however busy the machine is.
+const LONG_TIMEOUT: &str = "3m";
+const REQUESTS_MIN: u64 = 1_000;
 
 const NOT_FOUND: i32 = 4;
 const CONDITION_FALSE: i32 = 16;
@@ -48,7 +50,9 @@ impl Releases {
 
     #[track_caller]
     fn ctl(&self, line: &str, code: i32) -> Output {
-        self.lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(code)
+        self.lab
+            .ctl(&line.split(' ').chain(["--timeout", LONG_TIMEOUT]).collect::<Vec<_>>())
+            .expect_code(code)
     }
 
     /// Sends a command to the Redis port of node-3.
@@ -89,29 +93,52 @@ impl Releases {
                 .ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT])
                 .expect_code(0);
             let key = format!("{}:{}", cluster.pid(node), tools.is_some());
-            self.lab.ctl(&["put", &key, "milk"]).expect_code(0);
-            assert_eq!(self.lab.ctl(&["get", &key]).expect_code(0).text(), "milk");
+            self.ctl(&format!("put {key} milk"), 0);
+            assert_eq!(self.ctl(&format!("get {key}"), 0).text(), "milk");
         }
         self.install(None);
     }
 
-    /// Generates load for `duration` with the old release's client.
-    fn load(&self, duration: &str) -> Child {
+    /// Generates load with the old release's client.
+    fn load(&self) -> Load {
         self.install(self.old());
         let mut bench = self.lab.command("dynamo-ctl");
-        bench.args([
-            "bench",
-            "--rate",
-            "100/s",
-            "--reads",
-            "50",
-            "--value-size",
-            "200",
-            "--duration",
-            duration,
-        ]);
-        bench.args(["--prefix", "load:", "-o", "json"]).stdout(Stdio::piped()).stderr(Stdio::null());
-        bench.spawn().unwrap()
+        bench.args("bench --rate 100/s --reads 50 --value-size 200 --duration 30m --prefix load:".split(' '));
+        bench.args(["--timeout", LONG_TIMEOUT, "--progress", "json", "-o", "json"]);
+        Load(bench.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+    }
+
+    /// Whether the cluster's protocol is older than that of the new release.
+    fn has_upgrade_to_finish(&self) -> bool {
+        let protocol: u16 = self.ctl("upgrade show --jq .protocol", 0).text().trim().parse().unwrap();
+        protocol < Protocol::NEWEST.number()
+    }
+
+    fn check_finishing_is_refused(&self) {
+        let half_finished = "any(.items[]; .code == \"upgrade\")";
+        self.lab.ctl(&["doctor", "--until", half_finished, "--timeout", LONG_TIMEOUT]).expect_code(0);
+        let error = self.ctl("upgrade finish --confirm=dev", 9).stderr;
+        assert!(error.contains(&format!("node-1 still runs release {}", self.release)), "{error}");
+    }
+
+    /// Returns whether that changed the cluster.
+    fn finish_upgrade(&self) -> bool {
+        self.ctl("upgrade finish --confirm=dev --jq .changed", 0).text().trim().parse().unwrap()
+    }
+
+    /// The old binary refuses the upgraded store with a clear error, and the new one still starts on it.
+    fn check_downgrade_is_refused(&self, cluster: &mut Cluster) {
+        cluster.terminate(2);
+        self.install(self.old());
+        let config = cluster.node(2).join("node.toml");
+        let refused = self.lab.run("dynamo-node", &["run", "--config", config.to_str().unwrap()]);
+        let names_the_format = refused.stderr.contains("holds a store of format `dynamo-store 7`");
+        assert!(refused.code != 0 && names_the_format, "{refused:?}");
+        self.install(None);
+        cluster.restart(2);
+        self.lab
+            .ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT])
+            .expect_code(0);
     }
 
     /// Only node-3 runs the new release.
@@ -263,22 +290,48 @@ fn pairs(export: &str) -> Vec<String> {
     pairs
 }
 
-fn failed(bench: Child) -> (u64, u64) {
-    let report: Value = serde_json::from_slice(&bench.wait_with_output().unwrap().stdout).unwrap();
-    (report["items"][0]["done"].as_u64().unwrap(), report["items"][0]["failed"].as_u64().unwrap())
+/// A running `dynamo-ctl bench`.
+struct Load(Child);
+
+impl Load {
+    /// Reads the progress reports until one has this many measured requests.
+    fn await_requests(&mut self, count: u64) {
+        let mut last = String::new();
+        for line in BufReader::new(self.0.stderr.as_mut().unwrap()).lines() {
+            last = line.unwrap();
+            let progress: Value = serde_json::from_str(&last).unwrap_or_default();
+            if progress["phase"] == "bench" && progress["done"].as_u64() >= Some(count) {
+                return;
+            }
+        }
+        panic!("the load ended before {count} requests: {last}");
+    }
+
+    /// Returns the report.
+    fn stop(mut self, lab: &Lab) -> Value {
+        lab.shell(&format!("kill -INT {}", self.0.id())).expect_code(0);
+        serde_json::from_reader(BufReader::new(self.0.stdout.take().unwrap())).unwrap()
+    }
+}
+
+impl Drop for Load {
+    fn drop(&mut self) {
+        _ = self.0.kill();
+        _ = self.0.wait();
+    }
 }
 
 #[test]
 #[ignore = "DYNAMO_RELEASED names the directory of an earlier release"]
 fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished() {
     let releases = Releases::open();
-    let Releases { lab, release, .. } = &releases;
+    let lab = &releases.lab;
     releases.install(releases.old());
     let mut cluster = lab.dev(&[]);
-    lab.ctl(&["put", "first", "kept"]).expect_code(0);
+    releases.ctl("put first kept", 0);
     releases.ctl("bucket set shop --conflicts lww", 0);
-    let load = releases.load("30m");
-    let load_began = Instant::now();
+    let mut load = releases.load();
+    load.await_requests(1);
 
     for node in [2, 3, 1] {
         releases.swap_binary(&mut cluster, node, None);
@@ -286,10 +339,12 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     for node in [1, 2] {
         releases.swap_binary(&mut cluster, node, releases.old());
     }
-    let half_finished = "any(.items[]; .code == \"upgrade\")";
-    lab.ctl(&["doctor", "--until", half_finished, "--timeout", LONG_TIMEOUT]).expect_code(0);
-    let early = lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(9);
-    assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
+    let has_upgrade_to_finish = releases.has_upgrade_to_finish();
+    if has_upgrade_to_finish {
+        releases.check_finishing_is_refused();
+    } else {
+        assert!(!releases.finish_upgrade());
+    }
     if releases.has_conditional_writes_and_types() {
         releases.check_features_of_0_3(&cluster, "mixed");
     } else {
@@ -306,19 +361,19 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
         releases.check_conditional_writes_are_disabled(&cluster);
     }
     // The load spans all restarts, and runs long enough to be meaningful on a fast machine.
-    await_until(LOAD_MIN, || load_began.elapsed() >= LOAD_MIN);
-    lab.shell(&format!("kill -INT {}", load.id())).expect_code(0);
-    let (done, failures) = failed(load);
-    assert_eq!(failures, 0, "of {done} requests");
-    assert!(done > 1_000, "{done}");
+    load.await_requests(REQUESTS_MIN);
+    let report = load.stop(lab);
+    assert_eq!(report["items"][0]["failed"], 0, "{report}");
 
-    let is_advised = "any(.items[]; .command == \"dynamo-ctl upgrade finish\")";
-    lab.ctl(&["doctor", "--until", is_advised, "--timeout", LONG_TIMEOUT]).expect_code(0);
-    lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(0);
+    if has_upgrade_to_finish {
+        let is_advised = "any(.items[]; .command == \"dynamo-ctl upgrade finish\")";
+        lab.ctl(&["doctor", "--until", is_advised, "--timeout", LONG_TIMEOUT]).expect_code(0);
+    }
+    assert_eq!(releases.finish_upgrade(), has_upgrade_to_finish);
     releases.swap_binary(&mut cluster, 3, None);
     for tools in [releases.old(), None] {
         releases.install(tools);
-        assert_eq!(lab.ctl(&["get", "first", "--r", "3"]).expect_code(0).text(), "kept");
+        assert_eq!(releases.ctl("get first --r 3", 0).text(), "kept");
     }
     releases.ctl("bucket set locks --linearizable", 0);
     releases.ctl("bucket set ordinary", 0);
@@ -336,18 +391,12 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
         assert_eq!(replies, ["OK", "", "2"]);
     }
 
-    // The old binary refuses the upgraded store with a clear error, and the new one still starts on it.
-    cluster.terminate(2);
-    releases.install(releases.old());
-    let mut older = lab.command("dynamo-node");
-    older.args(["run", "--config"]).arg(cluster.node(2).join("node.toml"));
-    let refused = older.output().unwrap();
-    let words = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(
-        !refused.status.success() && words.contains("holds a store of format `dynamo-store 7`"),
-        "{words}"
-    );
-    releases.install(None);
-    cluster.restart(2);
-    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", LONG_TIMEOUT]).expect_code(0);
+    if has_upgrade_to_finish {
+        releases.check_downgrade_is_refused(&mut cluster);
+    } else {
+        // Only a new protocol raises the store format, so the old release still opens what the new one wrote.
+        releases.swap_binary(&mut cluster, 2, releases.old());
+        assert_eq!(releases.ctl("get first --r 3", 0).text(), "kept");
+        releases.check_features_of_0_3(&cluster, "downgraded");
+    }
 }
