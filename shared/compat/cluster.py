@@ -3,12 +3,19 @@
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ("dynamo-node", "dynamo-ctl", "dynamo-top")
+
+# Only a hang should reach it, however busy the machine is.
+TIMEOUT_SECONDS = 300
+
+# The directory of each release's programs.
+Releases = Mapping[str, Path]
 
 
 class Incompatible(Exception):
@@ -31,13 +38,32 @@ def require_all(what: str, wanted: set[str], found: set[str]) -> str:
     return f"{len(wanted)} {what}"
 
 
+def require_of_each(what: str, wanted: Mapping[str, set[str]], found: set[str]) -> str:
+    """Applies `require_all` to what each release wants."""
+    for release, items in wanted.items():
+        require_all(f"{what} of {release}", items, found)
+    return f"{', '.join(str(len(items)) for items in wanted.values())} {what}"
+
+
+def is_at_least(release: str, first: str) -> bool:
+    return [*map(int, release.split("."))] >= [*map(int, first.split("."))]
+
+
+def wait_until(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Incompatible(f"timed out waiting until {what}")
+        time.sleep(0.25)
+
+
 class Cluster:
     def __init__(self, programs: Path, home: Path) -> None:
         self.programs, self.home = programs, home
         self.env = {"PATH": os.environ["PATH"], "HOME": str(home), "XDG_CONFIG_HOME": str(home / "home/config")}
 
     def ctl(self, *words: str | Path) -> str:
-        return run(self.programs / "dynamo-ctl", *words, "--timeout", "2m", env=self.env)
+        return run(self.programs / "dynamo-ctl", *words, "--timeout", f"{TIMEOUT_SECONDS}s", env=self.env)
 
     @contextmanager
     def running(self, *flags: str) -> Iterator[None]:

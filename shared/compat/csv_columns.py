@@ -1,9 +1,9 @@
-"""Compares the CSV headers of two releases' tools on one cluster. New columns must come last."""
+"""Compares the CSV headers of released and new tools on one cluster. New columns must come last."""
 
 import subprocess
 from pathlib import Path
 
-from cluster import Cluster, Incompatible, empty_cluster, require_all
+from cluster import TIMEOUT_SECONDS, Cluster, Incompatible, Releases, empty_cluster, is_at_least, require_of_each
 
 SETUP = [
     *["put k one", "put k two", "token issue shop", "bucket set shop --conflicts lww", "bucket set weak --r 1 --w 1"],
@@ -24,33 +24,62 @@ COMMANDS = [
     *["backup list {home}/backups", "backup verify {home}/backups", "restore {home}/backups --dry-run"],
 ]
 
+COMMANDS_SINCE_0_4 = [
+    *["cluster export", "apply {home}/cluster.toml --dry-run", "node restart --command true --dry-run"],
+    *["rebalance --by bytes --dry-run", "ring move --key k --to {secondary} --dry-run"],
+    "cert renew --nodes --dir {home}/cluster/certificates --dry-run",
+    "--config {home}/other/config.toml cluster prepare {home}/other/cluster.toml --no-passphrase",
+]
+
 TOP_PANES = [
     *["ring", "nodes", "latency", "matrix", "moves", "upkeep", "events", "findings"],
     *["clients", "buckets", "slowlog", "zones"],
 ]
 
+TOP_PANES_SINCE_0_4 = ["conflicts", "range-detail", "node-detail", "largest-keys"]
 
-def header(cluster: Cluster, programs: Path, command: str) -> list[str]:
-    program, *words = (word.format(home=cluster.home) for word in command.split())
+
+def commands_of(release: str) -> list[str]:
+    commands, panes = COMMANDS, TOP_PANES
+    if is_at_least(release, "0.4"):
+        commands, panes = commands + COMMANDS_SINCE_0_4, panes + TOP_PANES_SINCE_0_4
+    return [
+        *(f"dynamo-ctl {command} --timeout {TIMEOUT_SECONDS}s" for command in commands),
+        *(f"dynamo-top --demo --batch -n 1 --pane {pane}" for pane in panes),
+    ]
+
+
+def set_up(cluster: Cluster) -> dict[str, str]:
+    """Returns the values of the commands' placeholders."""
+    for command in SETUP:
+        cluster.ctl(*(word.format(home=cluster.home) for word in command.split()))
+    (cluster.home / "other").mkdir()
+    file = cluster.ctl("cluster", "export") + "\n[bucket.added]\n"
+    for path in "cluster.toml", "other/cluster.toml":
+        (cluster.home / path).write_text(file)
+    return {"home": str(cluster.home), "secondary": cluster.ctl("ring", "owners", "k", "-o", "name").split()[1]}
+
+
+def columns(cluster: Cluster, programs: Path, command: str, placeholders: dict[str, str]) -> set[str]:
+    program, *words = (word.format_map(placeholders) for word in command.split())
     # Some commands report the cluster's health in their exit status.
     done = subprocess.run(
         [programs / program, *words, "-o", "csv"], env=cluster.env, capture_output=True, text=True, check=False
     )
     if not done.stdout:
         raise Incompatible(f"`{command}` of {programs} printed no CSV:\n{done.stderr}")
-    return done.stdout.splitlines()[0].split(",")
+    names = done.stdout.splitlines()[0].split(",")
+    return {f"{command}: {name} in column {number}" for number, name in enumerate(names, 1)}
 
 
-def csv_columns(old: Path, new: Path) -> str:
-    commands = [f"dynamo-ctl {command}" for command in COMMANDS]
-    commands += [f"dynamo-top --demo --batch -n 1 --pane {pane}" for pane in TOP_PANES]
-    before: set[str] = set()
+def csv_columns(releases: Releases, new: Path) -> str:
+    before: dict[str, set[str]] = {release: set() for release in releases}
     now: set[str] = set()
     with empty_cluster(new) as cluster:
-        for command in SETUP:
-            cluster.ctl(*(word.format(home=cluster.home) for word in command.split()))
-        for command in commands:
-            for programs, columns in (old, before), (new, now):
-                names = header(cluster, programs, command)
-                columns.update(f"{command}: {name} in column {number}" for number, name in enumerate(names, 1))
-    return require_all("CSV columns", before, now)
+        placeholders = set_up(cluster)
+        for command in commands_of([*releases][-1]):
+            for release, old in releases.items():
+                if command in commands_of(release):
+                    before[release] |= columns(cluster, old, command, placeholders)
+            now |= columns(cluster, new, command, placeholders)
+    return require_of_each("CSV columns", before, now)

@@ -2,28 +2,25 @@
 
 Each data.tar.xz is a stopped four-node development cluster with siblings, TTLs, tombstones, binary keys and
 undelivered hints. From 0.2 on it includes a full and an incremental backup, and from 0.3 on counters, sets, maps
-and a linearizable bucket. records.jsonl.xz has its contents. The nodes use UDP ports between 24100 and 24123.
+and a linearizable bucket. records.jsonl.xz has its contents. From 0.4 on it has a key index, a moved partition and
+backups by Merkle leaf, and cluster.toml has its settings. Each release has its own ports between 24100 and 24233.
+The first TTLs expire in November 2034.
 """
 
 import json
 import lzma
 import re
 import tempfile
-import time
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Incompatible, empty_cluster, require_all, run
+from cluster import Cluster, Incompatible, empty_cluster, is_at_least, require_all, run, wait_until
 
 Sibling = dict[str, Any]
 
 
 def store(fixtures: Path, programs: Path) -> str:
-    def whole(siblings: list[Sibling]) -> list[str]:
-        return sorted(json.dumps(sibling | {"written_by": None}, sort_keys=True) for sibling in siblings)
-
     with tempfile.TemporaryDirectory() as home:
         run("tar", "-C", home, "-xJf", fixtures / "data.tar.xz")
         for config in Path(home).rglob("*.toml"):
@@ -32,46 +29,80 @@ def store(fixtures: Path, programs: Path) -> str:
         cluster = Cluster(programs, Path(home))
         with cluster.running():
             cluster.ctl("status", "--until", '.health == "healthy" and all(.items[]; .hints == 0)')
-            compare(fixtures, cluster, whole)
-            finish_upgrade(cluster)
+            compare(fixtures, export(cluster), whole)
+            if is_at_least(fixtures.name, "0.4"):
+                cluster.ctl("apply", fixtures / "cluster.toml", "--dry-run", "--exit-code")
+                list_by_prefix(fixtures, cluster)
+                continue_backups(fixtures, cluster)
+            wait_until("gossip has spread each member's release", lambda: finish_upgrade(cluster))
         with cluster.running():
             cluster.ctl("status", "--until", '.health == "healthy"')
-            return compare(fixtures, cluster, whole) + ", before and after `upgrade finish`"
+            return compare(fixtures, export(cluster), whole) + ", before and after `upgrade finish`"
 
 
-def finish_upgrade(cluster: Cluster) -> None:
-    """It is refused until gossip has spread each member's release."""
-    command = ["upgrade", "finish", "--confirm=" + cluster.ctl("status", "--jq", ".cluster").strip()]
-    for _ in range(30):
-        with suppress(Incompatible):
-            cluster.ctl(*command)
-            return
-        time.sleep(1)
-    cluster.ctl(*command)
+def finish_upgrade(cluster: Cluster) -> bool:
+    """Returns False if the node does not know its peers' new release yet, which no command shows."""
+    try:
+        cluster.ctl("upgrade", "finish", "--confirm=" + cluster.ctl("status", "--jq", ".cluster").strip())
+    except Incompatible as error:
+        if re.search("has not reported its release|only supports up to protocol", str(error)):
+            return False
+        raise
+    return True
+
+
+def list_by_prefix(fixtures: Path, cluster: Cluster) -> None:
+    """Unlike an export, this reads the key index."""
+    keys = (line["key"].get("utf8", "") for line in expected_records(fixtures) if line["bucket"] == "clicks")
+    expected = {key for key in keys if key.startswith("click:1")}
+    listed = set(cluster.ctl("keys", "--bucket", "clicks", "--prefix", "click:1", "-o", "name").splitlines())
+    require_all("listed keys", expected | listed, expected & listed)
+
+
+def continue_backups(fixtures: Path, cluster: Cluster) -> None:
+    """Unlike a restore, the next backup reads the Merkle leaves of the last one."""
+    cluster.ctl("backup", "create", cluster.home / "backups")
+    compare(fixtures, cluster.ctl("backup", "cat", cluster.home / "backups"), values)
 
 
 def backup(fixtures: Path, programs: Path) -> str:
-    def contents(sibling: Sibling) -> str:
-        return json.dumps([sibling.get(field) for field in ("type", "value", "members", "fields")], sort_keys=True)
-
-    def values(siblings: list[Sibling]) -> list[str]:
-        # A restore merges equal siblings, and may move an expiry by some milliseconds.
-        return sorted({f"{contents(one)} {(one.get('expires_ms') or 0) // 3_600_000}" for one in siblings})
-
     with empty_cluster(programs) as cluster:
         run("tar", "-C", cluster.home, "-xJf", fixtures / "data.tar.xz", "backups")
         cluster.ctl("backup", "verify", cluster.home / "backups")
         cluster.ctl("restore", cluster.home / "backups")
-        return compare(fixtures, cluster, values)
+        return compare(fixtures, export(cluster), values)
 
 
-def compare(fixtures: Path, cluster: Cluster, describe: Callable[[list[Sibling]], list[str]]) -> str:
-    def records(text: str) -> set[str]:
-        lines = (json.loads(line) for line in text.split("\n") if line)
-        return {f"{line['bucket']} {line['key']} {describe(line['siblings'])}" for line in lines if "key" in line}
+def whole(siblings: list[Sibling]) -> list[str]:
+    return sorted(json.dumps(sibling | {"written_by": None}, sort_keys=True) for sibling in siblings)
 
-    expected = records(lzma.decompress((fixtures / "records.jsonl.xz").read_bytes()).decode())
-    exported = records(cluster.ctl("export", "--all-buckets", "--r", "3"))
+
+def values(siblings: list[Sibling]) -> list[str]:
+    def contents(sibling: Sibling) -> str:
+        return json.dumps([sibling.get(field) for field in ("type", "value", "members", "fields")], sort_keys=True)
+
+    # A restore merges equal siblings, and may move an expiry by some milliseconds.
+    return sorted({f"{contents(one)} {(one.get('expires_ms') or 0) // 3_600_000}" for one in siblings})
+
+
+def export(cluster: Cluster) -> str:
+    return cluster.ctl("export", "--all-buckets", "--r", "3")
+
+
+def records(text: str) -> list[dict[str, Any]]:
+    lines = (json.loads(line) for line in text.split("\n") if line)
+    return [line for line in lines if "key" in line]
+
+
+def expected_records(fixtures: Path) -> list[dict[str, Any]]:
+    return records(lzma.decompress((fixtures / "records.jsonl.xz").read_bytes()).decode())
+
+
+def compare(fixtures: Path, text: str, describe: Callable[[list[Sibling]], list[str]]) -> str:
+    expected, exported = (
+        {f"{line['bucket']} {line['key']} {describe(line['siblings'])}" for line in lines}
+        for lines in (expected_records(fixtures), records(text))
+    )
     require_all("exported keys", exported, expected)
     return require_all("keys", expected, exported)
 
