@@ -327,7 +327,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     let releases = Releases::open();
     let lab = &releases.lab;
     releases.install(releases.old());
-    let mut cluster = lab.dev(&[]);
+    let mut cluster = lab.dev(&["--partitions", "64"]);
     releases.ctl("put first kept", 0);
     releases.ctl("bucket set shop --conflicts lww", 0);
     let mut load = releases.load();
