@@ -9,6 +9,7 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
+use super::upgrade;
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
 use crate::state::transition::{Cleanup, Participants};
@@ -70,7 +71,7 @@ impl Rebalance {
         let reported = self.reports.iter().find_map(|(&node, (_, progress))| {
             progress.stalled.as_ref().map(|reason| format!("{}: {reason}", view.state().name_of(node)))
         });
-        reported.or_else(|| blocking_node(view))
+        reported.or_else(|| blocking_node(view)).or_else(|| upgrade::outdated_joiner(view))
     }
 
     /// Polls the participants, and drafts the next step if one is due. `own_progress` returns this node's progress.

@@ -134,6 +134,8 @@ pub(super) fn commit(
         return Err(Failure::Conflict { reason });
     }
     refuse_blockers(&plan.blockers, commit.insist)?;
+    // An upgrade may have finished since the changes were staged.
+    upgrade::check_joiners(view, cx, &changes)?;
     if plan.moves.is_empty()
         && changes.is_empty()
         && input.replicas.is_none()

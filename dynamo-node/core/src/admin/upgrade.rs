@@ -58,7 +58,7 @@ pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
     Failure::Refused { reason }
 }
 
-/// Rejects joiners that do not support the cluster's protocol.
+/// Rejects joiners that do not support the cluster's protocol. They could not decode its metadata.
 pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]) -> Result<(), Failure> {
     let state = view.state();
     let joins = |name: &Name| {
@@ -73,11 +73,28 @@ pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]
         if speaks < state.protocol && joins(&newcomer.name) {
             let reason = format!(
                 "{} runs release {version}, which only supports up to protocol {speaks}, but cluster \
-                 {} requires protocol {}: upgrade the node first; nothing was staged",
+                 {} requires protocol {}: upgrade the node first; nothing was changed",
                 newcomer.name, state.name, state.protocol
             );
             return Err(Failure::Refused { reason });
         }
     }
     Ok(())
+}
+
+/// Describes a running joiner that was admitted although its release is too old, if there is one.
+pub(super) fn outdated_joiner(view: View<'_>) -> Option<String> {
+    let state = view.state();
+    let transition = state.transition.as_ref()?;
+    let (&node, Program { version, .. }) = view.members.programs.iter().find(|(node, program)| {
+        program.speaks < state.protocol
+            && !transition.origin.contains_key(node)
+            && view.members.is_not_down(**node)
+    })?;
+    let cancel = if transition.is_cancelled { "" } else { " and cancel the operation with `op cancel`" };
+    Some(format!(
+        "{} runs release {version}, which does not support protocol {}; upgrade it, or stop it{cancel}",
+        state.name_of(node),
+        state.protocol
+    ))
 }

@@ -3,9 +3,10 @@
 
 use crate::fixture::Fixture;
 use shared::error::Failure;
-use shared::wire::admin::{BucketExpects, Done};
+use shared::wire::admin::{BucketExpects, Commit, Done};
 use shared::wire::cluster::Program;
 use shared::wire::control::{Command, Query, Report};
+use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::protocol::Protocol;
 
@@ -143,4 +144,52 @@ fn an_older_release_cannot_join_a_cluster_that_has_finished_its_upgrade() {
     fixture.program = Program::this();
     fixture.add_node(5);
     assert!(matches!(fixture.admin(1, join("node-5")), Ok(Done::Staged { .. })));
+}
+
+fn stage_join(fixture: &mut Fixture) {
+    let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
+    fixture.admin(1, Command::stage(vec![join], None)).unwrap();
+}
+
+fn commit(fixture: &mut Fixture) -> Result<Done, Failure> {
+    let plan = fixture.plan(1).id;
+    fixture.admin(1, Command::Commit(Commit { plan, insist: true, without_majority: None }))
+}
+
+/// Such a node cannot decode the metadata, so neither its join nor a cancellation would end.
+#[test]
+fn an_older_release_that_was_staged_before_the_upgrade_finished_is_not_admitted() {
+    let mut fixture = Fixture::of_release(Program::first());
+    fixture.add_node(4);
+    stage_join(&mut fixture);
+    (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
+    finish(&mut fixture).unwrap();
+    let refused = commit(&mut fixture);
+    assert!(
+        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-4 runs release 0.1.0")),
+        "{refused:?}"
+    );
+
+    fixture.stop(4);
+    fixture.add_node(4);
+    let Ok(Done::Committed { operation, .. }) = commit(&mut fixture) else { panic!("node-4 is upgraded") };
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+}
+
+#[test]
+fn a_joiner_that_was_downgraded_unnoticed_is_named_with_the_way_out() {
+    let mut fixture = Fixture::of(3);
+    fixture.add_node(4);
+    stage_join(&mut fixture);
+    fixture.stop(4);
+    let Ok(Done::Committed { operation, .. }) = commit(&mut fixture) else { panic!("node-4 seemed fine") };
+    install(&mut fixture, 4, Program::first());
+    let stall = |fixture: &mut Fixture| fixture.cluster(1).operations.remove(0).stalled.unwrap_or_default();
+    assert!(stall(&mut fixture).starts_with("node-4 runs release 0.1.0"), "{}", stall(&mut fixture));
+
+    fixture.admin(1, Command::Cancel { operation }).unwrap();
+    fixture.run_for(6_000);
+    assert!(stall(&mut fixture).ends_with("upgrade it, or stop it"), "{}", stall(&mut fixture));
+    fixture.stop(4);
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
 }
