@@ -27,16 +27,23 @@ pub(super) fn common_protocol(running: &[MemberRelease]) -> Option<Protocol> {
     running.iter().map(|(_, program)| program.as_ref().ok().map(|program| program.speaks)).min().flatten()
 }
 
-/// One line for each member that blocks the upgrade to `newest`.
+/// One line for each member that is unreachable, lacks the `newest` protocol or runs an older release than another.
 pub(super) fn behind(running: &[MemberRelease], newest: Protocol) -> Vec<String> {
+    let programs = running.iter().filter_map(|(_, program)| program.as_ref().ok());
+    let latest = programs.map(|program| numbers(&program.version)).max().unwrap_or_default();
     let line = |(node, program): &MemberRelease| match program {
         Err(error) => Some(format!("{} is unreachable: {error}", node.name)),
-        Ok(Program { version, speaks }) if *speaks < newest => {
+        Ok(Program { version, speaks }) if *speaks < newest || numbers(version) < latest => {
             Some(format!("{} still runs release {version}", node.name))
         }
         Ok(_) => None,
     };
     running.iter().filter_map(line).collect()
+}
+
+/// The numeric parts of a version, which order 0.9 before 0.10.
+fn numbers(version: &str) -> Vec<u32> {
+    version.split('.').map_while(|part| part.parse().ok()).collect()
 }
 
 /// The newest protocol that any member supports.

@@ -15,7 +15,7 @@ impl Subcommand for UpgradeShow {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl upgrade show",
-        "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.4.0\").name'",
+        "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.5.0\").name'",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -90,4 +90,30 @@ impl Item for ReleaseRow {
         Column::new("RELEASE", |row| or_unknown(row.release.as_ref()).bad_if(row.error.is_some())),
         Column::new("PROTOCOL", |row| or_unknown(row.protocol).bad_if(row.error.is_some())),
     ];
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::Protocol;
+    use shared::wire::control::{Query, Report};
+
+    use crate::fake::FakeCluster;
+    use crate::form::sample::whoami;
+
+    #[tokio::test]
+    async fn an_older_release_with_the_same_protocol_is_named() {
+        let cluster = FakeCluster::new();
+        cluster.with(|fake| {
+            fake.view.protocol = Protocol::NEWEST;
+            fake.view.nodes.truncate(2);
+            fake.queries = Box::new(|number, query| {
+                let mut whoami = whoami(number as u64 + 1);
+                (whoami.program, whoami.speaks) = (format!("0.{}.0", 9 + number), Protocol::NEWEST);
+                matches!(query, Query::Whoami).then_some(Ok(Report::Whoami(whoami)))
+            });
+        });
+        let shown = cluster.run("upgrade show -o json").await.json();
+        assert_eq!(shown["waits_for"], serde_json::json!(["node-1 still runs release 0.9.0"]));
+        assert_eq!(shown["is_finished"], false);
+    }
 }
