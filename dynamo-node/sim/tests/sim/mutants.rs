@@ -10,22 +10,39 @@ use dynamo_sim::trace::Trace;
 /// The first seed that catches a mutant is below this.
 const SEEDS_MAX: u64 = 500;
 
-/// Mutants that few seeds catch, with one that does: the search begins there.
+/// A seed that catches each mutant; seed 0 catches those not listed. Other seeds are searched only if it misses.
 /// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 186),
-    (Mutant::ReapsOverLeftovers, 203),
-    (Mutant::RestoresUnnoticed, 200),
-    (Mutant::AbsenceAlwaysCounts, 146),
-    (Mutant::MinterOutlivesForgetting, 7),
-    (Mutant::RetrySaidToBeSentOnce, 229),
-    (Mutant::IgnoresBallots, 38),
-    (Mutant::RestampsDuplicates, 48),
-    (Mutant::ScanOmitsTombstones, 20),
-    (Mutant::ReapsEntries, 36),
+    (Mutant::AbsenceAlwaysCounts, 158),
+    (Mutant::ActorReused, 7),
+    (Mutant::DigestTrusted, 2),
+    (Mutant::FallbackVotes, 3),
+    (Mutant::ForgetsHintsOfLeavers, 17),
+    (Mutant::FreesOutrankedTurn, 2),
+    (Mutant::HidesHigherStamp, 5),
+    (Mutant::IgnoresAccepted, 203),
+    (Mutant::IgnoresBallots, 53),
+    (Mutant::IgnoresNewAddresses, 1),
+    (Mutant::IgnoresPending, 2),
+    (Mutant::MinterOutlivesForgetting, 14),
+    (Mutant::OwnClockDecides, 3),
     (Mutant::PartitionActor, 43),
-    (Mutant::SingleClockExpiry, 39),
-    (Mutant::UnknownSaidToBeRefused, 43),
+    (Mutant::PutsSkipQueue, 2),
+    (Mutant::ReapsEntries, 38),
+    (Mutant::ReapsOverLeftovers, 203),
+    (Mutant::RestampsDuplicates, 48),
+    (Mutant::RestampsTotals, 2),
+    (Mutant::RestoresUnnoticed, 241),
+    (Mutant::RetrySaidToBeSentOnce, 306),
+    (Mutant::ScanOmitsTombstones, 29),
+    (Mutant::SingleClockExpiry, 42),
+    (Mutant::SkipsHandover, 2),
+    (Mutant::SkipsRead, 2),
+    (Mutant::StampsIgnored, 3),
+    (Mutant::StartsUncounted, 2),
+    (Mutant::StayersSkipFilling, 9),
+    (Mutant::TtlChangeIsAWrite, 2),
+    (Mutant::UnknownSaidToBeRefused, 54),
 ];
 
 /// Returns an error message if the mutant escapes, or if its runs also fail without it.
