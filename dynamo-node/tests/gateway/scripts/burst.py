@@ -6,7 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import redis
-from common import eventually, port, same
+from common import port, same
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
@@ -42,11 +42,13 @@ def has_recovered():
 
 
 reads = []
+same({one.result() for one in offer(12, 3)}, {"OK"})
 burst = offer(72, 8)
-eventually(has_recovered)
+assert any(has_recovered() for _ in range(5)), "service did not return in five rounds of normal load"
 results = [one.result() for one in burst]
 assert any("overloaded" in result for result in results), set(results)
-assert results.count("OK") >= 8 * 24 // 2, results.count("OK")
+# The link carries 24 writes a second.
+assert results.count("OK") >= 0.8 * 8 * 24, results.count("OK")
 same({one.result() for one in reads}, {b"1"})
 pool.shutdown()
 for key, value in acknowledged.items():
