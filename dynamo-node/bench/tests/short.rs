@@ -10,7 +10,7 @@ fn baseline_and_store_run_all_their_workloads() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["--system", "baseline,dynamo", "--rounds", "1", "--duration", "800ms", "--in-flight", "2"]);
+    bench.args(["--system", "baseline,dynamo", "--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
     bench.arg("--programs").arg(programs.parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
@@ -30,7 +30,7 @@ fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
     bench.args(["--system", "unshared,resp", "--workload", "ycsb-a,ycsb-b", "--keys", "200"]);
-    bench.args(["--rounds", "1", "--duration", "500ms", "--in-flight", "2"]);
+    bench.args(["--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

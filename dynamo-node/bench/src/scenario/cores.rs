@@ -44,7 +44,8 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
         for &processors in &options.processors {
             fs::write(&path, format!("threads = {processors}\n{config}"))?;
             cluster.start_node_on(1, &format!("0-{}", processors - 1)).await?;
-            for (command, requests) in [("SET", options.requests.div_ceil(10) * 3), ("GET", options.requests)] {
+            for (command, requests) in [("SET", options.requests.div_ceil(10) * 3), ("GET", options.requests)]
+            {
                 samples
                     .entry((command, processors))
                     .or_default()
