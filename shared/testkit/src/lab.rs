@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::binaries;
 use crate::cluster::Cluster;
 use crate::optional_tools::OptionalTools;
-use crate::output::{Output, run};
+use crate::output::{Output, once_unblocked, run};
 use crate::process::{self, MARK, Signal};
 use crate::wait::{TIMEOUT, await_until};
 
@@ -103,16 +103,10 @@ impl Lab {
         self.ctl(&["status", "--until", ".health == \"healthy\"", "--watch=200ms"]).expect_code(0);
     }
 
-    /// Commits the staged changes. Retries if a node is briefly unreachable, which happens on a busy machine.
+    /// Commits the staged changes, once no suspected node blocks that.
     #[track_caller]
     pub fn commit_plan(&self, arguments: &[&str]) -> Output {
-        let line = [&["plan", "commit", "--yes"], arguments].concat();
-        let mut output = None;
-        await_until(TIMEOUT, || {
-            let attempt = output.insert(self.ctl(&line));
-            attempt.code != 9 || !attempt.stderr.contains("cause: unreachable")
-        });
-        output.expect("there is at least one attempt").expect_code(0)
+        once_unblocked(|| self.ctl(&[&["plan", "commit", "--yes"], arguments].concat())).expect_code(0)
     }
 
     /// Builds `clock.c`, which shifts a node's clock and slows down its syncs. Returns a path for `LD_PRELOAD`.

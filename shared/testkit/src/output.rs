@@ -47,6 +47,24 @@ impl Output {
     }
 }
 
+/// Runs a ring change, waiting while it is refused because a node is suspected, as after a restart.
+///
+/// Such a refusal changes nothing, and is printed. Any other failure, including a timeout, is returned at once.
+#[expect(clippy::print_stderr, reason = "it belongs in the test's output")]
+pub fn once_unblocked(mut command: impl FnMut() -> Output) -> Output {
+    let mut last = None;
+    await_until(TIMEOUT, || {
+        let Output { code, stderr, .. } = last.insert(command());
+        let is_blocked =
+            *code == 9 && ["cause: unreachable", "is suspect"].iter().any(|why| stderr.contains(why));
+        if is_blocked {
+            eprintln!("waiting for a suspected node: {stderr}");
+        }
+        !is_blocked
+    });
+    last.expect("the command runs at least once")
+}
+
 /// The exit status as a shell reports it.
 pub(crate) fn code(status: ExitStatus) -> i32 {
     status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(-1)

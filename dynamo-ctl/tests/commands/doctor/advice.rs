@@ -1,5 +1,6 @@
 //! Follows the advice of a finding, and checks that the user's problem goes away.
 
+use dynamo_testkit::output::once_unblocked;
 use dynamo_testkit::{Output, await_until, wait::TIMEOUT};
 use serde_json::Value;
 
@@ -75,13 +76,7 @@ impl Fixture {
 
     /// Runs a line that must succeed. A node that is only suspected can briefly block a ring change.
     pub(crate) fn shell(&self, line: &str) -> Output {
-        let mut output = None;
-        await_until(TIMEOUT, || {
-            let attempt = output.insert(self.lab.bash(&format!("{SUDO}\n{line}")));
-            attempt.code != 9
-                || !["cause: unreachable", "is suspect"].iter().any(|why| attempt.stderr.contains(why))
-        });
-        let output = output.unwrap();
+        let output = once_unblocked(|| self.lab.bash(&format!("{SUDO}\n{line}")));
         assert_eq!(output.code, 0, "{line}: {output:?}");
         output
     }

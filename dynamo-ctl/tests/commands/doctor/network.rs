@@ -6,17 +6,18 @@ use dynamo_client::findings::Check;
 use dynamo_testkit::relay::Relay;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, append};
 
 pub(crate) const TRIGGERS: &[Check] = &[Check::LossyLink, Check::MtuBlackHole, Check::Flapping];
 pub(crate) const CONGESTION_TRIGGERS: &[Check] = &[Check::CongestedLink];
 
-/// Longer than it takes to mark a node down.
-const OUTAGE: Duration = Duration::from_secs(7);
+const FAST_DETECTION: &str = "[core]\ndown_after_ms = 2500\n";
 
 #[test]
+#[ignore = "long suite"]
 fn network_faults_are_named_first() {
     let mut fixture = Fixture::for_incidents("");
+    (1..=3).for_each(|n| append(&fixture.cluster.node(n).join("node.toml"), FAST_DETECTION));
     let relay = Relay::insert(&mut fixture.cluster);
     fixture.await_healthy();
 
@@ -41,7 +42,11 @@ fn network_faults_are_named_first() {
 
     fixture.find_by(Check::Flapping, Some("node-3"), &[], |fixture| {
         relay.drop_if(|nodes, _| nodes.contains(&3));
-        std::thread::sleep(OUTAGE);
+        for peer in ["node-1", "node-2"] {
+            let link = r#".detail.peers[]? | select(.name == "node-3").link"#;
+            let is_down = || fixture.ctl(&["node", "show", peer, "--jq", link]).text() == "down\n";
+            assert!(await_until(TIMEOUT, is_down), "{peer} has not marked node-3 down");
+        }
         relay.heal();
         // Scripts that wait for health are not held up by the finding.
         fixture.await_healthy();
@@ -52,6 +57,7 @@ fn network_faults_are_named_first() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn a_congested_link_is_named_first() {
     let mut fixture = Fixture::for_incidents("");
     let relay = Relay::insert(&mut fixture.cluster);
@@ -79,6 +85,7 @@ fn a_congested_link_is_named_first() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn node_failures_are_named_first_and_planned_restarts_are_not_crashes() {
     let mut fixture = Fixture::for_incidents("outages-least = 2");
     for _ in 0..2 {

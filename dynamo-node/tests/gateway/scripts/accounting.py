@@ -46,7 +46,7 @@ shell("(echo key,value; seq 40 | sed 's/$/,x/') > rows.csv && dynamo-ctl import 
 assert row["client"].startswith("cert:") and row["requests"] > 40 and row["bytes_in"] and row["bytes_out"], row
 
 # Refused commands are named, unless the name may be a secret. Probes are not errors.
-cache = redis.Redis(port=port("redis", 1), password=cache_secret, client_name="worker")
+cache = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=cache_secret, client_name="worker")
 cache.set("small", "v", ex=1000)
 cache.set("large", "v" * 5000)
 for command in [["XADD", "s", "*", "a", "b"], [cache_secret], ["CLUSTER", "INFO"], ["CLIENT", "MAINT_NOTIFICATIONS", "ON"]]:
@@ -60,7 +60,7 @@ same(seen['dynamo_client_errors_total{protocol="redis",client="token:cache"}'], 
 assert cache_secret.lower() not in json.dumps([seen, items("client errors"), cache.info("all")]).lower()
 
 # Redis tools see the same, as far as their token allows.
-other = redis.Redis(port=port("redis", 1), password=shop_secret, db=1)
+other = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=shop_secret, db=1)
 other.set("k", "v")
 same([(row["user"], row["name"], row["db"]) for row in other.client_list()], [("cache", "worker", "0"), ("shop", "", "1")])
 same([int(row["id"]) for row in cache.client_list()], [cache.client_id()])
@@ -92,7 +92,7 @@ loader_secret, loader = token("loader --rate 1")
 
 
 def load(value):
-    transaction = redis.Redis(port=port("redis", 1), password=loader_secret, db=1).pipeline()
+    transaction = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=loader_secret, db=1).pipeline()
     for _ in range(300):
         transaction.set("k", value)
     return transaction.execute()
@@ -107,7 +107,7 @@ shell("dynamo-ctl token revoke loader --yes")
 # A command that walks a database pays for its keys, at a second each for FLUSHDB.
 other.mset(dict.fromkeys(range(600), "v"))
 sweeper_secret, sweeper = token("sweeper --rate 1")
-assert redis.Redis(port=port("redis", 1), password=sweeper_secret, db=1).flushdb()
+assert redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=sweeper_secret, db=1).flushdb()
 status, headers, _ = http("GET", KEY, None, sweeper)
 same((status, int(headers["Retry-After"]) > 1, other.dbsize()), (429, True, 0))
 shell("dynamo-ctl token revoke sweeper --yes")

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import redis
 from common import error_of, port, same, shell
 
-r, other = (redis.Redis(port=port("redis", node), decode_responses=True) for node in (2, 3))
+r, other = (redis.Redis(port=port("redis", node), retry=None, socket_timeout=50, decode_responses=True) for node in (2, 3))
 assert "no such key" in error_of(lambda: r.rename("missing", "target"))
 r.set("string", "text")
 r.hset("hash", mapping={"a": "1", "b": "2"})
@@ -27,7 +27,7 @@ for number, (key, read) in enumerate(readers.items()):
 same(r.incr("new-counter"), 8)
 same(r.pipeline().hset("session", "user", "ada").rename("session", "login").hget("login", "user").execute(), [1, True, "ada"])
 
-strict = redis.Redis(port=port("redis", 1), decode_responses=True)
+strict = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, decode_responses=True)
 assert "multi_key_transactions" in error_of(lambda: strict.rename("login", "refused"))
 same((r.exists("login"), r.exists("refused")), (1, 0))
 

@@ -36,7 +36,7 @@ config = CLUSTER / "node-1/node.toml"
 text = config.read_text()
 config.write_text(re.sub(r"(?m)^\[log\]$|\Z", "\n[log]\nslow_request_ms = 0\n", text, count=1))
 shell("dynamo-ctl node reload node-1")
-cache = redis.Redis(port=port("redis", 1), password=token("cache --bucket redis-0")[0])
+cache = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=token("cache --bucket redis-0")[0])
 with subprocess.Popen(["dynamo-ctl", "slowlog", "--follow", "--client", "cache", "-o", "table"], stdout=subprocess.PIPE, text=True) as follow:
     try:
         cache.set("first", "private")
@@ -49,7 +49,7 @@ with subprocess.Popen(["dynamo-ctl", "slowlog", "--follow", "--client", "cache",
 
 # A token sees only the keys of its buckets, and nobody sees values.
 same([entry["command"] for entry in cache.slowlog_get(-1)], [b"GET \x1b[2Jsecond\n", b"SET first"])
-everything = redis.Redis(port=port("redis", 1))
+everything = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50)
 assert everything.slowlog_len() > cache.slowlog_len() == 2
 assert "private" not in json.dumps(items("slowlog --limit 0")) + str(everything.slowlog_get(-1))
 everything.slowlog_reset()
