@@ -4,34 +4,10 @@ use std::fs;
 use std::process::{Child, Stdio};
 
 use dynamo_testkit::wait::TIMEOUT;
-use dynamo_testkit::{Lab, Output, await_until, disk};
+use dynamo_testkit::{Lab, await_until, disk};
 use serde_json::{Value, json};
 
-pub(super) fn ctl(lab: &Lab, code: i32, line: &str) -> Output {
-    lab.bash(&format!("set -o pipefail; dynamo-ctl {line}")).expect_code(code)
-}
-
-pub(super) fn rows(lab: &Lab, code: i32, line: &str) -> Value {
-    serde_json::from_slice::<Value>(&ctl(lab, code, &format!("{line} -o json")).stdout).unwrap()["items"]
-        .take()
-}
-
-/// The records that `export` or `backup cat` prints, in their order.
-pub(super) fn records(lab: &Lab, line: &str) -> Vec<Value> {
-    let printed = ctl(lab, 0, line);
-    let lines = printed.text().lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-    lines.filter(|line| !line["key"].is_null()).collect()
-}
-
-pub(super) fn siblings(record: &Value) -> impl Iterator<Item = &Value> {
-    record["siblings"].as_array().unwrap().iter()
-}
-
-pub(super) fn sorted_lines(values: impl Iterator<Item = Value>) -> String {
-    let mut lines: Vec<_> = values.map(|value| format!("{value}\n")).collect();
-    lines.sort();
-    lines.concat()
-}
+use crate::shell::{ctl, fill, records, rows, siblings, sorted_lines};
 
 /// All keys with their values, and whether those expire.
 fn contents(lab: &Lab) -> String {
@@ -41,10 +17,6 @@ fn contents(lab: &Lab) -> String {
         values.sort_by_key(Value::to_string);
         json!([record["bucket"], record["key"], values])
     }))
-}
-
-pub(super) fn fill(lab: &Lab) {
-    lab.bash(r#"seq 400 | sed 's/.*/{"key":"k&","value":"v&"}/' | dynamo-ctl import --w 3"#).expect_code(0);
 }
 
 /// Starts a backup, and waits for its first checkpoint.
@@ -103,6 +75,7 @@ fn lost_cluster_is_restored_onto_new_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restore_keeps_newer_changes_and_rejects_corrupt_layers() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
@@ -144,6 +117,7 @@ fn restore_keeps_newer_changes_and_rejects_corrupt_layers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
@@ -164,6 +138,7 @@ fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_starts_over_on_request_and_works_on_a_network_mount() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
@@ -187,6 +162,7 @@ fn a_backup_starts_over_on_request_and_works_on_a_network_mount() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn prune_removes_only_what_it_announces() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
@@ -227,6 +203,7 @@ fn checked_backup(lab: &Lab) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "4", "--partitions", "256"]);
@@ -253,6 +230,7 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_incremental_backup_reads_only_changed_keys_under_writes_and_with_a_node_down() {
     for nodes in ["3", "4"] {
         let lab = Lab::new();

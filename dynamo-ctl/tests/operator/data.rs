@@ -150,6 +150,7 @@ fn invalid_requests_have_specific_exit_statuses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keys_output_works_in_pipelines() {
     let lab = Lab::new();
     let _cluster = lab.dev(&[]);

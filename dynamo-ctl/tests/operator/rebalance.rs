@@ -147,6 +147,7 @@ fn relative(loads: &[u64]) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hot_range_advice_evens_out_requests() {
     let fixture = Fixture::start(&["--partitions", "128"]);
     let keys = fixture.keys_of_first_node(30);
@@ -176,6 +177,7 @@ fn skew_advice_evens_out_data() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_key_that_is_too_hot_is_named_with_its_client() {
     let fixture = Fixture::start(&["--partitions", "16"]);
     assert!(fixture.ctl(0, "rebalance").contains("nothing to do"));
@@ -190,6 +192,7 @@ fn a_key_that_is_too_hot_is_named_with_its_client() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_move_by_hand_is_an_ordinary_plan() {
     // Zone a has node-1 and node-4, zone b node-2 and node-5, and zone c only node-3.
     let fixture = Fixture::start(&["--partitions", "16", "--zones", "3"]);

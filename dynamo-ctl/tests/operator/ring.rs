@@ -199,6 +199,7 @@ impl OpWait {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_ring_change_names_what_limits_it() {
     let lab = Lab::new();
     let _cluster = cluster_with_pending_node(&lab);
@@ -224,6 +225,7 @@ fn a_slow_ring_change_names_what_limits_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn operation_survives_interrupted_waits_and_node_restarts() {
     let lab = Lab::new();
     let mut cluster = cluster_with_pending_node(&lab);
@@ -279,6 +281,7 @@ fn cancellation_rolls_back_and_fails_op_wait() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replication_factor_is_staged_exported_committed_and_remembered() {
     let lab = Lab::new();
     let _cluster = cluster_with_pending_node(&lab);

@@ -97,7 +97,7 @@ fn node_recovers_from_corrupt_store_files() {
 }
 
 #[test]
-#[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
+#[ignore = "long suite"]
 fn every_file_is_corrupted_for_many_seeds() {
     let seeds = std::env::var(SEEDS).unwrap_or_else(|_| "1 1".to_owned());
     let (first, count) = seeds.split_once(' ').expect("two numbers");

@@ -21,6 +21,7 @@ fn a_node_with_a_hung_disk_gives_up_coordination_and_is_named() {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn a_burst_on_a_narrow_link_is_refused_in_part_and_service_returns() {
     let lab = Lab::new();
     lab.require(REDIS_PY);

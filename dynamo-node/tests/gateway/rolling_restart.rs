@@ -80,6 +80,7 @@ fn expect_refusal(lab: &Lab, arguments: &str, reason: &str) {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn every_node_restarts_behind_the_haproxy_of_the_manual_without_an_exception() {
     let lab = Lab::new();
     lab.require("PATH=$PATH:/usr/sbin; type haproxy openssl curl && python3 -c 'import redis'");

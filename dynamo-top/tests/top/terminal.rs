@@ -189,13 +189,7 @@ fn panic_on_any_thread_restores_terminal_and_prints() {
     for thread in ["main", "other"] {
         let mut command = Command::new(env::current_exe().unwrap());
         command
-            .args([
-                "--ignored",
-                "--exact",
-                "terminal::a_screen_that_panics",
-                "--nocapture",
-                "--test-threads=1",
-            ])
+            .args(["--ignored", "--exact", "terminal::child", "--nocapture", "--test-threads=1"])
             .env(PANIC_THREAD_VAR, thread);
         let mut pty = Pty::start(&command, 80, 24);
         let status = pty.wait_for_exit();
@@ -214,7 +208,7 @@ fn panic_on_any_thread_restores_terminal_and_prints() {
 /// The child process of the test above.
 #[test]
 #[ignore = "the child process of a test"]
-fn a_screen_that_panics() {
+fn child() {
     let Some(thread) = env::var_os(PANIC_THREAD_VAR) else { return };
     let mut screen = Screen::open(true).unwrap();
     screen.draw(|frame| frame.render_widget("drawn", frame.area())).unwrap();

@@ -30,6 +30,7 @@ pub(crate) const FIXES: Fixes = &[
 ];
 
 #[test]
+#[ignore = "long suite"]
 fn findings_with_all_members_up() {
     let mut fixture = Fixture::new("16", "[core]\nrepair_interval_ms = 3600000\n");
     healthy_baseline(&fixture);

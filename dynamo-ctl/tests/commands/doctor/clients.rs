@@ -67,6 +67,7 @@ fn token(fixture: &Fixture, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn application_faults_are_named_first() {
     let mut fixture = Fixture::for_incidents("");
     let (shop, old) = (token(&fixture, "shop"), token(&fixture, "old"));

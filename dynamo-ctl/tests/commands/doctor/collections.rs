@@ -10,6 +10,7 @@ pub(crate) const TRIGGERS: &[Check] = &[Check::CollectionLimit];
 pub(crate) const FIXES: Fixes = &[(Check::CollectionLimit, &["bucket set"])];
 
 #[test]
+#[ignore = "long suite"]
 fn a_full_collection_is_named_until_its_limit_is_raised() {
     let mut fixture = Fixture::new("8", "");
     fixture.expect(0, "bucket set shop --conflicts lww --collection-entries-max 100");

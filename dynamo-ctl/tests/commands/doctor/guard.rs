@@ -12,8 +12,8 @@ use super::{Fixes, SCENARIOS};
 
 /// Advice that tests outside this module follow: their file, their name and what they run.
 const ELSEWHERE: [(&str, &str, Fixes); 3] = [
-    ("commands/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
-    ("commands/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),
+    ("operator/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
+    ("operator/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),
     (
         "releases.rs",
         "a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished",

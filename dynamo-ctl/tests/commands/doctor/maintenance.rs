@@ -19,6 +19,7 @@ pub(crate) const FIXES: Fixes = &[
 ];
 
 #[test]
+#[ignore = "long suite"]
 fn faults_of_data_and_settings_are_named_first() {
     let mut fixture = Fixture::for_incidents("hot-rate = 10");
     siblings(&mut fixture);

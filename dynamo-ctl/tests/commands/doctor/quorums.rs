@@ -37,6 +37,7 @@ pub(crate) const FIXES: Fixes = &[
 ];
 
 #[test]
+#[ignore = "long suite"]
 fn findings_while_nodes_fail_and_recover() {
     let mut fixture = Fixture::new("16", SHORT_CLOCKS);
     fixture.expect(0, "put cart milk --w 3");

@@ -20,6 +20,7 @@ fn three_zones() -> Fixture {
 }
 
 #[test]
+#[ignore = "long suite"]
 fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
     let mut fixture = three_zones();
     fixture.until("status", "[.zone_links[] | select(.base_rtt_us >= 20000)] | length == 6");

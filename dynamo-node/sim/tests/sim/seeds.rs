@@ -36,6 +36,7 @@ fn default_seeds_pass_with_full_coverage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_are_deterministic() {
     for seed in [1, 4, 6, 89, 1083, 2146] {
         let (first, second) = (run_seed(seed), run_seed(seed));

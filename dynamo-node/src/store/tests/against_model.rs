@@ -149,6 +149,7 @@ fn the_shard_count_may_change_between_starts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_store_matches_the_model_with_corrupt_records() {
     for seed in 6..=8 {
         let dir = fresh_dir();

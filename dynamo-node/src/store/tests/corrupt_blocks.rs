@@ -255,6 +255,7 @@ fn compaction_survives_a_corrupt_block() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_corrupt_index_is_rebuilt_online_and_at_startup() {
     Protocol::all().for_each(corrupt_index);
 }

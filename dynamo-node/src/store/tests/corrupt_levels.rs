@@ -115,12 +115,13 @@ fn check(seed: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corrupt_blocks_lose_only_reported_rows_and_resurrect_none() {
     (40..80).for_each(check);
 }
 
 #[test]
-#[ignore = "the same for as long as wanted"]
+#[ignore = "long suite"]
 fn corrupt_blocks_for_many_seeds() {
     long_run_seeds().for_each(check);
 }

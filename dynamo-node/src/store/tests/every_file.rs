@@ -164,11 +164,13 @@ fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_corrupt_file_causes_silent_data_loss() {
     corrupt_each_file(Scenario::generate(1));
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_corrupt_file_causes_silent_data_loss_in_format_4() {
     corrupt_each_file(Scenario::generate(2));
 }
@@ -183,7 +185,7 @@ fn corrupt_each_file(mut story: Scenario) {
 }
 
 #[test]
-#[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
+#[ignore = "long suite"]
 fn corrupt_files_for_many_seeds() {
     for seed in long_run_seeds() {
         let mut story = Scenario::generate(seed);

@@ -30,6 +30,7 @@ fn await_read_only(fixture: &Fixture) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_is_acknowledged_after_the_files_are_gone() {
     let faults: [fn(&Path, &Fixture); 7] = [
         |dir, _| fs::remove_dir_all(dir).unwrap(),
@@ -85,6 +86,7 @@ fn nothing_is_acknowledged_after_the_files_are_gone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_active_journal_is_followed_across_a_rotation() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();

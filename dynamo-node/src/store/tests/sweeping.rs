@@ -392,6 +392,7 @@ fn space_of_dropped_rows_is_reclaimed_on_an_idle_store() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();

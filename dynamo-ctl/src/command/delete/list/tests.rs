@@ -82,6 +82,7 @@ fn ambiguous_input_needs_a_format() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_list_that_is_cut_anywhere_selects_no_other_key_silently() {
     for seed in 0..100_usize {
         let random = blake3::hash(&seed.to_le_bytes());

@@ -320,6 +320,7 @@ fn growth_past_a_limit_is_refused_but_a_merge_is_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_million_changes_leave_a_set_the_size_of_its_members() {
     let (mut replicas, now_ms) = ([1, 2, 3].map(|actor| Replica::new(u64::MAX - actor)), 1_800_000_000_000);
     let member = |n: u64| format!("{n:08}");

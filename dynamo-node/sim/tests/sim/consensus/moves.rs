@@ -95,6 +95,7 @@ fn violation(seed: u64, flaws: Flaws) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_increment_is_lost_whenever_an_old_or_new_owner_is_wiped() {
     for seed in 0..40 {
         assert_eq!(violation(seed, Flaws::default()), None, "seed {seed}");

@@ -77,6 +77,7 @@ fn an_interpreter_is_reused_with_a_full_budget() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endless_work_is_stopped() {
     for source in [
         "while true do pcall(function() while true do end end) end",

@@ -6,7 +6,7 @@ use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Lab, await_until, disk};
 use serde_json::{Value, json};
 
-use super::backup::{ctl, rows};
+use super::shell::{ctl, rows};
 
 pub(super) const ONE_NODE: &[&str] = &["--nodes", "1", "--partitions", "8"];
 

@@ -5,8 +5,8 @@ use std::fs;
 use dynamo_testkit::Lab;
 use serde_json::json;
 
-use super::backup::ctl;
 use super::restore_settings::{ONE_NODE, import, run};
+use super::shell::ctl;
 
 #[test]
 fn a_list_deletes_no_other_key_silently() {

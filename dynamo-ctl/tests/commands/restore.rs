@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_testkit::{Lab, disk};
 use serde_json::{Value, json};
 
-use super::backup::{ctl, fill, records, rows, siblings, sorted_lines};
+use super::shell::{ctl, fill, records, rows, siblings, sorted_lines};
 
 fn run(lab: &Lab, lines: &[&str]) {
     lines.iter().for_each(|line| _ = ctl(lab, 0, line));

@@ -9,7 +9,7 @@ use dynamo_testkit::wait::TIMEOUT;
 use dynamo_testkit::{Cluster, Lab, await_until, own_network};
 use serde_json::json;
 
-use crate::backup::{ctl, rows};
+use crate::shell::{ctl, rows};
 
 /// Waits until a jq condition holds for the details of node-1.
 #[track_caller]
@@ -84,7 +84,6 @@ fn a_reload_applies_limits_names_the_rest_and_rejects_a_bad_file() {
 }
 
 #[test]
-#[ignore = "needs curl"]
 fn a_backup_is_remembered_and_resources_are_reported_without_descriptors() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
