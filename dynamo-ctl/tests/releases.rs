@@ -104,7 +104,7 @@ impl Releases {
         self.install(self.old());
         let mut bench = self.lab.command("dynamo-ctl");
         bench.args("bench --rate 100/s --reads 50 --value-size 200 --duration 30m --prefix load:".split(' '));
-        bench.args(["--timeout", LONG_TIMEOUT, "--progress", "json", "-o", "json"]);
+        bench.args(["--progress", "json", "-o", "json"]);
         Load(bench.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
     }
 
