@@ -36,7 +36,7 @@
 //! | `timeline` | request latencies |
 //!
 //! The only time limits are the client's timeout and each wait's. Latencies are printed but never asserted:
-//! `cargo test -p dynamo-node --test acceptance -- --nocapture`.
+//! `cargo test --workspace --test acceptance -- --nocapture`.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
