@@ -11,7 +11,7 @@ use roff::{Inline, Roff, bold, italic, roman};
 use crate::manual::verbatim;
 use crate::page::Page;
 
-/// Renders a man page. A link is shown as the name of its file.
+/// Renders a man page. A link is followed by the name of its file.
 pub fn page(name: &str, section: &str, text: &str) -> Page {
     linked_page(name, section, text, str::to_owned)
 }
@@ -27,8 +27,8 @@ pub fn linked_page(name: &str, section: &str, text: &str, reference: fn(&str) ->
                 let shown = match dest_url.split_once('#') {
                     _ if dest_url.contains("://") => format!("{label} ({dest_url})"),
                     Some(("", _)) => format!("*{label}*"),
-                    Some((file, _)) => format!("*{label}* in {}", reference(file)),
-                    None => reference(&dest_url),
+                    Some((file, _)) => format!("*{label}* ({})", reference(file)),
+                    None => format!("*{label}* ({})", reference(&dest_url)),
                 };
                 parser(&shown).for_each(|event| writer.inline(&event));
             }
@@ -186,7 +186,7 @@ mod tests {
             ("```sh\nt -x\n\nt\n```\na", ".nf\nt \\-x\n\nt\n.fi\n.RE\n.PP\na\n"),
             ("|K|V|\n|-|-|\n|`a`|b|\n\nc", ".TP\n\\fBa\\fR\nb\n.PP\nc\n"),
             ("|K|V|W|\n|-|-|-|\n|a|b|c|", ".TP\n\\fBa\\fR\nV: b\n.br\nW: c\n"),
-            ("[A](a), [B](a#b), [C](#c)", "\\fBa\\fR(7), \\fIB\\fR in \\fBa\\fR(7), \\fIC\\fR\n"),
+            ("[A](a), [B](a#b), [C](#c)", "\\fIA\\fR (\\fBa\\fR(7)), \\fIB\\fR (\\fBa\\fR(7)), \\fIC\\fR\n"),
             ("[A](https://a.example/#b)", "A (https://a.example/#b)\n"),
         ] {
             let page = linked_page("t", "7", markdown, |file| format!("`{file}`(7)"));
