@@ -94,9 +94,7 @@ impl Run {
                 "raced through a rebalance"
             }
             (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
-                self.await_status("all members are up", target, |status| {
-                    status.peers.iter().all(|peer| peer.liveness == Liveness::Up)
-                })?;
+                self.await_members(target)?;
                 self.administer(target, make_linearizable("lww"))?;
                 "raced through a conversion"
             }
@@ -149,6 +147,9 @@ impl Run {
 
     fn change_ring(&mut self, change: &PlanQuery) -> Result<(), Violation> {
         let member = self.target();
+        if matches!(change.changes.as_slice(), [Change::Leave { .. }]) {
+            self.await_members(member)?;
+        }
         // A member that has just restarted learns of waiting nodes by gossip.
         self.await_that("the change is staged", |run| {
             let stage = Command::Stage(change.clone());
@@ -180,6 +181,13 @@ impl Run {
             Some(Reply::Command(Ok(_))) => Ok(()),
             other => Err(self.violation(Check::Service, format!("an admin request got {other:?}"))),
         }
+    }
+
+    /// Waits until this node sees all others up. A restarted one can be ready before every peer has heard from it.
+    fn await_members(&mut self, machine: usize) -> Result<(), Violation> {
+        self.await_status("all members are up", machine, |status| {
+            status.peers.iter().all(|peer| peer.liveness == Liveness::Up)
+        })
     }
 
     fn await_status(

@@ -6,6 +6,7 @@ use dynamo_core::message::{AntiEntropyMessage, Body, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::setup::Setup;
+use shared::error::Failure;
 use shared::wire::control::Command;
 use shared::wire::plan::Change;
 
@@ -92,4 +93,25 @@ fn an_owner_verifies_few_old_copies_at_a_time() {
         sound_and_flawed(setup, |flaws| flaws.verifies_all_at_once = true, concurrent_verifications),
         [8, 24]
     );
+}
+
+/// The refusal is correct, so the simulated operator has to wait for the members after a restart.
+#[test]
+fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
+    let mut t = Cluster::of(4);
+    let leave = || vec![Change::Leave { node: name("n3") }];
+    t.node(3).stop();
+    t.advance(7_000);
+    t.hold(|from, to, _| (from, to) == (3, 4));
+    t.node(3).start();
+    let refused = t.change(4, leave());
+    assert!(
+        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("n3 is down")),
+        "{refused:?}"
+    );
+
+    super::release_all(&mut t);
+    t.advance(3_000);
+    let operation = t.change(4, leave()).unwrap();
+    assert!(t.await_operation(operation));
 }
