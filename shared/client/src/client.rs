@@ -129,6 +129,15 @@ impl Client {
         Ok(self.map())
     }
 
+    /// A map that has every change made before this call. It fails unless a node can reach half of the members.
+    #[doc(hidden)]
+    pub async fn confirmed_map(&self) -> Result<Arc<ClusterMap>, ClientError> {
+        let mut confirmed = Options::default();
+        confirmed.confirms_metadata = true;
+        self.inner.refresh(None, confirmed).await?;
+        Ok(self.map())
+    }
+
     /// Reads all siblings of a key. A missing key has no siblings, but still has a context.
     ///
     /// A counter is one sibling with its decimal value. A set or a map is an error: see [`types`](crate::types).
@@ -281,10 +290,7 @@ impl Client {
             return Ok((id, map));
         }
         // A node with stale metadata must not make an existing bucket look absent.
-        let mut confirmed = Options::default();
-        confirmed.confirms_metadata = true;
-        self.inner.refresh(None, confirmed).await?;
-        let map = self.map();
+        let map = self.confirmed_map().await?;
         if let Some((id, _)) = map.bucket_named(name) {
             return Ok((id, map));
         }
