@@ -1,5 +1,6 @@
 //! Confirmation of changes, by a prompt on a terminal or by a flag. An empty answer never confirms.
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, IsTerminal};
 
@@ -10,6 +11,13 @@ use crate::exit::Exit;
 use crate::output::Output;
 use crate::problem::Problem;
 use crate::stdio;
+
+/// Shows what a command is about to do, and to which cluster. It precedes any prompt, and `--yes` does not hide it.
+///
+/// `effect` continues the sentence "this will", as in "delete 3 keys from bucket carts".
+pub fn announce(output: &mut Output, cluster: impl Display, effect: &str) {
+    output.eprint(&[format!("cluster {cluster}: this will {effect}")]);
+}
 
 /// Confirmation of a destructive command.
 #[derive(Debug, Args)]
