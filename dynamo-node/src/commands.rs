@@ -1,11 +1,13 @@
 //! The `run`, `check` and `version` subcommands.
 
 use std::io::Write;
+use std::sync::Arc;
 
 use clap::CommandFactory;
 use tokio::runtime::Builder;
 
 use crate::cli::{Cli, ConfigArgs, RunArgs};
+use crate::context::RestartCheck;
 use crate::fatal::{Exit, FatalError};
 use crate::pid_file::PidFile;
 use crate::preflight::{self, Checked};
@@ -36,10 +38,14 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     let pid_file = config.pid_file.clone();
     let result = runtime.block_on(async {
         let mut signals = Signals::listen()?;
-        let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config))).await else {
+        let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config.clone()))).await else {
             return Ok(());
         };
         let daemon = started?;
+        daemon
+            .server
+            .start_check
+            .get_or_init(|| RestartCheck(Arc::new(move || preflight::check_restart(&config))));
         // Created last, so that the file's presence means that the node is listening.
         let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;
         signals.run(daemon).await

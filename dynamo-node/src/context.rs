@@ -22,6 +22,16 @@ use crate::observe::backups::Backups;
 use crate::observe::usage::UsageService;
 use crate::tls_state::TlsState;
 
+/// Checks whether the process would start with its current files. It blocks.
+#[derive(Clone)]
+pub(crate) struct RestartCheck(pub(crate) Arc<dyn Fn() -> Result<(), String> + Send + Sync>);
+
+impl std::fmt::Debug for RestartCheck {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("RestartCheck")
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct ServerContext {
     pub(crate) node: NodeId,
@@ -43,6 +53,7 @@ pub(crate) struct ServerContext {
     pub(crate) clients: Arc<Clients>,
     pub(crate) backups: Backups,
     pub(crate) configuration: watch::Sender<ConfigurationReport>,
+    pub(crate) start_check: OnceLock<RestartCheck>,
     pub(crate) usage: Arc<UsageService>,
     pub(crate) failing: Arc<Failing>,
     pub(crate) tls: TlsState,
@@ -67,6 +78,7 @@ impl ServerContext {
             lifecycle: Arc::new(Lifecycle::new()),
             backups: Backups::default(),
             configuration: watch::Sender::default(),
+            start_check: OnceLock::new(),
             usage: Arc::default(),
             failing: auditor.failing(),
             tls: TlsState::default(),

@@ -1,4 +1,4 @@
-//! The checks behind `dynamo-node check`. They change nothing, and work while the node is running.
+//! The checks behind `dynamo-node check` and `dynamo-ctl node restart`. They change nothing, and work while the node is running.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -14,6 +14,7 @@ use crate::daemon::{StartError, advertised, credentials};
 use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
 use crate::pid_file::{ClaimError, ClaimFailure};
+use crate::reload;
 use crate::store::{self, OpenError};
 
 /// The credentials and address that the node would start with.
@@ -29,22 +30,41 @@ pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
     check_with(config, credentials, node)
 }
 
+/// Checks the current files of this process, which was started with `running`.
+pub(crate) fn check_restart(running: &Config) -> Result<(), String> {
+    let config = if reload::is_rereadable(running) { reload::reread(running)? } else { running.clone() };
+    let own = running.gateway.addresses().chain(running.http.listen).chain([running.listen]);
+    let own: Vec<u16> = own.map(|address| address.port()).collect();
+    let (credentials, node) = credentials(&config.tls).map_err(|error| error.to_string())?;
+    let checked = check_holding(&config, credentials, node, |address| own.contains(&address.port()));
+    checked.map(drop).map_err(|error| error.cause)
+}
+
 /// Like [`check`], with credentials that are not on disk yet.
 pub(crate) fn check_with(
     config: &Config,
     credentials: Credentials,
     node: NodeId,
 ) -> Result<Checked, FatalError> {
+    let is_running = store::holder(&config.data_dir).is_some();
+    check_holding(config, credentials, node, |_| is_running)
+}
+
+/// `is_own` tells whether the running node holds an address, which is then free after a restart.
+fn check_holding(
+    config: &Config,
+    credentials: Credentials,
+    node: NodeId,
+    is_own: impl Fn(SocketAddr) -> bool,
+) -> Result<Checked, FatalError> {
     let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
     let advertised = advertised(config.advertise.as_ref(), config.listen)?;
-    // A running node holds its own addresses.
-    let is_running = store::holder(&config.data_dir).is_some();
-    let is_free = |bound: io::Result<()>| match bound {
-        Err(error) if is_running && error.kind() == ErrorKind::AddrInUse => Ok(()),
+    let is_free = |address, bound: io::Result<()>| match bound {
+        Err(error) if is_own(address) && error.kind() == ErrorKind::AddrInUse => Ok(()),
         bound => bound,
     };
     let addr = config.listen;
-    is_free(UdpSocket::bind(addr).map(drop)).map_err(|error| {
+    is_free(addr, UdpSocket::bind(addr).map(drop)).map_err(|error| {
         StartError::Address(match error.kind() {
             ErrorKind::AddrInUse => LinkError::AddressInUse { addr },
             _ => LinkError::CannotBind { addr, reason: error.to_string() },
@@ -52,10 +72,10 @@ pub(crate) fn check_with(
     })?;
     if let Some(address) = config.http.listen {
         let bound = |address: SocketAddr| TcpListener::bind(address).map(drop);
-        is_free(bound(address)).map_err(|source| StartError::Http { address, source })?;
+        is_free(address, bound(address)).map_err(|source| StartError::Http { address, source })?;
     }
     for address in config.gateway.addresses().filter(|_| !config.gateway.optional) {
-        is_free(TcpListener::bind(address).map(drop))
+        is_free(address, TcpListener::bind(address).map(drop))
             .map_err(|source| StartError::Gateway { address, source })?;
     }
     let dir = &config.data_dir;

@@ -49,17 +49,8 @@ impl LiveConfig {
     }
 
     async fn read(&self) -> Result<Config, String> {
-        let Some(path) = self.file.file.clone() else { return Ok(self.file.clone()) };
-        let advertise = self.file.advertise.clone().filter(|_| self.file.is_advertise_overridden);
-        let environment = self.file.environment.clone();
-        let read = tokio::task::spawn_blocking(move || {
-            // Reading a pipe again could block forever.
-            if path.metadata().is_ok_and(|metadata| !metadata.is_file()) {
-                return Err(format!("{} is not a regular file", path.display()));
-            }
-            Config::read_with(&path, advertise, &environment).map_err(|error| error.to_string())
-        });
-        read.await.map_err(|error| error.to_string())?
+        let file = self.file.clone();
+        tokio::task::spawn_blocking(move || reread(&file)).await.map_err(|error| error.to_string())?
     }
 
     /// Adopts the reloadable settings and reports all changes. Returns the names of those adopted.
@@ -99,4 +90,19 @@ impl LiveConfig {
         (report.settings, report.reload) = (self.running.settings(&self.file), reload);
         self.server.configuration.send_replace(report);
     }
+}
+
+/// Reading a pipe again could block forever.
+pub(crate) fn is_rereadable(config: &Config) -> bool {
+    !config.file.as_ref().is_some_and(|path| path.metadata().is_ok_and(|metadata| !metadata.is_file()))
+}
+
+/// Reads the configuration's file again, with the same command line and environment. It blocks.
+pub(crate) fn reread(config: &Config) -> Result<Config, String> {
+    let Some(path) = &config.file else { return Ok(config.clone()) };
+    if !is_rereadable(config) {
+        return Err(format!("{} is not a regular file", path.display()));
+    }
+    let advertise = config.advertise.clone().filter(|_| config.is_advertise_overridden);
+    Config::read_with(path, advertise, &config.environment).map_err(|error| error.to_string())
 }

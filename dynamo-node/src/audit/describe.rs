@@ -131,6 +131,11 @@ pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Descri
                 json!({ "install_certificate": { "serial": serial } }),
             )
         }
+        Command::Declare(declared) => {
+            let buckets = declared.buckets.iter().filter_map(|id| Some(&state?.buckets.get(id)?.name));
+            let fields = json!({ "settings": declared.settings, "buckets": buckets.collect::<Vec<_>>() });
+            ("record what the cluster file declares".to_owned(), json!({ "declare": fields }))
+        }
         Command::Reload => ("reload the configuration".to_owned(), json!({ "reload": {} })),
         _ => (format!("{command:?}"), json!(command)),
     }

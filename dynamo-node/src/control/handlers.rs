@@ -6,11 +6,12 @@ use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::balance::LoadReport;
 use shared::wire::control::{Query, QueryResult, Report};
+use shared::wire::node::StartCheck;
 use tokio::task::spawn_blocking;
 
 use super::{PendingCommand, Turn};
 use crate::audit::Caller;
-use crate::context::ServerContext;
+use crate::context::{RestartCheck, ServerContext};
 use crate::inbox::ReportTo;
 use crate::observe::archiver::Archiver;
 use crate::observe::process;
@@ -23,6 +24,14 @@ pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
         Query::Renewal => to.send(
             server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
         ),
+        Query::StartCheck => {
+            let Some(RestartCheck(check)) = server.start_check.get().cloned() else {
+                return to.send(Err(waiting(server)));
+            };
+            spawn_blocking(move || {
+                to.send(Ok(Report::StartCheck(StartCheck { error: check().err() })));
+            });
+        }
         &Query::Audit { after, limit } => {
             let auditor = server.auditor.clone();
             spawn_blocking(move || {

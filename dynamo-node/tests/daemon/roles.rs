@@ -45,6 +45,8 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 7] {
         Query::Status,
         Query::Node,
         Query::Configuration,
+        Query::StartCheck,
+        Query::Declarations,
         Query::Background,
         Query::Conditional,
         Query::Clients,

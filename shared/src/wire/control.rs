@@ -16,14 +16,14 @@ use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
 use super::conflict::{ConflictsAsked, ConflictsPage};
 use super::hint::HintsView;
-use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest};
+use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest, StartCheck};
 use super::operation::Transfer;
 use super::options::TokenOptions;
 use super::plan::{Change, Objective, Plan, Proposal};
 use super::protocol::{MessageSince, Protocol, UnitSince};
 use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
-use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig};
+use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig, Declarations};
 use super::slowlog::{SlowLogPage, SlowLogQuery};
 use super::status::Whoami;
 use super::telemetry::{Page, Since};
@@ -150,6 +150,14 @@ pub enum Query {
     #[doc(hidden)]
     #[serde(with = "UnitSince::<4>")]
     Renewal,
+    /// What cluster files have declared.
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<5>")]
+    Declarations,
+    /// Runs the node's start-up checks on its files as they are now, without side effects.
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<5>")]
+    StartCheck,
 }
 
 /// The result of a [`Query`].
@@ -224,6 +232,12 @@ pub enum Report {
     /// The response to [`Query::Renewal`].
     #[doc(hidden)]
     Renewal(#[serde(with = "MessageSince::<4>")] RenewalRequest),
+    /// The response to [`Query::Declarations`].
+    #[doc(hidden)]
+    Declarations(#[serde(with = "MessageSince::<5>")] Declarations),
+    /// The response to [`Query::StartCheck`].
+    #[doc(hidden)]
+    StartCheck(#[serde(with = "MessageSince::<5>")] StartCheck),
 }
 
 /// The response to a [`Query`].
@@ -252,6 +266,7 @@ from_report! { |contents| contents;
     Clients: ClientsReport, SlowLog: SlowLogPage, Replication: ReplicationReport, Proposals: Vec<Proposal>,
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
+    Declarations: Declarations, StartCheck: StartCheck,
 }
 
 from_report! { |boxed| *boxed;
@@ -415,6 +430,9 @@ pub enum Command {
     /// Makes the node store and use this PEM certificate, with the key of [`Query::Renewal`].
     #[doc(hidden)]
     InstallCertificate(#[serde(with = "MessageSince::<4>")] String),
+    /// Replaces the record of what cluster files have declared.
+    #[doc(hidden)]
+    Declare(#[serde(with = "MessageSince::<5>")] Declarations),
 }
 
 impl Command {

@@ -68,6 +68,10 @@ pub(super) fn draft(
         }
         Command::RevokeToken(name) => access::revoke(next, name)?,
         &Command::FinishUpgrade(to) => upgrade::finish(cx, view, next, to)?,
+        Command::Declare(declarations) => {
+            next.declarations.clone_from(declarations);
+            Done::Set { version }
+        }
         _ => return Err(Failure::Malformed { reason: "unsupported command".to_owned() }),
     })
 }
@@ -96,6 +100,7 @@ pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Comman
         }
         (Command::RevokeToken(name), _) => !access::exists(state, name),
         (&Command::FinishUpgrade(to), _) => state.protocol >= to,
+        (Command::Declare(declarations), _) => state.declarations == *declarations,
         _ => false,
     }
 }

@@ -89,6 +89,7 @@ fn report(
         (Query::Ring, _) => Report::Ring(Box::new(cluster::ring(state))),
         (Query::Replication, _) => Report::Replication(state.replication_report()),
         (Query::Settings, _) => Report::Settings(state.config()),
+        (Query::Declarations, _) => Report::Declarations(state.declarations.clone()),
         (Query::Buckets, _) => Report::Buckets(
             state.buckets.keys().filter_map(|&id| Some((id, state.bucket_config(id)?))).collect(),
         ),

@@ -27,6 +27,7 @@ use shared::wire::operation::Operation;
 use shared::wire::options::TokenOptions;
 use shared::wire::plan::Staged;
 use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
+use shared::wire::settings::Declarations;
 use shared::wire::types::CollectionLimits;
 
 use crate::ring::Ring;
@@ -160,6 +161,9 @@ pub struct ClusterState {
     /// The limits that differ from the default. Use [`Self::collection_limits_of`].
     #[serde(with = "DemandSince::<4>")]
     pub collection_limits: BTreeMap<BucketId, CollectionLimits>,
+    /// Kept for `dynamo-ctl apply`. Nodes do not act on it.
+    #[serde(with = "DemandSince::<5>")]
+    pub declarations: Declarations,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -235,6 +239,7 @@ impl From<InitialState> for ClusterState {
             reassignments: Vec::new(),
             load: Vec::new(),
             no_primary_zones: BTreeSet::new(),
+            declarations: Declarations::default(),
             collection_limits: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),

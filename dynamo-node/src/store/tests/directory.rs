@@ -92,11 +92,18 @@ fn the_first_incompatible_row_raises_the_format() {
     persisted.metadata = Arc::new(metadata);
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
-    assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
+    assert!(format().starts_with("dynamo-store 8\n"), "{}", format());
     drop(fixture);
 
     // `FORMAT` may disagree with the rows after a crash between the two writes, or after a manual edit.
-    for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-store 6", "dynamo-store 7", "dynamo-\u{0}"] {
+    for line in [
+        "dynamo-store 4",
+        "dynamo-store 5",
+        "dynamo-store 6",
+        "dynamo-store 7",
+        "dynamo-store 8",
+        "dynamo-\u{0}",
+    ] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
         let fixture = open(dir.path(), unlimited()).unwrap();
@@ -105,7 +112,7 @@ fn the_first_incompatible_row_raises_the_format() {
             (Recovery::Intact, Some(&persisted)),
             "{line}"
         );
-        assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
+        assert!(format().starts_with("dynamo-store 8\n"), "{}", format());
     }
 }
 
