@@ -60,7 +60,8 @@ impl Subcommand for ConflictList {
         "dynamo-ctl conflict list",
         "dynamo-ctl conflict list --all-buckets --older-than 1h",
         "dynamo-ctl conflict list --prefix cart: --siblings-min 3 -o wide",
-        "dynamo-ctl conflict list -o name -0 | xargs -0 -n1 dynamo-ctl conflict show --",
+        "dynamo-ctl conflict list -b default -o name -0 | xargs -0 -n1 dynamo-ctl conflict show -b default --",
+        "dynamo-ctl conflict list --all-buckets --jq '.items | length'",
         "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --newest --yes",
     ];
 
