@@ -34,10 +34,21 @@ pub struct App {
     pub if_interrupted: Option<String>,
     /// Lets a command finish its work in flight after Ctrl-C.
     pub interrupt: Interrupt,
+    pub(crate) intent: Intent,
+    /// Whether the last view of the cluster could not be confirmed; see `members::freshness`.
+    pub(crate) may_be_stale: bool,
     matches: ArgMatches,
     connections: Vec<Connection>,
     /// The observer for the profile's addresses, cached so that repeated polls reuse its connections.
     observer: Option<Observer>,
+}
+
+/// What a command line may do to the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Intent {
+    Read,
+    DryRun,
+    Change,
 }
 
 /// Where a setting came from.
@@ -74,6 +85,8 @@ impl App {
             output,
             if_interrupted: None,
             interrupt: Interrupt::default(),
+            intent: Intent::Read,
+            may_be_stale: false,
             matches: matches.clone(),
             connections: Vec::new(),
             observer: None,
@@ -103,10 +116,18 @@ impl App {
     /// The options that point a suggested command at the same cluster. Each starts with a space.
     pub fn cluster_options(&self) -> String {
         let config = self.global.config.as_ref().filter(|_| self.origin("config") == Origin::Flag);
-        let profile = self.global.profile.as_ref().filter(|_| self.origin("profile") == Origin::Flag);
+        let profile = self.global.profile.as_ref().filter(|_| self.origin("profile") != Origin::Environment);
         let config =
             config.map(|file| format!(" --config {}", dynamo_client::shell::quoted(&file.to_string_lossy())));
         config.into_iter().chain(profile.map(|name| format!(" --profile {name}"))).collect()
+    }
+
+    /// Adds those options to every command that a note or an error suggests.
+    pub(crate) fn aim_advice(&mut self) {
+        let options = self.cluster_options();
+        if !options.is_empty() && self.profile().is_ok() {
+            self.output.cluster_options = options;
+        }
     }
 
     /// The timeout of network requests.
@@ -220,6 +241,7 @@ impl App {
 
     /// Connects for administration, starting from `addresses`.
     pub async fn administrator_at(&mut self, addresses: &[String]) -> Result<Administrator, Stop> {
+        debug_assert!(self.intent != Intent::DryRun, "a dry run must not send commands");
         self.check_may_change()?;
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(Plane::Admin)?;

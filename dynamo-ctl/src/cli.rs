@@ -8,11 +8,12 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use dynamo_handouts::Page;
 
-use crate::app::App;
+use crate::app::{App, Intent};
 use crate::command::TASKS;
 use crate::exit::Exit;
 use crate::global::Global;
 use crate::manual;
+use crate::members::freshness::doubt_absence;
 use crate::problem::Stop;
 use crate::subcommand::{AnySubcommand, Effect, Entry, EntryKind};
 use crate::watch::{self, WatchOptions};
@@ -129,6 +130,7 @@ pub(crate) struct Invocation {
     /// The subcommand's effect with these arguments.
     pub(crate) effect: Effect,
     pub(crate) subcommand: Box<dyn AnySubcommand>,
+    intent: Intent,
     entry: &'static Entry,
     watching: WatchOptions,
 }
@@ -153,7 +155,20 @@ impl Invocation {
                     };
                     let is_dry_run = matches!(matches.try_get_one("dry_run"), Ok(Some(true)));
                     let effect = if is_dry_run || subcommand.is_read_only() { Effect::Reads } else { effect };
-                    return Ok(Self { global, name: names.join(" "), effect, subcommand, entry, watching });
+                    let intent = match effect {
+                        _ if is_dry_run => Intent::DryRun,
+                        Effect::Changes(_) | Effect::Streams(_) => Intent::Change,
+                        _ => Intent::Read,
+                    };
+                    return Ok(Self {
+                        global,
+                        name: names.join(" "),
+                        effect,
+                        subcommand,
+                        intent,
+                        entry,
+                        watching,
+                    });
                 }
             }
         }
@@ -162,10 +177,11 @@ impl Invocation {
 
     /// Runs the subcommand once, or repeatedly with `--watch` or `--until`.
     pub(crate) async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        app.intent = self.intent;
         let result = if self.watching.is_enabled() {
             watch::run(&self.watching, &*self.subcommand, app).await
         } else {
-            self.subcommand.run(app).await
+            self.subcommand.run(app).await.map_err(|stop| doubt_absence(app, stop))
         };
         let status = match &result {
             Ok(status) => *status,

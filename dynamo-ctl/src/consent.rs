@@ -1,4 +1,4 @@
-//! Confirmation of changes, by a prompt on a terminal or by a flag. An empty answer never confirms.
+//! Announces changes, and has them confirmed by a prompt on a terminal or by a flag. An empty answer never confirms.
 
 use std::fmt::Display;
 use std::fs::File;
@@ -6,17 +6,27 @@ use std::io::{self, BufRead, BufReader, IsTerminal};
 
 use clap::Args;
 use shared::id::Name;
+use shared::key::Key;
 
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::problem::Problem;
 use crate::stdio;
+use crate::text::preview;
 
 /// Shows what a command is about to do, and to which cluster. It precedes any prompt, and `--yes` does not hide it.
 ///
 /// `effect` continues the sentence "this will", as in "delete 3 keys from bucket carts".
 pub fn announce(output: &mut Output, cluster: impl Display, effect: &str) {
     output.eprint(&[format!("cluster {cluster}: this will {effect}")]);
+    output.has_announced = true;
+}
+
+/// Like [`announce`], for the one key that the command names. Scripts run such commands in loops, so only a terminal shows it.
+pub fn announce_key(output: &mut Output, cluster: &Name, action: &str, bucket: &Name, key: &Key) {
+    if output.is_interactive {
+        announce(output, cluster, &format!("{action} `{}` in bucket {bucket}", preview(key.as_bytes(), 80)));
+    }
 }
 
 /// Confirmation of a destructive command.

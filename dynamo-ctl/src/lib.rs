@@ -8,7 +8,7 @@
 //! | [`members`], [`lookup`] | queries the cluster through any member; finds a node by name or id |
 //! | `survey` | collects the cluster state for health checks |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
-//! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
+//! | `change`, [`consent`] | checks the output options before a change; announces it, and asks for confirmation |
 //! | `compat` | reads the fields that released messages carry as text |
 //! | `remote` | rejects paths that name a remote location |
 //! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; iterates over a paged list |
@@ -100,6 +100,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     }
     log_to_stderr(global.verbose);
     let mut app = App::new(cli::command, global.clone(), &matches, output);
+    app.aim_advice();
     let mut runtime = if invocation.subcommand.is_parallel() {
         tokio::runtime::Builder::new_multi_thread()
     } else {

@@ -4,6 +4,7 @@
 //! members.
 
 mod commands;
+pub(crate) mod freshness;
 mod queries;
 
 use std::fmt::Display;
@@ -17,7 +18,7 @@ use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use shared::wire::node::NodeReport;
 use shared::wire::operation::{Operation, Transfer};
 
-use crate::app::{App, peer_cache};
+use crate::app::{App, Intent, peer_cache};
 use crate::exit::Exit;
 use crate::lookup;
 use crate::problem::{Problem, Stop};
@@ -28,20 +29,26 @@ pub struct Members {
     pub view: ClusterView,
     observer: Observer,
     order: Vec<SocketAddr>,
+    /// The nodes whose views were compared.
+    responders: Vec<SocketAddr>,
 }
 
 impl Members {
-    /// Queries every address of the profile and keeps the newest view.
+    /// Queries every address of the profile and keeps the newest view. A command that changes something also confirms it.
     pub async fn find(app: &mut App) -> Result<Self, Stop> {
         let observer = app.observer().await?;
-        Self::ask(observer).await
+        let mut members = Self::ask(observer).await?;
+        if app.intent != Intent::Read {
+            app.may_be_stale = !Box::pin(members.confirm(app)).await;
+        }
+        Ok(members)
     }
 
     async fn ask(observer: Observer) -> Result<Self, Stop> {
         let (view, answered) = observer.newest_cluster(observer.addresses()).await?;
         peer_cache(view.cluster).meet(lookup::serving(&view.nodes).map(|node| node.address));
-        let order = order(answered, observer.addresses(), &view);
-        Ok(Self { view, observer, order })
+        let order = order(answered.clone(), observer.addresses(), &view);
+        Ok(Self { view, observer, order, responders: answered })
     }
 
     /// Like [`Self::find`], for commands that query every member's status. `within` limits each request,
@@ -54,8 +61,8 @@ impl Members {
     /// Fetches the view again from all known nodes, so that any of them may have failed.
     pub async fn refresh(&mut self) -> Result<(), Problem> {
         let (view, answered) = self.observer.newest_cluster(&self.order).await?;
-        self.order = order(answered, &self.order, &view);
-        self.view = view;
+        self.order = order(answered.clone(), &self.order, &view);
+        (self.view, self.responders) = (view, answered);
         Ok(())
     }
 

@@ -52,6 +52,10 @@ pub struct Output {
     pub fields: Vec<String>,
     /// The `--jq` filter.
     pub filter: Option<Filter>,
+    /// The options that point a suggested command at this command's cluster.
+    pub(crate) cluster_options: String,
+    /// Whether the command has shown its effect; see [`crate::consent::announce`].
+    pub(crate) has_announced: bool,
     frame: Option<Frame>,
     colour: bool,
     verbose: bool,
@@ -70,6 +74,8 @@ impl Output {
             shape: Shape::default(),
             fields: Vec::new(),
             filter: None,
+            cluster_options: String::new(),
+            has_announced: false,
             frame: None,
             colour: is_coloured(colour, is_terminal, |name| std::env::var(name).ok()),
             verbose,
@@ -258,7 +264,7 @@ impl Output {
 
     /// Writes lines to standard error without a prefix, such as progress or the details before a prompt.
     pub fn eprint(&mut self, lines: &[String]) {
-        self.write_err(&lines.iter().map(|line| safe(line) + "\n").collect::<String>());
+        self.write_err(&lines.iter().map(|line| safe(&self.aimed(line)) + "\n").collect::<String>());
     }
 
     fn write_err(&mut self, text: &str) {
@@ -284,7 +290,21 @@ impl Output {
 
     /// Writes a `note:` line to standard error.
     pub fn note(&mut self, text: &str) {
-        self.write_err(&format!("note: {}\n", safe(text)));
+        self.write_err(&format!("note: {}\n", safe(&self.aimed(text))));
+    }
+
+    /// Adds the cluster's options to the commands in a text. Without them, advice would act on the current profile.
+    pub(crate) fn aimed(&self, text: &str) -> String {
+        let mut pieces = text.split_inclusive("`dynamo-ctl");
+        let mut aimed = pieces.next().unwrap_or_default().to_owned();
+        for piece in pieces {
+            let command = piece.split('`').next().unwrap_or_default();
+            if command.starts_with(' ') && !command.contains("--profile") && !command.contains("--config") {
+                aimed.push_str(&self.cluster_options);
+            }
+            aimed.push_str(piece);
+        }
+        aimed
     }
 
     /// Writes a note after Ctrl-C. On a terminal, it first ends the unfinished line.
@@ -305,6 +325,8 @@ impl Output {
     /// Prints an error as up to three lines, or as one JSON object. A terminal also shows the code for
     /// `explain`.
     pub fn problem(&mut self, problem: &Problem) {
+        let aimed = |text: &Option<String>| text.as_deref().map(|text| self.aimed(text));
+        let problem = Problem { cause: aimed(&problem.cause), hint: aimed(&problem.hint), ..problem.clone() };
         let text = if self.format.is_some_and(Format::is_json) {
             escape_json_controls(&problem.to_json()).into_owned() + "\n"
         } else {

@@ -8,6 +8,7 @@ use shared::wire::cluster::NodeView;
 use shared::wire::control::Command;
 use shared::wire::status::Liveness;
 
+use super::freshness::check_may_send;
 use super::{Members, node_error, unexpected_response};
 use crate::app::App;
 use crate::compat::split_hint;
@@ -27,6 +28,7 @@ impl Members {
     /// Sends a command to one member. If the response is lost, it is not retried, and the hint names the
     /// subcommands in `shown_by`, which show whether it was applied.
     pub async fn command(&self, app: &mut App, command: &Command, shown_by: &[&str]) -> Result<Done, Stop> {
+        check_may_send(app, command)?;
         let addresses: Vec<String> = self.order.iter().map(ToString::to_string).collect();
         app.administrator_at(&addresses).await?.command(&self.order, command).await.map_err(|error| {
             let mut problem = split_hint(error.into());

@@ -37,6 +37,8 @@ pub(crate) fn captured(format: Option<Format>, is_terminal: bool) -> (Output, Pa
         shape: Shape::default(),
         fields: Vec::new(),
         filter: None,
+        cluster_options: String::new(),
+        has_announced: false,
         frame: None,
         colour: false,
         verbose: false,

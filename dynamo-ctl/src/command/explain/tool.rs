@@ -19,6 +19,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Check whether standard output goes to a full disk.",
     ),
     entry(
+        "stale-view",
+        "The command found nothing to act on, but too few members respond to confirm that.",
+        UNCHANGED,
+        "Retry when at least half of the members are reachable.",
+    ),
+    entry(
         "mend-failed",
         "A command run by `doctor --fix` failed.",
         "Earlier steps were not rolled back.",

@@ -40,7 +40,7 @@ impl Subcommand for HintSend {
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
         let kept = HintReports::read(&members, self.from.as_ref()).await?;
         let mut lines = DeliveryRow::all(&members, &kept, owner);
-        if lines.is_empty() {
+        if lines.is_empty() && kept.silent.is_empty() {
             app.output.note("no pending hints");
         }
         if !self.dry_run && !lines.is_empty() {

@@ -6,6 +6,7 @@ use shared::wire::replication::PlanQuery;
 use crate::command::plan::file;
 use crate::command::plan::staging::{plan_with, stage_all, staged};
 use crate::form::change::{ChangeForm, StagedForm, describe};
+use crate::members::freshness::require_current;
 use crate::prelude::*;
 
 /// Stage the changes in a plan file.
@@ -37,6 +38,7 @@ impl Subcommand for PlanApply {
         let members = Members::find(app).await?;
         file::check(&plan, &members.view)?;
         if is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
+            require_current(app)?;
             app.output.note("these changes are already staged; see `dynamo-ctl plan show`");
             return Ok(Exit::Ok);
         }
