@@ -11,6 +11,7 @@ use crate::command::backup::throttle::Limits;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{WriteReport, condition, print_dry_run, write_if};
+use crate::consent::announce_key;
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
@@ -113,6 +114,7 @@ impl Subcommand for Delete {
             return print_dry_run(&mut app.output, "delete", location, 0).map_err(Stop::from);
         }
         let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;
+        announce_key(&mut app.output, &client.map().name, "delete", bucket, &key);
         if let Some(version) = self.if_match {
             return write_if(app, &client, bucket, &key, version.into(), Operation::Delete, context_file)
                 .await;

@@ -1,6 +1,7 @@
 //! Options shared by the data commands: bucket, key encoding and quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use dynamo_client::shell::quoted;
 use dynamo_client::{Client, ClientError, GetOptions};
@@ -203,6 +204,12 @@ impl KeyLocation {
 /// Looks up a bucket and its id by name.
 pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &'a Bucket), Problem> {
     map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))
+}
+
+/// The client's map. If it lacks the bucket, it is confirmed first, because it may come from a stale node.
+pub(super) async fn map_with(client: &Client, bucket: &Name) -> Result<Arc<ClusterMap>, Problem> {
+    let map = client.map();
+    Ok(if map.bucket_named(bucket).is_some() { map } else { client.confirmed_map().await? })
 }
 
 /// Asks the fastest member which buckets are linearizable. `None` if it cannot tell.

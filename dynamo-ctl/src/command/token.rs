@@ -17,7 +17,7 @@ use crate::command::bucket::set::configure;
 use crate::command::cert::authority::random;
 use crate::command::client::reports::Reports;
 use crate::command::place::unknown_bucket;
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 use crate::subcommand::{Entry, group, subcommand};
 
@@ -250,12 +250,9 @@ impl Subcommand for TokenRevoke {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
         require_token(&members, name).await?;
         if !dry_run {
-            confirm_or_prompt(
-                &mut app.output,
-                self.yes,
-                &format!("revoke access for every application that uses {name}?"),
-            )
-            .await?;
+            let effect = format!("revoke access for every application that uses {name}");
+            announce(&mut app.output, &members.view.name, &effect);
+            confirm_or_prompt(&mut app.output, self.yes, "revoke it?").await?;
             members.apply(app, &Command::RevokeToken(name.clone()), &["token list"]).await?;
         }
         let line = format!("the token {name} {} revoked", if dry_run { "would be" } else { "is" });

@@ -101,7 +101,7 @@ async fn hint_drop_requires_confirmation_and_reports_leftovers() {
     set_hints(&fixture, hint_views([2, 7], &[]));
     let unconfirmed = fixture.run("hint drop --owner node-3 --from node-1").await;
     assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
-    assert!(unconfirmed.err.contains("copies 2 hints for node-3 to the other replicas"), "{unconfirmed:?}");
+    assert!(unconfirmed.err.contains("copy 2 hints for node-3 to the other replicas"), "{unconfirmed:?}");
     let answers = fixture.run("hint drop --owner node-2 --confirm=node-2").await;
     assert_eq!(answers.code, 9, "{answers:?}");
     assert!(answers.err.contains("`dynamo-ctl hint send --owner node-2`"), "{answers:?}");

@@ -363,7 +363,10 @@ async fn quarantine_drop_requires_confirmation() {
     let refused = fixture.run("repair quarantine drop --all --yes").await;
     assert_eq!(refused.code, 3, "{refused:?}");
     assert!(
-        refused.err.starts_with("error: 2 of 2 keys still quarantined\ncause: `a`: the store is busy"),
+        refused.err.starts_with(
+            "cluster prod: this will permanently delete 2 keys from quarantine\n\
+             error: 2 of 2 keys still quarantined\ncause: `a`: the store is busy"
+        ),
         "{refused:?}"
     );
 }

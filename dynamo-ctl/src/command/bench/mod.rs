@@ -29,7 +29,7 @@ use self::report::{BenchHead, BenchPlan, BenchProgress, rows};
 use self::timeline::Timeline;
 use crate::command::bench::report::BenchRow;
 use crate::command::cert::authority::random;
-use crate::command::place::{Place, WriteArgs, known};
+use crate::command::place::{Place, WriteArgs, known, map_with};
 use crate::dump::pace;
 use crate::prelude::*;
 use crate::progress::rate::Rate;
@@ -161,7 +161,7 @@ impl Subcommand for Bench {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let client = app.client_for_writes(self.dry_run).await?;
-        let map = client.map();
+        let map = map_with(&client, &self.place.bucket).await?;
         let (_, bucket) = known(&map, &self.place.bucket)?;
         let max = bucket.value_bytes_max.unwrap_or(map.value_bytes_max);
         let longest = *self.value_size.0.end();
@@ -173,19 +173,19 @@ impl Subcommand for Bench {
         if self.dry_run {
             return self.print_dry_run(app, &load).await;
         }
+        app.interrupt.handle();
+        let mut display = Display::new(self.progress.quiet_unless_terminal(), &app.output);
+        if !self.no_fill && self.check_ownership(app, &mut display, &load).await? {
+            app.output.interrupted("nothing was written yet");
+            return Ok(Exit::Interrupted);
+        }
         // Fail on unwritable output files before loading the cluster.
         if let Some(path) = &self.hdr {
             fs::write(path, "").map_err(|error| Problem::file("write", path, &error))?;
         }
         let recorder = Arc::new(Recorder::new(self.timeline.as_deref().map(Timeline::begin).transpose()?));
-        app.interrupt.handle();
-        let mut display = Display::new(self.progress.quiet_unless_terminal(), &app.output);
         let mut is_interrupted = false;
         if !self.no_fill {
-            if self.check_ownership(app, &mut display, &load).await? {
-                app.output.interrupted("nothing was written yet");
-                return Ok(Exit::Interrupted);
-            }
             let filled = self.each_key(app, &mut display, &load, Phase::Fill).await;
             if filled.is_err() {
                 display.clear();

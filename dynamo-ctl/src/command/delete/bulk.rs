@@ -7,8 +7,8 @@ use shared::token::Token;
 use super::{Delete, selection};
 use crate::command::audit::record_deletion;
 use crate::command::backup::throttle::Throttle;
-use crate::command::place::known;
-use crate::consent::confirm_on_tty;
+use crate::command::place::{known, map_with};
+use crate::consent::{announce, confirm_on_tty};
 use crate::prelude::*;
 
 /// Abort after this many failures, since the cause is then unlikely to be specific to the keys.
@@ -51,7 +51,7 @@ impl Summary {
 impl Delete {
     pub(super) async fn run_bulk(&self, app: &mut App) -> Result<Exit, Stop> {
         let (client, name) = (app.client_for_writes(self.dry_run).await?, &self.place.bucket);
-        let map = client.map();
+        let map = map_with(&client, name).await?;
         let (id, bucket) = known(&map, name)?;
         map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
         let mut keys = match (&self.from, &self.prefix) {
@@ -102,8 +102,12 @@ impl Delete {
             app.output.note("until all nodes run release 0.3, a concurrent write to this last-writer-wins bucket may be deleted too");
         }
         if !self.dry_run {
-            let question = format!("delete {selected} from bucket {} of {}?", self.place.bucket, map.name);
-            confirm_on_tty(&mut app.output, self.yes, &question).await?;
+            announce(
+                &mut app.output,
+                &map.name,
+                &format!("delete {selected} from bucket {}", self.place.bucket),
+            );
+            confirm_on_tty(&mut app.output, self.yes, &format!("delete {selected}?")).await?;
             let prefix = self.prefix.as_ref().and_then(|prefix| self.place.key_encoding.decode(prefix).ok());
             record_deletion(app, &self.place.bucket, prefix.as_deref(), keys.len() as u64).await;
             app.if_interrupted = Some(RESUME.to_owned());

@@ -3,7 +3,7 @@
 use dynamo_client::findings::{Check, Diagnosis, Risk, Step};
 use tokio::process::Command;
 
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 #[derive(Debug, Args)]
@@ -46,6 +46,8 @@ impl FixOptions {
         app.output.note(&format!("{} [{}]", finding.what, finding.code));
         if let Some(risk) = finding.risk {
             app.check_may_change()?;
+            let cluster = Members::find(app).await?.view.name;
+            announce(&mut app.output, cluster, &format!("fix {}", finding.code));
             own.iter().for_each(|step| app.output.note(&format!("  will run: {}", step.line(&ctl))));
             let (is_given, words, flag) = match risk {
                 Risk::Reversible(words) => (self.yes, words, "--yes".to_owned()),

@@ -2,7 +2,7 @@
 
 use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, check_outcomes, follow};
 use crate::command::hint::read::{HintReports, owner_state};
-use crate::consent::Confirm;
+use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 use crate::progress::Mode;
 
@@ -50,12 +50,12 @@ impl Subcommand for HintDrop {
         // The owner is expected to be unreachable, and any hints that it holds are for other nodes.
         kept.silent.retain(|(node, _)| node.node != owner.node);
         let mut lines = DeliveryRow::all(&members, &kept, Some(owner.node));
-        if lines.is_empty() {
+        if lines.is_empty() && kept.silent.is_empty() {
             app.output.note(&format!("no hints for {}", owner.name));
         }
         if !self.dry_run && !lines.is_empty() {
             let hints: u64 = lines.iter().map(|line| line.before).sum();
-            app.output.eprint(&[self.warning(&owner, hints)]);
+            announce(&mut app.output, &members.view.name, &self.effect(&owner, hints));
             self.confirm.wait(&mut app.output, &owner.name).await?;
             self.drop_hints(app, &members, &kept, &owner, &mut lines).await?;
         }
@@ -71,16 +71,14 @@ impl Subcommand for HintDrop {
 }
 
 impl HintDrop {
-    fn warning(&self, owner: &NodeView, hints: u64) -> String {
+    fn effect(&self, owner: &NodeView, hints: u64) -> String {
         let (hints, name) = (count(hints, "hint"), &owner.name);
         if self.accept_loss {
             format!(
-                "this drops {hints} for {name} without confirmation from other replicas: acknowledged writes with no other copy will be LOST."
+                "drop {hints} for {name} without confirmation from other replicas: acknowledged writes with no other copy will be LOST"
             )
         } else {
-            format!(
-                "this copies {hints} for {name} to the other replicas, and drops those that W replicas confirm."
-            )
+            format!("copy {hints} for {name} to the other replicas, and drop those that W replicas confirm")
         }
     }
 

@@ -8,7 +8,7 @@ use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
 use crate::command::plan::staging::{plan_with, stage};
-use crate::consent::Confirm;
+use crate::consent::{Confirm, announce};
 use crate::form::change::StagedForm;
 use crate::lookup;
 use crate::prelude::*;
@@ -183,6 +183,7 @@ async fn confirm_loss(
     confirm: &Confirm,
 ) -> Result<(), Problem> {
     let plan = plan_with(members, PlanQuery::new(vec![change.clone()], None)).await?.plan;
+    announce(&mut app.output, &members.view.name, &format!("stage the removal of {node}"));
     app.output.eprint(&[
         format!(
             "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."

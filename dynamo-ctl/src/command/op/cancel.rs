@@ -1,6 +1,7 @@
 //! `op cancel`: rolls back a running operation.
 
 use crate::command::op::show::print;
+use crate::consent::announce;
 use crate::form::operation::OperationForm;
 use crate::prelude::*;
 
@@ -50,6 +51,7 @@ impl Subcommand for OpCancel {
             app.output.note(&format!("would cancel: {what}"));
             return Ok(Exit::Ok);
         }
+        announce(&mut app.output, &members.view.name, &format!("cancel operation {id}"));
         let Done::Cancelling { version } =
             members.command(app, &Command::Cancel { operation: id }, &["plan show", "op list"]).await?
         else {

@@ -1,6 +1,8 @@
 //! `plan clear`: discards staged changes.
 
+use crate::consent::announce;
 use crate::form::change::{StagedForm, staged};
+use crate::members::freshness::require_current;
 use crate::prelude::*;
 
 /// Discard staged changes.
@@ -26,14 +28,17 @@ impl Subcommand for PlanClear {
         let members = Members::find(app).await?;
         let mut items = chosen(staged(&members.view, &members.replication().await?), &self.numbers)?;
         if items.is_empty() {
+            require_current(app)?;
             app.output.note("nothing is staged");
             return Ok(Exit::Ok);
         }
         let mut lines = vec!["would discard:".to_owned()];
         if !self.dry_run {
-            let done = members
-                .command(app, &Command::Clear { numbers: self.numbers.clone() }, &["plan show", "op list"])
-                .await?;
+            let effect = format!("discard {}", count(items.len() as u64, "staged change"));
+            announce(&mut app.output, &members.view.name, &effect);
+            // An empty list would also discard what someone else has staged since.
+            let numbers = items.iter().map(|item| item.number).collect();
+            let done = members.command(app, &Command::Clear { numbers }, &["plan show", "op list"]).await?;
             if let Done::Cleared { numbers, .. } = done {
                 items.retain(|item| numbers.contains(&item.number));
             }

@@ -8,7 +8,7 @@ use shared::wire::status::Liveness;
 use crate::command::op::wait::{WaitArgs, wait};
 use crate::command::plan::staging::{has_plan, plan_with, staged, staged_plan};
 use crate::command::plan::{file, report};
-use crate::consent::{Confirm, confirm_or_prompt};
+use crate::consent::{Confirm, announce, confirm_or_prompt};
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -172,6 +172,7 @@ impl PlanCommit {
     }
 
     async fn consent(&self, output: &mut Output, view: &ClusterView, plan: &PlanForm) -> Result<(), Problem> {
+        announce(output, &view.name, "change the ring");
         output.eprint(&report::overview(plan));
         if self.without_majority {
             output.eprint(&RISKS.map(|risk| format!("! {risk}")));

@@ -13,7 +13,7 @@ use crate::command::op::wait::{WaitArgs, exit_of, follow};
 use crate::command::plan::report::{blocked, blockers_and_warnings};
 use crate::command::plan::staging::staged;
 use crate::command::plan::{apply, by_load};
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::form::plan::PlanForm;
 use crate::prelude::*;
 use crate::problem::StateAfter;
@@ -94,13 +94,14 @@ impl Subcommand for Rebalance {
         let is_table = app.output.format().is_table();
         if is_table || self.dry_run {
             app.output.document_with_footer(&document, &summary)?;
-        } else if !self.yes {
+        } else {
             app.output.eprint(&summary);
         }
         if self.dry_run {
             app.output.note("nothing was changed");
             return Ok(Exit::Ok);
         }
+        announce(&mut app.output, &members.view.name, "change the ring as shown");
         confirm_or_prompt(&mut app.output, self.yes, "rebalance?").await?;
         let operation = commit(app, &members, change, plan).await?;
         app.output

@@ -4,6 +4,7 @@ use dynamo_client::Observer;
 use shared::wire::node::{NodeReport, StoreIntegrity};
 
 use crate::command::repair::scope::ScopeArgs;
+use crate::consent::announce;
 use crate::prelude::*;
 
 /// `None` if the node's release does not report it.
@@ -31,6 +32,11 @@ pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool)
     }
     for node in affected {
         if !dry_run {
+            announce(
+                &mut app.output,
+                &members.view.name,
+                &format!("stop reporting the data loss on {}", node.name),
+            );
             let nodes = std::slice::from_ref(&node);
             members.command_each(app, nodes, &Command::AcknowledgeLoss).await?.pop().transpose()?;
         }

@@ -10,6 +10,7 @@ use shared::map::ConflictPolicy;
 use super::errors::{check, of_operation, with_advice};
 use super::read::check_type;
 use crate::command::place::{KeyLocation, Place, WriteArgs, known, linearizable_buckets};
+use crate::consent::announce_key;
 use crate::dump::collection::noun;
 use crate::prelude::*;
 use crate::units::duration_or_none;
@@ -82,6 +83,9 @@ impl Target {
             return dry_run(app, &client, bucket, key, &[operation], &options).await;
         }
         let (data_type, is_removal) = (type_of(&operation), operation.is_removal());
+        if is_removal {
+            announce_key(&mut app.output, &client.map().name, "remove entries of", bucket, key);
+        }
         let condition = if self.keep_ttl { TtlCondition::HasNoTtl } else { TtlCondition::Always };
         let operations: Vec<_> = std::iter::once(operation).chain(expire(self.ttl, condition)).collect();
         let updated = client.apply_convergent(bucket, key, operations.clone(), &options).await;

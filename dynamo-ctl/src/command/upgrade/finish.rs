@@ -1,7 +1,7 @@
 //! `upgrade finish`: raises the cluster's protocol, which rules out a downgrade.
 
 use crate::command::upgrade::running::{behind, common_protocol, newest, releases};
-use crate::consent::Confirm;
+use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.
@@ -50,6 +50,7 @@ impl Subcommand for UpgradeFinish {
             after: before.max(after).number(),
         };
         if finished.changed && !self.dry_run {
+            announce(&mut app.output, name, &format!("raise the protocol from {before} to {after}"));
             app.output.note("older releases will no longer be able to join or open a member's data; this cannot be undone");
             self.confirm.wait(&mut app.output, name).await?;
             finished.version =

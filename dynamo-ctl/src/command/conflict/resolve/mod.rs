@@ -21,7 +21,7 @@ use self::strategy::{Prefer, Strategy};
 use crate::command::conflict::resolve::one::ResolveOptions;
 use crate::command::conflict::resolve::report::Resolution;
 use crate::command::place::{Place, WriteArgs};
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, announce_key, confirm_or_prompt};
 use crate::prelude::*;
 use crate::units::duration_or_none;
 
@@ -116,7 +116,7 @@ impl Subcommand for ConflictResolve {
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
         "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(.json // []) | add | unique'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
-        "dynamo-ctl conflict list --prefix cart: -o name -0 | dynamo-ctl conflict resolve --from - -0 --union --yes",
+        "dynamo-ctl conflict list -A --prefix cart: -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --union --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -125,6 +125,10 @@ impl Subcommand for ConflictResolve {
             (Some(key), _) => {
                 let target = Target { bucket: self.place.bucket.clone(), key: self.place.key(key)? };
                 let client = app.client_for_writes(self.dry_run).await?;
+                if !self.dry_run {
+                    let action = options.strategy.describe();
+                    announce_key(&mut app.output, &client.map().name, action, &target.bucket, &target.key);
+                }
                 let result = one::resolve(&client, &target, &options).await?;
                 report::print_one(&mut app.output, &target, &options.strategy, result)
             }
@@ -191,11 +195,12 @@ impl ConflictResolve {
             app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
-        if !self.dry_run {
-            let question = format!("{} {}?", options.strategy.describe(), count(targets.len() as u64, "key"));
-            confirm_or_prompt(&mut app.output, self.yes, &question).await?;
-        }
         let client = app.client_for_writes(self.dry_run).await?;
+        if !self.dry_run {
+            let effect = format!("{} {}", options.strategy.describe(), count(targets.len() as u64, "key"));
+            announce(&mut app.output, &client.map().name, &effect);
+            confirm_or_prompt(&mut app.output, self.yes, "resolve them?").await?;
+        }
         let mut report = Report::new(self.place.key_encoding);
         let (mut pending, mut in_flight) = (targets.into_iter(), VecDeque::new());
         loop {

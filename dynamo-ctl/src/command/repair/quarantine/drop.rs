@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::command::repair::quarantine::read::{Quarantine, QuarantinedKey};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 /// Maximum keys per request.
@@ -44,8 +44,9 @@ impl Subcommand for QuarantineDrop {
         let mut lines: Vec<OutcomeRow> =
             held.iter().map(|held| OutcomeRow::new(held, outcome, &map)).collect();
         if !self.dry_run {
-            let question = format!("permanently delete {} from quarantine?", count(held.len() as u64, "key"));
-            confirm_or_prompt(&mut app.output, self.yes, &question).await?;
+            let effect = format!("permanently delete {} from quarantine", count(held.len() as u64, "key"));
+            announce(&mut app.output, &map.name, &effect);
+            confirm_or_prompt(&mut app.output, self.yes, "delete them?").await?;
             let everywhere = held.iter().map(|held| held.nodes.iter().chain(&held.corrupt).collect());
             let failed = drop_all(app, &members, held.iter().zip(everywhere)).await?;
             for (held, line) in held.iter().zip(&mut lines) {
