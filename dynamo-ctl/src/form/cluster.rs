@@ -46,6 +46,15 @@ impl SettingsForm {
         settings
     }
 
+    /// The settings that differ from `before`, in one line.
+    pub fn changes_since(&self, before: &Self) -> String {
+        let changed = self.settings().into_iter().zip(before.settings()).filter(|(is, was)| is != was);
+        changed
+            .map(|((name, is), (_, was))| format!("{name} {}", becomes(&was, &is)))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+
     /// One setting per line, showing changes from `before` as `old -> new`.
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
         let both = self.settings().into_iter().zip(before.settings());

@@ -44,7 +44,7 @@ fn bucket_is_created_used_changed_and_deleted() {
 
     let unconfirmed = expect(&lab, 2, &["bucket", "delete", "carts"]);
     assert!(
-        unconfirmed.stderr.contains("bucket carts contains 1 key; deleting it cannot be undone"),
+        unconfirmed.stderr.contains("delete bucket carts, which contains 1 key; it cannot be undone"),
         "{unconfirmed:?}"
     );
     expect(&lab, 9, &["bucket", "delete", "default", "--confirm=default"]);

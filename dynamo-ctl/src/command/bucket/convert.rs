@@ -37,7 +37,7 @@ pub(in crate::command) async fn check(
 }
 
 /// Why the owners may lack acknowledged writes.
-fn pending_writes(members: &Members, survey: &Survey) -> Option<String> {
+pub(super) fn pending_writes(members: &Members, survey: &Survey) -> Option<String> {
     members.members().find_map(|node| {
         let mut statuses = survey.statuses.iter().filter_map(|(_, status)| status.as_ref().ok());
         match statuses.find(|status| status.whoami.node == node.node) {

@@ -1,17 +1,9 @@
 //! `bucket delete`: deletes a bucket and its keys.
 
-use dynamo_client::KeysOptions;
-use tokio::time::timeout;
-
+use super::key_count::KeyCount;
 use crate::command::place::known;
-use crate::consent::Confirm;
+use crate::consent::{Confirm, announce};
 use crate::prelude::*;
-
-/// Time limit for counting the bucket's keys.
-const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Counting stops here, since a lower bound is warning enough.
-const COUNT_LIMIT: u64 = 10_000;
 
 /// Delete a bucket and all its keys.
 ///
@@ -42,13 +34,12 @@ impl Subcommand for BucketDelete {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let (id, _) = known(&map, name)?;
-        let keys = count_keys(app, name).await;
-        let contents = describe(keys);
+        let contents = KeyCount::of(app, name).await;
         let mut deleted = Deleted {
             dry_run: self.dry_run,
             bucket: name.to_string(),
             id: id.to_string(),
-            keys_at_least: keys.map(|(keys, _)| keys),
+            keys_at_least: contents.at_least(),
             version: None,
         };
         if self.dry_run {
@@ -56,7 +47,8 @@ impl Subcommand for BucketDelete {
             app.output.summary("bucket-deleted", deleted, lines, name.as_str())?;
             return Ok(Exit::Ok);
         }
-        app.output.eprint(&[format!("bucket {name} contains {contents}; deleting it cannot be undone.")]);
+        let effect = format!("delete bucket {name}, which contains {contents}; it cannot be undone");
+        announce(&mut app.output, &map.name, &effect);
         self.confirm.wait(&mut app.output, name).await?;
         let command = Command::DeleteBucket { bucket: id };
         deleted.version = Some(members.apply(app, &command, &["bucket list"]).await?);
@@ -76,49 +68,4 @@ struct Deleted {
     keys_at_least: Option<u64>,
     /// The metadata version that deleted the bucket; null in a dry run.
     version: Option<u64>,
-}
-
-/// Returns a key count and whether it is complete; `None` if no count is available in time.
-async fn count_keys(app: &mut App, bucket: &Name) -> Option<(u64, bool)> {
-    let client = app.client().await.ok()?;
-    let options = KeysOptions { timeout: Some(COUNT_TIMEOUT), ..KeysOptions::default() };
-    let mut stream = timeout(COUNT_TIMEOUT, client.keys(bucket, &options)).await.ok()?.ok()?;
-    let (mut keys, mut is_complete) = (0, true);
-    let counting = async {
-        while let Some(next) = stream.next().await {
-            match next {
-                Ok(_) if keys >= COUNT_LIMIT => {
-                    is_complete = false;
-                    return;
-                }
-                Ok(_) => keys += 1,
-                Err(_) => is_complete = false,
-            }
-        }
-    };
-    let is_over = timeout(COUNT_TIMEOUT, counting).await.is_ok();
-    let is_complete = is_complete && is_over;
-    (is_complete || keys > 0).then_some((keys, is_complete))
-}
-
-fn describe(keys: Option<(u64, bool)>) -> String {
-    match keys {
-        None => "an unknown number of keys".to_owned(),
-        Some((0, _)) => "no keys".to_owned(),
-        Some((keys, true)) => count(keys, "key"),
-        Some((keys, false)) => format!("at least {}", count(keys, "key")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn describes_exact_partial_and_unknown_counts() {
-        assert_eq!(describe(Some((0, true))), "no keys");
-        assert_eq!(describe(Some((1, true))), "1 key");
-        assert_eq!(describe(Some((10_000, false))), "at least 10000 keys");
-        assert_eq!(describe(None), "an unknown number of keys");
-    }
 }

@@ -2,6 +2,7 @@
 
 pub(super) mod convert;
 mod delete;
+pub(super) mod key_count;
 mod largest;
 mod list;
 pub(super) mod set;

@@ -1,13 +1,18 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
 use shared::map::ConflictPolicy;
+use shared::quorum::Quorum;
 use shared::wire::admin::BucketExpects;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use crate::command::bucket::convert;
 use crate::command::bucket::setting::{Settings, check};
+use crate::command::deploy::bucket::describe;
 use crate::command::place::unknown_bucket;
+use crate::consent::announce;
 use crate::form::bucket::BucketForm;
+use crate::form::cluster::overlap_warning;
+use crate::members::freshness::require_current;
 use crate::prelude::*;
 
 /// Create a bucket, or change its settings.
@@ -75,13 +80,19 @@ impl Subcommand for BucketSet {
             before: id.map(|id| BucketForm::new(Some(id), &old, &map)),
             after: BucketForm::new(id, &new, &map),
         };
+        if !change.changed {
+            require_current(app)?;
+        } else if !change.created && !self.dry_run {
+            let effect = format!("change bucket {}: {}", self.bucket, describe(Some(&old), &new));
+            announce(&mut app.output, &map.name, &effect);
+        }
+        warnings(id.map(|_| &old), &new, map.quorum).iter().for_each(|warning| app.output.note(warning));
         if change.changed && !self.dry_run {
             let (version, id, is_new) = configure(app, &members, &self.bucket, self.expects(), patch).await?;
             change.version = Some(version);
             change.created = is_new;
             change.after.id = id.to_string();
         }
-        warn(&mut app.output, &old, &new, &change);
         let lines = change.lines();
         app.output.summary("bucket-set", change, lines, self.bucket.as_str())?;
         Ok(Exit::Ok)
@@ -123,7 +134,7 @@ pub(crate) async fn configure(
     Ok((version, id, is_new))
 }
 
-fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
+pub(crate) fn require_support(members: &Members, patch: &BucketConfigPatch) -> Result<(), Problem> {
     if patch.sets_collection_limits() {
         members
             .require(Feature::CollectionLimits, "collection limits need a finished upgrade to release 0.4")?;
@@ -165,20 +176,21 @@ impl BucketChange {
     }
 }
 
-/// Warns about consequences of the change that are easy to overlook.
-fn warn(output: &mut Output, old: &BucketConfig, new: &BucketConfig, change: &BucketChange) {
-    if let Some(warning) = change.after.warning() {
-        output.note(&warning);
-    }
-    if old.conflict_policy != new.conflict_policy && new.conflict_policy == ConflictPolicy::Lww {
-        output.note(
-            "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost",
+/// The consequences of a change that are easy to overlook. `old` is `None` for a new bucket.
+pub(crate) fn warnings(old: Option<&BucketConfig>, new: &BucketConfig, cluster: Quorum) -> Vec<String> {
+    let overlap = overlap_warning(cluster.n(), new.r.unwrap_or(cluster.r()), new.w.unwrap_or(cluster.w()));
+    let mut warnings = Vec::from_iter(overlap.filter(|_| !new.linearizable));
+    let is_lww = |bucket: &BucketConfig| bucket.conflict_policy == ConflictPolicy::Lww;
+    if is_lww(new) && !old.is_some_and(is_lww) {
+        warnings.push(
+            "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost"
+                .into(),
         );
     }
-    let affects_new_writes_only = old.conflict_policy != new.conflict_policy
-        || old.time_to_live_ms != new.time_to_live_ms
-        || old.value_bytes_max != new.value_bytes_max;
-    if affects_new_writes_only && !change.created {
-        output.note("the change applies to new writes only; existing values are not affected");
+    let for_writes =
+        |bucket: &BucketConfig| (bucket.conflict_policy, bucket.time_to_live_ms, bucket.value_bytes_max);
+    if old.is_some_and(|old| for_writes(old) != for_writes(new)) {
+        warnings.push("the change applies to new writes only; existing values are not affected".into());
     }
+    warnings
 }

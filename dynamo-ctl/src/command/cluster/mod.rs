@@ -2,7 +2,7 @@
 
 mod background;
 pub(super) mod init;
-mod set;
+pub(super) mod set;
 mod show;
 
 use crate::subcommand::{Entry, group, subcommand};

@@ -9,7 +9,9 @@ use shared::wire::settings::ClusterConfig;
 use super::background::BackgroundArgs;
 use crate::command::bucket::setting::{bad_setting, check_quorums, value_limit};
 use crate::command::plan::staging::stage_all;
+use crate::consent::announce;
 use crate::form::cluster::{SettingsForm, overlap_warning};
+use crate::members::freshness::require_current;
 use crate::prelude::*;
 
 /// Change the cluster's settings, which buckets and requests may override.
@@ -120,6 +122,16 @@ impl Subcommand for ClusterSet {
             before: SettingsForm::new(n, before.clone()),
             after: SettingsForm::new(n, after.clone()),
         };
+        if !change.changed {
+            require_current(app)?;
+        } else if !self.dry_run {
+            announce(
+                &mut app.output,
+                &map.name,
+                &format!("change {}", change.after.changes_since(&change.before)),
+            );
+        }
+        warnings(n, &before, &after).iter().for_each(|warning| app.output.note(warning));
         if change.changed && !self.dry_run {
             if before.background == after.background {
                 // A concurrent change of the pacing is then no conflict.
@@ -135,7 +147,6 @@ impl Subcommand for ClusterSet {
             };
             change.version = Some(members.apply(app, &command, &["cluster show"]).await?);
         }
-        warn(&mut app.output, n, &before, &after);
         let lines = change.lines();
         app.output.summary("cluster-set", change, lines, map.name.as_str())?;
         Ok(Exit::Ok)
@@ -234,19 +245,20 @@ impl SettingsChange {
     }
 }
 
-/// Warns about consequences of the change that are easy to overlook.
-fn warn(output: &mut Output, n: u8, before: &ClusterConfig, after: &ClusterConfig) {
-    if let Some(warning) = overlap_warning(n, after.r, after.w) {
-        output.note(&warning);
-    }
+/// The consequences of a change that are easy to overlook.
+pub(in crate::command) fn warnings(n: u8, before: &ClusterConfig, after: &ClusterConfig) -> Vec<String> {
+    let mut warnings = Vec::from_iter(overlap_warning(n, after.r, after.w));
     if after.w > before.w || after.r < before.r {
-        output.note(
-            "earlier writes may be on too few replicas for the new quorums; run `dynamo-ctl repair start`",
+        warnings.push(
+            "earlier writes may be on too few replicas for the new quorums; run `dynamo-ctl repair start`"
+                .into(),
         );
     }
     if after.durability == Durability::Buffered && before.durability != Durability::Buffered {
-        output.note("with buffered durability, a power failure can lose recently acknowledged writes");
+        warnings
+            .push("with buffered durability, a power failure can lose recently acknowledged writes".into());
     }
+    warnings
 }
 
 #[cfg(test)]

@@ -6,13 +6,17 @@ use shared::wire::settings::BucketConfig;
 
 use super::bootstrap::Bootstrap;
 use super::bucket::patch;
-use super::difference::{Action, BucketChange, Difference, Row, wanted_settings};
+use super::declared;
+use super::difference::{Action, BucketChange, Difference, ExtraBucket, Row};
 use super::file::ClusterFile;
 use super::ring_change::RingChange;
-use crate::command::bucket::{convert, set::configure};
+use crate::command::bucket::convert;
+use crate::command::bucket::key_count::check_empty;
+use crate::command::bucket::set::{configure, require_support};
 use crate::command::op::wait::{WaitArgs, follow};
 use crate::command::plan::report;
-use crate::consent::{Confirm, confirm_on_tty};
+use crate::consent::{Confirm, announce, confirm_on_tty};
+use crate::members::freshness::require_current;
 use crate::prelude::*;
 
 /// Create or change a cluster to match its file.
@@ -24,7 +28,11 @@ use crate::prelude::*;
 /// Nodes and buckets that are not in the file stay, unless you give --remove and confirm with the cluster's name. `default` and the
 /// Redis databases are left alone unless the file lists them.
 ///
-/// A node's address and ports change only when you install its bundle again and restart it. If they differ, the exit status is 3.
+/// The cluster records what each file declares. A bucket with keys is deleted, and an omitted cluster setting is reset, only if an
+/// earlier file declared it. Otherwise its row shows the command that would. A listed bucket's omitted settings are always reset.
+///
+/// A node's address and ports change only when you install its bundle again and restart it. If they differ, or if a node does not
+/// respond, the exit status is 3.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
 pub(in crate::command) struct Apply {
@@ -37,7 +45,7 @@ pub(in crate::command) struct Apply {
     /// Exit 10 if the cluster differs from the file.
     #[arg(long, requires = "dry_run")]
     exit_code: bool,
-    /// Decommission the nodes, and delete the buckets, that are not in the file.
+    /// Decommission the nodes that are not in the file, and delete such buckets if they are empty or were in an earlier file.
     #[arg(long)]
     remove: bool,
     /// Do not ask for confirmation, except to remove something.
@@ -72,8 +80,10 @@ impl Subcommand for Apply {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let file = ClusterFile::read(&self.file).await?;
-        if app.global.profile.is_none() && app.profiles()?.get(&file.name).is_ok() {
+        let is_current = app.profile().is_ok_and(|(name, _)| name == file.name);
+        if app.global.profile.is_none() && !is_current && app.profiles()?.get(&file.name).is_ok() {
             app.global.profile = Some(file.name.clone());
+            app.aim_advice();
         }
         app.check_may_monitor()?;
         if !self.dry_run {
@@ -84,18 +94,26 @@ impl Subcommand for Apply {
             None => self.update(app, &file).await?,
         };
         app.if_interrupted = None;
+        if self.dry_run {
+            difference.warnings.iter().for_each(|warning| app.output.note(warning));
+        } else {
+            declared::record(app, &file).await.map_err(incomplete)?;
+        }
         let (changed, needs_install) =
             (!self.dry_run && has_work(&difference), difference.has(Action::Install));
-        let (line, exit) = match (difference.rows.is_empty(), self.dry_run) {
-            (true, _) => (format!("cluster {} matches the file", file.name), Exit::Ok),
-            (false, true) => (
-                "differences; nothing was changed:".to_owned(),
-                if self.exit_code { Exit::Degraded } else { Exit::Ok },
-            ),
-            (false, false) => (
-                if changed { "applied:" } else { "nothing was changed:" }.to_owned(),
-                if needs_install { Exit::Partly } else { Exit::Ok },
-            ),
+        let differs = difference.rows.iter().any(|row| row.action != Action::Unknown);
+        let line = match (differs, self.dry_run) {
+            _ if difference.rows.is_empty() => format!("cluster {} matches the file", file.name),
+            (false, _) => "the comparison is incomplete; nothing was changed:".to_owned(),
+            (true, true) => "differences; nothing was changed:".to_owned(),
+            (true, false) => if changed { "applied:" } else { "nothing was changed:" }.to_owned(),
+        };
+        let exit = if differs && self.exit_code {
+            Exit::Degraded
+        } else if difference.has(Action::Unknown) || (needs_install && !self.dry_run) {
+            Exit::Partly
+        } else {
+            Exit::Ok
         };
         let head = Applied { cluster: file.name.clone(), dry_run: self.dry_run, changed };
         app.output.document(&Document { kind: "apply", head, lines: vec![line], items: difference.rows })?;
@@ -171,10 +189,15 @@ impl Apply {
             ring => ring?,
         };
         ring.iter().for_each(|ring| app.output.eprint(&report::overview(&ring.plan)));
-        if self.dry_run || !has_work(&difference) {
+        if self.dry_run {
+            return Ok(difference);
+        }
+        if !has_work(&difference) {
+            require_current(app)?;
             return Ok(difference);
         }
         for BucketChange { before, after } in &difference.buckets {
+            require_support(&members, &patch(&BucketConfig::new(after.name.clone()), after))?;
             if let Some((id, before)) =
                 before.as_ref().filter(|(_, before)| after.linearizable && !before.linearizable)
             {
@@ -182,7 +205,7 @@ impl Apply {
             }
         }
         self.consent(app, file, &difference).await?;
-        self.execute(app, file, members, &difference, ring).await.map_err(incomplete)?;
+        self.execute(app, members, &difference, ring).await.map_err(incomplete)?;
         Ok(difference)
     }
 
@@ -192,11 +215,10 @@ impl Apply {
         file: &ClusterFile,
         difference: &Difference,
     ) -> Result<(), Problem> {
-        let removes = difference.has(Action::Remove);
-        if removes || !self.yes {
-            app.output.eprint(&difference.rows.iter().map(ToString::to_string).collect::<Vec<_>>());
-        }
-        if removes || self.confirm.confirm.is_some() {
+        announce(&mut app.output, &file.name, "make these changes:");
+        app.output.eprint(&difference.rows.iter().map(|row| format!("  {row}")).collect::<Vec<_>>());
+        difference.warnings.iter().for_each(|warning| app.output.note(warning));
+        if difference.has(Action::Remove) || self.confirm.confirm.is_some() {
             self.confirm.wait(&mut app.output, &file.name).await?;
         } else {
             confirm_on_tty(&mut app.output, self.yes, "apply these changes?").await?;
@@ -210,7 +232,6 @@ impl Apply {
     async fn execute(
         &self,
         app: &mut App,
-        file: &ClusterFile,
         mut members: Members,
         difference: &Difference,
         ring: Option<RingChange>,
@@ -226,15 +247,19 @@ impl Apply {
             members.await_propagation(app, members.view.version).await;
         }
         let before = members.settings().await?;
-        let after = wanted_settings(file, &before);
+        let after = difference.settings.applied_to(before.clone());
         if after != before {
             members
                 .apply(app, &Command::SetCluster { before, version: None, after }, &["cluster show"])
                 .await?;
         }
         configure_buckets(app, &members, late).await?;
-        for &bucket in &difference.deleted {
-            members.apply(app, &Command::DeleteBucket { bucket }, &["bucket list"]).await?;
+        for ExtraBucket { id, name, is_declared } in &difference.deleted {
+            // An application may have written to it during the prompt or the ring change.
+            if !is_declared && let Err(why) = check_empty(app, &members, name).await {
+                return Err(Problem::refused(format!("bucket {name} was not deleted")).because(why).into());
+            }
+            members.apply(app, &Command::DeleteBucket { bucket: *id }, &["bucket list"]).await?;
         }
         Ok(())
     }

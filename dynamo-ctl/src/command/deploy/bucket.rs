@@ -177,7 +177,7 @@ pub(super) fn patch(before: &BucketConfig, after: &BucketConfig) -> BucketConfig
 }
 
 /// The keys that differ, as in `ttl 1h -> 2h`. For a new bucket, its keys.
-pub(super) fn describe(before: Option<&BucketConfig>, after: &BucketConfig) -> String {
+pub(in crate::command) fn describe(before: Option<&BucketConfig>, after: &BucketConfig) -> String {
     let keys = |bucket: &BucketConfig| toml::Table::try_from(BucketEntry::of(bucket)).unwrap_or_default();
     let (old, new) = (before.map(keys).unwrap_or_default(), keys(after));
     let shown = |value: Option<&toml::Value>| {

@@ -1,15 +1,20 @@
 //! Compares a cluster with its file.
 
-use shared::level::Durability;
+use shared::quorum::Quorum;
 use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 use shared::wire::settings::{BucketConfig, ClusterConfig};
 
 use super::bucket::{describe, is_implicit};
+use super::declared::{self, SETTINGS, Wanted, values};
 use super::file::ClusterFile;
 use super::listeners;
+use crate::command::bucket::key_count::{KeyCount, check_empty};
+use crate::command::{bucket, cluster};
 use crate::prelude::*;
+
+const NOT_IN_FILE: &str = "not in the file; --remove removes it";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -17,10 +22,12 @@ pub(super) enum Action {
     Create,
     Change,
     Remove,
-    /// It is not in the file, and stays without --remove.
+    /// It is not in the file, and stays.
     Keep,
     /// Only the node's own configuration can change it.
     Install,
+    /// It could not be compared.
+    Unknown,
 }
 
 /// One line of the difference.
@@ -58,12 +65,22 @@ pub(super) struct BucketChange {
     pub(super) after: BucketConfig,
 }
 
+/// A bucket that the file does not list.
+pub(super) struct ExtraBucket {
+    pub(super) id: BucketId,
+    pub(super) name: Name,
+    /// Whether an earlier file listed it. Otherwise it may be deleted only while it is empty.
+    pub(super) is_declared: bool,
+}
+
 #[derive(Default)]
 pub(super) struct Difference {
     pub(super) rows: Vec<Row>,
+    pub(super) settings: Wanted,
     pub(super) ring: PlanQuery,
     pub(super) buckets: Vec<BucketChange>,
-    pub(super) deleted: Vec<BucketId>,
+    pub(super) deleted: Vec<ExtraBucket>,
+    pub(super) warnings: Vec<String>,
 }
 
 impl Difference {
@@ -84,7 +101,7 @@ impl Difference {
                 format!("{}, zone {}, weight {}", node.address, node.zone(), node.weight()),
             );
         }
-        new.compare_buckets(file, &[], shared::key::VALUE_BYTES_MAX_DEFAULT as u64, false)?;
+        new.compare_buckets(file, file.quorum, &[], shared::key::VALUE_BYTES_MAX_DEFAULT as u64)?;
         Ok(new)
     }
 
@@ -107,30 +124,51 @@ impl Difference {
                 format!("the cluster has {}, and that cannot change", view.partitions),
             ));
         }
-        let settings = members.settings().await?;
-        let (wanted, replicas) = (wanted_settings(file, &settings), (view.quorum.n(), file.quorum.n()));
-        let shown = |n: u8, all: &ClusterConfig| {
-            [
-                n.to_string(),
-                all.r.to_string(),
-                all.w.to_string(),
-                all.strict.to_string(),
-                all.durability.to_string(),
-            ]
-        };
-        let pairs = ["replicas", "r", "w", "strict", "durability"]
-            .into_iter()
-            .zip(shown(replicas.0, &settings).into_iter().zip(shown(replicas.1, &wanted)));
-        difference.add_changes(Action::Change, "cluster", &file.name, pairs);
-        difference.ring.replicas = Some(replicas.1).filter(|wanted| *wanted != replicas.0);
+        let (settings, declared) = (members.settings().await?, declared::fetch(members).await?);
+        difference.settings = Wanted::of(file, &declared, view.quorum.n());
+        let quorum = difference.compare_settings(&app.output, file, view.quorum, &settings)?;
         difference.compare_members(file, members, removes);
-        for (node, listeners) in listeners::of_members(members, app.timeout()).await {
+        difference.compare_listeners(file, members, app.timeout()).await;
+        let buckets = Vec::from_iter(members.buckets().await?);
+        difference.compare_buckets(file, quorum, &buckets, settings.value_bytes_max)?;
+        for (id, BucketConfig { name, .. }) in buckets {
+            if !file.buckets.contains_key(&name) && !is_implicit(&name) {
+                let extra = ExtraBucket { id, name, is_declared: declared.buckets.contains(&id) };
+                difference.add_extra_bucket(app, members, extra, removes).await;
+            }
+        }
+        Ok(difference)
+    }
+
+    /// Returns N, R and W afterwards.
+    fn compare_settings(
+        &mut self,
+        output: &Output,
+        file: &ClusterFile,
+        current: Quorum,
+        before: &ClusterConfig,
+    ) -> Result<Quorum, Problem> {
+        let (quorum, mut after) =
+            (self.settings.quorum(file, current)?, self.settings.applied_to(before.clone()));
+        (after.r, after.w) = (quorum.r(), quorum.w());
+        let pairs = values(current.n(), before).into_iter().zip(values(quorum.n(), &after));
+        self.add_changes(Action::Change, "cluster", &file.name, SETTINGS.into_iter().zip(pairs));
+        for kept in self.settings.kept(quorum.n(), &after) {
+            self.add(Action::Keep, "cluster", &file.name, output.aimed(&kept));
+        }
+        if after != *before {
+            self.warnings.extend(cluster::set::warnings(quorum.n(), before, &after));
+        }
+        self.ring.replicas = Some(quorum.n()).filter(|wanted| *wanted != current.n());
+        Ok(quorum)
+    }
+
+    async fn compare_listeners(&mut self, file: &ClusterFile, members: &Members, timeout: Duration) {
+        for (node, listeners) in listeners::of_members(members, timeout).await {
             let Some(entry) = file.nodes.get(&node.name) else { continue };
             let Some(listeners) = listeners else {
-                app.output.note(&format!(
-                    "{} does not respond, so its address, ports and names were not compared",
-                    node.name
-                ));
+                let detail = "it does not respond, so its address, ports and names were not compared";
+                self.add(Action::Unknown, "node", &node.name, detail.to_owned());
                 continue;
             };
             let address = if entry.address.parse() == Ok(node.address) {
@@ -143,7 +181,7 @@ impl Difference {
                 .zip(listeners.ports.into_iter().zip(file.ports(entry)));
             let ports =
                 ports.filter_map(|(key, (own, wanted))| Some((key, (own.to_string(), wanted?.to_string()))));
-            difference.add_changes(
+            self.add_changes(
                 Action::Install,
                 "node",
                 &node.name,
@@ -152,7 +190,7 @@ impl Difference {
             let missing: Vec<String> =
                 file.gateway_names().into_iter().filter(|name| !listeners.names.contains(name)).collect();
             if !missing.is_empty() {
-                difference.add(
+                self.add(
                     Action::Install,
                     "node",
                     &node.name,
@@ -160,13 +198,6 @@ impl Difference {
                 );
             }
         }
-        difference.compare_buckets(
-            file,
-            &Vec::from_iter(members.buckets().await?),
-            settings.value_bytes_max,
-            removes,
-        )?;
-        Ok(difference)
     }
 
     fn compare_members(&mut self, file: &ClusterFile, members: &Members, removes: bool) {
@@ -197,7 +228,12 @@ impl Difference {
             }
         }
         for member in staying().filter(|member| !file.nodes.contains_key(&member.name)) {
-            self.add_extra("node", &member.name, removes, "it hands over its data first");
+            let (action, detail) = if removes {
+                (Action::Remove, "it hands over its data first")
+            } else {
+                (Action::Keep, NOT_IN_FILE)
+            };
+            self.add(action, "node", &member.name, detail.to_owned());
             self.ring.changes.extend(removes.then(|| Change::Leave { node: member.name.clone() }));
         }
     }
@@ -205,15 +241,15 @@ impl Difference {
     fn compare_buckets(
         &mut self,
         file: &ClusterFile,
+        quorum: Quorum,
         existing: &[(BucketId, BucketConfig)],
         value_bytes_max: u64,
-        removes: bool,
     ) -> Result<(), Problem> {
         for (name, entry) in &file.buckets {
             let before = existing.iter().find(|(_, bucket)| bucket.name == *name);
             let current = before.map(|(_, bucket)| bucket);
             let after = entry
-                .config(name, file.quorum.n(), current)
+                .config(name, quorum.n(), current)
                 .map_err(|(key, error)| file.error(&["bucket", name.as_str(), key], error))?;
             if current == Some(&after) {
                 continue;
@@ -231,16 +267,35 @@ impl Difference {
                 name,
                 describe(current, &after),
             );
+            let warnings = bucket::set::warnings(current, &after, quorum);
+            self.warnings.extend(warnings.iter().map(|warning| format!("bucket {name}: {warning}")));
             self.buckets.push(BucketChange { before: before.cloned(), after });
         }
-        for (id, bucket) in existing
-            .iter()
-            .filter(|(_, bucket)| !file.buckets.contains_key(&bucket.name) && !is_implicit(&bucket.name))
-        {
-            self.add_extra("bucket", &bucket.name, removes, "all its keys are deleted for good");
-            self.deleted.extend(removes.then_some(*id));
-        }
         Ok(())
+    }
+
+    async fn add_extra_bucket(
+        &mut self,
+        app: &mut App,
+        members: &Members,
+        bucket: ExtraBucket,
+        removes: bool,
+    ) {
+        let name = &bucket.name;
+        let by_hand = app.output.aimed(&format!("to delete it, run `dynamo-ctl bucket delete {name}`"));
+        let (action, detail) = match (removes, bucket.is_declared) {
+            (false, true) => (Action::Keep, NOT_IN_FILE.to_owned()),
+            (false, false) => (Action::Keep, format!("not in the file; {by_hand}")),
+            (true, true) => {
+                (Action::Remove, format!("it has {}; this cannot be undone", KeyCount::of(app, name).await))
+            }
+            (true, false) => match check_empty(app, members, name).await {
+                Ok(()) => (Action::Remove, "it has no keys".to_owned()),
+                Err(why) => (Action::Keep, format!("no file has declared it, and {why}; {by_hand}")),
+            },
+        };
+        self.add(action, "bucket", name, detail);
+        self.deleted.extend((action == Action::Remove).then_some(bucket));
     }
 
     pub(super) fn has(&self, action: Action) -> bool {
@@ -268,22 +323,4 @@ impl Difference {
             self.add(action, object, name, changed.join(", "));
         }
     }
-
-    fn add_extra(&mut self, object: &'static str, name: &Name, removes: bool, consequence: &str) {
-        let (action, detail) = if removes {
-            (Action::Remove, consequence)
-        } else {
-            (Action::Keep, "not in the file; --remove removes it")
-        };
-        self.add(action, object, name, detail.to_owned());
-    }
-}
-
-/// The cluster's settings with those that the file describes.
-pub(super) fn wanted_settings(file: &ClusterFile, current: &ClusterConfig) -> ClusterConfig {
-    let mut wanted = current.clone();
-    (wanted.r, wanted.w) = (file.quorum.r(), file.quorum.w());
-    (wanted.strict, wanted.durability) =
-        (file.strict.unwrap_or(false), file.durability.unwrap_or(Durability::Synced));
-    wanted
 }

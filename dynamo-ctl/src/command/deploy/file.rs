@@ -17,6 +17,7 @@ use crate::stdio;
 
 const FILE_BYTES_MAX: usize = 4 << 20;
 const WEIGHT_MAX: u32 = 1_000;
+pub(super) const DEFAULT_REPLICAS: u8 = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -79,6 +80,7 @@ pub(super) fn certificate_name(name: &str) -> Option<String> {
 #[derive(Debug)]
 pub(super) struct ClusterFile {
     pub(super) contents: Contents,
+    /// For a new cluster.
     pub(super) quorum: Quorum,
     pub(super) partitions: Partitions,
     source: Source,
@@ -108,7 +110,7 @@ impl ClusterFile {
         let contents: Contents = toml::from_str(&source.text).map_err(|error| {
             source.error_at(error.span().map_or(0, |span| span.start), error.message().trim())
         })?;
-        let quorum = Quorum::majority(contents.replicas.unwrap_or(3))
+        let quorum = Quorum::majority(contents.replicas.unwrap_or(DEFAULT_REPLICAS))
             .map_err(|error| source.error(&["replicas"], error))?;
         let quorum = quorum.with(contents.r, None).map_err(|error| source.error(&["r"], error))?;
         let quorum = quorum.with(None, contents.w).map_err(|error| source.error(&["w"], error))?;

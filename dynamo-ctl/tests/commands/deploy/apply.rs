@@ -21,7 +21,7 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     shapes.record_document("apply", &site.admin(10, &format!("{CHECK} -o json")));
     shapes.close(|_| false);
     let drift = site.admin(10, CHECK);
-    for expected in ["ttl 2h -> 1h", "w 3 -> 2", "extra"] {
+    for expected in ["ttl 2h -> 1h", "cluster set --w 2", "bucket delete extra"] {
         assert!(drift.text().contains(expected) && !drift.text().contains("redis-3"), "{}", drift.text());
     }
     site.admin(
@@ -30,13 +30,31 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
     );
 
     site.admin(2, "dynamo-ctl apply cluster.toml");
-    site.admin(2, "dynamo-ctl apply cluster.toml --remove --yes");
     assert_eq!(site.admin(10, CHECK).text(), drift.text(), "something changed without confirmation");
-    site.admin(0, "dynamo-ctl apply cluster.toml --yes");
-    assert_eq!(site.admin(0, "dynamo-ctl get --bucket extra key").text(), "kept");
+    // The export has declared nothing, since it was a dry run.
+    site.admin(0, "dynamo-ctl bucket set empty && dynamo-ctl cluster set --strict");
+    site.admin(2, "dynamo-ctl apply cluster.toml --remove --yes");
     site.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
+    assert_eq!(site.admin(0, "dynamo-ctl get --bucket extra key").text(), "kept");
+    site.admin(4, "dynamo-ctl bucket show empty");
+    site.admin(0, "dynamo-ctl cluster export > exported.toml");
+    site.admin(0, "grep -x 'w = 3' exported.toml && grep -x 'strict = true' exported.toml");
+
+    // Once a file has declared them, omitting them resets the settings, and --remove deletes the bucket.
+    site.admin(0, "dynamo-ctl apply exported.toml");
+    let reset = site.admin(0, "dynamo-ctl apply cluster.toml --yes");
+    assert!(reset.stderr.contains("w 3 -> 2, strict true -> false"), "{}", reset.stderr);
+    assert_eq!(site.admin(0, "dynamo-ctl get --bucket extra key").text(), "kept");
+    let removed = site.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
+    assert!(removed.stderr.contains("remove bucket extra: it has 1 key"), "{}", removed.stderr);
     site.admin(0, CHECK);
     assert_eq!(site.admin(0, "dynamo-ctl bucket list -o name | sort").text(), "default\nredis-3\nsessions\n");
+
+    let weak = r"printf '[bucket.default]\nconflicts = \042lww\042\nr = 1\nw = 1\n' | cat cluster.toml -";
+    let warnings = site.admin(0, &format!("{weak} | dynamo-ctl apply - --dry-run")).stderr;
+    for expected in ["may miss an acknowledged write", "the others are lost", "new writes only"] {
+        assert!(warnings.contains(expected), "{warnings}");
+    }
 
     // An invalid line stops the valid changes before it too.
     site.admin(0, r#"sed 's/"1h"/"5h"/; s/zone = "rack-3"/weight = 0/' cluster.toml > bad.toml"#);
@@ -82,6 +100,27 @@ fn a_gateway_name_is_drift_until_every_node_presents_it() {
     assert!(await_until(TIMEOUT, || site.run("admin", CHECK).code == 0), "a node kept its certificate");
     let exported = site.admin(0, "dynamo-ctl cluster export");
     assert!(exported.text().contains(r#"names = ["2001:db8::1", "kv.example"]"#), "{}", exported.text());
+}
+
+#[test]
+fn changes_by_hand_survive_and_a_partial_view_proves_nothing() {
+    let site = Site::with_three_nodes();
+    site.admin(0, "dynamo-ctl cluster set --replicas 2 && dynamo-ctl plan commit --yes --wait");
+    site.admin(0, "dynamo-ctl bucket delete sessions --confirm sessions && dynamo-ctl bucket set sessions");
+    site.admin(0, "dynamo-ctl put -b sessions key kept && sed -i s/sessions/carts/ cluster.toml");
+    site.admin(0, "dynamo-ctl apply cluster.toml --remove --confirm first");
+    site.admin(
+        0,
+        "dynamo-ctl bucket show carts && dynamo-ctl get -b sessions key && dynamo-ctl bucket set empty",
+    );
+    site.admin(0, "dynamo-ctl cluster export > all.toml && grep -x 'replicas = 2' all.toml");
+
+    site.expect("c", 0, "systemctl disable --now dynamo-node");
+    let check =
+        site.admin(3, "sed s/3:7400/3:7401/ all.toml | dynamo-ctl apply - -n --exit-code --timeout 3s");
+    assert!(!check.text().contains("matches") && check.text().contains("node-c"), "{}", check.text());
+    site.admin(3, "dynamo-ctl apply cluster.toml --remove --confirm first --timeout 3s");
+    site.admin(0, "dynamo-ctl bucket show empty");
 }
 
 #[test]
