@@ -2,11 +2,13 @@
 
 use std::fmt;
 
+use dynamo_client::ClientError;
 use futures_util::future::join_all;
 use shared::wire::cluster::Status;
-use shared::wire::node::NodeReport;
+use shared::wire::node::{NodeReport, StartCheck};
 
 use crate::command::health::stop::{QuorumLoss, if_stopped};
+use crate::consent::announce;
 use crate::lookup;
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -63,8 +65,8 @@ impl Subcommand for NodeDrain {
         let members = Members::find(app).await?;
         let target = self.target(&members)?;
         let (nodes, mut statuses) = responding(app, &members, &target).await?;
-        for status in statuses.iter().filter(|_| !self.undo) {
-            if let Some(error) = start_failure(status) {
+        for (node, status) in nodes.iter().zip(&statuses).filter(|_| !self.undo) {
+            if let Ok(Some(error)) = start_failure(&members, node, status).await {
                 app.output.note(&format!("{} would not start again: {error}", status.whoami.name));
             }
         }
@@ -73,6 +75,9 @@ impl Subcommand for NodeDrain {
             warn_of_others(app, &members, &target);
         }
         if !self.dry_run {
+            if !self.undo {
+                announce(&mut app.output, &members.view.name, &format!("drain {target}"));
+            }
             for answer in members.command_each(app, &nodes, &Command::Drain { drain: !self.undo }).await? {
                 let Done::Begun = answer.map_err(|problem| target.partly_done(problem))? else {
                     return Err(unexpected_response().into());
@@ -293,14 +298,17 @@ async fn wait(
     app.if_interrupted = None;
 }
 
-/// Why the node could not start with the files that it has now, if it knows.
-pub(super) fn start_failure(status: &NodeReport) -> Option<&String> {
-    status
-        .failing
-        .iter()
-        .find(|failing| failing.prevents_start)
-        .map(|failing| &failing.error)
-        .or(status.reload_error.as_ref())
+/// Why the node could not start with the files that it has now. An older release knows only of failed reloads.
+pub(super) async fn start_failure(
+    members: &Members,
+    node: &NodeView,
+    status: &NodeReport,
+) -> Result<Option<String>, ClientError> {
+    if status.whoami.speaks.supports(Feature::StartCheck) {
+        return Ok(members.observer().fetch::<StartCheck>(node.address, &Query::StartCheck).await?.error);
+    }
+    let failing = status.failing.iter().find(|failing| failing.prevents_start);
+    Ok(failing.map(|failing| &failing.error).or(status.reload_error.as_ref()).cloned())
 }
 
 fn is_drained(status: &NodeReport) -> bool {

@@ -3,11 +3,13 @@
 use std::process::Stdio;
 use std::time::Instant;
 
+use dynamo_client::shell::quoted;
 use shared::id::Boot;
 use shared::wire::node::NodeReport;
 use shared::wire::status::Liveness;
 
 use super::drain::{check_may_stop, drain, start_failure};
+use crate::consent::announce;
 use crate::poll::Poller;
 use crate::prelude::*;
 use crate::survey::STATUS_TIMEOUT;
@@ -21,8 +23,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Restart or upgrade the nodes one at a time.
 ///
-/// For each node, this checks that the others have every quorum, drains it, runs --command, and waits until the node has restarted
-/// and caught up. It stops at the first failure, and prints how to continue. All members must be up.
+/// For each node, this checks that it would start with its current files and that the others have every quorum, drains it, runs
+/// --command, and waits until the node has restarted and caught up. It stops at the first failure, and prints how to continue.
+/// A member that is down must be named, and the command then runs for it first.
 ///
 /// The command runs on this machine with `sh -c`, and its output goes to standard error. It gets the node in the variables
 /// NODE_NAME, NODE_HOST (its IP address), NODE_ADDRESS (with the port) and NODE_ZONE, so put it in single quotes.
@@ -72,31 +75,30 @@ impl Subcommand for NodeRestart {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let limit = app.take_timeout().unwrap_or(STEP_TIMEOUT);
-        let members = Members::find(app).await?;
-        let nodes = self.selected(&members)?;
-        let mut rows = Vec::new();
-        for (done, node) in nodes.iter().enumerate() {
-            let (started, rest) =
-                (Instant::now(), nodes.iter().skip(done).map(|node| node.name.as_str()).collect::<Vec<_>>());
-            let resume = format!(
-                "`dynamo-ctl{} node restart {} --command ...`",
-                app.cluster_options(),
-                rest.join(" ")
-            );
-            let status = self.restart(app, node, &nodes, limit, &resume).await.map_err(|stop| {
-                let Stop::Problem(problem) = stop else { return stop };
-                let problem =
-                    problem.with_hint(format!("see `dynamo-ctl doctor`, fix the cause, then run {resume}"));
-                if done > 0 && !self.dry_run { problem.after_change() } else { problem }.into()
-            })?;
-            let result = if self.dry_run { "would restart" } else { "restarted" };
-            rows.push(RestartedNode {
-                node: node.name.clone(),
-                result,
-                release: status.whoami.program,
-                took_ms: in_ms(started.elapsed()),
-            });
+        let mut members = Members::find(app).await?;
+        let selected = self.selected(&members)?;
+        let down = down_members(app, &mut members).await?;
+        let up: Vec<NodeView> = selected.iter().filter(|node| !contains(&down, node)).cloned().collect();
+        let nodes = [&*down, &up].concat();
+        if let Some(unnamed) = down.iter().find(|node| self.nodes.is_empty() || !contains(&selected, node)) {
+            return Err(Problem::refused("nothing was restarted")
+                .because(format!("{} does not respond", unnamed.name))
+                .with_hint(format!("to start it first, name it: {}", self.command_for(&nodes)))
+                .into());
         }
+        if !self.dry_run {
+            app.check_may_change()?;
+            let names: Vec<_> = nodes.iter().map(|node| &node.name).collect();
+            announce(&mut app.output, &members.view.name, &format!("restart {}", join_truncated(&names, 20)));
+        }
+        let mut rows = Vec::new();
+        self.restart_all(app, &nodes, &down, limit, &mut rows).await.map_err(|stop| {
+            let Stop::Problem(problem) = stop else { return stop };
+            let resume = self.command_for(nodes.get(rows.len()..).unwrap_or_default());
+            let problem =
+                problem.with_hint(format!("see `dynamo-ctl doctor`, fix the cause, then run {resume}"));
+            if rows.is_empty() || self.dry_run { problem } else { problem.after_change() }.into()
+        })?;
         app.if_interrupted = None;
         app.output.list("restarted-nodes", (), rows)?;
         Ok(Exit::Ok)
@@ -115,21 +117,57 @@ impl NodeRestart {
         self.nodes.iter().map(|name| members.member(name).cloned()).collect()
     }
 
-    /// Returns the node's status afterwards.
+    /// This command line for other nodes.
+    fn command_for(&self, nodes: &[NodeView]) -> String {
+        let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
+        format!("`dynamo-ctl node restart {} --command {}`", names.join(" "), quoted(&self.command))
+    }
+
+    /// Adds a row for each node that is done. `nodes` begins with those that are `down`.
+    async fn restart_all(
+        &self,
+        app: &mut App,
+        nodes: &[NodeView],
+        down: &[NodeView],
+        limit: Duration,
+        rows: &mut Vec<RestartedNode>,
+    ) -> Result<(), Stop> {
+        let mut started = Instant::now();
+        // They start together, since none is healthy until it sees all members.
+        for node in down.iter().filter(|_| !self.dry_run) {
+            app.output.eprint(&[format!(
+                "starting {}, which is down; its last address was {}",
+                node.name, node.address
+            )]);
+            self.run_command(node, limit).await?;
+        }
+        for node in nodes {
+            let rest = nodes.get(rows.len()..).unwrap_or_default();
+            let status = match (contains(down, node), self.dry_run) {
+                (true, true) => NodeReport::default(),
+                (true, false) => await_restart(app, node, None, limit).await?,
+                (false, true) => check(app, node, rest, down, limit).await?.1,
+                (false, false) => self.restart(app, node, rest, limit).await?,
+            };
+            rows.push(RestartedNode {
+                node: node.name.clone(),
+                result: if self.dry_run { "would restart" } else { "restarted" },
+                release: status.whoami.program,
+                took_ms: in_ms(std::mem::replace(&mut started, Instant::now()).elapsed()),
+            });
+        }
+        Ok(())
+    }
+
+    /// Restarts the first node of `rest`, and returns its status afterwards.
     async fn restart(
         &self,
         app: &mut App,
         node: &NodeView,
-        all: &[NodeView],
+        rest: &[NodeView],
         limit: Duration,
-        resume: &str,
     ) -> Result<NodeReport, Stop> {
-        let members = Members::find(app).await?;
-        let before = check_members(app, &members, node, all).await?;
-        check_may_stop(app, node, limit).await?;
-        if self.dry_run {
-            return Ok(before);
-        }
+        let ((members, before), resume) = (check(app, node, rest, &[], limit).await?, self.command_for(rest));
         let name = &node.name;
         app.output.eprint(&[format!("restarting {name}")]);
         let stopped = async {
@@ -145,7 +183,7 @@ impl NodeRestart {
                 Some(format!("{name} may be drained or down; check `dynamo-ctl status`, then run {resume}"));
             check_may_stop(app, node, limit).await?;
             self.run_command(node, limit).await?;
-            Ok(await_restart(app, node, before.whoami.boot, limit).await?)
+            Ok(await_restart(app, node, Some(before.whoami.boot), limit).await?)
         };
         let result: Result<NodeReport, Stop> = stopped.await;
         if result.is_err() {
@@ -182,31 +220,61 @@ impl NodeRestart {
     }
 }
 
-/// Fails if a member is down, or if one of `all` knows that it would not start again. Returns the status of `node`.
-async fn check_members(
-    app: &App,
-    members: &Members,
+fn contains(nodes: &[NodeView], node: &NodeView) -> bool {
+    nodes.iter().any(|listed| listed.node == node.node)
+}
+
+/// The members that respond neither to this machine nor to their peers. One that only this machine cannot reach may be serving.
+async fn down_members(app: &App, members: &mut Members) -> Result<Vec<NodeView>, Problem> {
+    let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
+    loop {
+        let statuses = members.statuses_of(STATUS_TIMEOUT, |_| true).await;
+        let silent = members.members().zip(statuses).filter(|(_, (_, status))| status.is_err());
+        let (down, unsure): (Vec<_>, Vec<_>) =
+            silent.map(|(node, _)| node.clone()).partition(|node| node.liveness == Some(Liveness::Down));
+        if unsure.is_empty() || !poller.again().await {
+            return Ok(down);
+        }
+        members.refresh().await?;
+    }
+}
+
+/// Fails unless `node` may stop, and all of `rest` would start again. Returns its status.
+///
+/// A dry run passes the nodes that a real run would have started by now as `down`.
+async fn check(
+    app: &mut App,
     node: &NodeView,
-    all: &[NodeView],
-) -> Result<NodeReport, Problem> {
+    rest: &[NodeView],
+    down: &[NodeView],
+    limit: Duration,
+) -> Result<(Members, NodeReport), Stop> {
+    let members = Members::find(app).await?;
     let refused = |cause: String| Problem::refused(format!("{} was not restarted", node.name)).because(cause);
     let (statuses, mut own) = (members.statuses_of(app.timeout(), |_| true).await, None);
-    for (member, (_, status)) in members.members().zip(statuses) {
-        let status = status.map_err(|_| refused(format!("{} does not respond", member.name)))?;
-        if let Some(error) =
-            start_failure(&status).filter(|_| all.iter().any(|listed| listed.node == member.node))
+    for (member, (_, status)) in members.members().zip(statuses).filter(|(member, _)| !contains(down, member))
+    {
+        let silent = |_| refused(format!("{} does not respond", member.name));
+        let status = status.map_err(silent)?;
+        if contains(rest, member)
+            && let Some(error) = start_failure(&members, member, &status).await.map_err(silent)?
         {
-            return Err(refused(format!("{} would not start again: {error}", member.name)));
+            return Err(refused(format!("{} would not start again: {error}", member.name)).into());
         }
         own = own.or((member.node == node.node).then_some(status));
     }
-    own.ok_or_else(|| refused("it is not a member".to_owned()))
+    let own = own.ok_or_else(|| refused("it is not a member".to_owned()))?;
+    if down.is_empty() {
+        check_may_stop(app, node, limit).await?;
+    }
+    Ok((members, own))
 }
 
+/// Waits until the node is healthy in another incarnation than `boot`.
 async fn await_restart(
     app: &mut App,
     node: &NodeView,
-    boot: Boot,
+    boot: Option<Boot>,
     limit: Duration,
 ) -> Result<NodeReport, Problem> {
     let (poller, stopping) =
@@ -218,7 +286,7 @@ async fn await_restart(
             Err(_) => Err("no member responds".to_owned()),
         };
         let (cause, is_hopeless) = match state {
-            Ok(status) if status.whoami.boot != boot => return Ok(status),
+            Ok(status) if Some(status.whoami.boot) != boot => return Ok(status),
             Ok(_) => ("the same process is still running".to_owned(), stopping.is_over()),
             Err(cause) => (cause, false),
         };

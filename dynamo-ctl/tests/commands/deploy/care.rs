@@ -27,10 +27,26 @@ fn a_rolling_restart_stops_at_the_first_failure() {
     assert_eq!(pids(), after);
     site.expect("c", 0, "cp good.key etc/dynamo/node.key");
 
+    // The node has not been told to reload these files.
+    site.expect("b", 0, "cp etc/dynamo/node.toml good.toml && sed -i '1i zoen = 1' etc/dynamo/node.toml");
+    let refused = site.admin(9, RESTART).stderr;
+    assert!(refused.contains("node-b would not start again") && refused.contains("zoen"), "{refused}");
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let listen = format!("redis_listen = \"{}\"", taken.local_addr().unwrap());
+    site.expect("b", 0, &format!("sed 's/^redis_listen.*/{listen}/' good.toml > etc/dynamo/node.toml"));
+    assert!(site.admin(9, RESTART).stderr.contains("node-b would not start again: cannot bind"));
+    assert_eq!(pids(), after);
+    site.expect("b", 0, "cp good.toml etc/dynamo/node.toml");
+
     site.expect("b", 0, "systemctl disable --now dynamo-node");
-    assert!(site.admin(9, &format!("{RESTART} node-a")).stderr.contains("node-b does not respond"));
+    let refused = site.admin(9, &format!("{RESTART} node-a")).stderr;
+    assert!(refused.contains("node-b does not respond"), "{refused}");
     let partial = site.admin(3, "dynamo-ctl cert renew --nodes --dir authority --jq '.items[].result'");
     assert_eq!(partial.text(), "renewed\nskipped\nrenewed\n");
+
+    // The printed command starts the node that is down before it stops another.
+    let resume = refused.split('`').find(|quoted| quoted.contains("node restart")).unwrap();
+    assert_eq!(site.admin(0, &format!("{resume} --jq '.items[].node'")).text(), "node-b\nnode-a\n");
 }
 
 #[test]
