@@ -47,3 +47,43 @@ pub fn buckets_of(described: &str) -> Option<Vec<Name>> {
     }
     described.split(',').map(|name| name.parse().ok()).collect()
 }
+
+/// Redis glob matching on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Backtracks only to the last star.
+pub fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
+    let mut star = None;
+    loop {
+        if let [b'*', rest @ ..] = pattern {
+            (pattern, star) = (rest, Some((rest, text)));
+            continue;
+        }
+        let [byte, after @ ..] = text else { return pattern.is_empty() };
+        match (match_one(pattern, *byte), star) {
+            (Some(rest), _) => (pattern, text) = (rest, after),
+            (None, Some((rest, [_, later @ ..]))) => {
+                (pattern, text, star) = (rest, later, Some((rest, later)));
+            }
+            (None, _) => return false,
+        }
+    }
+}
+
+/// Matches the pattern's first element against `byte`, and returns the rest of the pattern.
+fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+    let (mut class, is_negated) = match pattern {
+        [] => return None,
+        [b'?', rest @ ..] => return Some(rest),
+        [b'[', b'^', rest @ ..] => (rest, true),
+        [b'[', rest @ ..] => (rest, false),
+        [b'\\', plain, rest @ ..] | [plain, rest @ ..] => return (*plain == byte).then_some(rest),
+    };
+    let mut is_in = false;
+    loop {
+        let (from, to, rest) = match class {
+            [b']', rest @ ..] | rest @ [] => return (is_in != is_negated).then_some(rest),
+            [from, b'-', to, rest @ ..] if *from != b'\\' => (from, to, rest),
+            [b'\\', plain, rest @ ..] | [plain, rest @ ..] => (plain, plain, rest),
+        };
+        is_in |= (from.min(to)..=from.max(to)).contains(&&byte);
+        class = rest;
+    }
+}

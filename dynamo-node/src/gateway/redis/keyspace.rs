@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
 use shared::key::Key;
+pub(super) use shared::redis::matches;
 use shared::token::Token;
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::types::DataType;
@@ -298,46 +299,6 @@ fn literal_prefix(mut pattern: &[u8]) -> Vec<u8> {
                 pattern = rest;
             }
         }
-    }
-}
-
-/// Redis glob matching on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Backtracks only to the last star.
-pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
-    let mut star = None;
-    loop {
-        if let [b'*', rest @ ..] = pattern {
-            (pattern, star) = (rest, Some((rest, text)));
-            continue;
-        }
-        let [byte, after @ ..] = text else { return pattern.is_empty() };
-        match (match_one(pattern, *byte), star) {
-            (Some(rest), _) => (pattern, text) = (rest, after),
-            (None, Some((rest, [_, later @ ..]))) => {
-                (pattern, text, star) = (rest, later, Some((rest, later)));
-            }
-            (None, _) => return false,
-        }
-    }
-}
-
-/// Matches the pattern's first element against `byte`, and returns the rest of the pattern.
-fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
-    let (mut class, is_negated) = match pattern {
-        [] => return None,
-        [b'?', rest @ ..] => return Some(rest),
-        [b'[', b'^', rest @ ..] => (rest, true),
-        [b'[', rest @ ..] => (rest, false),
-        [b'\\', plain, rest @ ..] | [plain, rest @ ..] => return (*plain == byte).then_some(rest),
-    };
-    let mut is_in = false;
-    loop {
-        let (from, to, rest) = match class {
-            [b']', rest @ ..] | rest @ [] => return (is_in != is_negated).then_some(rest),
-            [from, b'-', to, rest @ ..] if *from != b'\\' => (from, to, rest),
-            [b'\\', plain, rest @ ..] | [plain, rest @ ..] => (plain, plain, rest),
-        };
-        is_in |= (from.min(to)..=from.max(to)).contains(&&byte);
-        class = rest;
     }
 }
 
