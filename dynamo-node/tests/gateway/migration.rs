@@ -15,6 +15,13 @@ fn every_key_is_copied_or_named() {
 }
 
 #[test]
+fn an_import_destroys_nothing_unasked() {
+    let lab = Lab::new();
+    lab.require(TOOLS);
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "migration_guards");
+}
+
+#[test]
 fn a_source_with_tls_and_users_goes_to_the_configured_buckets() {
     let lab = Lab::new();
     lab.require(TOOLS);

@@ -170,12 +170,21 @@ impl LineResult {
         }
     }
 
+    /// Whether the cluster failed, rather than this line.
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(
+            self.exit,
+            Exit::NoNode | Exit::Unavailable | Exit::Quorum | Exit::Unknown | Exit::NotAuthorised
+        )
+    }
+
+    pub(super) fn key_preview(&self) -> Option<String> {
+        Some(preview(&self.key.as_ref()?.bytes().ok()?, 60))
+    }
+
     /// Describes the failure in one line.
     pub(crate) fn describe(&self) -> String {
-        let key = match self.key.as_ref().map(JsonBytes::bytes) {
-            Some(Ok(key)) => format!(" `{}`:", preview(&key, 60)),
-            _ => String::new(),
-        };
+        let key = self.key_preview().map_or_else(String::new, |key| format!(" `{key}`:"));
         let (noun, line, error) = (self.noun, self.line, self.error.as_deref().unwrap_or_default());
         let cause = self.cause.as_ref().map_or_else(String::new, |cause| format!(" ({cause})"));
         let some = match self.siblings_written {

@@ -23,12 +23,13 @@ use tokio::time::{interval, sleep_until};
 use self::apply::{ImportLine, ImportOptions, LineResult};
 use self::batches::Batches;
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, RawRecord};
-use self::policy::PolicyArgs;
+use self::policy::{Policy, PolicyArgs};
 use self::redis::RedisArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
 use crate::command::place::{WriteArgs, bucket_configs, known, linearizable_of, unknown_bucket};
+use crate::consent::announce;
 use crate::dump::checkpoint;
 use crate::dump::flow::ThroughputMeter;
 use crate::dump::line::{self, Header, Line, Record};
@@ -70,9 +71,9 @@ const TICK: Duration = Duration::from_millis(100);
 ///
 /// With `redis://[USER@]HOST:PORT[/DATABASE]`, or `rediss://` for TLS, it copies strings, hashes and sets with their
 /// deadlines to the buckets that the Redis port serves. It only reads the source. Keys that differ are overwritten,
-/// so repeat it until applications switch over, and not afterwards. Every key that is skipped or differs is named,
-/// and the exit status is then 3. --dry-run also lists the unsupported commands that the source has served.
-/// See dynamo-migration(7).
+/// so repeat it until applications switch over. Once they have changed a bucket, it asks before its first write.
+/// Every key that cannot be copied or differs is named, and the exit status is then 3. --dry-run also reports
+/// unsupported commands that the source has served, and eviction. See dynamo-migration(7).
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(super) struct Import {
@@ -121,7 +122,8 @@ pub(super) struct Import {
 
 impl Subcommand for Import {
     const EFFECT: Effect = Effect::streams::<NoItem>();
-    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused]];
+    const EXITS: Exits =
+        &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused, Exit::Unavailable, Exit::Quorum]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl import backup.jsonl",
@@ -146,7 +148,7 @@ impl Subcommand for Import {
         self.redis.refuse_for_files()?;
         let client = app.client_for_writes(self.dry_run).await?;
         if let Some(bucket) = &self.bucket {
-            known(&client.map(), bucket)?;
+            known(&*map_for(&client, std::slice::from_ref(bucket)).await?, bucket)?;
         }
         let state = self.resume_state(&client)?;
         // Read the input even if the checkpoint is finished, because it may now be another export.
@@ -157,6 +159,14 @@ impl Subcommand for Import {
         }
         let buckets = bucket_configs(app, &client).await;
         let options = self.options(app, buckets.as_ref());
+        if options.policy == Policy::Update && !self.dry_run {
+            let place = self.bucket.as_ref().map_or_else(String::new, |name| format!(" of bucket {name}"));
+            announce(
+                &mut app.output,
+                &client.map().name,
+                &format!("overwrite the keys{place} that differ in the input"),
+            );
+        }
         let mut running = Importer {
             args: self,
             in_flight: Batches::new(client.clone(), options.clone(), self.concurrency),
@@ -258,6 +268,15 @@ impl Import {
     }
 }
 
+/// A map that lacks one of these buckets only if it does not exist.
+async fn map_for(client: &Client, buckets: &[Name]) -> Result<Arc<ClusterMap>, Problem> {
+    let map = client.map();
+    if buckets.iter().all(|bucket| map.bucket_named(bucket).is_some()) {
+        return Ok(map);
+    }
+    Ok(client.confirmed_map().await?)
+}
+
 /// The state of a running import.
 struct Importer<'a> {
     args: &'a Import,
@@ -315,7 +334,7 @@ impl Importer<'_> {
                     }
                 }
                 () = sleep_until(next_start.unwrap_or_else(Instant::now).into()), if next_start.is_some() => {}
-                next = self.input.next(), if may_read => self.take(next, app),
+                next = self.input.next(), if may_read => self.take(next, app).await,
                 () = sleep_until(due.unwrap_or_else(Instant::now).into()), if due.is_some() => self.in_flight.flush(),
             }
         }
@@ -363,7 +382,7 @@ impl Importer<'_> {
     }
 
     /// Handles the next record or the end of the input.
-    fn take(&mut self, next: Option<std::io::Result<RawRecord>>, app: &mut App) {
+    async fn take(&mut self, next: Option<std::io::Result<RawRecord>>, app: &mut App) {
         let RawRecord { number, bytes, content } = match next {
             None => return self.stop(None),
             Some(Err(error)) => return self.stop(Some(Problem::unreadable(&self.args.from, &error))),
@@ -380,7 +399,7 @@ impl Importer<'_> {
         match read {
             Ok(Line::Blank) => {}
             Ok(Line::Header(header)) => {
-                if let Err(problem) = self.header(&header) {
+                if let Err(problem) = self.header(&header).await {
                     self.stop(Some(problem));
                 }
             }
@@ -399,11 +418,10 @@ impl Importer<'_> {
     }
 
     /// Validates an export header, so that a missing bucket fails before anything is written.
-    fn header(&mut self, header: &Header) -> Result<(), Problem> {
-        let map = self.client.map();
-        if self.args.bucket.is_none()
-            && let Some(unknown) = header.buckets.iter().find(|bucket| map.bucket_named(bucket).is_none())
-        {
+    async fn header(&mut self, header: &Header) -> Result<(), Problem> {
+        let buckets = if self.args.bucket.is_none() { header.buckets.as_slice() } else { &[] };
+        let map = map_for(&self.client, buckets).await?;
+        if let Some(unknown) = buckets.iter().find(|bucket| map.bucket_named(bucket).is_none()) {
             let near = unknown_bucket(&map, unknown);
             return Err(near.with_hint(format!(
                 "create it with `dynamo-ctl bucket set {unknown} --create`, or import into another \

@@ -253,11 +253,7 @@ impl Tally {
                 Stop::ClosedPipe => None,
             };
         }
-        let is_refused = matches!(
-            result.exit,
-            Exit::NoNode | Exit::Unavailable | Exit::Quorum | Exit::Unknown | Exit::NotAuthorised
-        );
-        self.consecutive_failures = if is_refused { self.consecutive_failures + 1 } else { 0 };
+        self.consecutive_failures = if result.is_outage() { self.consecutive_failures + 1 } else { 0 };
         let stops = (self.consecutive_failures >= CONSECUTIVE_FAILURES_MAX).then(|| {
             let error = format!("{CONSECUTIVE_FAILURES_MAX} consecutive lines failed");
             Problem::new(Exit::Partly, "import-partial", error)

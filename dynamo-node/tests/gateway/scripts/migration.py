@@ -110,7 +110,7 @@ skewed = {"LD_PRELOAD": os.path.abspath("clock.so"), "CLOCK_AHEAD_S": "3600"}
 assert "clock" in ctl(9, "import", url, **skewed).stderr
 ahead = start_redis(tls_port=False, **skewed)
 redis.Redis("127.0.0.1", ahead, db=2).pipeline().set("string", "", ex=1000).sadd("set", "").expire("set", 1000).execute()
-assert "remaining TTL" in ctl(0, "import", f"redis://127.0.0.1:{ahead}/2").stderr
+assert "remaining TTL" in ctl(0, "import", f"redis://127.0.0.1:{ahead}/2", "--yes").stderr
 assert all(0 < new[2].ttl(key) <= 1001 for key in ("string", "set"))
 
 old[20].set("far", "away")

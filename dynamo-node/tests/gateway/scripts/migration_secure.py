@@ -29,7 +29,8 @@ same(imported(0, url, *tls, "--redis-password-file", "password")["written"], 2)
 imported(0, url, *tls, "--verify", REDISCLI_AUTH="s3 cr@t")
 
 # A key that the user may not read is named, and is never taken for deleted.
+same(imported(3, url.replace("mover", "partial"), *tls, REDISCLI_AUTH="s3 cr@t")["named"], {"cart": "redis-source"})
 summary = imported(13, url.replace("mover", "partial"), *tls, "--delete", "--yes", REDISCLI_AUTH="s3 cr@t")
-same((summary["named"], summary["deleted"]), ({"cart": "redis-source"}, 0))
+same((summary["lines"], summary["deleted"]), (0, 0))
 new = redis.Redis("127.0.0.1", port("redis", 1), db=1)
 same((new.get("session"), new.smembers("cart"), shell("dynamo-ctl get -b carts session")), (b"ada", {b"milk"}, "ada"))

@@ -1,4 +1,4 @@
-//! What the source says about itself in `INFO`: its role, databases, clock and commands.
+//! What the source says about itself in `INFO`: its role, databases, memory, clock and commands.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,12 @@ use super::target::Target;
 use crate::command::import::tally::UnsupportedCommand;
 use crate::prelude::*;
 
-/// Commands that operators, replicas and monitoring send, rather than applications.
-const ADMINISTRATIVE: &str = "acl bgrewriteaof bgsave cluster debug failover lastsave latency lolwut module monitor psync \
-    replconf replicaof save shutdown slaveof sync";
+/// Commands that operators, replicas, monitoring and imports send, rather than applications.
+const ADMINISTRATIVE: &str = "acl bgrewriteaof bgsave cluster debug failover hpttl lastsave latency lolwut module monitor \
+    psync replconf replicaof save shutdown slaveof sync";
+
+/// More than the replies in flight take.
+const HEADROOM_BYTES: u64 = 32 << 20;
 
 /// How to learn when a key expires.
 #[derive(Debug, Clone, Copy)]
@@ -60,8 +63,15 @@ impl ServerInfo {
 
     /// Refuses a source that has only a part of the data, or stale data.
     pub(super) fn check(&self) -> Result<(), Problem> {
+        let Some((what, hint)) = self.defect() else { return Ok(()) };
+        Err(Problem::new(Exit::Refused, "redis-source", format!("the source {what}; nothing was changed"))
+            .with_hint(hint))
+    }
+
+    /// What makes the source unsuitable, and a hint.
+    pub(super) fn defect(&self) -> Option<(&'static str, &'static str)> {
         let has_mode = |mode| self.is("redis_mode", mode) || self.is("server_mode", mode);
-        let (what, hint) = if has_mode("cluster") || self.is("cluster_enabled", "1") {
+        let defect = if has_mode("cluster") || self.is("cluster_enabled", "1") {
             (
                 "is a Redis Cluster node, which has only a part of the keys",
                 "merge the shards into a standalone server with `redis-cli --cluster` tools or RedisShake, and import that",
@@ -78,10 +88,39 @@ impl ServerInfo {
         } else if !self.fields.contains_key("keyspace") {
             ("does not list its databases in INFO", "connect to the server itself, not to a proxy")
         } else {
-            return Ok(());
+            return None;
         };
-        Err(Problem::new(Exit::Refused, "redis-source", format!("the source {what}; nothing was changed"))
-            .with_hint(hint))
+        Some(defect)
+    }
+
+    pub(super) fn run_id(&self) -> Option<&str> {
+        self.fields.get("run_id").map(String::as_str)
+    }
+
+    fn integer(&self, field: &str) -> u64 {
+        self.fields.get(field).and_then(|value| value.parse().ok()).unwrap_or(0)
+    }
+
+    pub(super) fn evicted_keys(&self) -> u64 {
+        self.integer("evicted_keys")
+    }
+
+    /// `None` if the source neither evicts nor has done so.
+    pub(super) fn eviction_policy(&self) -> Option<&str> {
+        let policy = self.fields.get("maxmemory_policy")?;
+        (self.evicted_keys() > 0 || (self.integer("maxmemory") > 0 && policy != "noeviction"))
+            .then_some(policy)
+    }
+
+    /// Whether the replies to an import could take the source to its memory limit.
+    pub(super) fn is_nearly_full(&self) -> bool {
+        (1..self.integer("used_memory").saturating_add(HEADROOM_BYTES)).contains(&self.integer("maxmemory"))
+    }
+
+    /// Whether the database has keys without a TTL.
+    pub(super) fn has_lasting_keys(&self, database: usize) -> bool {
+        let field = format!("db{database}");
+        self.number(&field, "keys") > self.number(&field, "expires")
     }
 
     /// The databases that have keys.
@@ -184,7 +223,7 @@ mod tests {
     fn only_commands_of_applications_are_unsupported() {
         let info = ServerInfo::parse(
             "cmdstat_get:calls=9\r\ncmdstat_psync:calls=1\r\ncmdstat_client|setname:calls=2\r\ncmdstat_zadd:calls=0,rejected_calls=4\r\n\
-             cmdstat_xinfo|stream:calls=3\r\ncmdstat_xinfo|groups:calls=4,usec=1",
+             cmdstat_hpttl:calls=5\r\ncmdstat_xinfo|stream:calls=3\r\ncmdstat_xinfo|groups:calls=4,usec=1",
         );
         assert_eq!(info.unsupported_commands(), [UnsupportedCommand { name: "XINFO".to_owned(), calls: 7 }]);
     }

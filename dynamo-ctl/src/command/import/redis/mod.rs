@@ -1,14 +1,25 @@
 //! `import redis://`: copies the keys of a Redis server, or compares them with the cluster's.
 
+mod filter;
+mod fingerprint;
+mod fit;
+mod history;
 mod info;
+mod phases;
+mod plan;
 mod read;
+mod session;
 mod source;
 mod target;
 mod transfer;
+mod writer;
 
 use std::time::Instant;
 
+use self::filter::Filter;
+use self::history::History;
 use self::info::ServerInfo;
+use self::phases::Phases;
 use self::source::Source;
 use self::transfer::Transfer;
 use super::Import;
@@ -31,12 +42,14 @@ pub(super) struct RedisArgs {
     /// Compare both sides without writing, and name every key that differs.
     #[arg(long, conflicts_with_all = ["dry_run", "delete"])]
     pub(super) verify: bool,
-    /// Also delete the keys that the source does not have. An empty database must be named in the URL.
+    /// Also delete the keys that the source does not have. To delete over nine tenths of a bucket, name its database in the URL.
     #[arg(long)]
     delete: bool,
-    /// With --delete: do not ask for confirmation.
-    #[arg(short, long, requires = "delete")]
+    /// Do not ask before deleting keys, or before overwriting what applications have changed.
+    #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    filter: Filter,
     /// Read the password from this file [default: the variable `REDISCLI_AUTH`].
     #[arg(long, value_name = "FILE")]
     redis_password_file: Option<PathBuf>,
@@ -57,9 +70,9 @@ impl RedisArgs {
             return Ok(());
         }
         Err(Problem::usage(
-            "--verify, --delete and the --redis options need a redis:// URL; nothing was changed",
+            "--verify, --delete, --yes, --match, --exclude and the --redis options need a redis:// URL; nothing was changed",
         )
-        .with_hint("to compare a file with the cluster, use --dry-run"))
+        .with_hint("to compare a file with the cluster, use --dry-run; to select keys, use `export --prefix`"))
     }
 }
 
@@ -75,29 +88,57 @@ pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit,
     let info = ServerInfo::fetch(&mut connection).await?;
     info.check()?;
     let clock = info.clock(&mut connection, port.clock_offset_ms, &mut app.output).await;
+    let commands = if args.dry_run {
+        info::unsupported_commands(&mut connection, &mut app.output).await
+    } else {
+        Vec::new()
+    };
     let mut tally = Tally::new(args.resume_state(&client)?, None, is_read_only, args.only_failures);
     tally.summary.verify = args.redis.verify;
+    if !port.is_open && args.bucket.is_none() {
+        target::check_port_is_closed(&members, app.timeout()).await?;
+    }
+    let mut targets = target::choose(&info, source.database, args.bucket.as_ref(), &port, &mut app.output)?;
+    target::describe(&members, &client, &mut targets).await?;
+    let mut misfits = Vec::new();
     if args.dry_run {
-        tally.summary.unsupported_commands =
-            info::unsupported_commands(&mut connection, &mut app.output).await;
+        misfits.extend(fit::commands(&commands, &args.redis.filter, &mut app.output));
+        misfits.extend(fit::eviction(&info, &targets, &mut app.output));
+        tally.summary.unsupported_commands = commands;
+    }
+    if info.is_nearly_full() && info.eviction_policy().is_some() {
+        app.output.note("the source is near its maxmemory, so reading it can evict keys; to avoid that, raise the limit or read a replica");
     }
 
-    let mut targets = target::choose(&info, source.database, args.bucket.as_ref(), &port, &mut app.output)?;
-    target::prepare(app, &members, &client, &mut targets, is_read_only).await?;
     let options = ImportOptions {
         policy: Policy::Update,
         dry_run: is_read_only,
         deadline_tolerance_ms: Some(DEADLINE_TOLERANCE_MS),
         ..args.options(app, None)
     };
-    let mut transfer = Transfer::new(args, client, options, tally, info.keys(&targets), &app.output);
-    let result = transfer.run(app, &source, &targets, clock).await;
+    let mut transfer = Transfer::new(args, client.clone(), options, tally, info.keys(&targets), &app.output);
+    let history = History::new(&members, client.clone(), app.timeout(), port.clock_offset_ms);
+    let phases = Phases {
+        args,
+        source: &source,
+        info: &info,
+        clock,
+        members: &members,
+        client,
+        history,
+        transfer: &mut transfer,
+    };
+    let result = Box::pin(phases.run(app, &targets)).await;
+    misfits.extend(transfer.hyperloglogs.take().map(|(example, keys)| fit::hyperloglogs(&example, keys)));
     let mut tally = transfer.finish(&mut app.output)?;
     tally.finish(began.elapsed(), result.is_ok())?;
-    tally.print(&mut app.output)?;
+    // After a refusal, "nothing to import" would mislead.
+    if result.is_ok() || tally.summary.lines > 0 || !app.output.format().is_table() {
+        tally.print(&mut app.output)?;
+    }
     match result {
         Err(Stop::Problem(problem)) => Err(tally.summary.with_outcome(*problem).into()),
-        result => result.and_then(|()| exit_status(&tally, &mut app.output)),
+        result => result.and_then(|()| exit_status(&tally, misfits, &mut app.output)),
     }
 }
 
@@ -131,24 +172,22 @@ fn check_local_clock(offset_ms: i64) -> Result<(), Problem> {
     .with_hint("synchronise the clocks, or run the import on a node"))
 }
 
-fn exit_status(tally: &Tally, output: &mut Output) -> Result<Exit, Stop> {
+/// Misfits fail only a dry run.
+fn exit_status(tally: &Tally, misfits: Vec<Problem>, output: &mut Output) -> Result<Exit, Stop> {
     let summary = &tally.summary;
     if summary.is_interrupted {
         output.interrupted("run the same command again; it writes only the differences");
         return Ok(Exit::Interrupted);
     }
-    let commands = summary.unsupported_commands.iter();
-    let commands: Vec<_> =
-        commands.map(|command| format!("{} ({})", command.name, count(command.calls, "call"))).collect();
-    let unsupported = (!commands.is_empty())
-        .then(|| format!("the source has served unsupported commands: {}", commands.join(", ")));
-    let problem = match (&tally.first_failure, unsupported) {
+    let (mut misfits, is_check) = (misfits.into_iter(), summary.dry_run && !summary.verify);
+    let fatal = if is_check && tally.first_failure.is_none() { misfits.next() } else { None };
+    for misfit in misfits {
+        output.note(&format!("{}; {}", misfit.error, misfit.hint.unwrap_or_default()));
+    }
+    let problem = match (&tally.first_failure, fatal) {
         (None, None) => return Ok(Exit::Ok),
-        (None, Some(error)) => Problem::new(Exit::Partly, "import-partial", error).with_hint(
-            "check whether your applications send them; the counts date from the source's start or last CONFIG RESETSTAT",
-        ),
-        (Some(first), unsupported) => {
-            unsupported.iter().for_each(|note| output.note(note));
+        (None, Some(misfit)) => misfit,
+        (Some(first), _) => {
             let outcome = match (summary.verify, summary.dry_run) {
                 (true, _) => "differ",
                 (_, true) => "would not be imported",

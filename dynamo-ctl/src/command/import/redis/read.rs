@@ -10,7 +10,8 @@ use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING, 
 use shared::wire::update::OperationError;
 
 use super::info::Clock;
-use super::source::{Connection, failure};
+use super::session::Session;
+use super::source::failure;
 use super::target::Target;
 use crate::command::import::apply::{ImportLine, LineResult};
 use crate::command::import::policy::LineOutcome;
@@ -20,6 +21,9 @@ use crate::prelude::*;
 
 /// About how much is fetched at once.
 const CHUNK_BYTES: u64 = 2 << 20;
+
+/// Replies count towards `maxmemory`, so large ones make a full source evict keys.
+const SMALL_CHUNK_BYTES: u64 = 32 << 10;
 
 /// More than Redis needs for one entry besides its contents, which it may also round up to twice their size.
 const ENTRY_OVERHEAD_MAX: u64 = 256;
@@ -41,18 +45,18 @@ pub(super) struct Candidate {
 /// One database of the source.
 #[derive(Clone)]
 pub(super) struct Reader {
-    pub(super) connection: Connection,
+    pub(super) session: Session,
     pub(super) target: Target,
     pub(super) clock: Clock,
+    pub(super) is_nearly_full: bool,
 }
 
 impl Reader {
     /// Returns the next cursor, which is 0 at the end, and distinct keys.
     pub(super) async fn scan(&mut self, cursor: u64, keys: u16) -> Result<(u64, Vec<Vec<u8>>), Problem> {
-        let mut scan = redis::cmd("SCAN");
-        scan.arg(cursor).arg("COUNT").arg(keys);
-        let (next, keys): (u64, BTreeSet<Vec<u8>>) =
-            scan.query_async(&mut self.connection).await.map_err(failure)?;
+        let mut scan = redis::pipe();
+        scan.cmd("SCAN").arg(cursor).arg("COUNT").arg(keys);
+        let ((next, keys),): ((u64, BTreeSet<Vec<u8>>),) = self.session.query(&scan).await?;
         Ok((next, keys.into_iter().collect()))
     }
 
@@ -62,7 +66,7 @@ impl Reader {
         for key in &keys {
             pipeline.cmd("EXISTS").arg(key.as_bytes());
         }
-        let found: Vec<u64> = pipeline.query_async(&mut self.connection).await.map_err(failure)?;
+        let found: Vec<u64> = self.session.query(&pipeline).await?;
         Ok(keys.into_iter().zip(found).filter(|(_, found)| *found == 0).map(|(key, _)| key).collect())
     }
 
@@ -97,6 +101,7 @@ impl Reader {
         }
         let (mut replies, mut chunks, mut chunk_bytes) =
             (self.run(pipeline).await?.into_iter(), Vec::<Vec<_>>::new(), 0);
+        let chunk_bytes_max = if self.is_nearly_full { SMALL_CHUNK_BYTES } else { CHUNK_BYTES };
         for (key, held) in typed {
             // A failure shows again when the key is fetched.
             let mut number = || replies.next().and_then(|reply| redis::from_redis_value::<u64>(reply).ok());
@@ -112,7 +117,7 @@ impl Reader {
             }
             chunk_bytes += bytes;
             let candidate = Candidate { key, held, bytes };
-            if let Some(chunk) = chunks.last_mut().filter(|_| chunk_bytes <= CHUNK_BYTES) {
+            if let Some(chunk) = chunks.last_mut().filter(|_| chunk_bytes <= chunk_bytes_max) {
                 chunk.push(candidate);
             } else {
                 chunk_bytes = candidate.bytes;
@@ -168,7 +173,7 @@ impl Reader {
         if pipeline.is_empty() {
             return Ok(Vec::new());
         }
-        pipeline.ignore_errors().query_async(&mut self.connection).await.map_err(failure)
+        self.session.query(pipeline.ignore_errors()).await
     }
 
     fn skipped(&self, key: &[u8], problem: Problem) -> LineResult {
@@ -186,7 +191,7 @@ impl Reader {
         };
         let key = Key::new(key.to_vec()).map_err(|error| {
             Problem::new(Exit::Refused, "bad-line", error.to_string())
-                .with_hint("rename or delete the key in the source")
+                .with_hint("rename the key in the source, or leave it there with --exclude")
         })?;
         let bucket = &self.target.bucket;
         if held != Type::String && bucket.conflict_policy != ConflictPolicy::Lww && !bucket.linearizable {
@@ -224,7 +229,9 @@ impl Reader {
             return Ok(());
         };
         let hint = if size > ceiling {
-            format!("no bucket allows more than {ceiling} {unit}; split or delete the key in the source")
+            format!(
+                "no bucket allows more than {ceiling} {unit}; split the key in the source, or leave it there with --exclude"
+            )
         } else {
             // That command may create the bucket.
             let policy = if self.target.exists { "" } else { " --conflicts lww" };
@@ -287,12 +294,12 @@ impl Reader {
         let (true, Some(Collection::Map(fields))) = (self.target.has_field_ttls, &version.collection) else {
             return Ok(());
         };
-        let mut command = redis::cmd("HPTTL");
-        command.arg(key.as_bytes()).arg("FIELDS").arg(fields.len());
+        let mut command = redis::pipe();
+        command.cmd("HPTTL").arg(key.as_bytes()).arg("FIELDS").arg(fields.len());
         for field in fields.keys() {
             command.arg(field.as_bytes());
         }
-        let ttls: Vec<i64> = command.query_async(&mut self.connection).await.map_err(failure)?;
+        let (ttls,): (Vec<i64>,) = self.session.query(&command).await?;
         if ttls.iter().any(|ttl| *ttl >= 0) {
             Err(unsupported("has fields with their own TTL"))
         } else {
@@ -311,6 +318,6 @@ fn parse<T: redis::FromRedisValue>(reply: Reply) -> Result<T, Problem> {
 
 fn unsupported(what: &str) -> Problem {
     Problem::new(Exit::Refused, "wrong-type", format!("{what}, which is not supported")).with_hint(
-        "keep such keys in Redis, or delete them there; dynamo-migration(7) lists what is supported",
+        "leave such keys in Redis with --exclude PATTERN; dynamo-migration(7) lists what is supported",
     )
 }

@@ -18,6 +18,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) type Connection = MultiplexedConnection;
 
+#[derive(Clone)]
 pub(super) struct Source {
     client: Client,
     /// The only database to read, if the URL names one.
@@ -66,7 +67,6 @@ impl Source {
         Ok(Self { client: client.map_err(unusable)?, database })
     }
 
-    /// The connection is never reopened, because a cursor is invalid once the source has restarted.
     pub(super) async fn connect(&self, database: usize) -> Result<Connection, Problem> {
         let info = self.client.get_connection_info();
         let settings = info.redis_settings().clone().set_db(database.try_into().unwrap_or(i64::MAX));

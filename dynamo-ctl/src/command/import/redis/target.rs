@@ -2,7 +2,9 @@
 
 use dynamo_client::Client;
 use shared::map::ConflictPolicy;
+use shared::redis::DATABASES_SERVICE;
 use shared::wire::admin::BucketExpects;
+use shared::wire::node::NodeReport;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use super::info::ServerInfo;
@@ -73,18 +75,30 @@ pub(super) fn choose(
     Ok(targets)
 }
 
-/// Fills in the settings of each bucket. A missing default bucket is created, as a write to the Redis port would do.
-pub(super) async fn prepare(
-    app: &mut App,
-    members: &Members,
-    client: &Client,
-    targets: &mut [Target],
-    is_read_only: bool,
-) -> Result<(), Stop> {
-    let (buckets, map) = (members.buckets().await?, client.map());
-    for target in &mut *targets {
-        match buckets.values().find(|bucket| bucket.name == target.bucket.name) {
-            Some(bucket) => (target.bucket, target.exists) = (bucket.clone(), true),
+/// Refuses to assume the default buckets if a silent node may serve others.
+pub(super) async fn check_port_is_closed(members: &Members, timeout: Duration) -> Result<(), Problem> {
+    let reports = members.statuses_of(timeout, |_| true).await;
+    let is_closed = |report: &NodeReport| !report.services.contains_key(DATABASES_SERVICE);
+    reports.iter().find(|(_, report)| !report.as_ref().is_ok_and(is_closed)).map_or(Ok(()), |(address, _)| {
+        Err(Problem::refused("cannot tell which buckets the Redis port serves; nothing was changed")
+            .because(format!("{address} did not respond, and no other node has that port open"))
+            .with_hint(
+                "try again when it is up, or name the bucket: redis://HOST:PORT/DATABASE --bucket NAME",
+            ))
+    })
+}
+
+/// Fills in the settings of each bucket. Only a default bucket may be missing, since a write to the Redis port would create it too.
+pub(super) async fn describe(members: &Members, client: &Client, targets: &mut [Target]) -> Result<(), Stop> {
+    let (map, buckets) = (client.confirmed_map().await?, members.buckets().await?);
+    for target in targets {
+        match map.bucket_named(&target.bucket.name).map(|(id, _)| buckets.get(&id)) {
+            Some(Some(bucket)) => (target.bucket, target.exists) = (bucket.clone(), true),
+            Some(None) => {
+                let error =
+                    format!("not every node knows bucket {} yet; nothing was changed", target.bucket.name);
+                return Err(Problem::refused(error).with_hint("run the command again").into());
+            }
             None if target.is_read
                 && target.bucket.name != shared::redis::default_bucket(target.database) =>
             {
@@ -94,12 +108,18 @@ pub(super) async fn prepare(
         }
         target.value_bytes_max = target.bucket.value_bytes_max.unwrap_or(u64::MAX).min(map.value_bytes_max);
     }
-    for target in targets.iter_mut().filter(|target| target.is_read && !target.exists && !is_read_only) {
-        let mut patch = BucketConfigPatch::default();
-        patch.conflict_policy = Some(ConflictPolicy::Lww);
-        configure(app, members, &target.bucket.name, BucketExpects::Absent, patch).await?;
-        target.exists = true;
-    }
-    client.refresh().await?;
+    Ok(())
+}
+
+pub(super) async fn create_bucket(
+    app: &mut App,
+    members: &Members,
+    client: &Client,
+    name: &Name,
+) -> Result<(), Stop> {
+    let mut patch = BucketConfigPatch::default();
+    patch.conflict_policy = Some(ConflictPolicy::Lww);
+    configure(app, members, name, BucketExpects::Absent, patch).await?;
+    client.confirmed_map().await?;
     Ok(())
 }

@@ -1,27 +1,23 @@
-//! Copies or compares pages of keys concurrently, and then looks for keys that only the cluster has.
+//! Passes over the keys of one database, in concurrent pages and within the rate limits.
 
-use std::collections::VecDeque;
 use std::time::Instant;
 
 use dynamo_client::{Client, ScanOptions};
-use shared::wire::update::Contents;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
 
-use super::DEADLINE_TOLERANCE_MS;
-use super::info::Clock;
+use super::fit::HYPERLOGLOG_HINT;
+use super::plan::Differences;
 use super::read::Reader;
-use super::source::Source;
 use super::target::Target;
+use super::writer::Writer;
 use crate::command::audit::record_deletion;
-use crate::command::import::apply::{ImportLine, ImportOptions, LineResult, apply};
-use crate::command::import::policy::{Absent, LineOutcome};
+use crate::command::import::apply::{ImportOptions, LineResult};
+use crate::command::import::policy::LineOutcome;
 use crate::command::import::tally::Tally;
 use crate::command::import::{Import, TICK};
-use crate::consent::confirm_on_tty;
 use crate::dump::flow::ThroughputMeter;
 use crate::dump::pace::RateLimiter;
-use crate::dump::sibling::ImportSibling;
 use crate::dump::window::Window;
 use crate::prelude::*;
 use crate::progress::Display;
@@ -31,6 +27,12 @@ const LOOKUP_KEYS: usize = 1_024;
 
 /// The results of a page, and its database.
 type Page = (usize, Result<Vec<LineResult>, Problem>);
+
+/// What to do with the keys that only the cluster has.
+pub(super) enum Extra<'a> {
+    Collect(&'a mut Vec<Key>),
+    Report,
+}
 
 pub(super) struct Transfer<'a> {
     args: &'a Import,
@@ -46,6 +48,11 @@ pub(super) struct Transfer<'a> {
     display: Display,
     meter: ThroughputMeter,
     shown: Instant,
+    /// During a preview, results go here instead of to the tally.
+    previewed: Option<Differences>,
+    left_out: u64,
+    /// The first such key, and their number.
+    pub(super) hyperloglogs: Option<(String, u64)>,
 }
 
 impl<'a> Transfer<'a> {
@@ -70,117 +77,108 @@ impl<'a> Transfer<'a> {
             display: Display::new(args.progress.quiet_unless_terminal(), output),
             meter: ThroughputMeter::default(),
             shown: Instant::now(),
+            previewed: None,
+            left_out: 0,
+            hyperloglogs: None,
         }
     }
 
-    pub(super) async fn run(
-        &mut self,
-        app: &mut App,
-        source: &Source,
-        targets: &[Target],
-        clock: Clock,
-    ) -> Result<(), Stop> {
-        app.interrupt.handle();
-        let interrupt = app.interrupt.clone();
-        let result = tokio::select! {
-            result = self.run_phases(app, source, targets, clock) => Some(result),
-            () = interrupt.signalled() => None,
-        };
-        self.tally.summary.is_interrupted = result.is_none();
-        // Writes in flight complete, so that the summary counts them.
+    /// Lets the writes in flight complete, so that the summary counts them.
+    pub(super) async fn drain(&mut self, app: &mut App, is_interrupted: bool) {
+        self.tally.summary.is_interrupted = is_interrupted;
         while let Some(page) = self.running.join_next().await {
             _ = page.map(|page| self.record(app, page));
         }
-        result.unwrap_or(Ok(()))
+        self.display.clear();
     }
 
     pub(super) fn finish(mut self, output: &mut Output) -> Result<Tally, Stop> {
         self.show(output, true)?;
         self.display.clear();
+        if self.left_out > 0 {
+            output.note(&format!("the filter left out {} of the source", count(self.left_out, "key")));
+        }
         Ok(self.tally)
     }
 
-    async fn run_phases(
-        &mut self,
-        app: &mut App,
-        source: &Source,
-        targets: &[Target],
-        clock: Clock,
-    ) -> Result<(), Stop> {
-        let mut readers = VecDeque::new();
-        for target in targets.iter().filter(|target| target.is_read) {
-            let mut reader =
-                Reader { connection: source.connect(target.database).await?, target: target.clone(), clock };
-            self.copy(app, &mut reader).await?;
-            readers.push_back(reader);
-        }
-        self.await_fewer_pages(app, 1).await?;
-        if !self.args.redis.verify && !self.args.redis.delete {
-            return Ok(());
-        }
-        let mut deletions = Vec::new();
-        for target in targets {
-            let mut reader = readers.pop_front();
-            if target.exists {
-                deletions.push((target, self.find_extra_keys(app, target, reader.as_mut()).await?));
-            }
-        }
-        deletions.retain(|(_, keys)| !keys.is_empty());
-        self.delete(app, &deletions).await
+    /// Counts what a copy would write.
+    pub(super) async fn preview(&mut self, app: &mut App, reader: Reader) -> Result<Differences, Stop> {
+        let mut writer = self.writer.clone();
+        (writer.options.dry_run, self.previewed) = (true, Some(Differences::default()));
+        self.read_all(app, reader, writer).await?;
+        self.display.clear();
+        Ok(self.previewed.take().unwrap_or_default())
     }
 
-    async fn copy(&mut self, app: &mut App, reader: &mut Reader) -> Result<(), Stop> {
-        let mut cursor = 0;
+    pub(super) async fn copy(&mut self, app: &mut App, reader: Reader, verifies: bool) -> Result<(), Stop> {
+        let mut writer = Writer { verifies, ..self.writer.clone() };
+        writer.options.dry_run |= verifies;
+        self.left_out += self.read_all(app, reader, writer).await?;
+        Ok(())
+    }
+
+    /// Returns how many keys the filter left out.
+    async fn read_all(&mut self, app: &mut App, mut reader: Reader, writer: Writer) -> Result<u64, Stop> {
+        let (mut cursor, mut left_out) = (0, 0);
         loop {
-            let (next, keys) = reader.scan(cursor, self.window.keys).await?;
+            let (next, mut keys) = reader.scan(cursor, self.window.keys).await?;
+            left_out += keys.extract_if(.., |key| !self.args.redis.filter.selects(key)).count() as u64;
             for keys in keys.chunks(self.window.keys.into()) {
                 self.admit(app, keys.len()).await?;
-                let (writer, reader, keys) = (self.writer.clone(), reader.clone(), keys.to_vec());
+                let (writer, reader, keys) = (writer.clone(), reader.clone(), keys.to_vec());
                 self.running.spawn(async move { (reader.target.database, writer.copy(reader, keys).await) });
             }
             if next == 0 {
-                return Ok(());
+                return self.await_fewer_pages(app, 1).await.map(|()| left_out);
             }
             cursor = next;
         }
     }
 
-    /// Lists the bucket. Returns the keys to delete, and reports those that stay. There is no reader for an empty database.
-    async fn find_extra_keys(
+    /// Lists the bucket, and returns how many of its keys the filter selects. There is no reader for an empty database.
+    pub(super) async fn find_extra_keys(
         &mut self,
         app: &mut App,
         target: &Target,
-        mut reader: Option<&mut Reader>,
-    ) -> Result<Vec<Key>, Stop> {
+        mut reader: Option<Reader>,
+        mut extra: Extra<'_>,
+    ) -> Result<u64, Stop> {
         let (name, mut options) = (&target.bucket.name, ScanOptions::default());
         options.timeout = Some(app.timeout());
-        let (mut listing, mut extra) = (self.writer.client.scan(name, &options).await?, Vec::new());
+        let (mut listing, mut selected) = (self.writer.client.scan(name, &options).await?, 0);
         loop {
             let mut keys = Vec::new();
             while keys.len() < LOOKUP_KEYS.min(usize::from(self.window.keys) * 16)
                 && let Some(key) = listing.next().await
             {
-                keys.push(key.map_err(|missing| missing.error)?);
+                let key = key.map_err(|missing| missing.error)?;
+                keys.extend(self.args.redis.filter.selects(key.as_bytes()).then_some(key));
             }
             if keys.is_empty() {
-                return Ok(extra);
+                return Ok(selected);
             }
+            selected += keys.len() as u64;
             if let Some(reader) = &mut reader {
                 self.admit(app, keys.len()).await?;
                 keys = reader.missing(keys).await?;
             }
-            if self.args.redis.delete && reader.is_some() {
+            if let Extra::Collect(extra) = &mut extra {
                 extra.extend(keys);
                 continue;
             }
             // Another application may own the bucket of an empty database, or the source may have lost its data.
             let (error, hint) = if reader.is_some() {
-                ("is only in the cluster", "import again with --delete".to_owned())
+                (
+                    "is only in the cluster",
+                    "if the source has the current data, import again with --delete".to_owned(),
+                )
             } else {
                 let url = format!("redis://HOST:PORT/{}", target.database);
                 (
                     "is only in the cluster, and its database is empty in the source",
-                    format!("to delete the keys of {name}, import {url} with --delete"),
+                    format!(
+                        "{name} may have the last copy of such keys; only if they are obsolete, import {url} with --delete"
+                    ),
                 )
             };
             let problem = Problem::new(Exit::Conflict, "differs", error).with_hint(hint);
@@ -192,26 +190,22 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    async fn delete(&mut self, app: &mut App, deletions: &[(&Target, Vec<Key>)]) -> Result<(), Stop> {
-        if !deletions.is_empty() && !self.args.dry_run {
-            let parts = deletions.iter().map(|(target, keys)| {
-                format!("{} from {}", count(keys.len() as u64, "key"), target.bucket.name)
-            });
-            let question =
-                format!("delete {}, which the source does not have?", parts.collect::<Vec<_>>().join(", "));
-            self.display.clear();
-            confirm_on_tty(&mut app.output, self.args.redis.yes, &question).await?;
+    pub(super) async fn delete(
+        &mut self,
+        app: &mut App,
+        mut reader: Reader,
+        keys: &[Key],
+    ) -> Result<(), Stop> {
+        let (database, name) = (reader.target.database, reader.target.bucket.name.clone());
+        if !self.args.dry_run {
+            record_deletion(app, &name, None, keys.len() as u64).await;
         }
-        for (target, keys) in deletions {
-            let (database, name) = (target.database, &target.bucket.name);
-            if !self.args.dry_run {
-                record_deletion(app, name, None, keys.len() as u64).await;
-            }
-            for keys in keys.chunks(self.window.keys.into()) {
-                self.admit(app, keys.len()).await?;
-                let deletion = self.writer.clone().delete(name.clone(), keys.to_vec());
-                self.running.spawn(async move { (database, Ok(deletion.await)) });
-            }
+        for keys in keys.chunks(self.window.keys.into()) {
+            self.admit(app, keys.len()).await?;
+            // The source may have got a key again since the plan.
+            let keys = reader.missing(keys.to_vec()).await?;
+            let deletion = self.writer.clone().delete(name.clone(), keys);
+            self.running.spawn(async move { (database, Ok(deletion.await)) });
         }
         self.await_fewer_pages(app, 1).await
     }
@@ -250,6 +244,25 @@ impl<'a> Transfer<'a> {
         for result in results? {
             let result = LineResult { noun: "database", line: database as u64, ..result };
             self.pace_of_bytes.spend(self.began.elapsed(), result.bytes);
+            if let Some(differences) = &mut self.previewed {
+                differences.compared += 1;
+                differences.replaced += u64::from(result.result == LineOutcome::Replaced);
+                differences.created += u64::from(result.result == LineOutcome::Written);
+                // A key that the cluster could not read may differ too.
+                if result.is_outage() {
+                    return Err(Problem::new(
+                        Exit::Partly,
+                        "import-partial",
+                        "cannot compare all keys; nothing was changed",
+                    )
+                    .because(result.describe())
+                    .with_hint("run `dynamo-ctl status` to see which nodes are down"));
+                }
+                continue;
+            }
+            if result.hint.as_deref() == Some(HYPERLOGLOG_HINT) {
+                self.hyperloglogs.get_or_insert_with(|| (result.key_preview().unwrap_or_default(), 0)).1 += 1;
+            }
             if self.args.fail_fast && result.result == LineOutcome::Failed {
                 let error = "stopped at the first failed key (--fail-fast)";
                 end = end
@@ -261,112 +274,12 @@ impl<'a> Transfer<'a> {
     }
 
     fn show(&mut self, output: &mut Output, is_over: bool) -> Result<(), Stop> {
-        let totals = self.tally.totals(Some((self.tally.summary.lines.min(self.expected), self.expected)));
-        let name = if self.writer.verifies { "verify" } else { "import" };
+        let (name, keys) = match self.previewed {
+            Some(differences) => ("compare", differences.compared),
+            None => (if self.writer.verifies { "verify" } else { "import" }, self.tally.summary.lines),
+        };
+        let totals = self.tally.totals(Some((keys.min(self.expected), self.expected)));
         self.shown = Instant::now();
         Ok(self.display.show(&self.meter.read(name, self.began.elapsed(), totals, is_over), output)?)
-    }
-}
-
-/// The work on one page.
-#[derive(Clone)]
-struct Writer {
-    client: Client,
-    options: ImportOptions,
-    verifies: bool,
-}
-
-impl Writer {
-    async fn copy(&self, mut reader: Reader, keys: Vec<Vec<u8>>) -> Result<Vec<LineResult>, Problem> {
-        let mut results = Vec::new();
-        for chunk in reader.measure(keys, &mut results).await? {
-            let lines = reader.fetch(chunk, &mut results).await?;
-            let outcomes = if reader.target.exists {
-                self.write(&lines).await
-            } else {
-                lines.iter().map(new_key).collect()
-            };
-            results.extend(outcomes.into_iter().zip(&lines).map(|(result, line)| self.judge(result, line)));
-        }
-        Ok(results)
-    }
-
-    /// Writes once more after a conflict, since SCAN can return a key twice.
-    async fn write(&self, lines: &[ImportLine]) -> Vec<LineResult> {
-        let first = apply(self.client.clone(), lines.to_vec(), self.options.clone()).await;
-        if first.iter().all(|result| result.exit != Exit::Conflict) {
-            return first;
-        }
-        let second = apply(self.client.clone(), lines.to_vec(), self.options.clone()).await;
-        let has_failed = |result: &LineResult| result.result == LineOutcome::Failed;
-        let pairs = first.into_iter().zip(second);
-        pairs
-            .map(|(first, second)| if has_failed(&first) || has_failed(&second) { second } else { first })
-            .collect()
-    }
-
-    /// When verifying, a key that would be written has failed.
-    fn judge(&self, result: LineResult, line: &ImportLine) -> LineResult {
-        let error = match result.result {
-            _ if !self.verifies => return result,
-            LineOutcome::Written if line.siblings.iter().all(|version| expires_soon(version.expires_ms)) => {
-                return LineResult { result: LineOutcome::Expired, siblings_written: 0, ..result };
-            }
-            LineOutcome::Written => "is missing in the cluster",
-            LineOutcome::Replaced => "has another value, type or deadline in the cluster",
-            _ => return result,
-        };
-        let problem = Problem::new(Exit::Conflict, "differs", error)
-            .with_hint("stop the writes to the source, and import again");
-        LineResult { siblings_written: 0, ..result }.failed(problem)
-    }
-
-    /// Drops the keys that are gone from the cluster, or about to expire there.
-    async fn lasting(&self, bucket: &Name, keys: Vec<Key>) -> Vec<Key> {
-        let (mut lasting, batch) = (Vec::new(), 64);
-        for keys in keys.chunks(batch) {
-            let named: Vec<_> = keys.iter().map(|key| (bucket.clone(), key.clone())).collect();
-            for (key, got) in keys.iter().zip(self.client.get_any_batch(&named, &self.options.get).await) {
-                match got.map(|got| Contents::of(&got.siblings)) {
-                    Ok(Contents::Absent) => {}
-                    Ok(Contents::Value(_, expires_ms) | Contents::Collection(_, expires_ms))
-                        if expires_soon(expires_ms) => {}
-                    _ => lasting.push(key.clone()),
-                }
-            }
-        }
-        lasting
-    }
-
-    async fn delete(self, bucket: Name, keys: Vec<Key>) -> Vec<LineResult> {
-        let tombstone = ImportSibling { value: None, collection: None, expires_ms: None, written_ms: None };
-        let line = |(line, key)| ImportLine {
-            line,
-            bucket: bucket.clone(),
-            key,
-            siblings: vec![tombstone.clone()],
-            bytes: 0,
-        };
-        let options = ImportOptions { absent: Absent::Left, ..self.options };
-        let mut results = apply(self.client, (0..).zip(keys).map(line).collect(), options).await;
-        results.retain(|result| matches!(result.result, LineOutcome::Replaced | LineOutcome::Failed));
-        for result in results.iter_mut().filter(|result| result.result == LineOutcome::Replaced) {
-            result.result = LineOutcome::Deleted;
-        }
-        results
-    }
-}
-
-/// Either side may be the first to expire such a key.
-fn expires_soon(expires_ms: Option<u64>) -> bool {
-    expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms() + DEADLINE_TOLERANCE_MS)
-}
-
-/// The result of a dry run, for a bucket that does not exist yet.
-fn new_key(line: &ImportLine) -> LineResult {
-    LineResult {
-        bytes: line.bytes,
-        siblings_written: 1,
-        ..LineResult::of_key(&line.bucket, line.key.as_bytes(), LineOutcome::Written)
     }
 }
