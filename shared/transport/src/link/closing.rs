@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use quinn::{ConnectionError, VarInt};
 
 use crate::error::{By, Distrust, LinkError};
+use crate::pki::credentials::date;
 
 /// Close reasons are truncated to this length in both directions.
 const REASON_BYTES_MAX: usize = 512;
@@ -56,7 +57,7 @@ pub(crate) fn dial_error(addr: SocketAddr, error: ConnectionError) -> LinkError 
         addr,
         by,
         cause: Distrust::from_alert(alert),
-        detail: sanitize(detail),
+        detail: with_date(sanitize(detail)),
     };
     let reason = match error {
         ConnectionError::TransportError(error) => match alert(error.code.into()) {
@@ -81,6 +82,19 @@ pub(crate) fn dial_error(addr: SocketAddr, error: ConnectionError) -> LinkError 
         other => describe(other),
     };
     LinkError::Unreachable { addr, reason }
+}
+
+/// Rewords the errors in which rustls gives a validity period in Unix times. Only their text reaches this layer.
+fn with_date(detail: String) -> String {
+    let bounds = [
+        ("is not valid after ", "certificate expired on"),
+        ("is not valid before ", "certificate not valid yet; it starts on"),
+    ];
+    let reworded = bounds.into_iter().find_map(|(marker, words)| {
+        let second = detail.split_once(marker)?.1.split(' ').next()?.parse().ok()?;
+        Some(format!("{words} {}", date(second)))
+    });
+    reworded.unwrap_or(detail)
 }
 
 /// Converts the error that ended an admitted connection.

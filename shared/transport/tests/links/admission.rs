@@ -184,7 +184,7 @@ async fn an_expired_certificate_is_refused() {
     );
     let message = error.to_string();
     assert!(message.contains("it has expired or is not valid yet"), "{message}");
-    assert!(message.contains("certificate expired"), "{message}");
+    assert!(message.contains("certificate expired on ") && message.ends_with(" UTC)"), "{message}");
 }
 
 #[tokio::test]
