@@ -3,7 +3,9 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 
+use dynamo_transport::authority::describe;
 use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
+use shared::id::ClusterId;
 
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::sealed;
@@ -25,7 +27,10 @@ pub(in crate::command) async fn authority(
     passphrase: &PassphraseArgs,
 ) -> Result<Authority, Problem> {
     let (certificate, key) = ca_paths(folder);
-    let with_hint = |error| Problem::from(error).with_hint("run `dynamo-ctl cert init` to create a CA");
+    let with_hint = |error| {
+        Problem::from(error).with_hint(
+"run this on the machine that has the cluster's CA, and pass its directory with --dir; for a new cluster, run `dynamo-ctl cert init`")
+    };
     let sealed_pem = files::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
     let Some(sealed_pem) = sealed_pem else { return Authority::read(&certificate, &key).map_err(with_hint) };
     let mode = fs::metadata(&key).map_err(|error| Problem::unreadable(&key, &error))?.mode() & 0o7777;
@@ -58,6 +63,15 @@ pub(in crate::command) fn window(
         ));
     }
     Ok(Window { not_after: wanted.not_after.min(ends), ..wanted })
+}
+
+/// The name of a profile for this cluster, or else its id. Certificates do not have the cluster's name.
+pub(super) fn cluster_label(app: &App, cluster: ClusterId) -> String {
+    let is_ours =
+        |ca: &Path| files::read_pem(ca).is_ok_and(|pem| describe(&pem).is_ok_and(|(id, _)| id == cluster));
+    let current = app.profile().ok().filter(|(_, profile)| is_ours(&profile.ca)).map(|(name, _)| name);
+    let any = || Some(app.profiles().ok()?.iter().find(|(_, profile)| is_ours(&profile.ca))?.0.clone());
+    current.or_else(any).map_or_else(|| cluster.to_string(), |name| name.to_string())
 }
 
 /// Fails if the path already exists.

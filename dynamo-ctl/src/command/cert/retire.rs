@@ -2,10 +2,11 @@
 
 use std::fs;
 
-use dynamo_transport::authority::AuthorityInfo;
+use dynamo_transport::authority::{AuthorityInfo, describe};
 use dynamo_transport::{Authority, files};
 
-use crate::command::cert::authority::{ca_paths, read_pem};
+use crate::command::cert::authority::{ca_paths, cluster_label, read_pem};
+use crate::consent::announce;
 use crate::prelude::*;
 
 /// Remove old CAs from ca.pem.
@@ -47,6 +48,10 @@ impl Subcommand for CertRetire {
         let others = AuthorityInfo::all_in(&pem)?.into_iter().filter(|other| *other != newest);
         let retired: Vec<String> = others.map(|other| other.name).collect();
         if !self.dry_run && !retired.is_empty() {
+            let cluster = cluster_label(app, describe(&newest_pem)?.0);
+            let effect =
+                format!("remove {} from {}", count(retired.len() as u64, "old CA"), certificate.display());
+            announce(&mut app.output, cluster, &effect);
             write(&certificate, &newest_pem)?;
         }
         let verb = if self.dry_run { "would remove" } else { "removed" };

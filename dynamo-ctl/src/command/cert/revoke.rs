@@ -6,7 +6,7 @@ use shared::wire::status::Whoami;
 
 use crate::command::cert::authority::read_pem;
 use crate::command::cert::report::not_an_identity;
-use crate::consent::Confirm;
+use crate::consent::{Confirm, announce};
 use crate::prelude::*;
 
 /// Revoke a certificate permanently.
@@ -65,8 +65,19 @@ impl Subcommand for CertRevoke {
             changed: !was_revoked,
             version: None,
         };
+        if shown_by.is_empty() && !was_revoked {
+            let silent =
+                members.members().filter(|node| identities.iter().all(|whoami| whoami.node != node.node));
+            let may_hold = |node: &&NodeView| {
+                certificate.holder.as_ref().is_none_or(|holder| *holder == format!("node {}", node.name))
+            };
+            for node in silent.filter(may_hold) {
+                app.output
+                    .note(&format!("{} does not respond, and may be using this certificate", node.name));
+            }
+        }
         if !self.dry_run && !was_revoked {
-            app.output.eprint(&revocation.warning());
+            announce(&mut app.output, &members.view.name, &revocation.effect());
             self.confirm.wait(&mut app.output, &confirmation_name(&certificate, &shown_by)?).await?;
             let change = Command::Revoke { certificates: vec![certificate] };
             revocation.version = Some(members.apply(app, &change, &["cert list-revoked"]).await?);
@@ -166,10 +177,10 @@ impl Revocation {
             .map_or_else(|| self.serial.clone(), |holder| format!("{} of {holder}", self.serial))
     }
 
-    fn warning(&self) -> Vec<String> {
-        let what = format!("this permanently revokes certificate {}", self.label());
-        let Some(node) = self.shown_by.first() else { return vec![what] };
-        vec![what, format!("{node} uses it, and will be disconnected until it has a new certificate")]
+    fn effect(&self) -> String {
+        let what = format!("permanently revoke certificate {}", self.label());
+        let Some(node) = self.shown_by.first() else { return what };
+        format!("{what}; {node} uses it, and will be disconnected until it has a new certificate")
     }
 
     fn lines(&self) -> Vec<String> {

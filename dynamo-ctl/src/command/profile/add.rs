@@ -6,6 +6,7 @@ use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile};
 use dynamo_transport::{Credentials, Role};
 
+use crate::consent::announce;
 use crate::prelude::*;
 
 /// Add a profile: a cluster's addresses and the certificates to authenticate with.
@@ -54,7 +55,8 @@ impl Subcommand for ProfileAdd {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut profiles = app.profiles()?;
         let file = profiles.path().display().to_string();
-        if !self.force && profiles.get(&self.name).is_ok() {
+        let exists = profiles.get(&self.name).is_ok();
+        if exists && !self.force {
             let error = format!("profile `{}` already exists in {file}", self.name);
             let taken = Problem::new(Exit::Conflict, "profile-exists", error);
             return Err(taken.with_hint("choose another name, or replace it with --force").into());
@@ -67,6 +69,9 @@ impl Subcommand for ProfileAdd {
         if self.dry_run {
             app.output.note(&format!("would write the profile {} to {file}", self.name));
             return Ok(Exit::Ok);
+        }
+        if exists {
+            announce(&mut app.output, &self.name, &format!("replace its profile in {file}"));
         }
         super::edit::save(&profiles)?;
         app.output.detail(&format!("saved profile {} to {file}", self.name));

@@ -1,5 +1,6 @@
 //! `profile use` and `profile remove`.
 
+use crate::consent::announce;
 use crate::prelude::*;
 
 /// Set the current profile.
@@ -56,6 +57,7 @@ impl Subcommand for ProfileRemove {
             app.output.note(&format!("would remove profile {} from {file}", self.name));
             return Ok(Exit::Ok);
         }
+        announce(&mut app.output, &self.name, &format!("remove its profile from {file}"));
         save(&profiles)?;
         app.output.detail(&format!("removed profile {} from {file}", self.name));
         Ok(Exit::Ok)
