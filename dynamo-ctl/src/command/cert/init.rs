@@ -4,6 +4,7 @@ use dynamo_transport::{Authority, Clock, Window};
 use shared::id::ClusterId;
 
 use crate::command::cert::authority::{ca_paths, random, read_pem, refuse_to_replace};
+use crate::command::cert::node_ids::NodeIds;
 use crate::command::cert::passphrase::{PassphraseArgs, passphrase_error};
 use crate::command::cert::sealed;
 use crate::prelude::*;
@@ -60,9 +61,11 @@ impl Subcommand for CertInit {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (certificate, key) = ca_paths(&self.dir);
         let before = self.successor_of.as_deref().map(read_pem).transpose()?;
+        let inherited = self.successor_of.as_deref().and_then(Path::parent).map(NodeIds::read).transpose()?;
         let passphrase = Some(&self.passphrase).filter(|_| !self.no_passphrase);
         let cluster =
             create(&mut app.output, &self.dir, before.as_deref(), self.days, passphrase).await?.cluster();
+        inherited.unwrap_or_default().record(&mut app.output, &self.dir);
         let encrypted = passphrase.is_some();
         let head = Created { cluster: cluster.to_string(), certificate, key, encrypted };
         let state = if encrypted {
@@ -112,5 +115,6 @@ pub(in crate::command) async fn create(
         None => authority.key_pem(),
     };
     authority.write_with_key(&certificate, &key, &key_pem)?;
+    NodeIds { is_complete: before.is_none(), ..NodeIds::default() }.record(output, dir);
     Ok(authority)
 }

@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use dynamo_transport::{Clock, Credentials, Issued, Subject};
 
 use crate::command::cert::authority::{authority, random, read_pem, refuse_to_replace, window};
+use crate::command::cert::node_ids::NodeIds;
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::report::CertificateOutput;
 use crate::prelude::*;
@@ -103,6 +104,14 @@ impl Subcommand for CertIssue {
         if !has_ca {
             std::fs::write(&ca_path, authority.certificate_pem())
                 .map_err(|error| Problem::file("write", &ca_path, &error))?;
+        }
+        // A random id must not displace that of an existing node.
+        let is_new = || {
+            NodeIds::read(&self.dir)
+                .is_ok_and(|known| known.is_complete && !known.ids.contains_key(&self.name))
+        };
+        if let Some(id) = issued.identity.node.filter(|_| self.node_id.is_some() || is_new()) {
+            NodeIds::of([(self.name.clone(), id)]).record(&mut app.output, &self.dir);
         }
         let described =
             CertificateOutput::new(&issued.identity, &clock, &self.names).of_pem(&issued.certificate_pem);

@@ -5,6 +5,7 @@ pub(crate) mod expiry;
 pub(super) mod init;
 mod inspect;
 pub(super) mod issue;
+pub(super) mod node_ids;
 pub(super) mod passphrase;
 mod renew;
 mod renew_nodes;

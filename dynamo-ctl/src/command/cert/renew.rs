@@ -5,10 +5,11 @@ use std::fs;
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 
-use crate::command::cert::authority::{authority, read_pem, window};
+use crate::command::cert::authority::{authority, cluster_label, read_pem, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::renew_nodes;
 use crate::command::cert::report::{CertificateOutput, not_an_identity};
+use crate::consent::announce;
 use crate::prelude::*;
 
 /// Renew a certificate, or those of all nodes.
@@ -75,7 +76,7 @@ impl Subcommand for CertRenew {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let Some(file) = &self.file else {
             let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
-            return renew_nodes::run(app, &authority, self.days, self.dry_run).await;
+            return renew_nodes::run(app, &authority, &self.dir, self.days, self.dry_run).await;
         };
         let pem = read_pem(file)?;
         let old = Identity::from_pem(&pem).map_err(|error| not_an_identity(file, &error))?;
@@ -97,6 +98,15 @@ impl Subcommand for CertRenew {
         };
         let (certificate, key) = self.output_paths(file, &old);
         if !self.dry_run {
+            if certificate.exists() || key.exists() {
+                let cluster = cluster_label(app, old.cluster);
+                let effect = format!(
+                    "replace {} and {}, and keep them as *.old",
+                    certificate.display(),
+                    key.display()
+                );
+                announce(&mut app.output, cluster, &effect);
+            }
             write(&issued, &certificate, &key)?;
         }
         let ca = certificate.with_file_name("ca.pem");

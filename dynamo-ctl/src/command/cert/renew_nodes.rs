@@ -7,7 +7,9 @@ use shared::wire::node::RenewalRequest;
 
 use super::authority::{read_pem, window};
 use super::expiry;
+use super::node_ids::NodeIds;
 use crate::command::node::config::fetch;
+use crate::consent::announce;
 use crate::prelude::*;
 
 #[derive(Debug, Serialize)]
@@ -42,9 +44,13 @@ struct Renewal<'a> {
 pub(super) async fn run(
     app: &mut App,
     authority: &Authority,
+    dir: &Path,
     days: u32,
     dry_run: bool,
 ) -> Result<Exit, Stop> {
+    if !dry_run {
+        app.check_may_change()?;
+    }
     let members = Members::find(app).await?;
     if members.view.cluster != authority.cluster() {
         let cause = format!(
@@ -69,7 +75,7 @@ pub(super) async fn run(
                 node.name
             );
             return Err(Problem::refused(error)
-                .with_hint("upgrade it, or renew its files with `dynamo-ctl cert renew FILE`")
+                .with_hint("upgrade it, or copy its certificate here, run `dynamo-ctl cert renew FILE`, and copy both new files back")
                 .into());
         }
         match fetch(&members, node, &Query::Renewal, app.timeout()).await {
@@ -92,6 +98,10 @@ pub(super) async fn run(
         }
     }
     let exit = if rows.is_empty() { Exit::Ok } else { Exit::Partly };
+    if !dry_run && !renewals.is_empty() {
+        let effect = format!("replace the certificate and key of {}", count(renewals.len() as u64, "node"));
+        announce(&mut app.output, &members.view.name, &effect);
+    }
     app.if_interrupted = Some("some nodes may have been renewed; run the same command again".to_owned());
     for (done, Renewal { node, pem, row }) in renewals.into_iter().enumerate() {
         if !dry_run {
@@ -100,6 +110,10 @@ pub(super) async fn run(
         rows.push(RenewedNode { result: if dry_run { "would renew" } else { "renewed" }, ..row });
     }
     app.if_interrupted = None;
+    if !dry_run {
+        NodeIds::of(members.members().map(|node| (node.name.clone(), node.node)))
+            .record(&mut app.output, dir);
+    }
     rows.sort_by(|one, other| one.node.cmp(&other.node));
     app.output.list("renewed-nodes", (), rows)?;
     let own = app.profile()?.1.credentials(Plane::Admin).ok();
@@ -132,9 +146,7 @@ async fn certify<'a>(
         [&connected, &old].into_iter().all(|identity| is_member(identity) && !is_revoked(identity))
     }) {
         return Err(refused("the certificate at its address is revoked, or is another node's".to_owned())
-            .with_hint(
-                "see `dynamo-ctl doctor`; issue it a certificate with `dynamo-ctl cert issue --node-id`",
-            ));
+            .with_hint("`dynamo-ctl doctor` prints the commands that give it a new certificate"));
     }
     let names = names_of(&request.certificate_pem).map_err(|error| refused(error.to_string()))?;
     let subject = Subject::Node { node: node.node, name: name.clone() };
