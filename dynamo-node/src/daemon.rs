@@ -126,9 +126,14 @@ pub enum Fault {
 impl From<StartError> for FatalError {
     fn from(error: StartError) -> Self {
         let (exit, hint) = match &error {
+            StartError::Credentials(CredentialsError::Expired { .. }) => (
+                Exit::Configuration,
+                "if the clock is right, run `dynamo-ctl cluster prepare` on the CA host, and install this \
+                 node's new bundle, which keeps its data; without a cluster file, see dynamo-authority(7)",
+            ),
             StartError::Credentials(_) | StartError::NotANode { .. } => (
                 Exit::Configuration,
-                "check [tls] in the configuration; `dynamo-ctl cert` issues certificates",
+                "check [tls] in the configuration; `dynamo-ctl cert` issues certificates on the CA host",
             ),
             StartError::GatewayCertificate(_) => (
                 Exit::Configuration,
@@ -159,8 +164,8 @@ impl From<StartError> for FatalError {
             }
             StartError::Cloned { .. } => (
                 Exit::Address,
-                "to move the node here, stop the other instance first; to run both, empty `data_dir` \
-                 here and issue this node its own certificate (`dynamo-ctl cert issue`)",
+                "to move the node here, stop the other instance first; to run both, give this one \
+                 another `data_dir`, and its own certificate (`dynamo-ctl cert issue` on the CA host)",
             ),
             StartError::NoEntropy(_) | StartError::Interrupted(_) => (Exit::Failed, "restart the node"),
         };

@@ -33,9 +33,10 @@ fn setup_backup_and_operations_guides_work() {
     site.admin(0, r#"echo 'node-e = { address = "192.0.2.5:7400", zone = "rack-4" }' >> cluster.toml"#);
     site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
     let install = "ssh root@192.0.2.5 dynamo-node install - < bundles/node-e.bundle";
-    assert!(site.admin(3, install).stderr.contains("empty its data directory"));
-    site.expect("e", 0, "rm -r var/lib/dynamo");
+    assert!(site.admin(3, install).stderr.contains("has left, stop it, rename "));
+    site.expect("e", 0, "mv var/lib/dynamo var/lib/dynamo.old");
     site.admin(0, install);
+    site.expect("e", 0, "test -s etc/dynamo/node.key.old");
     site.admin(0, "dynamo-ctl apply cluster.toml --yes");
     let returned = site.admin(
         0,

@@ -70,7 +70,7 @@ impl Expiring for Identity {
             Validity::Expired => tracing::error!(
                 serial,
                 "the node certificate has expired, so peers and clients reject this node; run \
-                 `dynamo-ctl cert renew`"
+                 `dynamo-ctl doctor` on the CA host for the commands that replace it"
             ),
         }
     }

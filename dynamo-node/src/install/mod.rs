@@ -1,5 +1,6 @@
 //! `dynamo-node install`: checks a bundle, writes the node's files and starts the service.
 
+mod advice;
 mod service;
 mod settings;
 
@@ -7,7 +8,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 use dynamo_client::node_bundle::NodeBundle;
-use dynamo_transport::{Authority, Clock, Credentials, Issued, files};
+use dynamo_transport::{Authority, Clock, Credentials, Identity, Issued, files};
 
 use crate::cli::InstallArgs;
 use crate::config::{Config, ConfigError, Environment, Tls};
@@ -31,7 +32,7 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
             Exit::Configuration,
             UNCHANGED,
             &format!("{}: {reason}", args.config.display()),
-            "correct or remove the file",
+            "correct that file on the node; it says where the data is",
         )
     })?;
     let config = Config::parse_with(&text, &args.config, None, environment)?;
@@ -40,13 +41,10 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     let node = identity
         .node
         .ok_or_else(|| bad_bundle(&format!("its certificate is for {identity}, not for a node")))?;
-    preflight::check_with(&config, credentials, node).map_err(|fatal| {
-        let hint = match fatal.exit {
-            Exit::DataDirectory => "check that this is the right machine; to use it for a new node, stop the old one and empty its data directory",
-            Exit::Address => "check the node's address and ports in the cluster file, and run `dynamo-ctl cluster prepare` again",
-            _ => &fatal.hint,
-        };
-        FatalError::new(fatal.exit, UNCHANGED, &fatal.cause, hint)
+    let installed = files::read_pem(&config.tls.cert).ok().and_then(|pem| Identity::from_pem(&pem).ok());
+    preflight::check_with(&config, credentials, node).map_err(|fatal| FatalError {
+        error: UNCHANGED.to_owned(),
+        ..advice::for_bundle(fatal, &config, &identity, node, installed.as_ref())
     })?;
 
     let incomplete = |cause: String| {
@@ -58,6 +56,21 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
         )
     };
     let Tls { ca: ca_file, cert, key } = &config.tls;
+    if let Some(old) = &installed {
+        let has_new_ca = files::read_text(ca_file).is_ok_and(|current| current != ca);
+        announce(
+            old,
+            [("CA file", has_new_ca), ("certificate", replacement.is_some()), ("settings", text != before)],
+        );
+        // The old node's data may only be unmounted, and is of no use without its identity.
+        if (old.cluster, old.node) != (identity.cluster, identity.node) {
+            [ca_file, cert, key].into_iter().try_for_each(|path| keep_copy(path)).map_err(incomplete)?;
+            _ = writeln!(
+                io::stderr(),
+                "note: the bundle is for a different node; the previous files are kept as *.old"
+            );
+        }
+    }
     write_if_changed(ca_file, &ca).map_err(incomplete)?;
     if let Some(issued) = replacement {
         issued.write(cert, key).map_err(|error| incomplete(error.to_string()))?;
@@ -73,7 +86,7 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
             .and_then(|()| if is_running && has_new_settings { service::reload() } else { Ok(()) });
         started.map_err(|cause| {
             let hint =
-                "see `journalctl -u dynamo-node`; without systemd, pass --no-start and use `dynamo-node run`";
+                "see `journalctl -u dynamo-node` on the node; without systemd, pass --no-start and use `dynamo-node run`";
             FatalError::new(
                 Exit::Failed,
                 "the bundle was installed, but the service did not start",
@@ -83,7 +96,9 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
         })?;
     }
     let state = match (is_running, has_new_settings) {
-        (true, true) => "is running, and needs `dynamo-ctl node restart` for its new settings",
+        (true, true) => {
+            "is running, and needs `dynamo-ctl node restart` from your workstation for its new settings"
+        }
         (true, false) => "is already running",
         _ if args.no_start => "is installed; start it with `dynamo-node run`",
         _ => "is installed and running",
@@ -91,6 +106,27 @@ pub fn run(args: &InstallArgs) -> Result<(), FatalError> {
     // A closed pipe is not an error.
     _ = writeln!(io::stdout(), "{} {state}", identity.name);
     Ok(())
+}
+
+/// Names the parts of an installed node that are about to change. A node's files have only the cluster's id.
+fn announce(old: &Identity, parts: [(&str, bool); 3]) {
+    let changed: Vec<&str> =
+        parts.into_iter().filter_map(|(part, changes)| changes.then_some(part)).collect();
+    if !changed.is_empty() {
+        _ = writeln!(
+            io::stderr(),
+            "cluster {}: this will replace the {} of {}",
+            old.cluster,
+            changed.join(" and "),
+            old.name
+        );
+    }
+}
+
+fn keep_copy(path: &Path) -> Result<(), String> {
+    let copy = path.with_added_extension("old");
+    let Ok(text) = files::read_pem(path) else { return Ok(()) };
+    files::write(&copy, &text, 0o600).map_err(|error| format!("cannot write {}: {error}", copy.display()))
 }
 
 fn read_bundle(path: &Path) -> Result<NodeBundle, FatalError> {
@@ -105,7 +141,7 @@ fn bad_bundle(cause: &impl ToString) -> FatalError {
         Exit::Configuration,
         UNCHANGED,
         cause,
-        "run `dynamo-ctl cluster prepare`, and copy the node's bundle again",
+        "run `dynamo-ctl cluster prepare` on the CA host, and copy the node's bundle again",
     )
 }
 
@@ -127,8 +163,7 @@ fn choose(bundle: &NodeBundle, tls: &Tls) -> Result<Chosen, FatalError> {
         created(installed).zip(created(&bundle.ca)).is_some_and(|(own, new)| own.0 == new.0 && own.1 > new.1)
     };
     let ca = files::read_pem(&tls.ca).ok().filter(is_newer).unwrap_or_else(|| bundle.ca.clone());
-    let identity =
-        dynamo_transport::Identity::from_pem(&bundle.certificate).map_err(|error| bad_bundle(&error))?;
+    let identity = Identity::from_pem(&bundle.certificate).map_err(|error| bad_bundle(&error))?;
     let load = |certificate: &str, key: &str| Credentials::from_pem(&ca, certificate, key, &Clock::system());
     let installed = files::read_pem(&tls.cert)
         .ok()

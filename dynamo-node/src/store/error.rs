@@ -17,14 +17,15 @@ pub enum OpenError {
     },
     /// The directory is not empty and holds no store.
     #[error(
-        "{} is not empty and holds no store (no FORMAT file): use an empty data directory",
+        "{} is not empty and holds no store (no FORMAT file): keep its files, and use another data directory",
         dir.display()
     )]
     NotAStore { dir: PathBuf },
     /// The directory holds a database but no `FORMAT` file.
     #[error(
-        "{} holds a database but no FORMAT file: if the data is this node's, write the lines {lines} to \
-         that file and restart the node; otherwise use another data directory",
+        "{} holds a database but no FORMAT file: keep the directory. Only if it was written under the node id \
+         of this certificate, write the lines {lines} to that file and restart the node; otherwise install its \
+         own certificate, or use another data directory",
         dir.display()
     )]
     NoFormat {
@@ -35,8 +36,8 @@ pub enum OpenError {
     /// This release does not support the store's format.
     #[error(
         "{} holds a store of format `{found}`, but this release supports up to `{newest}`: run the release \
-         that wrote it, or a later one. If no other release has run here, FORMAT is corrupt: set its first \
-         line to `{first}`",
+         that wrote it, or a later one. If no other release has run here, FORMAT is corrupt: copy the \
+         directory, then set that file's first line to `{first}`",
         dir.display()
     )]
     OtherFormat {
@@ -50,9 +51,9 @@ pub enum OpenError {
     },
     /// It belongs to another cluster, or to another node.
     #[error(
-        "{} belongs to {what} {found}, but this node's certificate says {expected}: check the configured \
-         data directory and certificate. If both are correct, FORMAT is corrupt and should contain `{what} \
-         {expected}`",
+        "{} belongs to {what} {found}, but this node's certificate says {expected}: keep the directory \
+         as it is. Check that it is the right one, or install a certificate for that {what}; see \
+         dynamo-authority(7)",
         dir.display()
     )]
     Foreign {
@@ -67,8 +68,8 @@ pub enum OpenError {
     /// The database in it cannot be read.
     #[error(
         "the database in {} cannot be read ({reason}). Keep the directory: it may hold the last copy of \
-         some data. If `dynamo-ctl doctor` shows that the other nodes are healthy, rename it and restart \
-         the node to rebuild from them. Otherwise recover their disks or restore a backup first",
+         some data. If `dynamo-ctl doctor` on your workstation shows that the other replicas are healthy, \
+         rename it and restart the node to rebuild from them. Otherwise recover their disks or restore a backup first",
         dir.display()
     )]
     Unreadable {
