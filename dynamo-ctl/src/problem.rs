@@ -14,6 +14,10 @@ use crate::exit::Exit;
 /// The schema version of machine output. Fields may be added, but never change their meaning.
 pub const SCHEMA: u32 = 1;
 
+/// The message for a node's certificate that this host rejects as outside its validity period.
+pub(crate) const NODE_CERTIFICATE_EXPIRED: &str =
+    "a node's certificate has expired, or this machine's clock is wrong";
+
 /// A command's error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
@@ -179,7 +183,11 @@ impl From<ClientError> for Problem {
             reported_by,
             hint: error.hint(),
             outcome: error.outcome().into(),
-            error: error.to_string(),
+            error: if error.is_their_certificate_out_of_date() {
+                NODE_CERTIFICATE_EXPIRED.to_owned()
+            } else {
+                error.to_string()
+            },
         }
     }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dynamo_client::Answers;
-use dynamo_client::findings::{ClusterSnapshot, Criteria, Diagnosis, Severity, Viewpoint, absence};
+use dynamo_client::findings::deployment::Deployment;
+use dynamo_client::findings::{ClusterSnapshot, Criteria, Diagnosis, Severity, Step, Viewpoint, absence};
 use dynamo_client::observe::Collector;
 use dynamo_client::shell::quoted;
 use dynamo_client::zones::Topology;
@@ -17,7 +18,7 @@ use shared::wire::replication::ReplicationReport;
 
 use crate::app::{App, peer_cache};
 use crate::members::{Members, unexpected_response};
-use crate::problem::{Problem, Stop};
+use crate::problem::{NODE_CERTIFICATE_EXPIRED, Problem, Stop};
 use crate::units::now_ms;
 
 /// The default timeout for each node, which `--timeout` overrides.
@@ -94,28 +95,14 @@ pub(crate) fn outline(findings: &[Diagnosis]) -> Vec<String> {
     findings.iter().map(line).chain(pointer).collect()
 }
 
-/// Adds recovery steps to an error that prevents any query: no node is reachable, or the profile's
-/// certificate has expired.
+/// Adds recovery steps to an error that prevents any query: no node is reachable, or certificates
+/// have expired.
 pub(crate) fn with_recovery_hint(app: &App, problem: Problem) -> Problem {
     let is_dead_end = ["no-node-reachable", "not-authorised", "credentials"].contains(&problem.code);
     let Some(viewpoint) = is_dead_end.then(|| viewpoint(app).ok()).flatten() else { return problem };
     if problem.code != "no-node-reachable" {
-        let ended = viewpoint.certificates.iter().filter(|certificate| certificate.is_expired(now_ms()));
-        let renew = |file: &std::path::Path| {
-            format!(
-                "$ dynamo-ctl cert renew {} --dir {}",
-                quoted(&file.to_string_lossy()),
-                viewpoint.authority_word()
-            )
-        };
-        let lines: Vec<String> = ended.map(|certificate| renew(&certificate.file)).collect();
-        if lines.is_empty() {
-            return problem;
-        }
-        return problem.with_hint(format!(
-            "your certificate has expired; renewing it requires only the CA key:\n  {}",
-            lines.join("\n  ")
-        ));
+        let hint = expiry_hint(app, &viewpoint, problem.error == NODE_CERTIFICATE_EXPIRED);
+        return Problem { hint: hint.or(problem.hint), ..problem };
     }
     let credentials = app.profile().ok().and_then(|(_, profile)| profile.credentials(Plane::Look).ok());
     let members = credentials.map(|own| peer_cache(own.identity().cluster).last_seen()).unwrap_or_default();
@@ -126,4 +113,37 @@ pub(crate) fn with_recovery_hint(app: &App, problem: Problem) -> Problem {
     let lines: Vec<String> =
         finding.evidence.into_iter().chain(finding.steps.iter().map(|step| step.prompted(""))).collect();
     problem.with_hint(format!("if all nodes are down, {}:\n  {}", finding.advice, lines.join("\n  ")))
+}
+
+/// The commands that replace expired certificates. Those from one `cluster prepare` expire together.
+fn expiry_hint(app: &App, viewpoint: &Viewpoint, have_nodes_expired: bool) -> Option<String> {
+    let ctl = format!("dynamo-ctl{}", app.cluster_options());
+    let listed =
+        |steps: Vec<Step>| steps.iter().map(|step| step.prompted(&ctl)).collect::<Vec<_>>().join("\n  ");
+    let for_nodes = Deployment::find(viewpoint).map(|deployment| {
+        listed(
+            [Step::Ctl(deployment.prepare(viewpoint))].into_iter().chain(deployment.install_all()).collect(),
+        )
+    });
+    if have_nodes_expired {
+        return for_nodes.map(|steps| {
+            format!("if the clock is right, install new bundles; the nodes keep their data:\n  {steps}")
+        });
+    }
+    let expired = viewpoint.certificates.iter().filter(|certificate| certificate.is_expired(now_ms()));
+    let files = expired.map(|certificate| quoted(&certificate.file.to_string_lossy()));
+    let own: Vec<Step> = files
+        .map(|file| Step::Ctl(format!("cert renew {file} --dir {}", viewpoint.authority_word())))
+        .collect();
+    let how = match viewpoint.authority_dir {
+        _ if own.is_empty() => return None,
+        Some(_) => "renewing it requires only the CA key",
+        None => {
+            "renew it with the CA's directory, or renew a copy on the CA host and bring back both new files"
+        }
+    };
+    let also = for_nodes.map(|steps| {
+        format!("\n  if those of the nodes have expired with it, also install new bundles:\n  {steps}")
+    });
+    Some(format!("your certificate has expired; {how}:\n  {}{}", listed(own), also.unwrap_or_default()))
 }

@@ -211,6 +211,9 @@ impl ClientError {
             Self::NoNodeReachable { .. } => {
                 "check that the nodes are running; `dynamo-ctl profile show` lists the addresses tried"
             }
+            Self::NotAuthorised { .. } if self.is_their_certificate_out_of_date() => {
+                "if this machine's clock is right, the node needs a new certificate from the CA host: see dynamo-authority(7)"
+            }
             Self::NotAuthorised { .. } => {
                 "check the certificate's cluster, role and expiry with `dynamo-ctl cert inspect`"
             }
@@ -229,7 +232,9 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
         Failure::NotAuthorised { .. } => {
             "check the certificate's cluster, role and expiry with `dynamo-ctl cert inspect`"
         }
-        Failure::Waiting { .. } => "create the cluster with `dynamo-ctl cluster init`",
+        Failure::Waiting { .. } => {
+            "create the cluster with `dynamo-ctl cluster init`; if it existed before, check instead that the data directory is mounted on each node"
+        }
         Failure::ContextForged | Failure::ContextForeign => "get the key again, and put with that context",
         Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. } => {
             "run `dynamo-ctl status` to see which nodes are down"

@@ -39,7 +39,7 @@ pub(super) struct FindingRow {
     until_ms: Option<u64>,
     /// The affected zones.
     zones: Vec<String>,
-    /// The individual findings that a zone-level finding summarises.
+    /// The individual findings that this one summarises.
     parts: Vec<PartRow>,
 }
 

@@ -15,13 +15,13 @@ pub(super) const ENTRIES: &[Entry] = &[
         "not-authorised",
         "The certificate is not trusted, or its role does not permit this request.",
         UNCHANGED,
-        "`dynamo-ctl profile show` shows which certificate is used; `dynamo-ctl cert inspect` shows its cluster, role and expiry.",
+        "`dynamo-ctl profile show` shows which certificate is used; `dynamo-ctl cert inspect` shows its cluster, role and expiry. If the certificates of the nodes have expired, see `dynamo-authority`(7).",
     ),
     entry(
         "waiting",
         "The node has an empty store and has not joined a cluster yet.",
         UNCHANGED,
-        "Create the cluster with `dynamo-ctl cluster init`, or add the node with `dynamo-ctl node join`.",
+        "Create the cluster with `dynamo-ctl cluster init`, or add the node with `dynamo-ctl node join`. If it was a member, first check on the node that its data directory is mounted.",
     ),
     entry(
         "unknown-bucket",
@@ -76,7 +76,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "full",
         "The node is rejecting writes because its disk or hint store is nearly full.",
         UNCHANGED,
-        "Free disk space or add a node. Reads still work.",
+        "Free space on that node, outside its data directory, or add a node. Reads still work.",
     ),
     entry(
         "busy",

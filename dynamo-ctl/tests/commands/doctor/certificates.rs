@@ -7,14 +7,13 @@ use dynamo_client::findings::Check;
 use dynamo_testkit::disk::copy_dir;
 
 use super::Fixes;
-use super::commands::HOST;
 use super::fixture::Fixture;
 
 pub(crate) const TRIGGERS: &[Check] =
     &[Check::AuthorityChange, Check::AuthorityEnds, Check::CertificateEnds, Check::Unreachable];
 
 pub(crate) const FIXES: Fixes = &[
-    (Check::CertificateEnds, &["cert renew", HOST]),
+    (Check::CertificateEnds, &["cert renew"]),
     (Check::AuthorityEnds, &["cert init"]),
     (Check::AuthorityChange, &["cert renew", "cert retire"]),
 ];
@@ -111,10 +110,7 @@ fn refused(fixture: &mut Fixture) {
         replaced.what.contains("issued the certificate of node-1, node-2, the admin in profile dev"),
         "{replaced:?}"
     );
-    assert_eq!(
-        replaced.command,
-        format!("cert renew {}/node.pem --dir successor", fixture.cluster.node(1).display())
-    );
+    assert_eq!(replaced.command, "cert renew --nodes --dir successor");
     let ends = fixture.find(Check::AuthorityEnds, None, &[]);
     assert_eq!((ends.severity.as_str(), ends.what.as_str()), ("warning", "the cluster CA expires in 29d23h"));
     fs::copy(successor.join("ca.pem"), fixture.cluster.node(3).join("ca.pem")).unwrap();

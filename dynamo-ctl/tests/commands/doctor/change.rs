@@ -3,10 +3,12 @@
 use std::fs;
 
 use dynamo_client::findings::Check;
+use dynamo_testkit::disk::copy_dir;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
 use super::Fixes;
 use super::advice::succeeds;
+use super::commands::HOST;
 use super::fixture::{Finding, Fixture, WAIT_TIMEOUT, append};
 
 /// Runs anti-entropy often enough that the test can wait for three rounds.
@@ -31,7 +33,7 @@ pub(crate) const FIXES: Fixes = &[
     (Check::NotAdmitted, &["node join", "plan commit"]),
     (Check::Staged, &["plan commit", "plan clear"]),
     (Check::Paused, &["transfer resume"]),
-    (Check::CutOff, &["cert renew"]),
+    (Check::CutOff, &["cert issue", HOST]),
 ];
 
 #[test]
@@ -124,6 +126,8 @@ fn paused(fixture: &mut Fixture) {
 /// Revokes a member's certificate while it is down. Its peers reject it without a reason, but `doctor` gives
 /// one.
 fn revoked_member(fixture: &mut Fixture) -> Finding {
+    // With the CA outside the dev cluster, the advice is that for a workstation.
+    copy_dir(&fixture.authority(), &fixture.lab.path().join("authority"));
     let certificate = fixture.cluster.node(4).join("node-4.pem");
     let serial = fixture.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
         .as_str()
@@ -142,9 +146,13 @@ fn revoked_member(fixture: &mut Fixture) -> Finding {
         cut_off.severity == "critical" && cut_off.shows(&format!("{serial} was revoked on ")),
         "{cut_off:?}"
     );
+    let id = fixture.expect(0, &format!("cert inspect {} --jq .node", certificate.display()));
     assert_eq!(
         cut_off.command,
-        format!("cert renew {} --dir {}", certificate.display(), fixture.authority().display())
+        format!(
+            "cert issue --dir authority --role node --name node-4 --node-id {} --out node-4",
+            id.text().trim()
+        )
     );
     fixture.await_cleared(Check::CutOff, Some("node-1"), &[]);
     let overdue = fixture.find(Check::ComparisonOverdue, None, &[]);

@@ -82,7 +82,7 @@ checks! {
     Twin "twin":
         "Two hosts run with the same node identity, usually because one was cloned with its certificate.",
         "`dynamo-ctl status -o wide` shows the member's address; the finding lists both.",
-        "Stop the clone. To add it as a new node, give it a new certificate and an empty data directory.";
+        "Stop the clone, and keep its data directory, which may hold recent writes. To add it as a new node, give it a new certificate and another directory.";
     EmptyMember "empty-member":
         "A member is running with an empty store and no cluster metadata.",
         "Check whether its data directory is wrong or lost, and whether it can reach its peers to rebuild.",
@@ -94,7 +94,7 @@ checks! {
     Refuses "refuses":
         "A node is rejecting writes, usually because its disk is full or its data files were removed.",
         "`dynamo-ctl node show NODE` shows the free space; the finding shows how much is required.",
-        "Free disk space, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
+        "Free disk space outside its data directory, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
     Uncompared "uncompared":
         "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R.",
         "`dynamo-ctl repair status` shows its last repair with each peer.",
@@ -122,7 +122,7 @@ checks! {
     Stranger "stranger":
         "A pending node has the name of a member but a different node id, usually after a host was reinstalled.",
         "`dynamo-ctl node list --all` shows both, with their ids.",
-        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, then start it with an empty store.";
+        "Give it the member's identity with `dynamo-ctl cert issue --node-id` on the CA host. On the new host, install the files, rename the data directory and restart the node.";
     Staged "staged":
         "Ring changes are staged but not committed.",
         "`dynamo-ctl plan show` previews them.",
@@ -174,7 +174,7 @@ checks! {
     Quarantine "quarantine":
         "Nodes have quarantined records that no other replica had.",
         "`dynamo-ctl repair quarantine list` shows them.",
-        "Use `dynamo-ctl repair quarantine restore KEY` for the records you need, and `repair quarantine drop --all` for the rest.";
+        "They may be the last copies. Use `dynamo-ctl repair quarantine restore KEY` for the records you need; `repair quarantine drop --all` deletes the rest permanently.";
     Reaping "reaping":
         "Tombstones cannot be purged, because a node that may hold the deleted keys is missing.",
         "`dynamo-ctl repair status` shows which node blocks tombstone collection.",
@@ -182,7 +182,7 @@ checks! {
     Disk "disk":
         "A disk is nearly full, is filling up, or is accumulating old journals.",
         "`dynamo-ctl node list -o wide` shows used and free space.",
-        "If the store is growing, free space, enlarge the disk or add a node. If other files are growing, find what writes them. If journals accumulate, restart the node.";
+        "If the store is growing, free space outside its directory, enlarge the disk or add a node. If other files are growing, find what writes them. If journals accumulate, restart the node.";
     Skew "skew":
         "A node stores much more data than its weight implies.",
         "`dynamo-ctl ring show` shows the distribution. One very large key can be the cause.",
@@ -214,7 +214,7 @@ checks! {
     CertificateEnds "certificate-ends":
         "A certificate has expired or expires soon.",
         "`dynamo-ctl cert inspect FILE` shows its subject and expiry.",
-        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key, or add `--nodes` to renew all nodes at once. If it expires with its CA, rotate the CA instead.";
+        "On the CA host, run `dynamo-ctl cert renew --nodes` for the nodes, or `cert renew FILE` for other holders. Once a node's has expired, run `cluster prepare` and install its bundle: see `dynamo-authority`(7). If it expires with its CA, rotate the CA instead.";
     AuthorityEnds "authority-ends":
         "The cluster CA expires soon, and all its certificates expire with it.",
         "`dynamo-ctl cert inspect ca.pem` shows its expiry.",

@@ -48,7 +48,7 @@ pub struct Diagnosis {
     pub until_ms: Option<u64>,
     /// The affected zones.
     pub zones: Vec<String>,
-    /// The findings about single nodes, links and partitions that a finding about zones replaces.
+    /// The findings about single nodes, links and partitions that this one replaces.
     pub parts: Vec<Diagnosis>,
     pub(super) relations: Relations,
 }

@@ -14,16 +14,20 @@
 //! | `rules` | The rules, by topic |
 //! | [`codes`] | Finding codes and their explanations |
 //! | `diagnosis`, `remedy`, `format` | The output: a finding, the commands that fix it, and its text |
+//! | `renewal`, `deployment` | The commands that replace a certificate. Only these read a file: the cluster file that they name. |
 //! | `causes` | Grouping by root cause |
 //! | [`background`] | The progress of background work |
 
 pub mod background;
 pub(crate) mod causes;
 pub mod codes;
+#[doc(hidden)]
+pub mod deployment;
 mod diagnosis;
 pub mod facts;
 mod format;
 mod remedy;
+mod renewal;
 mod rules;
 #[cfg(test)]
 pub(crate) mod sample;

@@ -7,10 +7,11 @@ use shared::wire::cluster::Status;
 use shared::wire::status::Liveness;
 use shared::wire::vitals::LastWords;
 
-use super::{certificates, quorums};
+use super::quorums;
 use crate::acquaintances::LastSeen;
 pub use crate::compat::findings::{last_seen, nobody};
 use crate::findings::format::{abbreviate, count, time};
+use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity, Step, Viewpoint, remedy};
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
@@ -58,7 +59,7 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
     let (up, down) = (snapshot.seen_by(node.node, Liveness::Up), snapshot.seen_by(node.node, Liveness::Down));
     let expired = snapshot.certificate_of(name).filter(|certificate| certificate.is_expired(snapshot.now_ms));
     let command = |otherwise: String| {
-        expired.map_or(otherwise, |certificate| certificates::renewal(snapshot, certificate))
+        expired.map_or(otherwise, |certificate| Renewal::of(snapshot, certificate).command)
     };
     if known.is_heard_by_others {
         let what = format!("{name} is unreachable from this host, but its peers see it");

@@ -1,6 +1,7 @@
 //! Findings about CA expiry and CA rotation.
 
 use crate::findings::format::{abbreviate, date, time};
+use crate::findings::renewal::Renewal;
 use crate::findings::{AuthorityFacts, CertificateFacts, Check, ClusterSnapshot, Diagnosis, Severity};
 use crate::shell::quoted;
 
@@ -63,9 +64,9 @@ fn rotation(snapshot: &ClusterSnapshot, before: &[&AuthorityFacts]) -> Diagnosis
         let whose: Vec<&String> = behind.iter().map(|certificate| &certificate.whose).collect();
         let what =
             format!("CA rotation in progress: the old CA issued the certificate of {}", abbreviate(&whose));
-        let command = super::certificates::renewal_with_ca(snapshot, first, "successor");
+        let command = Renewal::with_ca(snapshot, first, Some("successor".as_ref())).command;
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, command)
-            .advise("once every node has loaded the new ca.pem, reissue these certificates and install them")
+            .advise("once every node has loaded the new ca.pem, reissue these certificates on the CA host")
     } else if unseen.is_empty() {
         let what = "CA rotation is nearly complete: all known certificates are from the new CA";
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "cert retire --dir successor").advise(
@@ -135,7 +136,7 @@ mod tests {
             found.what.ends_with("the old CA issued the certificate of node-2, node-3, node-4"),
             "{found:?}"
         );
-        assert_eq!(found.command, "cert renew node-2/node-2.pem --dir successor");
+        assert_eq!(found.command, "cert renew --nodes --dir successor");
         assert_eq!(found.evidence[0], "1 of 4 certificates are from the new CA");
         snapshot.certificates = (1..=3).map(|node| certificate(node, "new")).collect();
         assert!(only(&snapshot, "authority-change").what.ends_with("the certificate of node-4 is unknown"));

@@ -2,11 +2,11 @@
 
 use shared::wire::node::ValidityPeriod;
 
-use crate::findings::format::{date, time};
+use crate::findings::format::{count, date, time};
+use crate::findings::renewal::{Method, Renewal, owner};
 use crate::findings::{
-    CertificateFacts, Check, ClusterSnapshot, Criteria, Diagnosis, Member, Risk, Severity, Step, remedy,
+    CertificateFacts, Check, ClusterSnapshot, Criteria, Diagnosis, Member, Risk, Severity, remedy,
 };
-use crate::shell::quoted;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.extend(
@@ -17,21 +17,18 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     let is_given_up = |certificate: &CertificateFacts| {
         owner(snapshot, certificate).is_some_and(|node| snapshot.is_given_up(node.node))
     };
+    let mut online = Vec::new();
     for certificate in snapshot.certificates.iter().filter(|certificate| !is_given_up(certificate)) {
         // Renewal gains no time for a certificate that ends with its CA, however short-lived it is.
         let validity = validity(snapshot, certificate).filter(|_| !expires_with_ca(snapshot, certificate));
         let Some((severity, when)) = expiry(snapshot, certificate.until_ms, validity) else { continue };
-        let advice = if certificate.node.is_some() {
-            "renew it on the CA host, and install the new certificate and key on the node; dynamo-authority(7) shows how to renew all nodes at once"
-        } else {
-            "renew it on the CA host, and install both the new certificate and the new key"
-        };
+        let renewal = Renewal::of(snapshot, certificate);
         let what = format!("the certificate of {} {when}", certificate.whose);
         let shown = certificate.until_ms.map_or_else(
             || "this host rejects it".to_owned(),
             |until_ms| format!("valid until {}", date(until_ms)),
         );
-        let finding = Diagnosis::new(severity, Check::CertificateEnds, what, renewal(snapshot, certificate))
+        let finding = Diagnosis::new(severity, Check::CertificateEnds, what, &renewal.command)
             .since(
                 certificate
                     .is_expired(snapshot.now_ms)
@@ -45,18 +42,63 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
             findings.push(Diagnosis { node, advice, command, ..finding });
             continue;
         }
-        let finding = finding
-            .advise(advice)
-            .with_fix(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
-        let mut finding = match owner(snapshot, certificate) {
-            Some(node) => with_install_steps(snapshot, node, certificate, finding.of(&node.name)),
-            None => finding,
-        };
-        if snapshot.viewpoint.authority_dir.is_none() {
-            finding.risk = None;
+        let is_online = renewal.method == Method::Online;
+        let finding = with_renewal(snapshot, owner(snapshot, certificate), renewal, finding);
+        if is_online {
+            online.push((certificate.until_ms, when, finding));
+        } else {
+            findings.push(finding);
         }
-        findings.push(finding);
     }
+    online.sort_by_key(|(until_ms, ..)| *until_ms);
+    let first = online.first().map(|(_, when, _)| when.clone()).unwrap_or_default();
+    findings.extend(merged(online.into_iter().map(|(.., finding)| finding).collect(), &first));
+}
+
+fn with_renewal(
+    snapshot: &ClusterSnapshot,
+    node: Option<&Member>,
+    renewal: Renewal,
+    finding: Diagnosis,
+) -> Diagnosis {
+    let method = renewal.method;
+    let (advice, risk) = match method {
+        Method::Online => (
+            "run this on the CA host; it renews every node that is up, without downtime",
+            "none: each node checks its new certificate before it replaces the old one",
+        ),
+        Method::Bundle => (
+            "prepare a new bundle on the CA host, and install it; the node keeps its data",
+            "none: no node changes until its bundle is installed",
+        ),
+        Method::Files => (
+            "renew it on the CA host, and install both the new certificate and the new key",
+            "none: the old certificate and key are kept beside the new ones",
+        ),
+    };
+    let risk = snapshot.viewpoint.authority_dir.is_some().then_some(Risk::Reversible(risk));
+    let finding = Diagnosis { advice, risk, steps: renewal.steps(), ..finding };
+    let Some(node) = node else { return finding };
+    finding.of(&node.name).with_host_command(snapshot, node, |machine| {
+        remedy::reload(machine, node.observed.is_ok()).filter(|_| method == Method::Files)
+    })
+}
+
+/// One finding for the nodes that one command renews. `when` describes the expiry of the first.
+fn merged(mut parts: Vec<Diagnosis>, when: &str) -> Option<Diagnosis> {
+    let [first, _, ..] = parts.as_slice() else { return parts.pop() };
+    let first = first.clone();
+    Some(Diagnosis {
+        severity: parts.iter().map(|part| part.severity).min()?,
+        node: None,
+        what: format!(
+            "the certificates of {} need renewal: that of {} {when}",
+            count(parts.len() as u64, "node"),
+            first.node.as_deref()?
+        ),
+        parts,
+        ..first
+    })
 }
 
 /// The severity and a description, if a certificate has expired or soon will.
@@ -120,7 +162,7 @@ fn gateway(snapshot: &ClusterSnapshot, node: &Member, validity: ValidityPeriod) 
             .of(name)
             .with_evidence(format!("valid until {}", date(validity.until_ms)))
             .advise(
-                "replace the files that gateway.cert and gateway.key name; the node loads them by itself",
+                "on the node, replace the files that gateway.cert and gateway.key name; it loads them by itself",
             ),
     )
 }
@@ -132,78 +174,10 @@ fn expires_with_ca(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -
     })
 }
 
-fn owner<'a>(snapshot: &'a ClusterSnapshot, certificate: &CertificateFacts) -> Option<&'a Member> {
-    snapshot.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name))
-}
-
-/// Adds the steps that copy the new certificate and key to the node and reload them.
-fn with_install_steps(
-    snapshot: &ClusterSnapshot,
-    node: &Member,
-    certificate: &CertificateFacts,
-    mut finding: Diagnosis,
-) -> Diagnosis {
-    let Some(machine) = &node.background.machine else { return finding };
-    let is_elsewhere = certificate.file.as_os_str().is_empty();
-    let made = if is_elsewhere {
-        format!("{}/{}.pem", output_dir(snapshot, node), node.name).into()
-    } else {
-        certificate.file.clone()
-    };
-    let here = &snapshot.viewpoint.host;
-    for (from, to) in
-        [(made.clone(), &machine.certificate_file), (made.with_extension("key"), &machine.key_file)]
-    {
-        let from = from.to_string_lossy();
-        let (program, to) = if machine.host == *here {
-            ("cp", to.clone())
-        } else {
-            ("scp", format!("{}:{to}", machine.host))
-        };
-        if from != to {
-            finding.steps.push(Step::at(
-                &snapshot.viewpoint,
-                here,
-                &format!("{program} {} {}", quoted(&from), quoted(&to)),
-            ));
-        }
-    }
-    finding.with_host_command(snapshot, node, |machine| remedy::reload(machine, node.observed.is_ok()))
-}
-
-/// The command that renews a certificate.
-pub(super) fn renewal(snapshot: &ClusterSnapshot, certificate: &CertificateFacts) -> String {
-    renewal_with_ca(snapshot, certificate, &snapshot.viewpoint.authority_word())
-}
-
-/// The command that renews a certificate with the CA in `dir`. Without a local copy, it issues a new
-/// certificate for the same node id.
-pub(super) fn renewal_with_ca(
-    snapshot: &ClusterSnapshot,
-    certificate: &CertificateFacts,
-    dir: &str,
-) -> String {
-    match owner(snapshot, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
-        Some(member) => reissue(snapshot, member, dir),
-        None => format!("cert renew {} --dir {dir}", quoted(&certificate.file.to_string_lossy())),
-    }
-}
-
-/// The command that issues a certificate with a member's identity.
-pub(super) fn reissue(snapshot: &ClusterSnapshot, member: &Member, dir: &str) -> String {
-    let (name, id, out) = (&member.name, member.node, output_dir(snapshot, member));
-    format!("cert issue --dir {dir} --role node --name {name} --node-id {id} --out {out}")
-}
-
-/// `cert issue` overwrites nothing, so it cannot reuse a directory that has a certificate of this name.
-fn output_dir(snapshot: &ClusterSnapshot, Member { name, .. }: &Member) -> String {
-    let is_taken = snapshot.viewpoint.issued.values().any(|(file, _)| file.starts_with(name.as_str()));
-    if is_taken { format!("{name}-{}", date(snapshot.now_ms)) } else { name.to_string() }
-}
-
 #[cfg(test)]
 mod tests {
     use shared::wire::cluster::Status;
+    use shared::wire::vitals::Machine;
 
     use super::*;
     use crate::findings::sample::{NOON_MS, healthy, none, only};
@@ -239,6 +213,47 @@ mod tests {
     }
 
     #[test]
+    fn an_expired_node_file_is_renewed_in_place_only_in_a_dev_cluster() {
+        let steps = |authority: &str, host: &str| {
+            let mut snapshot = healthy();
+            snapshot.viewpoint.authority_dir = Some(authority.into());
+            snapshot.nodes[0].background.machine = Some(Machine {
+                host: host.into(),
+                pid: 7,
+                certificate_file: "/c/n/node.pem".into(),
+                key_file: "/c/n/node.key".into(),
+                ..Machine::default()
+            });
+            snapshot.certificates = vec![CertificateFacts {
+                whose: "node-1".into(),
+                node: Some("node-1".parse().unwrap()),
+                file: "/c/n/node.pem".into(),
+                until_ms: None,
+                authority: None,
+                revoked: None,
+            }];
+            only(&snapshot, "certificate-ends")
+                .steps
+                .iter()
+                .map(|step| step.prompted("ctl"))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            steps("/c/certificates", ""),
+            ["$ ctl cert renew /c/n/node.pem --dir /c/certificates", "$ kill -HUP 7"]
+        );
+        assert_eq!(
+            steps("authority", "a"),
+            [
+                "$ ctl cert issue --dir authority --role node --name node-1 --node-id 0000000000000001 --out node-1",
+                "$ scp node-1/node-1.pem a:/c/n/node.pem",
+                "$ scp node-1/node-1.key a:/c/n/node.key",
+                "a$ kill -HUP 7",
+            ]
+        );
+    }
+
+    #[test]
     fn certificate_expiry_warns_then_becomes_critical() {
         let mut snapshot = healthy();
         let until = |days: u64| CertificateFacts {
@@ -258,7 +273,7 @@ mod tests {
             (Severity::Warning, "the certificate of node-1 expires in 10d0h")
         );
         assert_eq!(soon.evidence, ["valid until 2026-12-02"]);
-        assert_eq!(soon.command, "cert renew node-1/node-1.pem --dir authority");
+        assert_eq!(soon.command, "cert renew --nodes --dir authority");
         snapshot.certificates = vec![until(2)];
         assert_eq!(only(&snapshot, "certificate-ends").severity, Severity::Critical);
         snapshot.certificates = vec![CertificateFacts { until_ms: Some(5), ..until(0) }];

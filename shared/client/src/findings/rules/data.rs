@@ -206,7 +206,7 @@ fn quarantine(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.push(
         Diagnosis::new(Severity::Warning, Check::Quarantine, what, "repair quarantine list")
             .with_evidence(by.join(", "))
-            .advise("keep the records you need with `repair quarantine restore KEY`, then run `repair quarantine drop --all`"),
+            .advise("these may be the last copies: keep the records you need with `repair quarantine restore KEY`; `repair quarantine drop --all` deletes the rest permanently"),
     );
 }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use shared::id::NodeId;
 use shared::wire::status::Liveness;
 
-use super::certificates;
 use super::measured_link::is_black_hole;
 use crate::findings::format::{abbreviate, date};
+use crate::findings::renewal::Renewal;
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
 
 /// More broken links than this are reported as a single network partition.
@@ -113,8 +113,10 @@ fn isolated_node(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
         snapshot.certificate_of(name).zip(snapshot.revocation_of(name))
     {
         let what = format!("{name} is rejected by its peers: its certificate was revoked");
-        // No automatic steps, because the revocation was deliberate.
-        Diagnosis::new(Severity::Critical, Check::CutOff, what, certificates::renewal(snapshot, certificate))
+        let renewal = Renewal::of(snapshot, certificate);
+        let finding = Diagnosis::new(Severity::Critical, Check::CutOff, what, &renewal.command);
+        // Without a risk, the steps never run automatically: the revocation was deliberate.
+        Diagnosis { steps: renewal.steps(), ..finding }
             .since(Some(revoked.at_ms))
             .with_evidence(format!(
                 "{} was revoked on {} by {}",
@@ -122,7 +124,7 @@ fn isolated_node(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
                 date(revoked.at_ms),
                 revoked.by
             ))
-            .advise("to keep the node, renew its certificate, and install the certificate and key")
+            .advise("to keep the node, issue it a new certificate on the CA host, and install that")
     } else {
         let since_ms = snapshot.nodes.iter().filter_map(|reporter| heard_ms(reporter, node)).max();
         let what = format!(

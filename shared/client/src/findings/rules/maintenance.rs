@@ -61,7 +61,7 @@ fn unapplied(node: &Member, report: &NodeReport) -> Option<Diagnosis> {
         return Some(
             finding
                 .with_evidence(error)
-                .advise("correct the file and reload it; until then, a restart may fail too"),
+                .advise("correct the file on the node and reload it; until then, a restart may fail too"),
         );
     }
     (!report.pending_restart.is_empty()).then(|| {

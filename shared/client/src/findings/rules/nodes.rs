@@ -5,9 +5,9 @@ use shared::wire::cluster::Status;
 use shared::wire::status::Liveness;
 use shared::wire::vitals::{EpisodeKind, Loss};
 
-use super::{certificates, integrity};
+use super::integrity;
 use crate::findings::format::{abbreviate, count, size, time};
-use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity};
+use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Severity, renewal};
 use crate::shell::quoted;
 
 /// The time that a member with an empty store may take to contact its peers.
@@ -56,7 +56,7 @@ fn cloned_node(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
             .of(name)
             .with_evidence(format!("seen at both addresses by {}", abbreviate(&witnesses)))
             .advise(
-                "stop the clone; it can join as a new node with a new certificate and an empty data directory",
+                "stop the clone, and keep its data directory, which may hold recent writes; it can join as a new node with a new certificate and another directory",
             ),
     )
 }
@@ -65,11 +65,11 @@ fn cloned_node(snapshot: &ClusterSnapshot, node: &Member) -> Option<Diagnosis> {
 fn name_conflict(snapshot: &ClusterSnapshot, member: &Member) -> Diagnosis {
     let (name, id) = (&member.name, member.node);
     let what = format!("a pending node has the name of member {name} but a different node id");
-    let command = certificates::reissue(snapshot, member, &snapshot.viewpoint.authority_word());
+    let command = renewal::reissue(snapshot, member, &snapshot.viewpoint.authority_word());
     Diagnosis::new(Severity::Warning, Check::Stranger, what, command)
         .of(name)
         .with_evidence(format!("the name {name} is reserved for node id {id}"))
-        .advise("this certificate gives the new host that member's identity; start it with an empty store and it rebuilds from its peers")
+        .advise("run this on the CA host to give the new host that member's identity; there, install the files, rename the data directory and restart the node, which rebuilds from its peers")
 }
 
 /// A node that was declared lost never returns under its id, so no action is needed.
@@ -98,7 +98,7 @@ fn metadata(snapshot: &ClusterSnapshot, name: &Name, report: &Observed) -> Optio
         None => {
             let what = format!("{name} is a member but has an empty store");
             Diagnosis::new(Severity::Critical, Check::EmptyMember, what, format!("node show {name}"))
-                .advise("its data directory is wrong or lost: restore it, or replace the node")
+                .advise("check on its host that the right data directory is mounted; only if that is lost, let the node rebuild or replace it")
                 .with_evidence("it has no cluster metadata and no data")
         }
         Some(version) if version < latest => {
