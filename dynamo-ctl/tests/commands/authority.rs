@@ -1,6 +1,9 @@
 //! CA rotation and expiry. Runs `dynamo-authority(7)` on the cluster of `dynamo-first-cluster(7)`, with a
 //! write and a read after every command.
 
+mod prepare;
+mod recovery;
+
 use crate::site::Site;
 use dynamo_ctl::manual::AUTHORITY;
 use dynamo_testkit::transcript::{Step, steps};
@@ -35,6 +38,11 @@ fn documented_ca_rotation_causes_no_downtime() {
         if step.command.contains("--successor-of") {
             let early = site.admin(9, "dynamo-ctl cert renew --nodes --dir successor");
             assert!(early.stderr.contains("does not trust the CA"), "{}", early.stderr);
+        }
+        if step.command == "cp successor/ca.pem admin/" {
+            let outdated = site.admin(9, "dynamo-ctl cluster prepare cluster.toml");
+            assert!(outdated.stderr.contains("the CA has a successor"), "{}", outdated.stderr);
+            site.admin(0, "grep node-c successor/node-ids");
         }
         if step.command.contains("--nodes") {
             restart(&site, "b");

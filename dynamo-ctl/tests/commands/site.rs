@@ -19,6 +19,8 @@ const PROMPTING: [&str; 4] = ["cluster prepare", "cert init", "cert issue", "cer
 pub(crate) struct Site {
     pub(crate) lab: Lab,
     network: String,
+    /// The environment of every command.
+    settings: Vec<(&'static str, String)>,
 }
 
 pub(crate) const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/packaging");
@@ -39,7 +41,25 @@ impl Site {
             )
             .unwrap();
         }
-        Self { lab, network: own_network() }
+        Self { lab, network: own_network(), settings: Vec::new() }
+    }
+
+    /// Shifts the clock of every program that starts from now on.
+    pub(crate) fn set_days_ahead(&mut self, days: i64) {
+        // Compile the library only once, because running nodes have it mapped.
+        let library =
+            self.settings.first().map_or_else(|| self.lab.clock_library(), |(_, path)| path.clone());
+        self.settings = vec![("LD_PRELOAD", library), ("CLOCK_AHEAD_S", (days * 86_400).to_string())];
+    }
+
+    /// Runs printed advice on the workstation, where the nodes' files would not exist.
+    #[track_caller]
+    pub(crate) fn follow_advice(&self, code: i32, line: &str) -> Output {
+        for machine in NODES {
+            let files = format!("{}/{machine}/", self.lab.path().display());
+            assert!(!line.contains(&files), "`{line}` needs a file of machine {machine}");
+        }
+        self.admin(code, line)
     }
 
     /// Follows the first-cluster page up to its fourth node.
@@ -103,7 +123,8 @@ impl Site {
         let prompts = PROMPTING.iter().any(|command| line.starts_with(&format!("dynamo-ctl {command} ")));
         let answer = if prompts { " --passphrase-file ~/passphrase" } else { "" };
         let line = line.replace("192.0.2.", &format!("{}.", self.network)) + answer;
-        self.lab.shell_in(&self.lab.path().join(machine), &line, &[])
+        let settings: Vec<_> = self.settings.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        self.lab.shell_in(&self.lab.path().join(machine), &line, &settings)
     }
 
     /// How often a machine's node has reloaded its certificates.

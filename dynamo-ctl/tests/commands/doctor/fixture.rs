@@ -186,6 +186,7 @@ impl Fixture {
         let explained = self.expect(0, &format!("explain {code}"));
         assert!(explained.text().contains(code.meaning()), "{explained:?}");
         guard::assert_tested(&found);
+        guard::assert_runs_on_workstation(&found, &self.cluster.directory().join("node-").to_string_lossy());
         self.triggered.push(code);
         found
     }

@@ -1,4 +1,4 @@
-//! Fails if a finding recommends a change that no test follows.
+//! Fails if a finding recommends a change that no test follows, or a command that needs the files of another machine.
 
 use std::fs;
 use std::path::Path;
@@ -6,12 +6,17 @@ use std::path::Path;
 use dynamo_client::findings::Check;
 use dynamo_testkit::corruption::files;
 
-use super::commands::{change, changes_in_source, quoted, step_change};
+use super::commands::{HOST, change, changes_in_source, quoted, step_change};
 use super::fixture::Finding;
 use super::{Fixes, SCENARIOS};
 
 /// Advice that tests outside this module follow: their file, their name and what they run.
-const ELSEWHERE: [(&str, &str, Fixes); 3] = [
+const ELSEWHERE: [(&str, &str, Fixes); 4] = [
+    (
+        "commands/authority/recovery.rs",
+        "printed_commands_replace_expiring_revoked_and_expired_certificates",
+        &[(Check::CertificateEnds, &["cluster prepare", HOST]), (Check::CutOff, &["cluster prepare"])],
+    ),
     ("operator/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
     ("operator/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),
     (
@@ -24,7 +29,7 @@ const ELSEWHERE: [(&str, &str, Fixes); 3] = [
 const EXEMPT: Fixes = &[
     // It is mentioned as the way to undo the fix.
     (Check::Paused, &["transfer pause"]),
-    // It is printed only for a node on another host. The test of `stranger` runs the same command.
+    // It is printed only without a cluster file. The test of `cut-off` runs the same commands.
     (Check::CertificateEnds, &["cert issue"]),
 ];
 
@@ -40,6 +45,15 @@ pub(super) fn assert_tested(found: &Finding) {
     let steps = found.steps.iter().filter_map(|step| step_change(step));
     for change in quoted(&found.advice).chain([&*found.command]).filter_map(change).chain(steps) {
         assert!(is_tested(found.code, &change), "{} recommends {change}: {HELP}", found.code);
+    }
+}
+
+/// `dynamo-ctl` runs on the workstation. A command that names a path under `node_dirs` works only where all share a file system.
+pub(super) fn assert_runs_on_workstation(found: &Finding, node_dirs: &str) {
+    let steps = found.steps.iter().filter(|step| step.starts_with("dynamo-ctl ")).map(String::as_str);
+    for line in steps.chain([&*found.command]).chain(quoted(&found.advice)) {
+        let is_remote = [node_dirs, "/etc/dynamo", "/var/lib/dynamo"].iter().any(|path| line.contains(path));
+        assert!(!is_remote, "{} recommends `{line}`, which needs a node's file", found.code);
     }
 }
 
@@ -65,6 +79,11 @@ fn every_change_that_a_rule_recommends_is_tested() {
                 "{} recommends {change}: {HELP}",
                 file.display()
             );
+        }
+    }
+    for file in ["renewal.rs", "deployment.rs"] {
+        for change in changes_in_source(&fs::read_to_string(rules.with_file_name(file)).unwrap()) {
+            assert!(is_tested(Check::CertificateEnds, &change), "{file} recommends {change}: {HELP}");
         }
     }
 }
