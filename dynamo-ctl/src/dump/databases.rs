@@ -6,6 +6,9 @@ use shared::redis::{DATABASES_SERVICE, buckets_of, default_buckets};
 
 use crate::prelude::*;
 
+/// The bucket in which imports from Redis keep a record of each bucket that they have written.
+pub(crate) const RECORDS_BUCKET: &str = "import-records";
+
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What the responding nodes report.

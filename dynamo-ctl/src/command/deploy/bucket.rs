@@ -7,6 +7,7 @@ use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 use shared::wire::types::{COLLECTION_BYTES_CEILING, COLLECTION_ENTRIES_CEILING};
 
 use crate::command::bucket::setting::value_limit;
+use crate::dump::databases::RECORDS_BUCKET;
 use crate::prelude::*;
 
 /// An omitted key has its default, and does not keep the bucket's current value.
@@ -57,17 +58,18 @@ fn exact_duration(ms: u64) -> String {
     format!("{}{unit}", ms / length)
 }
 
-/// Whether a bucket exists without being declared: `default`, or a Redis database. The file manages it only if it lists it.
+/// Whether a bucket exists without being declared: `default`, a Redis database, or the records of imports. The file manages it
+/// only if it lists it.
 pub(super) fn is_implicit(name: &Name) -> bool {
-    name.as_str() == "default" || is_redis_database(name)
+    name.as_str() == "default" || is_for_redis(name)
 }
 
-fn is_redis_database(name: &Name) -> bool {
-    shared::redis::default_buckets().contains(name)
+fn is_for_redis(name: &Name) -> bool {
+    shared::redis::default_buckets().contains(name) || name.as_str() == RECORDS_BUCKET
 }
 
 fn default_policy(name: &Name) -> ConflictPolicy {
-    if is_redis_database(name) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings }
+    if is_for_redis(name) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings }
 }
 
 impl BucketEntry {

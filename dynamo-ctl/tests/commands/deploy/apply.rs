@@ -56,6 +56,8 @@ fn drift_is_reported_and_corrected_and_nothing_is_removed_unasked() {
         assert!(warnings.contains(expected), "{warnings}");
     }
 
+    site.admin(0, &format!("dynamo-ctl bucket set import-records --conflicts lww && {CHECK}"));
+
     // An invalid line stops the valid changes before it too.
     site.admin(0, r#"sed 's/"1h"/"5h"/; s/zone = "rack-3"/weight = 0/' cluster.toml > bad.toml"#);
     assert!(

@@ -14,10 +14,8 @@ use super::SKEW_MAX_MS;
 use super::fingerprint::Fingerprint;
 use super::target::{Target, create_bucket};
 use crate::command::client::reports::Reports;
+use crate::dump::databases::RECORDS_BUCKET;
 use crate::prelude::*;
-
-/// The bucket with the records. Each is named after the bucket that it describes.
-const RECORDS_BUCKET: &str = "import-records";
 
 /// What the last import left.
 #[derive(Serialize, Deserialize)]
