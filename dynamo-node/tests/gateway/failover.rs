@@ -36,5 +36,7 @@ fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
 fn rename_keeps_type_and_ttl_and_drops_no_concurrent_write() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
-    script(&lab, &configured(&lab, "3", "[gateway]\nmulti_key_transactions = false"), "rename");
+    let cluster = configured(&lab, "3", "[gateway]\nmulti_key_transactions = false");
+    script(&lab, &cluster, "rename");
+    script(&lab, &cluster, "rename_races");
 }

@@ -2,6 +2,7 @@
 
 use dynamo_core::update::{Environment, check_enabled};
 use shared::error::Failure;
+use shared::key::Key;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::update::{Update, Updated};
 
@@ -13,6 +14,15 @@ impl Backend {
         match self.request(Verb::Update(update)).await? {
             Answer::Updated(updated) => Ok(updated),
             _ => Err(unexpected_response()),
+        }
+    }
+
+    /// Ends a key's reservation without a write. If that fails, the reservation lapses.
+    pub(in crate::gateway) async fn release(&self, bucket: Bucket, key: &Key, reservation: Option<u64>) {
+        if reservation.is_some() {
+            let mut release = Update::new(bucket.id, key.clone(), Vec::new());
+            release.reservation = reservation;
+            drop(Box::pin(self.update(release)).await);
         }
     }
 

@@ -97,7 +97,7 @@ pub(super) fn type_name(data_type: DataType) -> &'static str {
     }
 }
 
-fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error {
+pub(super) fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error {
     match error {
         OperationError::Siblings(count) => siblings(key, count),
         OperationError::TooLong { bytes, max } => Failure::ValueTooLong { bytes, max }.into(),

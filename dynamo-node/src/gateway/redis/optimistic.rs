@@ -233,12 +233,7 @@ async fn commit(
         }
     }
     .await;
-    if reservation.is_some() {
-        let mut release = update(Vec::new(), reservation);
-        release.returns_contents = false;
-        // If this fails, the reservation lapses.
-        drop(backend.update(release).await);
-    }
+    backend.release(bucket, &id.key, reservation).await;
     result
 }
 

@@ -1,18 +1,21 @@
-//! RENAME, as a copy and a deletion. The target is written first, so a failure never loses the value.
-
-use std::slice;
+//! RENAME, as a copy and a deletion while both keys are reserved. The target is written first, so a failure never
+//! loses the value.
+//!
+//! A reservation can lapse, and some plain writes ignore it (rule P19). Both writes therefore require the version that
+//! was read, and the copy is undone if the source has changed.
 
 use bytes::Bytes;
+use shared::error::{Failure, Outcome::Unchanged};
 use shared::key::Key;
-use shared::wire::update::{Contents, Expiry, Operation, Version};
+use shared::wire::update::{Contents, Expiry, Operation, Update, Updated, Version};
 
+use super::call::explain;
 use super::codec::{Error, OK, Outcome};
 use super::database::{Database, parse_keys, siblings};
-use super::route::Mode;
-use crate::gateway::backend::Bucket;
+use crate::gateway::backend::{Bucket, unexpected_response};
+use crate::gateway::memory::Charge;
 
-/// How often the source is copied because it keeps changing.
-const COPIES_MAX: usize = 8;
+const ATTEMPTS_MAX: usize = 8;
 
 /// After this many conflicts the target is simply busy, and is overwritten as by SET.
 const TARGET_CONFLICTS_MAX: usize = 4;
@@ -31,33 +34,26 @@ pub(super) async fn rename(database: &Database, args: &[Bytes]) -> Outcome {
     let keys: Vec<Key> = parse_keys(args)?;
     let [source, target] = keys.as_slice() else { return Err(Error::arity("rename")) };
     let bucket = database.existing_bucket().await?.ok_or_else(no_such_key)?;
-    let partly = |error: Error| error.with_note("RENAME is not atomic, so both keys may exist");
-    let (mut copies, mut conflicts) = (0, 0);
-    while copies < COPIES_MAX {
-        // The target is read first. If another client completes the same RENAME, a late copy must not undo what it writes next.
-        let both = async { Ok((database.fetch(target).await?, read(database, source).await?)) }.await;
-        let (before, found) = if copies == 0 { both } else { both.map_err(partly) }?;
-        let Some((version, copy)) = found else {
-            // The copy is not removed, since the other client may have renamed the source to the same target.
-            let note = "it was renamed or deleted meanwhile, and the target has a copy";
-            return Err(if copies == 0 { no_such_key() } else { no_such_key().with_note(note) });
-        };
-        if source == target {
-            return Ok(OK);
-        }
-        let before = before.filter(|_| conflicts < TARGET_CONFLICTS_MAX);
-        let mode = before.map_or(Mode::Conditional, |got| Mode::IfVersion(Version::of(&got)));
-        if !run(database, bucket, target, copy, mode).await.map_err(partly)? {
-            conflicts += 1;
-            continue;
-        }
-        copies += 1;
-        // Deleting any other version would drop a concurrent write.
-        if run(database, bucket, source, Operation::Delete, Mode::IfVersion(version)).await.map_err(partly)? {
+    if source == target {
+        let contents = database.fetch(source).await?.map(|got| Contents::of(&got.siblings));
+        return copy_of(source, contents.unwrap_or_default())?.map(|_| OK).ok_or_else(no_such_key);
+    }
+    let [source, target] = [source, target].map(|key| Operand {
+        database,
+        bucket,
+        key,
+        reservation: None,
+        held: database.backend.memory.buffers.charge(),
+    });
+    let mut rename = Rename { source, target, effect: Effect::Nothing, target_conflicts: 0 };
+    for _ in 0..ATTEMPTS_MAX {
+        let result = Box::pin(rename.attempt()).await;
+        tokio::join!(rename.source.release(), rename.target.release());
+        if result.map_err(|error| rename.effect.explain(error))? {
             return Ok(OK);
         }
     }
-    Err(partly(Error::new("the source keeps changing, so it was copied but not deleted")))
+    Err(rename.effect.explain(Error::busy("the source keeps changing")))
 }
 
 fn no_such_key() -> Error {
@@ -65,29 +61,156 @@ fn no_such_key() -> Error {
     Error { code: None, ..Error::new("no such key") }
 }
 
-/// The key's version, and the operation that writes its value, type and deadline.
-async fn read(database: &Database, key: &Key) -> Result<Option<(Version, Operation)>, Error> {
-    let Some(got) = database.fetch(key).await? else { return Ok(None) };
-    let expiry = |at_ms: Option<u64>| at_ms.map_or(Expiry::Never, Expiry::At);
-    let copy = match Contents::of(&got.siblings) {
-        Contents::Value(value, at_ms) => Operation::Put(value, expiry(at_ms)),
-        Contents::Collection(collection, at_ms) => Operation::Replace(collection, expiry(at_ms)),
-        Contents::Siblings(count) => return Err(siblings(key, count)),
-        _ => return Ok(None),
-    };
-    Ok(Some((Version::of(&got), copy)))
+/// The operation that writes the same value, type and deadline. `None`: the key is absent.
+fn copy_of(key: &Key, contents: Contents) -> Result<Option<Operation>, Error> {
+    let expiry = contents.expires_ms().map_or(Expiry::Never, Expiry::At);
+    match contents {
+        Contents::Value(value, _) => Ok(Some(Operation::Put(value, expiry))),
+        Contents::Collection(collection, _) => Ok(Some(Operation::Replace(collection, expiry))),
+        Contents::Siblings(count) => Err(siblings(key, count)),
+        _ => Ok(None),
+    }
 }
 
-/// Returns whether the key had the version that `mode` requires.
-async fn run(
-    database: &Database,
+/// What an unfinished RENAME has done to its target.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Effect {
+    Nothing,
+    Restored,
+    MaybeCopied,
+}
+
+impl Effect {
+    fn explain(self, error: Error) -> Error {
+        match self {
+            Self::Nothing => error,
+            Self::Restored => error.with_note("the target was restored"),
+            // TRYAGAIN would promise that nothing has changed.
+            Self::MaybeCopied => error.causing("RENAME stopped halfway, so both keys may exist"),
+        }
+    }
+}
+
+struct Rename<'a> {
+    source: Operand<'a>,
+    target: Operand<'a>,
+    effect: Effect,
+    target_conflicts: usize,
+}
+
+impl Rename<'_> {
+    /// Returns false if another write came in between.
+    async fn attempt(&mut self) -> Result<bool, Error> {
+        // Reserving in key order keeps crossed renames from waiting for each other.
+        let first = if self.target.key < self.source.key { Some(self.target.reserve().await?) } else { None };
+        let (version, contents) = self.source.reserve().await?;
+        let expires_ms = contents.expires_ms();
+        let copy = copy_of(self.source.key, contents)?.ok_or_else(|| match self.effect {
+            Effect::Nothing => no_such_key(),
+            _ => Error::busy("another client deleted or renamed the source"),
+        })?;
+        let (old_version, old) = if let Some(found) = first { found } else { self.target.reserve().await? };
+
+        let required = (self.target_conflicts < TARGET_CONFLICTS_MAX).then_some(old_version);
+        let copied = self.target.write(copy, required).await;
+        if copied.as_ref().is_err_and(is_unknown) {
+            self.effect = Effect::MaybeCopied;
+        }
+        let copied = self.target.checked(copied?)?;
+        if !copied.is_applied {
+            self.target_conflicts += 1;
+            return Ok(false);
+        }
+
+        let deleted = self.source.write(Operation::Delete, Some(version)).await;
+        // If the source has just expired, so has its copy.
+        let is_gone = |source: &Updated| {
+            source.is_applied
+                || (source.version.is_absent() && expires_ms.is_some_and(|at_ms| at_ms <= source.now_ms))
+        };
+        if let Ok(deleted) = &deleted
+            && is_gone(deleted)
+        {
+            self.source.remember(deleted);
+            self.target.remember(&copied);
+            return Ok(true);
+        }
+        // After an unknown outcome, the copy may be the only one.
+        let may_restore = required.is_some() && !deleted.as_ref().is_err_and(is_unknown);
+        let is_restored = may_restore && self.target.restore(old, copied.version).await;
+        self.effect = self.effect.max(if is_restored { Effect::Restored } else { Effect::MaybeCopied });
+        deleted?;
+        Ok(false)
+    }
+}
+
+fn is_unknown(failure: &Failure) -> bool {
+    failure.outcome() != Unchanged
+}
+
+/// The source or the target.
+struct Operand<'a> {
+    database: &'a Database,
     bucket: Bucket,
-    key: &Key,
-    operation: Operation,
-    mode: Mode,
-) -> Result<bool, Error> {
-    let Some(outcomes) = database.update(bucket, key, slice::from_ref(&operation.into()), mode).await? else {
-        return Ok(false);
-    };
-    outcomes.into_iter().try_for_each(|outcome| outcome.map(drop)).map(|()| true)
+    key: &'a Key,
+    reservation: Option<u64>,
+    /// Accounts for the contents that were read.
+    held: Charge,
+}
+
+impl Operand<'_> {
+    fn update(&self, operations: Vec<Operation>) -> Update {
+        let mut update = Update::new(self.bucket.id, self.key.clone(), operations);
+        update.reservation = self.reservation;
+        update
+    }
+
+    /// Reads the key, and holds back its other writers until `write` or `release`.
+    async fn reserve(&mut self) -> Result<(Version, Contents), Failure> {
+        let (mut read, reservation) = (self.update(Vec::new()), getrandom::u64().ok());
+        (read.returns_contents, read.reservation) = (true, reservation);
+        let found = self.database.backend.update(read).await?;
+        self.reservation = reservation;
+        let contents = found.contents.ok_or_else(unexpected_response)?;
+        self.held.set(match &contents {
+            Contents::Value(value, _) => value.len(),
+            Contents::Collection(collection, _) => collection.bytes(),
+            _ => 0,
+        });
+        Ok((found.version, contents))
+    }
+
+    async fn write(&mut self, operation: Operation, required: Option<Version>) -> Result<Updated, Failure> {
+        let mut update = self.update(vec![operation]);
+        update.preconditions.extend(required.map(Into::into));
+        let updated = self.database.backend.update(update).await?;
+        self.reservation = None;
+        Ok(updated)
+    }
+
+    /// Writes the old contents back, unless the copy has changed. Returns whether it did.
+    async fn restore(&mut self, old: Contents, copy: Version) -> bool {
+        let Ok(operation) = copy_of(self.key, old) else { return false };
+        let restored = self.write(operation.unwrap_or(Operation::Delete), Some(copy)).await;
+        restored.is_ok_and(|restored| restored.is_written)
+    }
+
+    /// Fails if the write met a limit.
+    fn checked(&self, mut updated: Updated) -> Result<Updated, Error> {
+        match updated.results.pop() {
+            Some(Err(error)) => Err(explain(error, &self.database.name, self.key)),
+            _ => Ok(updated),
+        }
+    }
+
+    /// Lets the connection's next SET replace this write, in a bucket that keeps siblings.
+    fn remember(&self, updated: &Updated) {
+        if let Some(context) = &updated.context {
+            self.database.remember_context(self.key, context.clone());
+        }
+    }
+
+    async fn release(&mut self) {
+        self.database.backend.release(self.bucket, self.key, self.reservation.take()).await;
+    }
 }

@@ -34,11 +34,11 @@ same((r.exists("login"), r.exists("refused")), (1, 0))
 # A failure to write the target leaves the source.
 r.set("large", "x" * 2000)
 shell("dynamo-ctl bucket set redis-0 --value-max 1KiB")
-assert "both keys may exist" in error_of(lambda: r.rename("large", "target"))
-same(r.strlen("large"), 2000)
+assert "value-too-long" in error_of(lambda: r.rename("large", "target"))
+same((r.strlen("large"), r.exists("target")), (2000, 0))
 shell("dynamo-ctl bucket set redis-0 --value-max default")
 
-# Every acknowledged member ends up under one of the names.
+# Every acknowledged member ends up under exactly one of the names.
 adder = threading.Thread(target=lambda: [other.sadd("inbox", member) for member in range(300)])
 adder.start()
 batches = 0
@@ -47,9 +47,9 @@ while adder.is_alive():
     try:
         r.rename("inbox", f"batch-{batches}")
     except redis.ResponseError as error:
-        assert "no such key" in str(error) or "keeps changing" in str(error), error
+        same(str(error), "no such key")
 names = ["inbox", *(f"batch-{batch}" for batch in range(1, batches + 1))]
-same(set().union(*(r.smembers(name) for name in names)), {str(member) for member in range(300)})
+same(sorted(int(member) for name in names for member in r.smembers(name)), list(range(300)))
 
 
 def claim(client: redis.Redis, source: str, target: str) -> bool:
@@ -57,7 +57,7 @@ def claim(client: redis.Redis, source: str, target: str) -> bool:
     try:
         client.rename(source, target)
     except redis.ResponseError as error:
-        assert str(error).startswith("no such key"), error
+        same(str(error), "no such key")
         return False
     client.hset(target, "claimed", "yes")
     return True
