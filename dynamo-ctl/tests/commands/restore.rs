@@ -1,5 +1,7 @@
 //! Restores with concurrent writes, and from corrupt backups.
 
+mod choice;
+
 use std::fs;
 
 use dynamo_testkit::{Lab, disk};

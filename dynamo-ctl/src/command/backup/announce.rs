@@ -16,7 +16,8 @@ pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manife
     record.began_ms = manifest.began_ms;
     record.keys = manifest.slices().map(|slice| slice.keys).sum();
     record.bytes = manifest.layers().map(|layer| layer.bytes).sum();
-    record.is_partial = manifest.scope.node.is_some() || !manifest.scope.buckets.is_empty();
+    record.is_partial =
+        manifest.is_unconfirmed || manifest.scope.node.is_some() || !manifest.scope.buckets.is_empty();
     // Only a certificate that can read the data may report a backup of it.
     let addresses: Vec<String> = members.order().iter().map(ToString::to_string).collect();
     let observer = app.observer_as(Plane::Client, &addresses).await;

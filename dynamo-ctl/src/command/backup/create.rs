@@ -4,21 +4,25 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
+use dynamo_client::Client;
 use futures_util::{StreamExt, stream};
 use shared::token::PartitionId;
 use shared::wire::settings::BucketConfig;
 use tokio::sync::Semaphore;
 
 use super::announce::announce;
+use super::bucket_list::{self, may_lack_buckets};
 use super::compat::bucket_config;
 use super::copier::{Copied, Copier, Task};
+use super::dates::Clock;
 use super::differences::cluster_defaults;
 use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
-use super::source::Source;
+use super::source::{RETRY_INTERVAL, Source};
 use super::storage::Locking;
 use super::throttle::{Limits, Throttle};
 use crate::command::place::unknown_bucket;
+use crate::poll::Poller;
 use crate::prelude::*;
 
 const SLICES: u32 = 64;
@@ -40,6 +44,9 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// six hours; keys already copied are not read again. A bucket deleted during the backup is skipped, or fails
 /// the backup if --bucket names it. The command needs memory for 1/16 of the keys, without values, or 1/4
 /// across distant zones. The files are not encrypted.
+///
+/// If too few members respond to confirm the list of buckets, the known ones are saved, the backup is listed as
+/// `unconfirmed`, and the exit status is 3.
 ///
 /// The nodes record each completed backup in their audit logs and metrics.
 #[derive(Debug, Args)]
@@ -67,7 +74,7 @@ pub(super) struct BackupCreate {
 
 impl Subcommand for BackupCreate {
     const EFFECT: Effect = Effect::Reads;
-    const EXITS: Exits = &[exit::CONNECT, &[Exit::Conflict, Exit::Quorum, Exit::Refused]];
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Quorum, Exit::Refused]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl backup create backups",
@@ -76,32 +83,35 @@ impl Subcommand for BackupCreate {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (members, client) = (Members::find(app).await?, app.client().await?);
-        let (map, node) = (client.map(), self.node.as_ref().map(|name| members.member(name)).transpose()?);
-        if let Some(name) = self.bucket.iter().find(|name| map.bucket_named(name).is_none()) {
-            return Err(unknown_bucket(&map, name).into());
-        }
+        let node = self.node.as_ref().map(|name| members.member(name)).transpose()?;
+        let unconfirmed = self.confirm_buckets(&members, &client).await?;
+        // The settings have to come from a node that knows those buckets.
+        let map = client.map();
+        let newer = if map.version > members.view.version { Some(Members::find(app).await?) } else { None };
+        let settings = newer.as_ref().unwrap_or(&members).buckets().await?;
+        let clock = Clock::of_cluster(app, &members).await;
         let dir = Arc::new(BackupDir::open_to_write(&self.folder, &self.locking)?);
         if self.no_resume {
             dir.discard_unfinished()?;
         }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
-        let mut manifest = resume_or_start(
-            &dir,
-            &map,
-            &members.buckets().await?,
-            Scope { lineage, node: node.map(|node| node.name.clone()), buckets },
-            &mut app.output,
-        )?;
-        let last = dir
-            .ids()?
+        let scope = Scope { lineage, node: node.map(|node| node.name.clone()), buckets };
+        let mut manifest = resume_or_start(&dir, &map, &settings, scope, clock.now_ms(), &mut app.output)?;
+        manifest.is_unconfirmed = unconfirmed.is_some();
+        let (earlier, later): (Vec<_>, _) = dir.ids()?.into_iter().partition(|id| *id < manifest.id);
+        manifest.follows = later;
+        let last = earlier
             .iter()
             .rev()
             .filter_map(|id| dir.manifest(id).ok())
             .find(|last| last.scope == manifest.scope);
         let (base, mut base_roots, mut base_digests, base_ended_ms) =
             last.map(|last| (last.buckets, last.roots, last.digests, last.ended_ms)).unwrap_or_default();
+        // Naming digests that are gone would make this backup look overtaken.
+        let present = dir.names("digests")?;
+        base_digests.retain(|_, name| present.contains(name));
         let mut obsolete: HashSet<String> = base_digests.values().cloned().collect();
-        if base_ended_ms > now_ms() {
+        if base_ended_ms > clock.now_ms() {
             // A clock that was ahead may have hidden values as expired.
             base_roots.clear();
             base_digests.clear();
@@ -136,8 +146,8 @@ impl Subcommand for BackupCreate {
             let Some(result) = results.next().await else { break };
             self.drop_deleted(&mut manifest, &client.map(), &mut copier.output.borrow_mut())?;
             append(&mut manifest, result?);
-            if now_ms().abs_diff(manifest.ended_ms) > 1_000 {
-                manifest.ended_ms = now_ms();
+            if clock.now_ms().abs_diff(manifest.ended_ms) > 1_000 {
+                manifest.ended_ms = clock.now_ms();
                 dir.save(&manifest, false)?;
             }
         }
@@ -145,18 +155,35 @@ impl Subcommand for BackupCreate {
         let read = count(copier.throttle.borrow().level.records, "key");
         drop(copier);
         app.output.detail(&format!("read {read} from the cluster"));
-        manifest.ended_ms = now_ms();
+        manifest.ended_ms = clock.now_ms();
         dir.save(&manifest, true)?;
         manifest.digests.values().for_each(|name| _ = obsolete.remove(name));
         dir.remove_digests(|name| obsolete.contains(name));
         app.if_interrupted = None;
         announce(app, &members, &manifest).await;
         app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
-        Ok(Exit::Ok)
+        unconfirmed.map_or(Ok(Exit::Ok), |problem| {
+            Err(may_lack_buckets(Exit::Partly, &manifest.id).because(problem.why()).after_change().into())
+        })
     }
 }
 
 impl BackupCreate {
+    /// Returns why the backup may lack buckets, if it may. In a disaster, that is better than no backup.
+    async fn confirm_buckets(&self, members: &Members, client: &Client) -> Result<Option<Problem>, Problem> {
+        let poller = Poller::new(RETRY_INTERVAL, Some(self.retry_for));
+        loop {
+            let (confirmed, map) = (bucket_list::confirm(members, client).await, client.map());
+            match (confirmed, self.bucket.iter().find(|name| map.bucket_named(name).is_none())) {
+                (Ok(()), Some(name)) => return Err(unknown_bucket(&map, name)),
+                (_, None) if !self.bucket.is_empty() => return Ok(None),
+                (Err(_), _) if poller.again().await => {}
+                (Err(problem), Some(_)) => return Err(problem),
+                (confirmed, None) => return Ok(confirmed.err()),
+            }
+        }
+    }
+
     fn drop_deleted(
         &self,
         manifest: &mut Manifest,
@@ -217,6 +244,7 @@ fn resume_or_start(
     map: &ClusterMap,
     reported: &BTreeMap<BucketId, BucketConfig>,
     scope: Scope,
+    began_ms: u64,
     output: &mut Output,
 ) -> Result<Manifest, Problem> {
     let wanted = map
@@ -232,7 +260,8 @@ fn resume_or_start(
         .collect();
     let is_resumable = |left: &Manifest| {
         left.scope == scope
-            && now_ms().abs_diff(left.ended_ms) < RESUME_WITHIN_MS
+            && left.began_ms <= began_ms
+            && began_ms.abs_diff(left.ended_ms) < RESUME_WITHIN_MS
             && left.buckets.iter().map(|bucket| &bucket.id).eq(buckets.iter().map(|bucket| &bucket.id))
             && left.layers().all(|layer| dir.recheck(layer).is_ok())
     };
@@ -243,7 +272,6 @@ fn resume_or_start(
         ));
         return Ok(left);
     }
-    let began_ms = now_ms();
     let id = format!(
         "{}.{:03}Z",
         format_timestamp(began_ms).replace(':', "").trim_end_matches('Z'),
@@ -261,5 +289,7 @@ fn resume_or_start(
         buckets,
         roots: Roots::new(),
         digests: BTreeMap::new(),
+        follows: Vec::new(),
+        is_unconfirmed: false,
     })
 }

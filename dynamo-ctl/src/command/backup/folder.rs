@@ -6,12 +6,14 @@
 //! digests/HASH           the Merkle leaves of a slice in the newest backup; without it, the next one reads more
 //! unfinished.json        the manifest of a backup that was interrupted
 //! lock, locks/           the writer's lock, on a file system and in object storage
+//! pins/                  in object storage, the backups that are being restored
 //! ```
 //!
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
 //! manifest refers to another.
 //!
-//! Releases before 0.4 ignore `digests`, and those before 0.3 also `roots`, `expires_ms` and `checksum`. They write manifests
+//! Releases before 0.5 ignore `follows` and `is_unconfirmed`, those before 0.4 also `digests`,
+//! and those before 0.3 also `roots`, `expires_ms` and `checksum`. They write manifests
 //! without them. Releases before 0.3 cannot restore a set or a map, so a manifest that may have one has format 2, which they refuse.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -60,6 +62,12 @@ pub(super) struct Manifest {
     /// By slice, the name of its file in `digests/`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) digests: BTreeMap<usize, String>,
+    /// The backups that were taken before this one, although their ids are later.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) follows: Vec<String>,
+    /// Whether the list of buckets came from a node whose metadata may have been stale.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_unconfirmed: bool,
 }
 
 /// The data that a backup covers. Backups with the same scope form a series.
@@ -103,6 +111,11 @@ pub(super) struct Layer {
 }
 
 impl Manifest {
+    /// Enough to choose among many backups, in a fraction of the memory.
+    pub(super) fn without_slices(self) -> Self {
+        Self { buckets: Vec::new(), roots: Roots::new(), ..self }
+    }
+
     pub(super) fn slices(&self) -> impl Iterator<Item = &Slice> {
         self.buckets.iter().flat_map(|bucket| &bucket.slices)
     }
@@ -123,7 +136,7 @@ fn corrupt(path: &Path, why: impl std::fmt::Display) -> Problem {
 
 /// Whether a problem is about a file's contents. Otherwise the storage failed, and the file may well be intact.
 pub(super) fn is_about_file(problem: &Problem) -> bool {
-    problem.code != "storage"
+    !matches!(problem.code, "storage" | "file-taken")
 }
 
 /// A backup directory. Opening it for writing locks out other writers.
@@ -200,7 +213,27 @@ impl BackupDir {
     }
 
     pub(super) fn manifest(&self, id: &str) -> Result<Manifest, Problem> {
-        Ok(Manifest { id: id.to_owned(), ..self.read_manifest(&format!("backups/{id}.json"))? })
+        Ok(Manifest { id: id.to_owned(), ..self.read_manifest(&manifest_of(id))? })
+    }
+
+    /// Keeps `prune` from removing a backup while this directory is open, if the storage allows that.
+    pub(super) fn pin(&self, id: &str, output: &mut Output) -> Result<(), Problem> {
+        let pinned = self.storage.pin(&manifest_of(id));
+        self.find(Some(id))?;
+        if let Err(error) = pinned {
+            output.note(&format!("cannot mark backup {id} as in use ({error}); do not prune it meanwhile"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_pinned(&self, id: &str) -> Result<bool, Problem> {
+        let name = manifest_of(id);
+        self.storage.is_pinned(&name).map_err(|error| self.read_error(&name, &error))
+    }
+
+    /// Removes a backup's manifest, or returns `false` if it is pinned.
+    pub(super) fn retire(&self, id: &str) -> Result<bool, Problem> {
+        self.storage.retire(&manifest_of(id)).map_err(|error| self.write_error(&error))
     }
 
     fn read_manifest(&self, name: &str) -> Result<Manifest, Problem> {
@@ -225,7 +258,7 @@ impl BackupDir {
 
     /// Checkpoints or commits a manifest, after syncing the layers that it references.
     pub(super) fn save(&self, manifest: &Manifest, is_finished: bool) -> Result<(), Problem> {
-        let name = if is_finished { format!("backups/{}.json", manifest.id) } else { UNFINISHED.to_owned() };
+        let name = if is_finished { manifest_of(&manifest.id) } else { UNFINISHED.to_owned() };
         let save = || {
             self.sync()?;
             let text = serde_json::to_string(manifest)?;
@@ -370,6 +403,10 @@ fn without_siblings(line: &[u8]) -> Vec<u8> {
     const FIELD: &[u8] = br#","siblings":"#;
     let head = line.windows(FIELD.len()).position(|bytes| bytes == FIELD).and_then(|end| line.get(..end));
     head.map_or_else(|| line.to_vec(), |head| [head, b"}"].concat())
+}
+
+fn manifest_of(id: &str) -> String {
+    format!("backups/{id}.json")
 }
 
 fn file_of(hash: &str) -> String {

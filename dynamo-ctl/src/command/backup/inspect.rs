@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::io::{self, BufWriter, Write};
 
+use super::bucket_list::may_lack_buckets;
+use super::dates::Dates;
 use super::folder::{BackupDir, Manifest, is_about_file};
 use super::salvage::Reader;
 use super::selection::Selection;
@@ -37,7 +39,11 @@ impl BackupRow {
             keys: manifest.slices().map(|slice| slice.keys).sum(),
             bytes: manifest.layers().map(|layer| layer.bytes).sum(),
             added_bytes: manifest.added_bytes,
-            state,
+            state: if manifest.is_unconfirmed && matches!(state, "taken" | "whole") {
+                "unconfirmed"
+            } else {
+                state
+            },
         }
     }
 }
@@ -53,7 +59,7 @@ impl Item for BackupRow {
         Column::new("KEYS", |row| cell(row.keys)),
         Column::new("SIZE", |row| cell(format_bytes(row.bytes))),
         Column::new("ADDED", |row| cell(format_bytes(row.added_bytes))),
-        Column::new("STATE", |row| cell(row.state).bad_if(row.state == "damaged")),
+        Column::new("STATE", |row| cell(row.state).bad_if(matches!(row.state, "damaged" | "unconfirmed"))),
         Column::new("BUCKETS", |row| cell(join_truncated(&row.buckets, 3))),
         Column::<Self>::wide("DURATION", |row| {
             cell(format_duration(row.ended_ms.saturating_sub(row.began_ms)))
@@ -62,8 +68,10 @@ impl Item for BackupRow {
     ];
 }
 
-/// Prints a row for each backup, and fails if one is corrupt. With `verifies`, each layer is read once.
-fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> Result<Exit, Stop> {
+/// Prints a row for each backup, and fails if one is corrupt. With `verifies`, reads each layer once and
+/// returns the manifests.
+fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> Result<Vec<Manifest>, Stop> {
+    let mut verified = Vec::new();
     let (mut checked, mut problems, mut items) = (BTreeMap::new(), Vec::new(), Vec::new());
     for id in ids {
         match dir.manifest(&id) {
@@ -81,6 +89,7 @@ fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> R
                 }
                 let is_whole = manifest.layers().all(|layer| checked.get(&layer.hash) == Some(&true));
                 items.push(BackupRow::new(&manifest, if is_whole { "whole" } else { "damaged" }));
+                verified.push(manifest.without_slices());
             }
             Ok(manifest) => items.push(BackupRow::new(&manifest, "taken")),
             Err(problem) if !is_about_file(&problem) => return Err(problem.into()),
@@ -93,7 +102,7 @@ fn report(app: &mut App, dir: &BackupDir, ids: Vec<String>, verifies: bool) -> R
     app.output.list("backups", (), items)?;
     let last = problems.pop();
     problems.iter().for_each(|problem| app.output.note(&problem.error));
-    last.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
+    last.map_or(Ok(verified), |problem| Err(problem.into()))
 }
 
 /// List the backups in a directory, oldest first.
@@ -115,14 +124,15 @@ impl Subcommand for BackupList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let dir = BackupDir::open(&self.folder)?;
-        report(app, &dir, dir.ids()?, false)
+        report(app, &dir, dir.ids()?, false)?;
+        Ok(Exit::Ok)
     }
 }
 
 /// Verify the checksum of every backup file.
 ///
-/// Exits 1 if a file is corrupt or missing, 4 if the directory has no backups, and 10 if the newest is older
-/// than --max-age.
+/// Exits 1 if a file is corrupt or missing, 4 if the directory has no backups, and 10 if the newest may lack
+/// buckets or fails --max-age.
 #[derive(Debug, Args)]
 pub(super) struct BackupVerify {
     /// The backup directory, or s3://BUCKET/PREFIX.
@@ -131,7 +141,7 @@ pub(super) struct BackupVerify {
     /// Verify only the newest backup with this id prefix, such as a date [default: all].
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// Fail if the newest backup started longer ago than this.
+    /// Fail if the newest backup started longer ago than this, or is dated in the future.
     #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     max_age: Option<Duration>,
 }
@@ -145,8 +155,19 @@ impl Subcommand for BackupVerify {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let dir = BackupDir::open(&self.folder)?;
         let newest = dir.find(self.backup.as_deref())?;
-        report(app, &dir, if self.backup.is_some() { vec![newest.clone()] } else { dir.ids()? }, true)?;
-        let age_ms = now_ms().saturating_sub(dir.manifest(&newest)?.began_ms);
+        let backups = report(app, &dir, if self.backup.is_some() { vec![newest] } else { dir.ids()? }, true)?;
+        let dates = Dates::of(&dir, &backups)?;
+        let Some(newest) = dates.newest(&backups) else { return Ok(Exit::Ok) };
+        if newest.is_unconfirmed {
+            return Err(may_lack_buckets(Exit::Degraded, &newest.id).into());
+        }
+        if let Some(doubt) = self.max_age.and(dates.doubt(newest)) {
+            let error = format!("{}, so its age is unknown", doubt.describe(&newest.id));
+            return Err(Problem::new(Exit::Degraded, "backup-too-old", error)
+                .with_hint("check this machine's clock, then run `dynamo-ctl backup create`")
+                .into());
+        }
+        let (age_ms, newest) = (now_ms().saturating_sub(newest.began_ms), &newest.id);
         if self.max_age.is_some_and(|max_age| age_ms > in_ms(max_age)) {
             let error =
                 format!("backup {newest} is {} old, which exceeds --max-age", format_duration(age_ms));
@@ -178,7 +199,7 @@ impl Subcommand for BackupCat {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (dir, manifest) = self.selection.open(&mut app.output)?;
-        let mut reader = Reader::new(dir, &self.selection);
+        let mut reader = Reader::new(dir, &manifest, &self.selection);
         let mut out = BufWriter::new(io::stdout());
         for bucket in &manifest.buckets {
             for slice in &bucket.slices {

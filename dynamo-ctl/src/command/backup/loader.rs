@@ -48,6 +48,10 @@ impl<'a> Job<'a> {
         !self.import_options.dry_run && !self.only_compares()
     }
 
+    pub(super) fn creates_bucket(&self) -> bool {
+        self.may_write() && self.import_options.absent != Absent::Left && self.destination.id().is_none()
+    }
+
     pub(super) fn abandon(&mut self, stop: Stop, output: &mut Output) {
         if let Stop::Problem(problem) = stop {
             output.note(&format!("bucket {}: {}", self.row.bucket, problem.error));

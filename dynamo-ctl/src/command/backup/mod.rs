@@ -1,9 +1,11 @@
 //! The `backup` commands and `restore`. `folder` describes the format.
 
 mod announce;
+pub(super) mod bucket_list;
 mod compat;
 mod copier;
 mod create;
+mod dates;
 mod delta;
 mod differences;
 mod folder;
@@ -12,6 +14,7 @@ mod leaves;
 mod loader;
 mod prune;
 pub(super) mod restore;
+mod retention;
 mod salvage;
 mod selection;
 mod settings;

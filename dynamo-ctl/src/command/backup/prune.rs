@@ -1,18 +1,21 @@
 //! `backup prune`: removes backups outside the retention policy, and unreferenced layers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use super::dates::Dates;
 use super::folder::{BackupDir, Manifest};
 use super::inspect::BackupRow;
+use super::retention::Rules;
 use super::storage::Locking;
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::prelude::*;
 
 /// Remove old backups according to a retention policy.
 ///
 /// A backup is kept if any rule selects it, and the newest is always kept. Rules apply separately to each
-/// cluster, node and set of buckets; days are in UTC. Nothing is removed unless all retained backups are
-/// intact.
+/// cluster, node and set of buckets; days are in UTC. A backup that is being restored is kept, and a misdated or
+/// unconfirmed one displaces no other. Nothing is removed if a retained backup is found to be corrupt. In object
+/// storage, most files are checked only by size; `backup verify` reads them all.
 ///
 /// Unreferenced files, such as those of an abandoned run, are also counted and removed. Do not prune a
 /// directory that is still being copied: its manifests may arrive last.
@@ -33,43 +36,6 @@ pub(super) struct BackupPrune {
     dry_run: bool,
 }
 
-#[derive(Debug, Args)]
-#[group(required = true)]
-struct Rules {
-    /// Keep the newest COUNT backups.
-    #[arg(long = "keep-last", value_name = "COUNT")]
-    last: Option<usize>,
-    /// Keep the last backup of each day, for the last COUNT days with a backup.
-    #[arg(long = "keep-daily", value_name = "COUNT")]
-    daily: Option<usize>,
-    /// Keep the last backup of each week (Monday to Sunday), for the last COUNT weeks with a backup.
-    #[arg(long = "keep-weekly", value_name = "COUNT")]
-    weekly: Option<usize>,
-    /// Keep the last backup of each month, for the last COUNT months with a backup.
-    #[arg(long = "keep-monthly", value_name = "COUNT")]
-    monthly: Option<usize>,
-}
-
-impl Rules {
-    /// Returns the start times of the backups to retain from one series.
-    fn kept(&self, series: &BTreeSet<u64>) -> BTreeSet<u64> {
-        const DAY_MS: u64 = 86_400_000;
-        let last_of_each = |most: Option<usize>, period: fn(u64) -> String| {
-            let mut newest: Vec<u64> = series.iter().rev().copied().collect();
-            newest.dedup_by_key(|at_ms| period(*at_ms));
-            newest.into_iter().take(most.unwrap_or(0))
-        };
-        last_of_each(self.last.max(Some(1)), |at_ms| at_ms.to_string())
-            .chain(last_of_each(self.daily, |at_ms| (at_ms / DAY_MS).to_string()))
-            // 1970 began on a Thursday.
-            .chain(last_of_each(self.weekly, |at_ms| ((at_ms / DAY_MS + 3) / 7).to_string()))
-            .chain(last_of_each(self.monthly, |at_ms| {
-                format_timestamp(at_ms).chars().take("2026-12".len()).collect()
-            }))
-            .collect()
-    }
-}
-
 impl Subcommand for BackupPrune {
     const EFFECT: Effect = Effect::changes::<BackupRow>();
     const EXITS: Exits = &[&[Exit::NotFound, Exit::Conflict, Exit::Refused]];
@@ -79,15 +45,22 @@ impl Subcommand for BackupPrune {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        BackupDir::open(&self.folder)?;
-        let dir = BackupDir::open_to_write(&self.folder, &self.locking)?;
+        let mut dir = BackupDir::open(&self.folder)?;
+        if !self.dry_run {
+            dir = BackupDir::open_to_write(&self.folder, &self.locking)?;
+        }
         let ids = dir.ids()?;
         let all = ids.iter().map(|id| manifest(&dir, id)).collect::<Result<Vec<_>, _>>()?;
-        let mut kept: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
-        all.iter().for_each(|backup| _ = kept.entry(&backup.scope).or_default().insert(backup.began_ms));
-        kept.values_mut().for_each(|series| *series = self.rules.kept(series));
-        let is_retained =
-            |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
+        let dates = Dates::of(&dir, &all)?;
+        let mut kept = self.rules.retained(&all, &dates);
+        for backup in &all {
+            dates.doubt(backup).iter().for_each(|doubt| app.output.note(&doubt.describe(&backup.id)));
+            if !kept.contains(backup.id.as_str()) && dir.is_pinned(&backup.id)? {
+                app.output.note(&format!("keeping backup {}, which is being restored", backup.id));
+                kept.insert(&backup.id);
+            }
+        }
+        let is_retained = |backup: &&Manifest| kept.contains(backup.id.as_str());
         let (retained, pruned): (Vec<_>, Vec<_>) = all.iter().partition(is_retained);
         // Select the files before prompting, so that files that arrive in the meantime are kept.
         let unfinished = dir.unfinished()?;
@@ -108,12 +81,18 @@ impl Subcommand for BackupPrune {
             unlisted => format!("{backups} and {layers} ({unlisted} not listed by any backup)"),
         };
         if !is_idle {
-            app.output.note(&format!("to remove: {what}"));
+            if self.dry_run {
+                app.output.note(&format!("to remove: {what}"));
+            } else {
+                let affected = if pruned.is_empty() { &retained } else { &pruned };
+                let clusters: BTreeSet<_> = affected.iter().map(|backup| backup.cluster.as_str()).collect();
+                let effect = format!("remove {what} from {}", self.folder.display());
+                announce(&mut app.output, Vec::from_iter(clusters).join(", "), &effect);
+            }
             unlisted.iter().for_each(|name| app.output.detail(&format!("no backup lists layers/{name}")));
         }
         if !self.dry_run {
-            let needed: BTreeSet<_> = retained.iter().flat_map(|backup| backup.layers()).collect();
-            needed.iter().try_for_each(|layer| dir.check(layer))?;
+            check_retained(&dir, &retained, &pruned).await?;
             let question = format!("remove {what}, and keep {}?", count(retained.len() as u64, "backup"));
             confirm_or_prompt(&mut app.output, self.yes || is_idle, &question).await?;
             // External tools that copy into the directory do not take the lock.
@@ -128,7 +107,7 @@ impl Subcommand for BackupPrune {
                     .into());
             }
             // Remove manifests first, so that an interruption leaves every listed backup intact.
-            pruned.iter().try_for_each(|backup| dir.remove(&format!("backups/{}.json", backup.id)))?;
+            retire(&dir, &pruned)?;
             dir.sync().map_err(|error| dir.write_error(&error))?;
             files.iter().try_for_each(|name| dir.remove(&format!("layers/{name}")))?;
             let digests: BTreeSet<_> = retained
@@ -147,6 +126,54 @@ impl Subcommand for BackupPrune {
         app.output.list("backups", (), items)?;
         Ok(Exit::Ok)
     }
+}
+
+/// Makes sure that no intact backup gives way to a corrupt one, without downloading everything.
+///
+/// Only the layers that a removed backup does not share with its successor are read. If a shared one is corrupt, so are both.
+async fn check_retained(
+    dir: &BackupDir,
+    retained: &[&Manifest],
+    pruned: &[&Manifest],
+) -> Result<(), Problem> {
+    let mut unshared = BTreeSet::new();
+    for old in pruned {
+        let successor = retained.iter().find(|new| {
+            new.scope == old.scope
+                && new.began_ms > old.began_ms
+                && (old.is_unconfirmed || !new.is_unconfirmed)
+        });
+        let shared: BTreeSet<_> = old.layers().map(|layer| &layer.hash).collect();
+        let layers = successor.into_iter().flat_map(|new| new.layers());
+        unshared.extend(layers.filter(|layer| !shared.contains(&layer.hash)));
+    }
+    for layer in retained.iter().flat_map(|backup| backup.layers()).collect::<BTreeSet<_>>() {
+        if unshared.contains(layer) {
+            dir.check(layer)?;
+        } else {
+            dir.recheck(layer)?;
+        }
+        // Yield so that Ctrl-C is handled before anything is removed.
+        tokio::task::yield_now().await;
+    }
+    Ok(())
+}
+
+/// Removes manifests, and stops at one whose restore has begun since the plan was made.
+fn retire(dir: &BackupDir, pruned: &[&Manifest]) -> Result<(), Problem> {
+    for (removed, backup) in (0..).zip(pruned) {
+        if !dir.retire(&backup.id)? {
+            let error = format!(
+                "backup {} is being restored; stopped after removing {}",
+                backup.id,
+                count(removed, "backup")
+            );
+            let problem = Problem::new(Exit::Conflict, "file-taken", error)
+                .with_hint("run the same command to remove the others");
+            return Err(if removed > 0 { problem.after_change() } else { problem });
+        }
+    }
+    Ok(())
 }
 
 /// An unreadable manifest stops the prune, because any layer might belong to it.
@@ -168,28 +195,4 @@ fn unused<'a>(mut names: BTreeSet<String>, backups: impl Iterator<Item = &'a Man
         name.starts_with(".tmp") || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))
     });
     names
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_rule_keeps_the_last_backup_of_its_periods() {
-        // Twice a day until Wednesday, 2026-11-25.
-        let series = (0..100).map(|back| 1_795_608_000_000 - back * 43_200_000).collect();
-        let kept = |rules: Rules| {
-            rules
-                .kept(&series)
-                .into_iter()
-                .map(|at_ms| format_timestamp(at_ms)[5..13].to_owned())
-                .collect::<Vec<_>>()
-        };
-        assert_eq!(kept(Rules { last: Some(0), daily: None, weekly: None, monthly: None }), ["11-25T12"]);
-        let two = Some(2);
-        assert_eq!(
-            kept(Rules { last: two, daily: two, weekly: two, monthly: two }),
-            ["10-31T12", "11-22T12", "11-24T12", "11-25T00", "11-25T12"]
-        );
-    }
 }

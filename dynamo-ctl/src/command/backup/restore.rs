@@ -6,6 +6,7 @@ use std::sync::Arc;
 use dynamo_client::{GetOptions, PutOptions};
 use shared::map::ConflictPolicy;
 
+use super::bucket_list;
 use super::differences::{Guarantee, cluster_defaults, cluster_flags};
 use super::folder::{Manifest, SavedBucket};
 use super::loader::{Job, Loader, still_lifted};
@@ -17,7 +18,7 @@ use super::value_limit::ValueLimit;
 use crate::command::import::apply::{ImportOptions, LineResult};
 use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::command::import::writes::Purpose;
-use crate::consent::confirm_or_prompt;
+use crate::consent::{announce, confirm_or_prompt};
 use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
@@ -131,29 +132,34 @@ impl Subcommand for Restore {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (dir, manifest) = self.selection.open(&mut app.output)?;
-        let members = Members::find(app).await?;
+        let mut members = Members::find(app).await?;
         let client = app.client_for_writes(self.dry_run).await?;
-        let map = client.map();
+        let (confirmed, map) = (bucket_list::confirm(&members, &client).await, client.map());
+        // A stale map must not make a bucket look deleted.
+        if manifest.buckets.iter().any(|saved| map.bucket_named(self.target(saved)).is_none()) {
+            confirmed?;
+        }
+        if map.version > members.view.version {
+            members.refresh().await?;
+        }
         let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
         let is_origin =
             members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
         let value_limit = ValueLimit::new(&members, &client, manifest.settings.value_bytes_max);
         let (buckets, mut jobs) = (members.buckets().await?, Vec::new());
         for saved in &manifest.buckets {
-            let name = self.into.as_ref().unwrap_or(&saved.settings.name);
+            let name = self.target(saved);
             let mut destination = Destination::new(&members, &client, name, saved, value_limit.normal);
             destination.observe(&buckets);
             let import_options = self.options(&destination, is_origin);
             jobs.push(Job::new(destination, import_options));
         }
         self.check_guarantees(&jobs)?;
-        if self.overwrite && !self.dry_run {
-            confirm_or_prompt(
-                &mut app.output,
-                self.yes,
-                &format!("overwrite values written to {} since {}?", map.name, manifest.id),
-            )
-            .await?;
+        if jobs.iter().any(Job::may_write) {
+            announce(&mut app.output, &map.name, &self.effect(&manifest, &jobs));
+            let question = format!("overwrite values written to {} since {}?", map.name, manifest.id);
+            confirm_or_prompt(&mut app.output, self.yes || !self.overwrite, &question).await?;
+            dir.pin(&manifest.id, &mut app.output)?;
         }
         let mut settings = cluster_defaults(&map);
         settings.value_bytes_max = value_limit.normal;
@@ -168,9 +174,7 @@ impl Subcommand for Restore {
         );
         // Applications create Redis databases as last-writer-wins, so all buckets are created before any data is written.
         for job in &mut jobs {
-            if job.may_write()
-                && job.import_options.absent != Absent::Left
-                && job.destination.id().is_none()
+            if job.creates_bucket()
                 && let Err(stop) = job.destination.create(app).await
             {
                 job.abandon(stop, &mut app.output);
@@ -178,7 +182,7 @@ impl Subcommand for Restore {
         }
         self.check_guarantees(&jobs).map_err(Problem::after_change)?;
         let mut loader = Loader {
-            reader: Reader::new(dir, &self.selection),
+            reader: Reader::new(dir, &manifest, &self.selection),
             client: &client,
             value_limit,
             throttle: Throttle::new("restore", &self.limits, &app.output),
@@ -202,7 +206,10 @@ impl Subcommand for Restore {
         reset.map_err(still_lifted)?;
         match abandoned.or(read.err()) {
             Some(problem) if has_written => {
-                Err(Problem { exit: Exit::Partly, ..problem }.after_change().into())
+                let is_signal = matches!(problem.exit, Exit::Interrupted | Exit::Terminated);
+                Err(Problem { exit: if is_signal { problem.exit } else { Exit::Partly }, ..problem }
+                    .after_change()
+                    .into())
             }
             Some(problem) => Err(problem.into()),
             None => Ok(if has_failures { Exit::Partly } else { Exit::Ok }),
@@ -211,6 +218,26 @@ impl Subcommand for Restore {
 }
 
 impl Restore {
+    fn target<'a>(&'a self, saved: &'a SavedBucket) -> &'a Name {
+        self.into.as_ref().unwrap_or(&saved.settings.name)
+    }
+
+    fn effect(&self, manifest: &Manifest, jobs: &[Job<'_>]) -> String {
+        let saved: u64 = manifest.slices().map(|slice| slice.keys).sum();
+        let named = self.selection.named_keys() * jobs.len() as u64;
+        let keys = count(if named > 0 { named.min(saved) } else { saved }, "key");
+        let buckets = join_truncated(&jobs.iter().map(|job| job.destination.name()).collect::<Vec<_>>(), 5);
+        let created = jobs.iter().filter(|job| job.creates_bucket()).count() as u64;
+        let mut parts = vec![format!(
+            "restore up to {keys} from backup {} of {} into {buckets}",
+            manifest.id, manifest.cluster
+        )];
+        parts.extend((created > 0).then(|| format!("create {}", count(created, "bucket"))));
+        parts.extend(self.deleted.then(|| "bring back deleted keys".to_owned()));
+        parts.extend(self.overwrite.then(|| "overwrite newer values".to_owned()));
+        parts.join("; ")
+    }
+
     /// Refuses to put data into buckets that protect it less than the application expects.
     fn check_guarantees(&self, jobs: &[Job<'_>]) -> Result<(), Problem> {
         let weakened =

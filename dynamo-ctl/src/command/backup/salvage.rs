@@ -1,12 +1,14 @@
 //! Reads the selected keys from the intact parts of a backup, and accounts for the rest.
 
-use super::folder::{BackupDir, KeyLine, Slice};
+use super::bucket_list::may_lack_buckets;
+use super::folder::{BackupDir, KeyLine, Manifest, Slice};
 use super::selection::Selection;
 use crate::prelude::*;
 
 /// Reads a backup bucket by bucket.
 pub(super) struct Reader<'a> {
     folder: BackupDir,
+    manifest: &'a Manifest,
     selection: &'a Selection,
     /// The corrupt slices of the current bucket, each with its number of unread keys.
     corruption: Vec<(Problem, u64)>,
@@ -17,9 +19,10 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(dir: BackupDir, selection: &'a Selection) -> Self {
+    pub(super) fn new(dir: BackupDir, manifest: &'a Manifest, selection: &'a Selection) -> Self {
         Self {
             folder: dir,
+            manifest,
             selection,
             corruption: Vec::new(),
             found_in_bucket: 0,
@@ -68,10 +71,19 @@ impl<'a> Reader<'a> {
         unreadable
     }
 
-    /// Fails if corruption may affect selected keys, or if keys were named and none was found.
+    /// Fails if corruption may affect selected keys, if keys were named and none was found, or if buckets may be missing.
     pub(super) fn finish(&self) -> Result<(), Problem> {
+        let id = &self.manifest.id;
         if self.is_corrupt {
             let exit = if self.found > 0 { Exit::Partly } else { Exit::Other };
+            if self.folder.ids().is_ok_and(|ids| !ids.contains(id)) {
+                return Err(Problem::new(
+                    exit,
+                    "unknown-backup",
+                    format!("backup {id} was pruned while it was being read"),
+                )
+                .with_hint("choose another from `dynamo-ctl backup list` with --backup"));
+            }
             let error = format!(
                 "the backup is corrupt: {} read, {} unreadable",
                 count(self.found, "key"),
@@ -84,6 +96,10 @@ impl<'a> Reader<'a> {
         if self.found == 0 && self.selection.named_keys() > 0 {
             return Err(Problem::new(Exit::NotFound, "not-found", "key not found in the backup")
                 .with_hint("use --backup to select an older backup"));
+        }
+        if self.manifest.is_unconfirmed && self.selection.bucket.is_none() {
+            return Err(may_lack_buckets(Exit::Partly, id)
+                .with_hint("its own buckets were read; look for others in `dynamo-ctl backup list`"));
         }
         Ok(())
     }

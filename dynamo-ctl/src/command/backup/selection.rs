@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
 
+use super::dates::Dates;
 use super::folder::{BackupDir, Manifest, is_about_file};
 use crate::prelude::*;
 
@@ -64,38 +65,72 @@ impl Selection {
             }
             problem.with_hint("fetch the file from another copy, or choose another backup from `dynamo-ctl backup list` with --backup")
         })?;
-        let (mut series, start) = (BTreeMap::new(), self.backup.as_deref().unwrap_or_default());
-        for id in dir.ids()?.iter().filter(|id| id.starts_with(start)) {
-            match dir.manifest(id) {
-                Ok(manifest) => {
-                    let mut scope = manifest.scope.clone();
-                    if let Some(bucket) = &self.bucket {
-                        if !scope.buckets.is_empty() && !scope.buckets.contains(bucket) {
-                            continue;
-                        }
-                        // Every backup that covers this bucket has all of it.
-                        scope.buckets.clear();
-                    }
-                    series.insert(scope, manifest);
-                }
+        let start = self.backup.as_deref().unwrap_or_default();
+        if newest.id == start {
+            return Ok(newest);
+        }
+        let mut all = Vec::new();
+        for id in dir.ids()? {
+            match dir.manifest(&id) {
+                Ok(manifest) => all.push(manifest.without_slices()),
                 // Skipping it could select an older backup.
                 Err(problem) if !is_about_file(&problem) => return Err(problem),
+                Err(_) if !id.starts_with(start) => {}
                 Err(problem) => output.note(&format!("{}; that backup was not considered", problem.error)),
             }
         }
+        let (dates, mut series) = (Dates::of(dir, &all)?, BTreeMap::<_, Vec<_>>::new());
+        for manifest in all.iter().filter(|manifest| manifest.id.starts_with(start)) {
+            let mut scope = manifest.scope.clone();
+            if let Some(bucket) = &self.bucket {
+                if !scope.buckets.is_empty() && !scope.buckets.contains(bucket) {
+                    continue;
+                }
+                // Every backup that covers this bucket has all of it.
+                scope.buckets.clear();
+            }
+            series.entry(scope).or_default().push(manifest);
+        }
         if series.len() > 1 {
-            let choices: BTreeSet<String> = series.values().map(describe).collect();
+            let newest = series.values().flat_map(|series| candidates(&dates, series));
+            let choices =
+                newest.map(|backup| describe(dir, &dates, backup)).collect::<Result<BTreeSet<_>, _>>()?;
             let error =
                 format!("{} has {} series of backups to choose from", self.folder.display(), series.len());
             return Err(Problem::new(Exit::Usage, "ambiguous-backup", error)
                 .because(format!("the newest of each: {}", Vec::from_iter(choices).join("; ")))
                 .with_hint("choose one with --backup ID; `dynamo-ctl backup list` shows all"));
         }
-        Ok(series.into_values().next().unwrap_or(newest))
+        match candidates(&dates, &series.into_values().next().unwrap_or_default()).as_slice() {
+            [] => Ok(newest),
+            [only] => {
+                dates.doubt(only).iter().for_each(|doubt| output.note(&doubt.describe(&only.id)));
+                dir.manifest(&only.id)
+            }
+            [one, other, ..] => {
+                let error = format!("cannot tell which backup in {} is the newest", self.folder.display());
+                Err(Problem::new(Exit::Usage, "ambiguous-backup", error)
+                    .because(format!(
+                        "either {} or {}",
+                        describe(dir, &dates, one)?,
+                        describe(dir, &dates, other)?
+                    ))
+                    .with_hint("check this machine's clock, or choose one with --backup ID"))
+            }
+        }
     }
 }
 
-fn describe(manifest: &Manifest) -> String {
+/// The newest backup of a series. If its date is doubtful, also the newest whose date is not.
+fn candidates<'a>(dates: &Dates, series: &[&'a Manifest]) -> Vec<&'a Manifest> {
+    let trusted = series.iter().copied().rfind(|backup| dates.doubt(backup).is_none());
+    let mut both: Vec<_> = dates.newest(series.iter().copied()).into_iter().chain(trusted).collect();
+    both.dedup_by_key(|backup| &backup.id);
+    both
+}
+
+fn describe(dir: &BackupDir, dates: &Dates, backup: &Manifest) -> Result<String, Problem> {
+    let manifest = &dir.manifest(&backup.id)?;
     let Manifest { id, cluster, scope, .. } = manifest;
     let mut parts =
         vec![count(manifest.slices().map(|slice| slice.keys).sum(), "key"), format!("cluster {cluster}")];
@@ -103,5 +138,6 @@ fn describe(manifest: &Manifest) -> String {
     if !scope.buckets.is_empty() {
         parts.push(format!("only {}", join_truncated(&Vec::from_iter(&scope.buckets), 3)));
     }
-    format!("{id} ({})", parts.join(", "))
+    parts.extend(dates.doubt(backup).map(|doubt| doubt.reason().to_owned()));
+    Ok(format!("{id} ({})", parts.join(", ")))
 }

@@ -13,7 +13,7 @@ use super::leaves::{Leaves, leaves_of};
 use crate::poll::Poller;
 use crate::prelude::*;
 
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Digests only save work, so they are not worth a long wait.
 const DIGEST_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,5 +1,8 @@
 //! Backups in S3: interruptions, locks, long listings and credentials.
 
+mod faults;
+mod mock;
+
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

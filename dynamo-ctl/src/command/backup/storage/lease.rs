@@ -1,7 +1,7 @@
 //! Limits a backup directory in object storage to one writer. It needs no conditional writes, only listings that show completed ones.
 //!
 //! A writer creates its own object in `locks/`, and gives way if it then sees another. It rewrites the object while it runs. Others
-//! ignore one that is old by the server's clock, and well before that, its owner stops writing.
+//! ignore one that is old by the server's clock, and well before that, its owner stops writing. A reader keeps such an object in `pins/`.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -19,23 +19,26 @@ pub(super) struct Lease {
     store: Arc<dyn ObjectStore>,
     path: Path,
     expiry: Duration,
+    /// When the lock was taken, by the server's clock.
+    pub(super) acquired: SystemTime,
     /// When the last renewal began. Only the wall clock advances while the machine is suspended.
     renewed: Mutex<(Instant, SystemTime)>,
 }
 
 impl Lease {
+    /// Writes nothing yet.
+    pub(super) fn new(store: Arc<dyn ObjectStore>, name: &str, expiry: Duration) -> Self {
+        let now = SystemTime::now();
+        Self { store, path: name.into(), expiry, acquired: now, renewed: Mutex::new((Instant::now(), now)) }
+    }
+
     /// `None` if another writer is active.
     pub(super) async fn acquire(
         store: Arc<dyn ObjectStore>,
         owner: &str,
         expiry: Duration,
     ) -> object_store::Result<Option<Self>> {
-        let lease = Self {
-            store,
-            path: format!("locks/{owner}").into(),
-            expiry,
-            renewed: Mutex::new((Instant::now(), SystemTime::now())),
-        };
+        let mut lease = Self::new(store, &format!("locks/{owner}"), expiry);
         lease.store.put(&lease.path, PutPayload::from_static(b"locked\n")).await?;
         let is_alone = lease.is_alone().await;
         if !matches!(is_alone, Ok(true)) {
@@ -45,17 +48,16 @@ impl Lease {
     }
 
     /// Also removes abandoned locks.
-    async fn is_alone(&self) -> object_store::Result<bool> {
+    async fn is_alone(&mut self) -> object_store::Result<bool> {
         let locks: Vec<ObjectMeta> = self.store.list(Some(&"locks".into())).try_collect().await?;
         let Some(own) = locks.iter().find(|lock| lock.location == self.path) else {
             return Err(object_store::Error::NotSupported {
                 source: "the server's listings omit new objects, so locking is unsafe".into(),
             });
         };
+        self.acquired = own.last_modified.into();
         for other in locks.iter().filter(|lock| lock.location != self.path) {
-            let is_expired =
-                (own.last_modified - other.last_modified).to_std().is_ok_and(|age| age > self.expiry);
-            if !is_expired && !other.location.filename().is_some_and(has_exited) {
+            if !is_abandoned(other, self.acquired, self.expiry) {
                 return Ok(false);
             }
             self.store.delete(&other.location).await?;
@@ -63,17 +65,30 @@ impl Lease {
         Ok(true)
     }
 
+    /// The timeout leaves room for several attempts before the lock is lost.
+    pub(super) async fn write(&self) -> bool {
+        let put = self.store.put(&self.path, PutPayload::from_static(b"locked\n"));
+        matches!(tokio::time::timeout(self.expiry / 20, put).await, Ok(Ok(_)))
+    }
+
     /// Renews the lock until it is lost.
     pub(super) async fn keep(&self) {
+        let mut is_renewed = true;
         while self.is_held() {
-            tokio::time::sleep(self.expiry / 10).await;
+            tokio::time::sleep(self.expiry / if is_renewed { 15 } else { 150 }).await;
             let began = (Instant::now(), SystemTime::now());
-            if self.is_held()
-                && self.store.put(&self.path, PutPayload::from_static(b"locked\n")).await.is_ok()
-                && self.is_held()
-            {
+            is_renewed = self.is_held() && self.write().await && self.is_held();
+            if is_renewed {
                 *self.renewed.lock().unwrap_or_else(PoisonError::into_inner) = began;
             }
+        }
+    }
+
+    /// Renews a pin, which excludes nobody and so may come back after it has expired.
+    pub(super) async fn keep_shared(&self) -> ! {
+        loop {
+            tokio::time::sleep(self.expiry / 10).await;
+            self.write().await;
         }
     }
 
@@ -87,6 +102,11 @@ impl Lease {
     pub(super) async fn release(&self) {
         _ = tokio::time::timeout(Duration::from_secs(5), self.store.delete(&self.path)).await;
     }
+}
+
+pub(super) fn is_abandoned(lease: &ObjectMeta, now: SystemTime, expiry: Duration) -> bool {
+    now.duration_since(lease.last_modified.into()).is_ok_and(|age| age > expiry)
+        || lease.location.filename().is_some_and(has_exited)
 }
 
 /// The name of this process's lock. `unique` distinguishes it where the machine is unknown.

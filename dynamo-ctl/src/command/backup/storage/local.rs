@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
+use std::sync::OnceLock;
 
 use dynamo_transport::files::sync_directory;
 use tempfile::NamedTempFile;
@@ -14,11 +15,20 @@ use crate::prelude::*;
 pub(super) struct Directory {
     path: PathBuf,
     lock: Option<File>,
+    /// A pin is a shared lock on the file itself, which needs no write access.
+    pin: OnceLock<File>,
 }
 
 impl Directory {
     pub(super) fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), lock: None }
+        Self { path: path.to_owned(), lock: None, pin: OnceLock::new() }
+    }
+
+    /// Keeps pins off a file while the result is open; `None` if it has one. Without locks, there are no pins.
+    fn claim(&self, name: &str) -> io::Result<Option<File>> {
+        // NFS grants an exclusive lock only on a file that is open for writing.
+        let file = File::options().write(true).open(self.path.join(name)).or_else(|_| self.read(name))?;
+        Ok((!matches!(file.try_lock(), Err(TryLockError::WouldBlock))).then_some(file))
     }
 }
 
@@ -81,6 +91,20 @@ impl Storage for Directory {
 
     fn sync(&self) -> io::Result<()> {
         ["layers", "backups", "."].iter().try_for_each(|subdir| sync_directory(&self.path.join(subdir)))
+    }
+
+    fn pin(&self, name: &str) -> io::Result<()> {
+        let file = self.read(name)?;
+        self.pin.get_or_init(|| file).lock_shared()
+    }
+
+    fn is_pinned(&self, name: &str) -> io::Result<bool> {
+        Ok(self.claim(name)?.is_none())
+    }
+
+    fn retire(&self, name: &str) -> io::Result<bool> {
+        let Some(_claim) = self.claim(name)? else { return Ok(false) };
+        self.remove(name).map(|()| true)
     }
 
     fn check_lock(&self) -> io::Result<()> {

@@ -3,8 +3,10 @@
 //! Names are relative paths such as `layers/HASH.jsonl.gz`. A file appears complete or not at all.
 
 mod credentials;
+mod failure;
 mod lease;
 mod local;
+mod requests;
 mod s3;
 
 use std::collections::BTreeSet;
@@ -49,6 +51,14 @@ pub(super) trait Storage: Send + Sync {
 
     /// Fails if another writer may have taken the lock over.
     fn check_lock(&self) -> io::Result<()>;
+
+    /// Marks one file as in use until the storage is dropped. The caller must then check that it still exists.
+    fn pin(&self, name: &str) -> io::Result<()>;
+
+    fn is_pinned(&self, name: &str) -> io::Result<bool>;
+
+    /// Removes a file, or returns `false` if it is pinned.
+    fn retire(&self, name: &str) -> io::Result<bool>;
 }
 
 /// Does not access the storage yet.

@@ -3,17 +3,19 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Seek, Write};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock};
+use std::time::SystemTime;
 
 use futures_util::TryStreamExt;
 use object_store::buffered::BufWriter;
 use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::runtime::Runtime;
 
+use super::failure::failed;
 use super::lease::{self, Lease};
+use super::requests::Requests;
 use super::{Staged, Storage, credentials, taken};
 use crate::command::cert::authority::random;
 use crate::prelude::*;
@@ -25,9 +27,9 @@ const PART_BYTES: usize = 8 << 20;
 pub(super) struct S3 {
     url: String,
     store: Arc<dyn ObjectStore>,
-    /// Its own, because callers block the program's runtime, and the lock must be renewed meanwhile. Taken on drop.
-    runtime: Option<Runtime>,
+    requests: Requests,
     lease: Option<Arc<Lease>>,
+    pin: OnceLock<Arc<Lease>>,
 }
 
 impl S3 {
@@ -51,16 +53,12 @@ impl S3 {
         let store = store.map_err(|error| {
             Problem::usage("invalid AWS_ variables; nothing was changed").because(error.to_string())
         })?;
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(2)
-            .enable_all()
-            .build()
-            .map_err(|error| failed(&url, &error))?;
         Ok(Self {
+            requests: Requests::new(&url).map_err(|error| failed(&url, &error, false))?,
             url,
             store: Arc::new(PrefixStore::new(store, prefix)),
-            runtime: Some(runtime),
             lease: None,
+            pin: OnceLock::new(),
         })
     }
 
@@ -68,33 +66,41 @@ impl S3 {
     fn run<T: Send + 'static, F>(
         &self,
         name: &str,
-        request: impl FnOnce(Arc<dyn ObjectStore>, ObjectPath) -> F,
+        request: impl FnOnce(Arc<dyn ObjectStore>, ObjectPath) -> F + Clone + Send + 'static,
     ) -> io::Result<T>
     where
         F: Future<Output = io::Result<T>> + Send + 'static,
     {
-        let ((sender, receiver), request) = (mpsc::channel(), request(Arc::clone(&self.store), name.into()));
-        if let Some(runtime) = &self.runtime {
-            runtime.spawn(async move { _ = sender.send(request.await) });
-        }
-        receiver.recv().map_err(io::Error::other).flatten().map_err(|error| match error.kind() {
-            io::ErrorKind::NotFound => error,
-            _ => failed(&self.url, &error).into_io(),
-        })
+        let (store, path) = (Arc::clone(&self.store), ObjectPath::from(name));
+        self.requests.run(move || request.clone()(Arc::clone(&store), path.clone()))
     }
 
     /// Like [`Self::run`], for a request in which "not found" can only mean the bucket.
     fn run_on_bucket<T: Send + 'static, F>(
         &self,
         name: &str,
-        request: impl FnOnce(Arc<dyn ObjectStore>, ObjectPath) -> F,
+        request: impl FnOnce(Arc<dyn ObjectStore>, ObjectPath) -> F + Clone + Send + 'static,
     ) -> io::Result<T>
     where
         F: Future<Output = io::Result<T>> + Send + 'static,
     {
-        self.run(name, request).map_err(|error| {
-            if error.kind() == io::ErrorKind::NotFound { failed(&self.url, &error).into_io() } else { error }
-        })
+        self.run(name, request).map_err(|error| self.requests.problem(&error).into_io())
+    }
+
+    /// The live and the abandoned pins of a file.
+    fn pins(&self, name: &str) -> io::Result<(Vec<ObjectMeta>, Vec<ObjectMeta>)> {
+        let pins: Vec<ObjectMeta> = self.run_on_bucket(&format!("pins/{name}"), async |store, path| {
+            Ok(store.list(Some(&path)).try_collect().await?)
+        })?;
+        let now = self.lease.as_ref().map_or_else(SystemTime::now, |lease| lease.acquired);
+        Ok(pins.into_iter().partition(|pin| !lease::is_abandoned(pin, now, lease::EXPIRY)))
+    }
+
+    fn lost_lock(&self) -> Problem {
+        let error = format!("the lock on {} was lost; completed backups are intact", self.url);
+        Problem::new(Exit::Conflict, "file-taken", error)
+            .because("the server was unavailable for over two minutes, or this process was paused")
+            .with_hint("run the same command again")
     }
 }
 
@@ -105,12 +111,6 @@ fn temporary_file() -> io::Result<File> {
             .with_hint("set TMPDIR")
             .into_io()
     })
-}
-
-fn failed(url: &str, error: &io::Error) -> Problem {
-    Problem::new(Exit::Other, "storage", format!("a request to {url} failed"))
-        .because(error.to_string().split_whitespace().collect::<Vec<_>>().join(" "))
-        .with_hint("check AWS_ENDPOINT_URL, AWS_REGION, the credentials and that the bucket exists, then run the command again")
 }
 
 impl Storage for S3 {
@@ -126,16 +126,18 @@ impl Storage for S3 {
             return Ok(());
         }
         let owner = lease::owner(u64::from_be_bytes(random()?));
-        let acquired = self
-            .run_on_bucket("", async move |store, _| Ok(Lease::acquire(store, &owner, lease::EXPIRY).await?));
-        let lease = acquired
-            .map_err(|error| super::failed_request(&error).unwrap_or_else(|| failed(&self.url, &error)))?;
+        let lease = self
+            .run("", |store, _| async move { Ok(Lease::acquire(store, &owner, lease::EXPIRY).await?) })
+            .map_err(|error| self.requests.problem(&error))?;
         let hint = "try again when it has finished; the lock of a crashed machine expires after 5 minutes";
         let lease =
             Arc::clone(self.lease.insert(Arc::new(lease.ok_or_else(|| taken(&self.url).with_hint(hint))?)));
-        if let Some(runtime) = &self.runtime {
-            runtime.spawn(async move { lease.keep().await });
-        }
+        let lost = self.lost_lock();
+        // A request that is being repeated must not outlive the lock.
+        self.requests.stop_after(async move {
+            lease.keep().await;
+            lost
+        });
         Ok(())
     }
 
@@ -152,8 +154,8 @@ impl Storage for S3 {
     }
 
     fn read(&self, name: &str) -> io::Result<File> {
-        let mut file = temporary_file()?;
-        self.run(name, async move |store, path| {
+        self.run(name, async |store, path| {
+            let mut file = temporary_file()?;
             let mut body = store.get(&path).await?.into_stream();
             while let Some(bytes) = body.try_next().await? {
                 file.write_all(&bytes)?;
@@ -171,12 +173,13 @@ impl Storage for S3 {
         Ok(Staged { file: temporary_file()?, path: None })
     }
 
-    fn put(&self, name: &str, mut contents: Staged) -> io::Result<()> {
+    fn put(&self, name: &str, contents: Staged) -> io::Result<()> {
         self.check_lock()?;
-        contents.file.rewind()?;
-        self.run_on_bucket(name, async move |store, path| {
+        let contents = Arc::new(contents.file);
+        self.run_on_bucket(name, |store, path| async move {
+            contents.as_ref().rewind()?;
             let (mut file, mut upload) = (
-                tokio::fs::File::from_std(contents.file),
+                tokio::fs::File::from_std(contents.try_clone()?),
                 BufWriter::with_capacity(store, path, PART_BYTES).with_max_concurrency(2),
             );
             loop {
@@ -208,27 +211,41 @@ impl Storage for S3 {
         if self.lease.as_ref().is_none_or(|lease| lease.is_held()) {
             return Ok(());
         }
-        Err(Problem::new(
-            Exit::Conflict,
-            "file-taken",
-            format!("the lock on {} was lost; completed backups are intact", self.url),
-        )
-        .because("it could not be renewed, or this process was paused")
-        .with_hint("run the same command again")
-        .into_io())
+        Err(self.lost_lock().into_io())
+    }
+
+    fn pin(&self, name: &str) -> io::Result<()> {
+        let owner = lease::owner(u64::from_be_bytes(random().map_err(Problem::into_io)?));
+        let pin = Lease::new(Arc::clone(&self.store), &format!("pins/{name}/{owner}"), lease::EXPIRY);
+        let pin = Arc::clone(self.pin.get_or_init(|| Arc::new(pin)));
+        let first = Arc::clone(&pin);
+        self.requests.spawn(async move { pin.keep_shared().await });
+        // Not repeated, because a server that fails all writes must not delay a restore.
+        let is_written = self.run("", |_, _| async move { Ok(first.write().await) })?;
+        if is_written { Ok(()) } else { Err(io::Error::other("pins/ is not writable")) }
+    }
+
+    fn is_pinned(&self, name: &str) -> io::Result<bool> {
+        Ok(!self.pins(name)?.0.is_empty())
+    }
+
+    /// A reader pins and then reads, so it either finds the file gone or has its pin seen here.
+    fn retire(&self, name: &str) -> io::Result<bool> {
+        let file = self.read(name)?;
+        self.remove(name)?;
+        let (live, abandoned) = self.pins(name)?;
+        if !live.is_empty() {
+            self.put(name, Staged { file, path: None })?;
+        }
+        abandoned.iter().try_for_each(|pin| self.remove(pin.location.as_ref()))?;
+        Ok(live.is_empty())
     }
 }
 
 impl Drop for S3 {
     fn drop(&mut self) {
-        if let Some(lease) = self.lease.take() {
-            _ = self.run("", async move |_, _| {
-                lease.release().await;
-                Ok(())
-            });
-        }
-        if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_background();
+        for lease in self.lease.take().into_iter().chain(self.pin.take()) {
+            self.requests.clean_up(async move { lease.release().await });
         }
     }
 }
