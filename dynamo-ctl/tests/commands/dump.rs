@@ -240,6 +240,11 @@ fn interrupted_import_and_export_resume() {
     cluster.kill9(3);
     let gone = expect(&lab, 3, &["export", "--to", "gone", "--resume", "gone.far", "--concurrency", "512"]);
     assert!(gone.stderr.starts_with("error: ") && gone.stderr.contains("hint: "), "{}", gone.stderr);
+    // One node has every key, but cannot know that it has every bucket.
+    let rescued = expect(&lab, 3, &["export", "--all-buckets", "--r", "1"]);
+    assert!(rescued.stderr.contains("not confirmed"), "{}", rescued.stderr);
+    assert!(records(rescued.text()).len() >= 400 && !rescued.text().contains("\"records\":"));
+    expect(&lab, 6, &["export", "--bucket", "unknown"]);
     fs::write(lab.path().join("few"), lines_of(3) + "{\"key\":\"new\",\"value\":\"1\"}\n").unwrap();
     let few = ["few", "--resume", "few.far"];
     assert_eq!(import(&lab, 3, &few, "")["failed"], 4);

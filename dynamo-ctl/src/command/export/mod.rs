@@ -16,6 +16,7 @@ use self::job::{Job, Reader};
 use self::resume::ExportCheckpoint;
 use self::sink::{Counters, ExportOutcome, Sink};
 use crate::app::Origin;
+use crate::command::backup::bucket_list;
 use crate::command::cert::authority::random;
 use crate::command::place::{Place, ReadArgs, known};
 use crate::dump::databases::RedisPort;
@@ -41,7 +42,8 @@ const TICK: Duration = Duration::from_millis(100);
 ///
 /// Each line holds a key with all its siblings, tombstones included: value, expiry, and when and where it was
 /// written. Bytes are {"utf8": ...} or {"base64": ...}. The first line is a header. The last line lists
-/// anything that could not be read; in that case the exit status is 3.
+/// anything that could not be read; in that case the exit status is 3. It is also 3, and the export counts as
+/// incomplete, if too few members respond to confirm the list of all buckets.
 ///
 /// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value; `import`
 /// of release 0.2 fails those lines.
@@ -105,7 +107,7 @@ enum ExportFormat {
 
 impl Subcommand for Export {
     const EFFECT: Effect = Effect::Reads;
-    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Refused]];
+    const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Conflict, Exit::Quorum, Exit::Refused]];
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl export > backup.jsonl",
@@ -127,16 +129,26 @@ impl Subcommand for Export {
                 .into());
         }
         let client = app.client().await?;
-        let map = client.map();
         let databases = match self.format {
             ExportFormat::Jsonl => None,
             ExportFormat::Redis => Some(RedisPort::find(&Members::find(app).await?).await?.buckets),
         };
-        let fresh = self.begin(&map, self.buckets(app, &map, databases.as_deref())?)?;
+        let is_all =
+            self.all_buckets || (databases.is_some() && app.subcommand_origin("bucket") != Origin::Flag);
+        let mut unconfirmed = None;
+        if is_all || client.map().bucket_named(&self.place.bucket).is_none() {
+            unconfirmed = bucket_list::confirm(&Members::find(app).await?, &client).await.err();
+        }
+        let map = client.map();
+        let buckets = self.buckets(app, &map, databases.as_deref());
+        let fresh =
+            self.begin(&map, buckets.map_err(|not_found| unconfirmed.take().unwrap_or(not_found))?)?;
+        let unconfirmed = unconfirmed.filter(|_| is_all);
         let state = self.resume_state(fresh, &mut app.output)?;
         let jobs = state.jobs(map.partitions.count());
         let counters = Arc::new(Counters::of(&state, &jobs));
-        let sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
+        let mut sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
+        sink.may_lack_buckets = unconfirmed.is_some();
         let window = Window::new(self.concurrency, self.rate, client.farthest_rtt());
         let reader = Reader {
             client,
@@ -150,7 +162,7 @@ impl Subcommand for Export {
         };
         app.interrupt.handle();
         let result = self.copy(app, reader, jobs, sink, &counters).await?;
-        self.exit_status(app, result)
+        self.exit_status(app, result, unconfirmed)
     }
 }
 
@@ -302,7 +314,12 @@ impl Export {
         Ok(ExportOutcome { is_interrupted, ..result })
     }
 
-    fn exit_status(&self, app: &mut App, result: ExportOutcome) -> Result<Exit, Stop> {
+    fn exit_status(
+        &self,
+        app: &mut App,
+        result: ExportOutcome,
+        unconfirmed: Option<Problem>,
+    ) -> Result<Exit, Stop> {
         let resume_hint = match &self.resume {
             Some(path) => format!("run the same command with --resume {} to continue", path.display()),
             None => "use --resume FILE to make an export resumable".to_owned(),
@@ -317,6 +334,16 @@ impl Export {
             return Ok(Exit::Interrupted);
         }
         let Some(first) = result.first_missing else {
+            if let Some(problem) = unconfirmed {
+                let error = "the known buckets were exported, but others may be missing: their list was not confirmed";
+                return Err(Problem {
+                    exit: Exit::Partly,
+                    code: "export-partial",
+                    error: error.to_owned(),
+                    ..problem
+                }
+                .into());
+            }
             app.output.detail(&format!("{} keys were exported", result.end.records));
             return Ok(Exit::Ok);
         };

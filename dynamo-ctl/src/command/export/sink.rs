@@ -78,6 +78,7 @@ pub(super) struct Sink {
     partitions_missing: u64,
     first_missing: Option<String>,
     consecutive_failures: u32,
+    pub(super) may_lack_buckets: bool,
 }
 
 impl Sink {
@@ -111,6 +112,7 @@ impl Sink {
             partitions_missing: 0,
             first_missing: None,
             consecutive_failures: 0,
+            may_lack_buckets: false,
         })
     }
 
@@ -205,8 +207,8 @@ impl Sink {
             keys_missing: self.state.unread(),
         };
         let listed = self.counters.listed.load(Relaxed) + self.partitions_missing;
-        // An interrupted export gets no trailer.
-        if listed == self.counters.to_list {
+        // An interrupted export gets no trailer, and neither does one that it would wrongly declare whole.
+        if listed == self.counters.to_list && !(self.may_lack_buckets && end.is_whole()) {
             if self.state.format == ExportFormat::Jsonl {
                 self.write(&line::end(&end))?;
             }
