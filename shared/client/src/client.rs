@@ -232,6 +232,12 @@ impl Client {
         self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
     }
 
+    /// The local time in Unix milliseconds, corrected if it is far from the cluster's.
+    #[doc(hidden)]
+    pub fn cluster_time_ms(&self) -> u64 {
+        self.inner.dispatcher.clock.correct(now_us()) / 1_000
+    }
+
     pub(crate) fn stamping(&self, origin: Option<Origin>) -> Stamping {
         origin
             .map_or_else(|| Stamping::At(self.inner.dispatcher.clock.correct(now_us())), Stamping::Backdated)

@@ -14,7 +14,6 @@ use super::announce::announce;
 use super::bucket_list::{self, may_lack_buckets};
 use super::compat::bucket_config;
 use super::copier::{Copied, Copier, Task};
-use super::dates::Clock;
 use super::differences::cluster_defaults;
 use super::folder::{BackupDir, FORMAT, FORMAT_WITH_COLLECTIONS, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
@@ -89,14 +88,14 @@ impl Subcommand for BackupCreate {
         let map = client.map();
         let newer = if map.version > members.view.version { Some(Members::find(app).await?) } else { None };
         let settings = newer.as_ref().unwrap_or(&members).buckets().await?;
-        let clock = Clock::of_cluster(app, &members).await;
         let dir = Arc::new(BackupDir::open_to_write(&self.folder, &self.locking)?);
         if self.no_resume {
             dir.discard_unfinished()?;
         }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
         let scope = Scope { lineage, node: node.map(|node| node.name.clone()), buckets };
-        let mut manifest = resume_or_start(&dir, &map, &settings, scope, clock.now_ms(), &mut app.output)?;
+        let mut manifest =
+            resume_or_start(&dir, &map, &settings, scope, client.cluster_time_ms(), &mut app.output)?;
         manifest.is_unconfirmed = unconfirmed.is_some();
         let (earlier, later): (Vec<_>, _) = dir.ids()?.into_iter().partition(|id| *id < manifest.id);
         manifest.follows = later;
@@ -111,7 +110,7 @@ impl Subcommand for BackupCreate {
         let present = dir.names("digests")?;
         base_digests.retain(|_, name| present.contains(name));
         let mut obsolete: HashSet<String> = base_digests.values().cloned().collect();
-        if base_ended_ms > clock.now_ms() {
+        if base_ended_ms > client.cluster_time_ms() {
             // A clock that was ahead may have hidden values as expired.
             base_roots.clear();
             base_digests.clear();
@@ -146,8 +145,8 @@ impl Subcommand for BackupCreate {
             let Some(result) = results.next().await else { break };
             self.drop_deleted(&mut manifest, &client.map(), &mut copier.output.borrow_mut())?;
             append(&mut manifest, result?);
-            if clock.now_ms().abs_diff(manifest.ended_ms) > 1_000 {
-                manifest.ended_ms = clock.now_ms();
+            if client.cluster_time_ms().abs_diff(manifest.ended_ms) > 1_000 {
+                manifest.ended_ms = client.cluster_time_ms();
                 dir.save(&manifest, false)?;
             }
         }
@@ -155,7 +154,7 @@ impl Subcommand for BackupCreate {
         let read = count(copier.throttle.borrow().level.records, "key");
         drop(copier);
         app.output.detail(&format!("read {read} from the cluster"));
-        manifest.ended_ms = clock.now_ms();
+        manifest.ended_ms = client.cluster_time_ms();
         dir.save(&manifest, true)?;
         manifest.digests.values().for_each(|name| _ = obsolete.remove(name));
         dir.remove_digests(|name| obsolete.contains(name));

@@ -1,44 +1,12 @@
-//! Dates a new backup, and finds those whose dates misstate their order because a clock was wrong.
+//! Finds the backups whose dates misstate their order because a clock was wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder::{BackupDir, Manifest, is_about_file};
 use crate::prelude::*;
 
-/// A smaller difference from the cluster's time may be network delay.
-const SKEW_MAX_MS: u64 = 5_000;
-const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// How far a date may be ahead of the machine that reads it.
 const AHEAD_MAX_MS: u64 = 5 * 60_000;
-
-/// The local clock, corrected if it is far from the median of the members' clocks.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Clock {
-    correction_ms: i64,
-}
-
-impl Clock {
-    pub(super) async fn of_cluster(app: &App, members: &Members) -> Self {
-        if app.check_may_monitor().is_err() {
-            return Self::default();
-        }
-        let answers = members.statuses_of(STATUS_TIMEOUT, |_| true).await;
-        let reports = answers.into_iter().filter_map(|(_, answer)| answer.ok());
-        let mut times: Vec<_> =
-            reports.filter_map(|report| report.is_measured().then_some(report.wall_ms)).collect();
-        let local_ms = now_ms();
-        // The local clock breaks a tie.
-        times.extend(times.len().is_multiple_of(2).then_some(local_ms));
-        times.sort_unstable();
-        let skew_ms = times.get(times.len() / 2).and_then(|median| median.checked_signed_diff(local_ms));
-        Self { correction_ms: skew_ms.filter(|ms| ms.unsigned_abs() > SKEW_MAX_MS).unwrap_or(0) }
-    }
-
-    pub(super) fn now_ms(self) -> u64 {
-        now_ms().saturating_add_signed(self.correction_ms)
-    }
-}
 
 /// Why a backup may be older than one with an earlier date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
