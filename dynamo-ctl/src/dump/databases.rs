@@ -1,6 +1,7 @@
 //! Asks the nodes which bucket each database of the Redis port has.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use shared::redis::{DATABASES_SERVICE, buckets_of, default_buckets};
 
@@ -17,6 +18,8 @@ pub struct RedisPort {
     pub buckets: Vec<Name>,
     /// Whether a node reports an open Redis port. Those before release 0.4 report nothing.
     pub is_open: bool,
+    /// A member that has not responded.
+    silent: Option<SocketAddr>,
     /// How far the cluster's clock is ahead of this machine's.
     pub clock_offset_ms: i64,
 }
@@ -25,6 +28,13 @@ pub struct RedisPort {
 const SKEW_MIN_MS: u64 = 2_000;
 
 impl RedisPort {
+    /// Refuses to assume the default buckets if a silent node may serve others.
+    pub fn check_known(&self) -> Result<(), Problem> {
+        let Some(address) = self.silent.filter(|_| !self.is_open) else { return Ok(()) };
+        Err(Problem::refused("cannot tell which buckets the Redis port serves; nothing was changed")
+            .because(format!("{address} did not respond, and no other node has that port open")))
+    }
+
     pub async fn find(members: &Members) -> Result<Self, Problem> {
         let asked_ms = now_ms();
         let mut reports = members.statuses_of(STATUS_TIMEOUT, |_| true).await;
@@ -54,6 +64,7 @@ impl RedisPort {
         let buckets = lists.keys().next().and_then(|list| buckets_of(list));
         Ok(Self {
             is_open: buckets.is_some(),
+            silent: reports.iter().find(|(_, report)| report.is_err()).map(|(address, _)| *address),
             buckets: buckets.unwrap_or_else(default_buckets),
             clock_offset_ms: median.filter(|offset| offset.unsigned_abs() >= SKEW_MIN_MS).unwrap_or(0),
         })

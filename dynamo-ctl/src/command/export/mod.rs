@@ -129,15 +129,17 @@ impl Subcommand for Export {
                 .into());
         }
         let client = app.client().await?;
-        let databases = match self.format {
+        let port = match self.format {
             ExportFormat::Jsonl => None,
-            ExportFormat::Redis => Some(RedisPort::find(&Members::find(app).await?).await?.buckets),
+            ExportFormat::Redis => Some(RedisPort::find(&Members::find(app).await?).await?),
         };
+        let mut unconfirmed = port.as_ref().and_then(|port| port.check_known().err());
+        let databases = port.map(|port| port.buckets);
         let is_all =
             self.all_buckets || (databases.is_some() && app.subcommand_origin("bucket") != Origin::Flag);
-        let mut unconfirmed = None;
         if is_all || client.map().bucket_named(&self.place.bucket).is_none() {
-            unconfirmed = bucket_list::confirm(&Members::find(app).await?, &client).await.err();
+            unconfirmed =
+                bucket_list::confirm(&Members::find(app).await?, &client).await.err().or(unconfirmed);
         }
         let map = client.map();
         let buckets = self.buckets(app, &map, databases.as_deref());

@@ -95,8 +95,12 @@ pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit,
     };
     let mut tally = Tally::new(args.resume_state(&client)?, None, is_read_only, args.only_failures);
     tally.summary.verify = args.redis.verify;
-    if !port.is_open && args.bucket.is_none() {
-        target::check_port_is_closed(&members, app.timeout()).await?;
+    if args.bucket.is_none() {
+        port.check_known().map_err(|problem| {
+            problem.with_hint(
+                "try again when it is up, or name the bucket: redis://HOST:PORT/DATABASE --bucket NAME",
+            )
+        })?;
     }
     let mut targets = target::choose(&info, source.database, args.bucket.as_ref(), &port, &mut app.output)?;
     target::describe(&members, &client, &mut targets).await?;

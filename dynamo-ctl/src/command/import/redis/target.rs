@@ -2,9 +2,7 @@
 
 use dynamo_client::Client;
 use shared::map::ConflictPolicy;
-use shared::redis::DATABASES_SERVICE;
 use shared::wire::admin::BucketExpects;
-use shared::wire::node::NodeReport;
 use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 
 use super::info::ServerInfo;
@@ -73,19 +71,6 @@ pub(super) fn choose(
         }
     }
     Ok(targets)
-}
-
-/// Refuses to assume the default buckets if a silent node may serve others.
-pub(super) async fn check_port_is_closed(members: &Members, timeout: Duration) -> Result<(), Problem> {
-    let reports = members.statuses_of(timeout, |_| true).await;
-    let is_closed = |report: &NodeReport| !report.services.contains_key(DATABASES_SERVICE);
-    reports.iter().find(|(_, report)| !report.as_ref().is_ok_and(is_closed)).map_or(Ok(()), |(address, _)| {
-        Err(Problem::refused("cannot tell which buckets the Redis port serves; nothing was changed")
-            .because(format!("{address} did not respond, and no other node has that port open"))
-            .with_hint(
-                "try again when it is up, or name the bucket: redis://HOST:PORT/DATABASE --bucket NAME",
-            ))
-    })
 }
 
 /// Fills in the settings of each bucket. Only a default bucket may be missing, since a write to the Redis port would create it too.
