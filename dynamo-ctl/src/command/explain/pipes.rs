@@ -5,9 +5,9 @@ use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 pub(super) const ENTRIES: &[Entry] = &[
     entry(
         "export-partial",
-        "The export is incomplete: some partitions or keys were unreadable, or its last line is missing.",
+        "The export or backup is incomplete: some partitions or keys were unreadable, the list of buckets was not confirmed, or its last line is missing.",
         "The available records were exported or imported.",
-        "Once the nodes are back, rerun `export` with --resume.",
+        "Once the nodes are back, rerun `export` with --resume, or take another backup.",
     ),
     entry(
         "import-partial",
@@ -25,7 +25,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "differs",
         "A key is not the same in the Redis source and in the cluster.",
         "The key was not changed.",
-        "Stop the writes to the source, and import again. --delete removes keys that only the cluster has.",
+        "Unless applications have switched over, stop the writes to the source, and import again. --delete removes keys that only the cluster has.",
     ),
     entry(
         "bad-line",

@@ -51,19 +51,19 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("unknown-token", "No access token has that name.", UNCHANGED, "Run `dynamo-ctl token list`."),
     entry(
         "unknown-backup",
-        "The backup was not found in the directory.",
+        "The backup was not found in the directory, or was pruned while it was being read.",
         UNCHANGED,
         "Run `dynamo-ctl backup list DIR`.",
     ),
     entry(
         "backup-too-old",
-        "The newest backup is older than --max-age.",
+        "The newest backup is older than --max-age, or its date is doubtful.",
         UNCHANGED,
         "Check the job that runs `dynamo-ctl backup create`.",
     ),
     entry(
         "ambiguous-backup",
-        "The directory has backups of several clusters, nodes or sets of buckets, so the newest may not be the one you need.",
+        "The directory has backups of several clusters, nodes or sets of buckets, or doubtful dates, so the newest may not be the one you need.",
         UNCHANGED,
         "Choose one from `dynamo-ctl backup list DIR` with --backup ID.",
     ),
@@ -71,7 +71,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "backup-damaged",
         "A backup file is missing or fails its checksum.",
         "`restore` and `backup cat` used the intact files and reported the others. Nothing was pruned.",
-        "Recover the file from another copy, or take a new backup. To prune again, delete the corrupt backup's file in `backups/`.",
+        "Recover the file from another copy, or take a new backup. Once a newer backup verifies, move the corrupt one's file out of `backups/` to prune again.",
     ),
     entry(
         "runtime",
@@ -282,9 +282,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "other-cluster",
-        "The plan is for another cluster.",
+        "The plan, certificate or bundle belongs to another cluster.",
         UNCHANGED,
-        "Select the right cluster with --profile.",
+        "Select the right cluster with --profile, or its CA with --dir.",
     ),
     entry(
         "other-base",
@@ -405,7 +405,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "damaged",
         "The quarantined record is corrupt.",
         UNCHANGED,
-        "Other replicas restore the key if they have it. Discard the record with `dynamo-ctl repair quarantine drop`.",
+        "Other replicas restore the key if they have it. Check that with `dynamo-ctl get` before you discard the record with `dynamo-ctl repair quarantine drop`.",
     ),
     entry(
         "damage-left",
