@@ -14,6 +14,8 @@ use crate::problem::Problem;
 use crate::stdio;
 use crate::text::preview;
 
+const UNANNOUNCED: &str = "a command must announce its effect before it asks for confirmation";
+
 /// Shows what a command is about to do, and to which cluster. It precedes any prompt, and `--yes` does not hide it.
 ///
 /// `effect` continues the sentence "this will", as in "delete 3 keys from bucket carts".
@@ -40,6 +42,7 @@ pub struct Confirm {
 impl Confirm {
     /// Succeeds if the name is given with `--confirm` or typed at a prompt.
     pub async fn wait(&self, output: &mut Output, target: &Name) -> Result<(), Problem> {
+        debug_assert!(output.has_announced, "{UNANNOUNCED}");
         if let Some(given) = &self.confirm {
             return matches(given.as_str(), target);
         }
@@ -56,6 +59,7 @@ pub async fn confirm_or_prompt(output: &mut Output, assume_yes: bool, question: 
     if assume_yes {
         return Ok(());
     }
+    debug_assert!(output.has_announced, "{UNANNOUNCED}");
     if !output.is_interactive {
         return Err(no_terminal().with_hint("pass --yes to confirm"));
     }

@@ -30,6 +30,7 @@ mod readme;
 mod repair;
 mod restore;
 mod restore_settings;
+mod safeguards;
 mod script;
 mod shape_registry;
 mod shapes;
