@@ -112,13 +112,8 @@ pub(crate) fn find_corrupt_around(
 
 fn check_table(table: &Table, suspect: &Suspect, corruption: &mut Corruption) -> Result<(), LsmError> {
     let file = File::open(&**table.path)?;
-    let filter = table.regions.filter.filter(|_| table.regions.filter_tli.is_none());
-    let is_filter_intact = match filter {
-        Some(filter) => is_intact(&file, filter, BlockType::Filter, CompressionType::None)?,
-        None => true,
-    };
     let blocks = blocks(table, &file);
-    if !is_filter_intact || blocks.is_err() {
+    if !is_filter_intact(table, &file)? || blocks.is_err() {
         corruption.tables.push(table.id());
     }
     let mut after: Option<Slice> = None;
@@ -139,6 +134,17 @@ fn check_table(table: &Table, suspect: &Suspect, corruption: &mut Corruption) ->
         after = Some(last);
     }
     Ok(())
+}
+
+fn is_filter_intact(table: &Table, file: &File) -> Result<bool, LsmError> {
+    let parts = match table.regions.filter_tli.map(|top| read_index(file, top)) {
+        Some(Ok(parts)) => parts.into_iter().map(KeyedBlockHandle::into_inner).collect(),
+        Some(Err(_)) => return Ok(false),
+        None => Vec::from_iter(table.regions.filter),
+    };
+    parts.into_iter().try_fold(true, |all, part| {
+        Ok(all && is_intact(file, part, BlockType::Filter, CompressionType::None)?)
+    })
 }
 
 /// An error means that the block's state is unknown.

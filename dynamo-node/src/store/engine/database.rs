@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::{Arc, OnceLock, RwLockReadGuard};
 
-use fjall::config::CompressionPolicy;
+use fjall::config::{CompressionPolicy, PartitioningPolicy};
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
 use super::EngineResult;
@@ -43,6 +43,8 @@ impl Database {
         let options = || {
             KeyspaceCreateOptions::default()
                 .max_memtable_size(u64::MAX)
+                .index_block_partitioning_policy(PartitioningPolicy::all(true))
+                .filter_block_partitioning_policy(PartitioningPolicy::all(true))
                 .data_block_compression_policy(CompressionPolicy::disabled())
         };
         let [objects, hints, index] = Space::ALL.map(|space| fjall.keyspace(space.name(), options));

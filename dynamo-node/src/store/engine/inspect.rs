@@ -31,3 +31,9 @@ impl Engine {
         self.space(space).rotate_memtable().unwrap();
     }
 }
+
+/// How many bytes this thread has read from files.
+pub(super) fn bytes_read_by_thread() -> u64 {
+    let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counters.split_whitespace().nth(1).unwrap().parse().unwrap()
+}

@@ -14,7 +14,8 @@
 //! | `compaction` | `CompactionStrategy::choose`, `current_version`, `next_table_id`, `get_version_history_lock`, `version_free_list_len`, `l0_table_count`, `outstanding_flushes`; the workers' level 0 threshold of 4 |
 //! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
 //! | `throttle`, `writeback` | sleeping in a compaction filter; `table_id_counter`; the path `tables/<id>` |
-//! | `compression` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
+//! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
+//! | `partitioning` | the default pinning policies; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
 //! | `filler` | the length and reserved bytes of the data block trailer |
 //! | `verify` | `Table::checksum`; keyspace ids follow the order of creation |
@@ -39,6 +40,8 @@ mod journal_gc;
 mod live_files;
 mod log_capture;
 pub(super) mod manifest;
+mod options;
+mod partitioning;
 mod throttle;
 pub(super) mod verify;
 mod writeback;
@@ -110,6 +113,9 @@ impl Engine {
         log_capture::listen();
         let throttle = Arc::<Throttle>::default();
         let cache_bytes = (config.cache_bytes - config.row_cache_bytes()).max(CACHE_BYTES_MIN);
+        if let Err(error) = catch_panic(|| partitioning::enable(path, cache_bytes)) {
+            tracing::warn!(%error, "cannot update the options for table indexes; will retry at the next start");
+        }
         let database = Database::open(path, cache_bytes, workers, &throttle)?;
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
