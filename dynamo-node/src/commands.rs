@@ -67,6 +67,7 @@ pub fn check(args: &ConfigArgs) -> Result<(), FatalError> {
     let details = [
         config.advertise.as_ref().map(|_| format!("  advertised address: {advertised}\n")),
         gateway.certificate.map(|certificate| format!("  gateway certificate: {certificate}\n")),
+        Some(config.sizing()),
         config.environment.warning().map(|warning| format!("  warning: {warning}\n")),
         config.memory_warning().map(|warning| format!("  warning: {warning}\n")),
     ];

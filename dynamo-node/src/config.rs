@@ -7,10 +7,10 @@ mod advertise;
 pub(crate) mod environment;
 mod error;
 pub mod log_level;
-mod memory;
 mod quantities;
 mod seed;
 mod settings;
+mod sizing;
 
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
@@ -21,8 +21,9 @@ use serde::{Deserialize, Serialize};
 use shared::id::Name;
 use toml::de::DeTable;
 
+pub(crate) use self::sizing::DEV_MARKER;
+pub use self::sizing::Resources;
 use crate::gateway::GatewayConfig;
-use crate::observe::process::cgroup_limit;
 use crate::store::StoreConfig;
 pub use advertise::Advertise;
 pub use environment::Environment;
@@ -102,9 +103,9 @@ pub struct Config {
     /// Whether `advertise` comes from the command line or the environment.
     #[serde(skip)]
     pub is_advertise_overridden: bool,
-    /// The memory limit of the process's cgroup, in bytes.
+    /// What the defaults were fitted to.
     #[serde(skip)]
-    pub memory_limit: Option<u64>,
+    pub resources: Resources,
     /// The variables that override the file.
     #[serde(skip)]
     pub environment: Environment,
@@ -206,9 +207,10 @@ impl Config {
             file: Some(path.to_owned()),
             ..Self::parse_with(&text, path, advertise, environment.clone())?
         };
-        if let Some(limit) = cgroup_limit(Path::new("/")) {
-            config.fit_memory(limit, &Document::new(&text, path).with_environment(environment));
-        }
+        let document = Document::new(&text, path).with_environment(environment);
+        config.fit(Resources::detect(path), |key| {
+            document.line_of(key).is_some() || document.variable(key).is_some()
+        });
         Ok(config)
     }
 

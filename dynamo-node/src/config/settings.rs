@@ -59,8 +59,9 @@ const PER_NODE: &[&str] = &[
 impl Config {
     /// The settings in effect, with the values in `file` that wait for a restart.
     pub(crate) fn settings(&self, file: &Self) -> Vec<Setting> {
-        let defaults = Self::parse(MINIMAL, Path::new("")).expect("a valid configuration").values();
-        let (running, file) = (self.values(), file.values());
+        let mut defaults = Self::parse(MINIMAL, Path::new("")).expect("a valid configuration");
+        defaults.fit(self.resources, |_| false);
+        let (defaults, running, file) = (defaults.values(), self.values(), file.values());
         let names: BTreeSet<&String> = running.keys().chain(file.keys()).collect();
         let setting = |name: &String| {
             let value = |values: &BTreeMap<String, String>| values.get(name).cloned().unwrap_or_default();

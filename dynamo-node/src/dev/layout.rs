@@ -30,7 +30,7 @@ use crate::daemon::advertised;
 use crate::pid_file::{self, Pid};
 
 /// The manifest, which marks a directory as created by `dynamo-node dev`.
-pub(super) const MARKER: &str = "dev.toml";
+pub(super) const MARKER: &str = crate::config::DEV_MARKER;
 
 /// A development cluster's directory and name.
 #[derive(Debug, Clone, PartialEq, Eq)]

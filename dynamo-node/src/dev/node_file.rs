@@ -121,7 +121,9 @@ mod tests {
         let zone = Some("b".parse().unwrap());
         write_missing(&layout, &node, listen, NodeOptions { seeds: seeds.clone(), zone, is_relayed: false })
             .unwrap();
+        fs::write(node.path.with_file_name(crate::config::DEV_MARKER), "").unwrap();
         let config = Config::read(&node.config()).unwrap();
+        assert!(config.store.cache_bytes <= 128 << 20 && config.store.lanes == 2, "{:?}", config.store);
         assert_eq!(config.listen, listen);
         assert_eq!((config.zone.as_str(), config.seeds), ("b", seeds));
         assert_eq!(config.data_dir, node.data());

@@ -26,10 +26,12 @@ static STAT: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/st
 static IO: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/io").ok());
 static STATUS: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/status").ok());
 
-static MEMORY_LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
-    let machine = fs::read_to_string("/proc/meminfo").ok().and_then(|text| bytes_of(&text, "MemTotal:"));
-    machine.into_iter().chain(cgroup_limit(Path::new("/"))).min()
-});
+static MEMORY_LIMIT: LazyLock<Option<u64>> =
+    LazyLock::new(|| machine_memory().into_iter().chain(cgroup_limit(Path::new("/"))).min());
+
+pub(crate) fn machine_memory() -> Option<u64> {
+    bytes_of(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal:")
+}
 
 /// Opens the `/proc` files early, while descriptors are still available.
 pub(crate) fn prepare() {

@@ -11,7 +11,7 @@ pub struct StoreConfig {
     /// The number of store shards, from 1 to 8; larger values count as 8. Each has a thread for reads and
     /// bulk writes. The journal writer applies all other writes itself.
     ///
-    /// Default 2: enough to keep up with the single journal. The files on disk do not depend on it, so it may
+    /// Default: a quarter of the processors, and at least 2. The files on disk do not depend on it, so it may
     /// change between starts.
     pub lanes: usize,
     /// The maximum size of stored hints, in bytes.
@@ -30,17 +30,25 @@ pub struct StoreConfig {
     pub sync_interval_ms: u64,
     /// The total size of the block cache and the row cache, in bytes.
     ///
-    /// Default 128 MiB: enough for the indexes and Bloom filters of about ten million keys. On a dedicated
-    /// machine, raise it to a fifth of the memory.
+    /// Default: 128 MiB, plus a fifth of the machine's or container's memory beyond 1.25 GiB. Indexes and Bloom
+    /// filters take about 128 MiB for ten million keys. Set it if other programs share the machine.
     pub cache_bytes: u64,
     /// The maximum size of the memtables before they are flushed, in bytes.
     ///
     /// Default 64 MiB: half of that doubles the number of compactions and writes a third more to disk. When
     /// the disk lags, up to six times this much is held before writes stall.
     pub memtable_bytes: u64,
+    /// The number of processors to size the thread pools for. Not a setting.
+    #[serde(skip)]
+    pub processors: usize,
 }
 
 impl StoreConfig {
+    /// At least as many as the engine has compaction workers.
+    pub(crate) fn compaction_threads(&self) -> usize {
+        (self.processors / 4).clamp(3, 8)
+    }
+
     /// The row cache's share of [`Self::cache_bytes`]. The block cache gets the rest.
     pub(super) fn row_cache_bytes(&self) -> u64 {
         self.cache_bytes / 8
@@ -56,6 +64,7 @@ impl Default for StoreConfig {
             sync_interval_ms: 100,
             cache_bytes: 128 * MIB,
             memtable_bytes: 64 * MIB,
+            processors: 2,
         }
     }
 }

@@ -4,7 +4,10 @@ use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The engine's default number of cached descriptors.
-const CACHED_MAX: u64 = 900;
+const CACHED_DEFAULT: u64 = 900;
+
+/// Enough for 4 TiB of tables.
+const CACHED_MAX: u64 = 65_536;
 
 /// The engine's minimum.
 const CACHED_MIN: u64 = 10;
@@ -28,7 +31,7 @@ pub(super) fn mentions_exhaustion(reason: &str) -> bool {
 }
 
 /// Raises the soft limit to the hard limit, and returns how many table descriptors may be cached.
-pub(super) fn cached_max() -> usize {
+pub(crate) fn cached_max() -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current != maximum
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })
@@ -41,5 +44,6 @@ pub(super) fn cached_max() -> usize {
 /// How many table descriptors are cached under this limit.
 pub(crate) fn cached_within(max: u64) -> usize {
     // The rest is for connections, journals and compactions.
-    usize::try_from((max / 2).clamp(CACHED_MIN, CACHED_MAX)).unwrap_or(usize::MAX)
+    usize::try_from((max / 2).min(CACHED_DEFAULT).max(max / 4).clamp(CACHED_MIN, CACHED_MAX))
+        .unwrap_or(usize::MAX)
 }

@@ -8,7 +8,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
-use super::scheduler::COMPACTION_THREADS;
 use crate::store::StoreState;
 use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
@@ -52,7 +51,7 @@ impl Maintenance {
             let _closing = Closing(state);
             let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
             let repair = named("store-repair").spawn_scoped(threads, || state.repair());
-            let compactors = (0..COMPACTION_THREADS)
+            let compactors = (0..state.config.compaction_threads())
                 .map(|_| named("store-compact").spawn_scoped(threads, || state.compact()));
 
             if let Some(error) = compactors.chain([repair]).find_map(Result::err) {

@@ -15,9 +15,6 @@ use crate::store::engine::blocks::{self, Suspect};
 use crate::store::engine::{EngineError, EngineResult, LEVEL0_TABLES_MAX, Plan};
 use crate::store::format::layout::Space;
 
-/// As many as the engine has compaction workers.
-pub(crate) const COMPACTION_THREADS: usize = 3;
-
 /// How often an idle thread polls for work.
 const INTERVAL: Duration = Duration::from_secs(1);
 

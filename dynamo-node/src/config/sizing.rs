@@ -1,0 +1,142 @@
+//! Fits the defaults to the machine, or to the limits of a container or a systemd unit.
+
+use std::path::Path;
+
+use super::Config;
+use crate::observe::process::{cgroup_limit, machine_memory};
+use crate::store::{StoreConfig, files};
+
+/// The file that marks the directory of a development cluster.
+pub(crate) const DEV_MARKER: &str = "dev.toml";
+
+const MIB: u64 = 1 << 20;
+
+/// The memory that the unfitted defaults are sized for.
+const DEFAULT_MEMORY_BUDGET: u64 = 1280 * MIB;
+
+/// What a node may use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Resources {
+    processors: usize,
+    memory_bytes: u64,
+    cgroup_bytes: Option<u64>,
+}
+
+impl Default for Resources {
+    fn default() -> Self {
+        Self {
+            processors: StoreConfig::default().processors,
+            memory_bytes: DEFAULT_MEMORY_BUDGET,
+            cgroup_bytes: None,
+        }
+    }
+}
+
+impl Resources {
+    /// For the node with this configuration file. The nodes of a development cluster share the machine, so they stay small.
+    pub(super) fn detect(file: &Path) -> Self {
+        let small = Self { cgroup_bytes: cgroup_limit(Path::new("/")), ..Self::default() };
+        if file.with_file_name("..").join(DEV_MARKER).exists() {
+            return small;
+        }
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        Self { processors, memory_bytes: machine_memory().unwrap_or(small.memory_bytes), ..small }
+    }
+}
+
+impl Config {
+    /// Scales the settings that the operator has not set. Buffers shrink to no less than an eighth.
+    pub(super) fn fit(&mut self, resources: Resources, is_set: impl Fn(&[&str]) -> bool) {
+        (self.resources, self.store.processors) = (resources, resources.processors);
+        if !is_set(&["store", "lanes"]) {
+            self.store.lanes = (resources.processors / 4).clamp(2, 8);
+        }
+        let memory = resources.memory_bytes.min(resources.cgroup_bytes.unwrap_or(u64::MAX));
+        // The rest is left to the page cache, which holds tables compressed.
+        let spare = memory.saturating_sub(DEFAULT_MEMORY_BUDGET) / 5 / (64 * MIB) * (64 * MIB);
+        for (key, bytes, extra) in [
+            (["store", "cache_bytes"], &mut self.store.cache_bytes, spare),
+            (["store", "memtable_bytes"], &mut self.store.memtable_bytes, 0),
+            (["gateway", "memory_bytes_max"], &mut self.gateway.memory_bytes_max, 0),
+        ] {
+            if !is_set(&key) {
+                let budget = memory.clamp(DEFAULT_MEMORY_BUDGET / 8, DEFAULT_MEMORY_BUDGET);
+                *bytes = *bytes * budget / DEFAULT_MEMORY_BUDGET + extra;
+            }
+        }
+    }
+
+    /// The sizes that depend on the machine, as indented lines.
+    pub(crate) fn sizing(&self) -> String {
+        let store = &self.store;
+        format!(
+            "  threads: {} for the protocol, {} for store shards, {} for compaction\n  \
+             memory: {} MiB for caches, {} MiB for memtables\n  open tables: up to {}\n",
+            self.threads(),
+            store.lanes.clamp(1, 8),
+            store.compaction_threads(),
+            store.cache_bytes / MIB,
+            store.memtable_bytes / MIB,
+            files::cached_max(),
+        )
+    }
+
+    /// A warning for the operator if the memory limit is tight.
+    pub(crate) fn memory_warning(&self) -> Option<String> {
+        let limit = self.resources.cgroup_bytes? / MIB;
+        let gateway = self.gateway.addresses().next().map_or(0, |_| self.gateway.memory_bytes_max);
+        let buffers = self.store.cache_bytes / MIB + 6 * (self.store.memtable_bytes / MIB) + gateway / MIB;
+        let advice = if buffers > limit * 3 / 4 {
+            "the node may be killed under load: raise the limit, or lower cache_bytes, memtable_bytes or memory_bytes_max"
+        } else if limit < DEFAULT_MEMORY_BUDGET / MIB {
+            "their defaults are reduced to fit"
+        } else {
+            return None;
+        };
+        Some(format!(
+            "the cgroup memory limit is {limit} MiB, and caches and buffers take up to {buffers} MiB; {advice}"
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fitted(store: &str, processors: usize, memory_mib: u64, cgroup_mib: Option<u64>) -> Config {
+        let text = format!("data_dir = 'd'\ntls = {{ ca = 'a', cert = 'b', key = 'c' }}\n[store]\n{store}");
+        let mut config = Config::parse(&text, Path::new("node.toml")).unwrap();
+        let cgroup_bytes = cgroup_mib.map(|limit| limit * MIB);
+        config.fit(Resources { processors, memory_bytes: memory_mib * MIB, cgroup_bytes }, |key| {
+            store.contains(key[1])
+        });
+        config
+    }
+
+    #[test]
+    fn defaults_follow_the_machine_and_explicit_settings_stay() {
+        let sizes = |config: Config| {
+            let is_at_risk = config.memory_warning().map(|warning| warning.contains("killed"));
+            (
+                config.store.lanes,
+                config.store.cache_bytes / MIB,
+                config.store.memtable_bytes / MIB,
+                is_at_risk,
+            )
+        };
+        assert_eq!(sizes(fitted("", 32, 65_536, None)), (8, 12_928, 64, None));
+        assert_eq!(sizes(fitted("", 1, 1_024, None)), (2, 102, 51, None));
+        assert_eq!(sizes(fitted("", 2, 65_536, Some(640))), (2, 64, 32, Some(false)));
+        assert_eq!(
+            sizes(fitted("lanes = 3\ncache_bytes = '1GiB'", 32, 65_536, Some(640))),
+            (3, 1024, 32, Some(true))
+        );
+    }
+
+    #[test]
+    fn a_fitted_value_counts_as_the_default() {
+        let config = fitted("", 32, 65_536, None);
+        let settings = config.settings(&config);
+        assert!(settings.iter().all(|setting| setting.is_default || setting.is_per_node), "{settings:?}");
+    }
+}
