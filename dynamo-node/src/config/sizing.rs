@@ -70,11 +70,12 @@ impl Config {
     pub(crate) fn sizing(&self) -> String {
         let store = &self.store;
         format!(
-            "  threads: {} for the protocol, {} for store shards, {} for compaction\n  \
+            "  threads: {} for the protocol, {} for store shards, {} for compaction, up to {} for disk reads\n  \
              memory: {} MiB for caches, {} MiB for memtables\n  open tables: up to {}\n",
             self.threads(),
             store.lanes.clamp(1, 8),
             store.compaction_threads(),
+            store.reader_threads() + store.scan_threads(),
             store.cache_bytes / MIB,
             store.memtable_bytes / MIB,
             files::cached_max(),

@@ -11,7 +11,7 @@ use shared::level::Durability;
 pub enum Completion {
     /// The operation is visible to reads.
     Applied(Ticket, Outcome),
-    /// The operation has reached this durability. Follows `Applied`, in the order of its shard.
+    /// The operation has reached this durability. Follows `Applied`, in the order of its partition.
     Synced(Ticket, Durability),
     /// The operation failed and changed nothing.
     Failed(Ticket, StoreFailure),

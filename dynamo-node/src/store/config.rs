@@ -8,7 +8,7 @@ const MIB: u64 = 1024 * 1024;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StoreConfig {
-    /// The number of store shards, from 1 to 8; larger values count as 8. Each has a thread for reads and
+    /// The number of store shards, from 1 to 8; larger values count as 8. Each has a thread for cached reads and
     /// bulk writes. The journal writer applies all other writes itself.
     ///
     /// Default: a quarter of the processors, and at least 2. The files on disk do not depend on it, so it may
@@ -44,6 +44,16 @@ pub struct StoreConfig {
 }
 
 impl StoreConfig {
+    /// The most lookups that wait for the disk at once. Their threads start on demand.
+    pub(crate) fn reader_threads(&self) -> usize {
+        (self.processors * 32).clamp(32, 256)
+    }
+
+    /// The most scans that run at once.
+    pub(crate) fn scan_threads(&self) -> usize {
+        (self.processors / 2).clamp(4, 16)
+    }
+
     /// At least as many as the engine has compaction workers.
     pub(crate) fn compaction_threads(&self) -> usize {
         (self.processors / 4).clamp(3, 8)

@@ -1,6 +1,8 @@
 //! The local store: operations in, completions out.
 //!
 //! ```text
+//!           readers: cache misses, scans
+//!                     ↑↓
 //! submit ─→ shard: read, merge, apply ─→ Applied
 //!                     │ rows
 //!                     └─→ writer: one batch, one sync ─→ Synced
@@ -58,8 +60,8 @@ pub(crate) use usage::UsageReader;
 use index::merkle;
 use state::StoreState;
 use write::queue::TaskQueue;
-use write::shard::Task;
 use write::staged::Job;
+use write::task::Task;
 
 /// An open store and its recovered state.
 #[derive(Debug)]
@@ -260,8 +262,10 @@ fn task_of(ticket: Ticket, op: StoreOp) -> (Token, Task) {
         StoreOp::Raise(step) => (step.arc.first, Task::Raise(ticket, step)),
         StoreOp::Quarantine(step) => (step.arc.first, Task::Quarantine(ticket, step)),
         StoreOp::DeleteQuarantined { row } => (row.token(), Task::DeleteQuarantined(ticket, row)),
-        StoreOp::RepairLeaf { leaf, .. } => (leaf_ends(leaf).0, Task::RepairLeaf(ticket, leaf)),
-        StoreOp::Barrier { first, .. } => (first, Task::Barrier(ticket)),
+        StoreOp::RepairLeaf { partition, leaf } => {
+            (leaf_ends(leaf).0, Task::RepairLeaf(ticket, partition, leaf))
+        }
+        StoreOp::Barrier { partition, first } => (first, Task::Barrier(ticket, partition)),
         StoreOp::Query(query) => (first_token(&query), Task::Answer(ticket, query)),
         StoreOp::Keep(persisted) => (Token(0), Task::Keep(ticket, persisted)),
     }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{channel, sync_channel};
-use std::sync::{Arc, Mutex, OnceLock, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, RwLock, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -30,8 +30,10 @@ use super::read::row_cache::RowCache;
 use super::recovery::Recovered;
 use super::recovery::repair::Repair;
 use super::usage::{self, UsageReader};
+use super::write::deferred::Deferred;
 use super::write::key_build;
 use super::write::queue::TaskQueue;
+use super::write::readers::{Pools, Readers};
 use super::write::shard::StoreShard;
 use super::write::staged::Staged;
 use super::write::writer::Writer;
@@ -96,6 +98,8 @@ impl Store {
             is_outdated: Arc::default(),
             corruptions,
             unrecovered: Unrecovered::load(&directory)?,
+            #[cfg(test)]
+            slow_disk: OnceLock::new(),
             complete,
             directory,
         });
@@ -138,13 +142,27 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
         usage,
         threads,
     };
+    let pools = Arc::new(Pools::new(&state.config)?);
     for number in 0..state.overlays.len() {
-        let (state, writer) = (Arc::clone(state), to_writer.clone());
-        let (minters, completions, jobs, staged) =
-            (Minters::new(), Vec::new(), Vec::new(), Staged::new(number, 0));
-        let shard =
-            StoreShard { state: Arc::clone(&state), writer, minters, completions, staged, jobs, losses: 0 };
-        let queue = Arc::new(TaskQueue::new(shard));
+        let state = Arc::clone(state);
+        let queue = Arc::new_cyclic(|queue: &Weak<TaskQueue>| {
+            let queue = Weak::clone(queue);
+            let wake = Arc::new(move || queue.upgrade().iter().for_each(|queue| queue.wake()));
+            TaskQueue::new(StoreShard {
+                state: Arc::clone(&state),
+                writer: to_writer.clone(),
+                deferred: Deferred::new(Readers {
+                    state: Arc::clone(&state),
+                    pools: Arc::clone(&pools),
+                    wake,
+                }),
+                minters: Minters::new(),
+                completions: Vec::new(),
+                staged: Staged::new(number, 0),
+                jobs: Vec::new(),
+                losses: 0,
+            })
+        });
         store.queues.push(Arc::clone(&queue));
         let work = move || queue.work(&state);
         store.threads.push(spawn(&store.state, format!("store-shard-{number}"), work)?);

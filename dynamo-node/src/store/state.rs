@@ -62,8 +62,17 @@ pub(super) struct StoreState {
     pub(super) is_outdated: Arc<AtomicBool>,
     pub(super) corruptions: CorruptionLog,
     pub(super) unrecovered: Unrecovered,
+    #[cfg(test)]
+    pub(super) slow_disk: OnceLock<SlowDisk>,
     pub(super) complete: Complete,
     pub(super) directory: DataDir,
+}
+
+/// Lets a test decide which rows are on the disk, and when their reads finish.
+#[cfg(test)]
+pub(super) struct SlowDisk {
+    pub(super) is_cold: Box<dyn Fn(&dynamo_core::row::Row) -> bool + Send + Sync>,
+    pub(super) wait: Box<dyn Fn() + Send + Sync>,
 }
 
 impl StoreState {

@@ -17,6 +17,7 @@
 //! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
 //! | `partitioning` | the default pinning policies; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
+//! | `prefetch` | the order in which a lookup visits tables and blocks; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
 //! | `filler` | the length and reserved bytes of the data block trailer |
 //! | `verify` | `Table::checksum`; keyspace ids follow the order of creation |
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
@@ -42,6 +43,7 @@ mod log_capture;
 pub(super) mod manifest;
 mod options;
 mod partitioning;
+mod prefetch;
 mod throttle;
 pub(super) mod verify;
 mod writeback;

@@ -135,7 +135,7 @@ impl StoreState {
             if found.len() >= limit {
                 break;
             }
-            // Writes wait for this read, so it takes on no further long segment.
+            // Other scans wait for this thread, so it takes on no further long segment.
             if !is_cached && length >= LONG_SEGMENT_KEYS && number < last {
                 return Some(IndexedKeys {
                     keys: found,

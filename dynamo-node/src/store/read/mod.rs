@@ -3,6 +3,7 @@
 mod cache_lookup;
 mod keys;
 pub(super) mod overlay;
+pub(super) mod prefetch;
 pub(super) mod row_cache;
 pub(super) mod scan;
 pub(super) mod view;

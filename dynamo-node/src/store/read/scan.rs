@@ -57,7 +57,7 @@ impl<'a> ScanRange<'a> {
     }
 
     /// The key bounds, or `None` if the range is empty.
-    fn keys(&self) -> Option<Keys> {
+    pub(super) fn keys(&self) -> Option<Keys> {
         let after = self.after();
         if self.first > self.last || after.is_some_and(|after| after.token() > self.last) {
             return None;

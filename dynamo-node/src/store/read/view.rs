@@ -85,8 +85,8 @@ impl StoreState {
         encoding::record_bytes(usize::try_from(row_bytes).unwrap_or(usize::MAX))
     }
 
-    /// Reads an object. The caller counts corruption.
-    pub(crate) fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Corrupt> {
+    /// Reads an object. The caller counts corruption, and may fill the cache only if no write of the row can run meanwhile.
+    pub(crate) fn read_object(&self, row: &Row, fills_cache: bool) -> Result<Option<CachedObject>, Corrupt> {
         if let Some(last) = self.pending_object(row) {
             return Ok(last);
         }
@@ -98,7 +98,9 @@ impl StoreState {
         let Some(bytes) = self.committed(Space::Objects, &layout::lookup_key(row))? else { return Ok(None) };
         let (record, hash) = (encoding::decode_record(&bytes)?, encoding::decode_hash(&bytes)?);
         let object = CachedObject { record, hash, bytes: encoding::record_bytes(bytes.len()) };
-        row_cache.fill(&missed, row, &object);
+        if fills_cache {
+            row_cache.fill(&missed, row, &object);
+        }
         Ok(Some(object))
     }
 
@@ -138,7 +140,7 @@ impl StoreState {
             Some((last, Some(object))) if last == row => Some(usage_of(row, &object.record)),
             _ => match read_set.scanned.binary_search_by_key(&row.token(), |&(token, _)| token) {
                 Ok(index) => read_set.scanned.get(index).map(|&(_, usage)| usage),
-                Err(_) => Some(usage_of(row, &self.read_object(row).ok()??.record)),
+                Err(_) => Some(usage_of(row, &self.read_object(row, false).ok()??.record)),
             },
         }
     }
@@ -166,6 +168,7 @@ impl StoreState {
 pub(crate) struct ShardView<'a> {
     pub(crate) state: &'a StoreState,
     read_set: RefCell<ReadSet>,
+    fills_cache: bool,
 }
 
 /// The objects that an operation has read, so that staging need not read them again.
@@ -192,7 +195,12 @@ impl ReadSet {
 
 impl<'a> ShardView<'a> {
     pub(crate) fn new(state: &'a StoreState) -> Self {
-        Self { state, read_set: RefCell::default() }
+        Self { state, read_set: RefCell::default(), fills_cache: true }
+    }
+
+    /// The view of a scan, which may run beside writes of its rows.
+    pub(crate) fn for_scan(state: &'a StoreState) -> Self {
+        Self { fills_cache: false, ..Self::new(state) }
     }
 
     pub(crate) fn into_read_set(self) -> ReadSet {
@@ -215,7 +223,8 @@ impl<'a> ShardView<'a> {
 
 impl StoreView for ShardView<'_> {
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Corrupt> {
-        let object = self.state.read_object(row).map_err(|damaged| self.damaged(row, &damaged))?;
+        let object =
+            self.state.read_object(row, self.fills_cache).map_err(|damaged| self.damaged(row, &damaged))?;
         let record = object.as_ref().map(|object| Arc::clone(&object.record));
         self.read_set.borrow_mut().last = Some((row.clone(), object));
         Ok(record)

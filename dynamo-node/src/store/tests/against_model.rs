@@ -24,7 +24,7 @@ fn spans(arc: TokenRange) -> Vec<Span> {
 }
 
 /// A random query.
-fn query(script: &mut Script) -> StoreQuery {
+pub(super) fn query(script: &mut Script) -> StoreQuery {
     let arc = any_arc(script);
     let row = script.row();
     let (partition, own) = arc_of(&row);

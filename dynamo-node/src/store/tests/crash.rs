@@ -1,4 +1,4 @@
-//! A child process runs a script until it is killed. The store must then hold a prefix of each shard's
+//! A child process runs a script until it is killed. The store must then hold a prefix of each partition's
 //! operations that includes every acknowledged one.
 
 use std::io::{BufRead, BufReader, Write};
@@ -10,6 +10,7 @@ use dynamo_core::store::{StoreFailure, Ticket};
 use shared::id::Boot;
 use shared::wire::Protocol;
 
+use super::model::partitions;
 use super::script::Script;
 use super::{CLUSTER, NODE, fresh_dir, one_by_one, open, unlimited};
 use crate::store::{Completion, Opened, Store, StoreConfig};
@@ -111,17 +112,17 @@ fn kill_9_leaves_a_prefix_with_all_acknowledged_writes() {
         }
         let found = fixture.rows();
         assert!(until < 700 || (!found.epochs.is_empty() && !found.quarantined.is_empty()), "seed {seed}");
-        for shard in 0..fixture.store.state.overlays.len() {
-            let is_in_shard = |token| fixture.store.state.shard_of(token) == shard;
-            let in_shard =
-                |ticket: &u64| is_in_shard(script.model.history[usize::try_from(*ticket).unwrap()].0);
-            let last = acknowledged.iter().copied().filter(in_shard).max();
-            let counted = last.map_or(0, |last| (0..=last).filter(in_shard).count());
-            let possible = script.model.states_after_crash(counted, is_in_shard);
-            let found = found.of_shard(is_in_shard);
+        for partition in partitions().iter() {
+            let is_in_partition = |token| partitions().of(token) == partition;
+            let in_partition =
+                |ticket: &u64| is_in_partition(script.model.history[usize::try_from(*ticket).unwrap()].0);
+            let last = acknowledged.iter().copied().filter(in_partition).max();
+            let counted = last.map_or(0, |last| (0..=last).filter(in_partition).count());
+            let possible = script.model.states_after_crash(counted, is_in_partition);
+            let found = found.of_shard(is_in_partition);
             assert!(
                 possible.contains(&found),
-                "lane {shard} of seed {seed} is no prefix with what was acknowledged"
+                "partition {partition} of seed {seed} is no prefix with what was acknowledged"
             );
         }
     }

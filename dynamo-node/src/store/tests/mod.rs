@@ -15,6 +15,7 @@ mod every_file;
 mod failed_sync;
 mod flushing;
 mod key_index;
+mod late_reads;
 mod layering;
 mod leaf_log;
 mod limits;

@@ -63,7 +63,7 @@ impl StoreState {
         let Some(keys) = keys else { return false };
         for (bucket, key) in keys {
             let row = Row::new(bucket, key);
-            if let Ok(Some(object)) = self.read_object(&row) {
+            if let Ok(Some(object)) = self.read_object(&row, false) {
                 self.usage(self.shard_of(row.token()))
                     .collections
                     .replace(&row, CollectionSize::of(&row, &object.record));

@@ -2,7 +2,7 @@
 
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::store::Corrupt;
+use dynamo_core::store::{Corrupt, TokenRange};
 use shared::token::{PartitionId, Partitions};
 use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};
 
@@ -10,9 +10,10 @@ use crate::store::StoreState;
 use crate::store::format::encoding;
 use crate::store::index::collections::CollectionSize;
 use crate::store::index::usage::{adjust, usage_of};
+use crate::store::read::prefetch::Prefetch;
 use crate::store::read::scan::ScanRange;
 
-/// Rows and bytes. The shard's writes wait for this page.
+/// Rows and bytes. The shard's writes wait for this page, so it is prefetched.
 const RECOUNT_PAGE: (usize, usize) = (128, 128 << 10);
 
 const LARGEST_PAGE: (usize, usize) = (4_096, 4 << 20);
@@ -34,7 +35,16 @@ impl StoreState {
         (0..self.usage.len()).any(|shard| self.recount_page(shard).is_some())
     }
 
+    fn next_page(&self, shard: usize) -> Option<Prefetch> {
+        let usage = self.usage(shard);
+        let (partitions, (&partition, recount)) = (usage.partitions?, usage.recounts.first_key_value()?);
+        let range =
+            TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) };
+        Some(Prefetch::Objects { range, after: recount.cursor.clone(), limit: RECOUNT_PAGE.0 })
+    }
+
     fn recount_page(&self, shard: usize) -> Option<()> {
+        self.prefetch(&self.next_page(shard)?);
         let _running = self.repair.try_running()?;
         let usage = &mut *self.usage(shard);
         let mut entry = usage.recounts.first_entry()?;

@@ -12,7 +12,7 @@ use dynamo_core::record::Summary;
 use shared::token::Token;
 
 use super::queue::TaskQueue;
-use super::shard::Task;
+use super::task::Task;
 use crate::store::StoreState;
 use crate::store::engine::RowWrite;
 use crate::store::engine::blocks::Suspect;

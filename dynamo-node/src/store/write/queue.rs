@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::store::OpKind;
 
-use super::shard::{StoreShard, Task};
+use super::shard::StoreShard;
+use super::task::Task;
 use crate::store::StoreState;
 
 /// From this many tasks or value bytes, the shard's thread runs them.
@@ -123,7 +124,9 @@ impl TaskQueue {
         if waiting.tasks.is_empty() {
             return;
         }
-        match shard.as_deref_mut().and_then(Option::as_mut).zip(running) {
+        // Deferred tasks may be long, or wait for a repair.
+        let shard = shard.as_deref_mut().and_then(Option::as_mut).filter(|shard| shard.deferred.is_empty());
+        match shard.zip(running) {
             Some((shard, running)) if !waiting.is_called && turn != WriterTurn::Never => {
                 let tasks = waiting.take();
                 drop(waiting);
@@ -143,15 +146,21 @@ impl TaskQueue {
     /// Runs the shard's thread until the queue is closed and empty.
     pub(crate) fn work(&self, state: &StoreState) {
         let _ending = Ending(self);
-        let mut is_open = true;
-        while is_open {
-            is_open = self.await_call();
+        let (mut is_open, mut is_reading) = (true, false);
+        while is_open || is_reading {
+            is_open = self.await_call(is_reading);
             if let Some(shard) = &mut *self.shard.lock().unwrap_or_else(PoisonError::into_inner) {
                 let running = state.repair.running();
                 let tasks = self.waiting().take();
                 shard.run(state, running, tasks);
+                is_reading = !shard.deferred.is_empty();
             }
         }
+    }
+
+    /// Has the shard's thread look at its deferred tasks.
+    pub(crate) fn wake(&self) {
+        self.call(self.waiting());
     }
 
     /// Stops the thread after the queued tasks.
@@ -161,10 +170,10 @@ impl TaskQueue {
         self.call(waiting);
     }
 
-    /// Waits for work. Returns `false` once closed.
-    fn await_call(&self) -> bool {
+    /// Waits for work. Returns `false` once closed, when it waits only for reads.
+    fn await_call(&self, is_reading: bool) -> bool {
         let mut waiting = self.waiting();
-        while !waiting.is_called && !waiting.is_closed {
+        while !waiting.is_called && (is_reading || !waiting.is_closed) {
             let left = waiting.due.map(|due| due.saturating_duration_since(Instant::now()));
             if left == Some(Duration::ZERO) {
                 if waiting.writer_turn == WriterTurn::Soon {

@@ -1,51 +1,33 @@
 //! A store shard: applies the operations of its partitions one at a time (rule P2).
 //!
-//! It never waits for a sync. Changes go to its overlay, where reads see them at once, and to the writer in
+//! It waits neither for a sync nor, thanks to `deferred`, for a read. Changes go to its overlay, where reads see them at once, and to the writer in
 //! batches. A refused operation changes nothing.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, RwLockReadGuard};
 
-use dynamo_core::durable::PersistentState;
 use dynamo_core::record::Losses;
-use dynamo_core::row::Row;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::repair_leaf;
 use dynamo_core::store::{
-    Change, Corrupt, Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreQuery,
-    StoreView, Sweep, Ticket, WriteResult, answer, needs_free_space, quarantine, raise, run, sweep,
+    Change, Corrupt, Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreView, Ticket, WriteResult,
+    answer, needs_free_space, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 
+use super::deferred::Deferred;
 use super::staged::{Job, Staged};
+use super::task::{INTERNAL, Task, is_scan};
 use crate::store::StoreState;
 use crate::store::completion::Completion;
 use crate::store::engine::RowWrite;
 use crate::store::read::view::ShardView;
 
-pub(crate) enum Task {
-    Run(Ticket, LaneOp),
-    Sweep(Ticket, Sweep),
-    Raise(Ticket, Raise),
-    Quarantine(Ticket, Quarantine),
-    DeleteQuarantined(Ticket, Row),
-    RepairLeaf(Ticket, u32),
-    /// Completes when all earlier tasks are synced.
-    Barrier(Ticket),
-    Answer(Ticket, StoreQuery),
-    /// Persists the node state.
-    Keep(Ticket, Box<PersistentState>),
-    /// Builds a page of the key index, and signals if it could.
-    BuildKeys(Sender<()>),
-}
-
-/// The ticket of the store's own writes, whose completion is not reported.
-pub(crate) const INTERNAL: Ticket = Ticket(u64::MAX);
-
 pub(crate) struct StoreShard {
     pub(crate) state: Arc<StoreState>,
     pub(crate) writer: Sender<Vec<Job>>,
+    pub(crate) deferred: Deferred,
     pub(crate) minters: Minters,
     /// Output buffered until the next dispatch.
     pub(crate) completions: Vec<Completion>,
@@ -62,7 +44,7 @@ const COMPLETIONS_MAX: usize = 32;
 type Done = Result<(Option<Outcome>, Vec<Change>), StoreFailure>;
 
 impl StoreShard {
-    /// Runs tasks. `running` blocks repairs until all changes have reached the writer.
+    /// Runs the deferred and new tasks that are ready. `running` blocks repairs until all changes have reached the writer.
     pub(crate) fn run<'a>(
         &mut self,
         state: &'a StoreState,
@@ -71,7 +53,11 @@ impl StoreShard {
     ) {
         self.notice_losses();
         self.staged.reserve(tasks.iter().filter(|task| matches!(task, Task::Run(..))).count());
-        for task in tasks {
+        let (mut waiting, mut tasks) = (self.deferred.take().into_iter(), tasks.into_iter());
+        while let Some(task) = waiting
+            .find_map(|entry| self.deferred.retry(entry))
+            .or_else(|| tasks.find_map(|task| self.deferred.admit(task)))
+        {
             if self.completions.len() >= COMPLETIONS_MAX || task.may_take_long() {
                 self.dispatch();
             }
@@ -135,13 +121,14 @@ impl StoreShard {
                 let forget = Change::QuarantineEntry { row, entry: None };
                 self.change(ticket, synced, |_, _| Ok((None, vec![forget])));
             }
-            Task::RepairLeaf(ticket, leaf) => self.change(ticket, synced, |view, _| {
+            Task::RepairLeaf(ticket, _, leaf) => self.change(ticket, synced, |view, _| {
                 repair_leaf(leaf, view)
                     .map(|(was_wrong, changes)| (Some(Outcome::LeafRepaired(was_wrong)), changes))
             }),
-            Task::Barrier(ticket) => self.change(ticket, synced, |_, _| Ok((None, Vec::new()))),
+            Task::Barrier(ticket, _) => self.change(ticket, synced, |_, _| Ok((None, Vec::new()))),
             Task::Answer(ticket, query) => {
-                let mut found = answer(&query, &ShardView::new(state));
+                let view = if is_scan(&query) { ShardView::for_scan } else { ShardView::new };
+                let mut found = answer(&query, &view(state));
                 // A failed point read falls back to other replicas. A scan is retried after the repair.
                 if found.is_err() && is_scan(&query) {
                     self.dispatch();
@@ -150,7 +137,7 @@ impl StoreShard {
                     running = state.repair.running();
                     self.notice_losses();
                     if was_repaired {
-                        found = answer(&query, &ShardView::new(state));
+                        found = answer(&query, &view(state));
                     }
                 }
                 self.answer(ticket, found);
@@ -263,11 +250,6 @@ fn refusal(state: &StoreState, task: &Task) -> Option<StoreFailure> {
     }
 }
 
-/// Whether a query reads more than one row.
-fn is_scan(query: &StoreQuery) -> bool {
-    !matches!(query, StoreQuery::Held { .. } | StoreQuery::HeldUnless { .. })
-}
-
 /// Whether it was the last step of removing a partition.
 fn ends_sweep(outcome: &Outcome) -> bool {
     match outcome {
@@ -312,31 +294,5 @@ fn admit(mut op: LaneOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure>
             Ok(Admitted::Op(op))
         }
         _ => Ok(Admitted::Op(op)),
-    }
-}
-
-impl Task {
-    /// Whether the task reads many rows. Earlier results are dispatched first.
-    fn may_take_long(&self) -> bool {
-        match self {
-            Self::Answer(_, query) => is_scan(query),
-            Self::Sweep(..) | Self::Quarantine(..) | Self::RepairLeaf(..) | Self::BuildKeys(_) => true,
-            _ => false,
-        }
-    }
-
-    fn ticket(&self) -> Ticket {
-        match self {
-            Self::Run(ticket, _)
-            | Self::Sweep(ticket, _)
-            | Self::Raise(ticket, _)
-            | Self::Quarantine(ticket, _)
-            | Self::DeleteQuarantined(ticket, _)
-            | Self::RepairLeaf(ticket, _)
-            | Self::Barrier(ticket)
-            | Self::Answer(ticket, _)
-            | Self::Keep(ticket, _) => *ticket,
-            Self::BuildKeys(_) => INTERNAL,
-        }
     }
 }

@@ -20,8 +20,8 @@ use shared::level::Durability;
 use shared::wire::Protocol;
 
 use super::queue::{TaskQueue, WriterTurn};
-use super::shard::INTERNAL;
 use super::staged::{Job, Staged};
+use super::task::INTERNAL;
 use crate::store::StoreState;
 use crate::store::completion::Completion;
 use crate::store::engine::{EngineResult, RowWrite};

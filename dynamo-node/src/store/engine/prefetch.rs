@@ -1,0 +1,157 @@
+//! Loads the blocks that a lookup needs into the block cache, with or without waiting for the disk.
+//!
+//! The engine has no lookup that gives up at a cache miss, so this follows its path through the tables. It only decides where the
+//! waiting happens: the result of a lookup always comes from the engine.
+
+use std::fs::File;
+use std::io::IoSliceMut;
+use std::sync::Arc;
+
+use lsm_tree::table::block::BlockType;
+use lsm_tree::table::block::decoder::ParsedItem;
+use lsm_tree::table::filter::block::FilterBlock;
+use lsm_tree::table::filter::standard_bloom::Builder as Filter;
+use lsm_tree::table::{Block, BlockHandle, DataBlock, GlobalTableId, IndexBlock};
+use lsm_tree::{AbstractTree, AnyTree, CompressionType, SeqNo, Table};
+use rustix::io::{ReadWriteFlags, preadv2};
+
+use super::Engine;
+use super::partitioning::is_cacheable;
+use crate::store::format::layout::Space;
+
+impl Engine {
+    /// Whether a lookup can do without the disk. Blocks that the page cache has are loaded on the way.
+    pub(crate) fn is_in_memory(&self, space: Space, key: &[u8]) -> bool {
+        Lookup { tree: &self.tree(space), key, may_wait: false }.run().is_some()
+    }
+
+    /// Reads what a lookup needs from the disk. Errors are left for that lookup to report.
+    pub(crate) fn prefetch(&self, space: Space, key: &[u8]) {
+        if (Lookup { tree: &self.tree(space), key, may_wait: true }).run().is_none() {
+            _ = self.get(space, key);
+        }
+    }
+
+    /// Whether anything has been flushed.
+    pub(crate) fn has_tables(&self) -> bool {
+        self.db().keyspaces.iter().any(|keyspace| keyspace.table_count() > 0)
+    }
+}
+
+/// The methods return `None` at a block that they cannot bring into the cache.
+struct Lookup<'a> {
+    tree: &'a AnyTree,
+    key: &'a [u8],
+    may_wait: bool,
+}
+
+impl Lookup<'_> {
+    fn run(&self) -> Option<()> {
+        let (version, hash) = (self.tree.current_version(), Filter::get_hash(self.key));
+        let is_in_memtable = || self.tree.active_memtable().get(self.key, SeqNo::MAX).is_some();
+        for level in version.iter_levels() {
+            for table in level.iter().filter_map(|run| run.get_for_key(self.key)) {
+                if self.passes_filter(table, hash)? && (is_in_memtable() || self.is_in(table)?) {
+                    return Some(());
+                }
+            }
+        }
+        Some(())
+    }
+
+    fn passes_filter(&self, table: &Table, hash: u64) -> Option<bool> {
+        let handle = match (&table.pinned_filter_block, table.regions.filter_tli) {
+            (Some(pinned), _) => return pinned.maybe_contains_hash(hash).ok(),
+            (None, Some(top)) => self.child(table, top)?,
+            (None, None) => table.regions.filter?,
+        };
+        FilterBlock::new(self.load(table, handle, BlockType::Filter)?).maybe_contains_hash(hash).ok()
+    }
+
+    fn is_in(&self, table: &Table) -> Option<bool> {
+        let mut handle = self.child(table, table.regions.tli)?;
+        if table.regions.index.is_some() {
+            handle = self.child(table, handle)?;
+        }
+        let rows = DataBlock::new(self.load(table, handle, BlockType::Data)?);
+        Some(rows.point_read(self.key, SeqNo::MAX).is_some())
+    }
+
+    /// The block that an index block names for the key.
+    fn child(&self, table: &Table, index: BlockHandle) -> Option<BlockHandle> {
+        let index = IndexBlock::new(self.load(table, index, BlockType::Index)?);
+        let mut entries = index.iter();
+        entries.seek(self.key, SeqNo::MAX);
+        Some(entries.next()?.materialize(index.as_slice()).into_inner())
+    }
+
+    fn load(&self, table: &Table, handle: BlockHandle, kind: BlockType) -> Option<Block> {
+        let id = GlobalTableId::from((self.tree.id(), table.id()));
+        if let Some(block) = table.cache.get_block(id, handle.offset()) {
+            return Some(block);
+        }
+        let file = self.file(id).filter(|_| is_cacheable(handle, table.cache.capacity()))?;
+        let compression = if kind == BlockType::Data {
+            table.metadata.data_block_compression
+        } else {
+            CompressionType::None
+        };
+        let block = if self.may_wait {
+            Block::from_file(&file, handle, compression)
+        } else {
+            Block::from_reader(&mut read_from_page_cache(&file, handle)?.as_slice(), compression)
+        };
+        let block = block.ok().filter(|block| block.header.block_type == kind)?;
+        table.cache.insert_block(id, handle.offset(), block.clone());
+        Some(block)
+    }
+
+    /// A table that is not open yet is left to the engine.
+    fn file(&self, id: GlobalTableId) -> Option<Arc<File>> {
+        self.tree.tree_config().descriptor_table.as_ref()?.access_for_table(&id)
+    }
+}
+
+/// Also `None` on file systems that cannot tell, such as ZFS.
+fn read_from_page_cache(file: &File, handle: BlockHandle) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; handle.size() as usize];
+    let read = preadv2(file, &mut [IoSliceMut::new(&mut bytes)], *handle.offset(), ReadWriteFlags::NOWAIT);
+    (read == Ok(bytes.len())).then_some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use byteview::ByteView;
+    use shared::level::Durability;
+
+    use super::*;
+    use crate::store::StoreConfig;
+    use crate::store::engine::inspect::bytes_read_by_thread;
+
+    #[test]
+    fn a_lookup_reads_no_file_after_its_prefetch() {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        for step in [2, 7] {
+            let row =
+                |number: u32| ((Space::Objects, number.to_be_bytes().into()), Some(ByteView::from([7; 999])));
+            engine.commit((0..10_000).step_by(step).map(row).collect(), Durability::Buffered).unwrap();
+            engine.space(Space::Objects).rotate_memtable_and_wait().unwrap();
+        }
+        engine.open_tables();
+        for number in (0..10_000_u32).step_by(37) {
+            let key = number.to_be_bytes();
+            if number % 3 == 0 || !engine.is_in_memory(Space::Objects, &key) {
+                engine.prefetch(Space::Objects, &key);
+            }
+            let before = bytes_read_by_thread();
+            assert!(engine.is_in_memory(Space::Objects, &key));
+            assert_eq!(
+                engine.get(Space::Objects, &key).unwrap().is_some(),
+                number % 2 == 0 || number % 7 == 0
+            );
+            // Reading the counter counts too.
+            assert!(bytes_read_by_thread() - before < 256, "{number}");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! Reads ahead what an operation needs, so that its shard finds it in memory.
+
+use dynamo_core::row::Row;
+use dynamo_core::store::TokenRange;
+
+use super::scan::ScanRange;
+use crate::store::StoreState;
+use crate::store::format::layout::{self, Space};
+
+/// More would push other blocks out of the cache before it is used.
+const RANGE_BYTES_MAX: usize = 8 << 20;
+
+/// What an operation will read.
+pub(crate) enum Prefetch {
+    /// The objects and hints of these rows.
+    Rows(Vec<Row>),
+    Objects {
+        range: TokenRange,
+        after: Option<Row>,
+        limit: usize,
+    },
+}
+
+impl StoreState {
+    /// Whether reading a row's object or hints would wait for the disk.
+    pub(crate) fn is_cold(&self, row: &Row) -> bool {
+        #[cfg(test)]
+        if let Some(disk) = self.slow_disk.get() {
+            return (disk.is_cold)(row);
+        }
+        let has_object = self.row_cache(row).get(row).is_ok()
+            || self.pending_object(row).is_some()
+            || self.engine.is_in_memory(Space::Objects, &layout::lookup_key(row));
+        !has_object || self.hint_keys(row).any(|key| !self.engine.is_in_memory(Space::Hints, &key))
+    }
+
+    /// Waits for the disk. It fills only the block cache, so it is safe beside writes.
+    pub(crate) fn prefetch(&self, wanted: &Prefetch) {
+        match wanted {
+            Prefetch::Rows(rows) => {
+                for row in rows {
+                    self.engine.prefetch(Space::Objects, &layout::lookup_key(row));
+                    self.hint_keys(row).for_each(|key| self.engine.prefetch(Space::Hints, &key));
+                }
+            }
+            Prefetch::Objects { range, after, limit } => {
+                let Some(keys) = ScanRange::objects(range.first, range.last, after.as_ref()).keys() else {
+                    return;
+                };
+                let mut bytes = 0;
+                // A scan reads one row beyond its limit.
+                for (_, value) in self
+                    .engine
+                    .range(Space::Objects, keys)
+                    .take(limit.saturating_add(1))
+                    .map_while(Result::ok)
+                {
+                    bytes += value.len();
+                    if bytes >= RANGE_BYTES_MAX {
+                        break;
+                    }
+                }
+            }
+        }
+    }
+
+    fn hint_keys(&self, row: &Row) -> impl Iterator<Item = Vec<u8>> {
+        self.counters.hinted_owners().into_iter().map(move |(owner, _)| layout::hint_key(owner, row))
+    }
+}
