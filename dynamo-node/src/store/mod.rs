@@ -158,9 +158,9 @@ impl Store {
         self.state.counters.hint_bytes_by_owner()
     }
 
-    /// Level 0 tables and sealed memtables, in all keyspaces.
+    /// Level 0 tables and sealed memtables, in all keyspaces. It is up to a second old.
     pub fn compaction_backlog(&self) -> u64 {
-        format::layout::Space::ALL.iter().map(|&space| self.state.engine.level0_tables(space) as u64).sum()
+        self.state.counters.compaction_backlog.load(Relaxed)
     }
 
     /// The number of small batches synced since the start, and their total duration in microseconds.

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use crate::store::StoreState;
 use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
+use crate::store::format::layout::Space;
 
 /// How often free disk space is checked.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -88,6 +89,8 @@ impl Maintenance {
             // Compaction is blocking the flush and will soon block writes, so it must not pause.
             self.state.engine.throttle.need(if sealed { self.state.compaction_need_percent() } else { 100 });
             self.state.scheduler.wake();
+            let backlog = Space::ALL.map(|space| self.state.engine.level0_tables(space) as u64);
+            self.state.counters.compaction_backlog.store(backlog.iter().sum(), Relaxed);
             if is_time {
                 checked = Instant::now();
                 self.state

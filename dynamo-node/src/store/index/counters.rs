@@ -24,6 +24,8 @@ pub(crate) struct Counters {
     pub(crate) disk_free_bytes: AtomicU64,
     /// Whether that is below the low-water mark.
     pub(crate) is_disk_full: AtomicBool,
+    /// Level 0 tables and sealed memtables. Counting them takes a lock that the engine holds across syncs.
+    pub(crate) compaction_backlog: AtomicU64,
     /// Operations sent to the writer and not yet committed.
     pub(crate) unwritten: AtomicU64,
     /// How many batches were synced since the start.
