@@ -1,7 +1,7 @@
 //! Tombstone compaction: reclaims the space of deleted rows.
 //!
 //! Leveled compaction is driven by writes, so an idle node would keep deleted data forever. This thread
-//! compacts while the tables hold many tombstones, for at most a quarter of the time. The counts come from
+//! compacts while the tables hold many tombstones or dead bytes, for at most a quarter of the time. The counts come from
 //! the tables, so no state has to survive a restart.
 
 use std::sync::Arc;
@@ -9,7 +9,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use dynamo_core::record::RecordHash;
+
 use crate::store::StoreState;
+use crate::store::engine::contents::TableContents;
 use crate::store::engine::{EngineResult, MAJOR_BYTES_MAX};
 use crate::store::format::layout::Space;
 use crate::store::format::sizes::RangeSize;
@@ -26,11 +29,16 @@ const FEW: u64 = 16;
 /// More than one tombstone in this many records is compacted even while deletions continue.
 const MANY: u64 = 2;
 
-/// Smaller hint and index tables are not worth a compaction of their own.
+/// Less than this is not worth a compaction of its own.
 const BYTES_MIN: u64 = 1024 * 1024;
 
-/// The longest that tombstones wait for compaction.
-const WAIT_MAX: Duration = Duration::from_mins(10);
+/// A few tombstones may cover large values. An idle store compacts them from this share of dead bytes, which leaves a margin
+/// below a tenth for the error of the estimate.
+const DEAD_PERCENT: u64 = 8;
+
+/// A store is idle once its memtables have changed by less than this in each of so many intervals.
+const IDLE_BYTES: u64 = 16 * 1024;
+const IDLE_INTERVALS: u32 = if cfg!(test) { 2 } else { 60 };
 
 /// The retry interval when nothing could be compacted.
 const RETRY: Duration = Duration::from_secs(30);
@@ -47,8 +55,8 @@ struct Backlog {
     /// In tables, not in memtables.
     tombstones: u64,
     records: u64,
-    /// How long the tables have held tombstones.
-    waited: Duration,
+    /// The store is idle, and much of its tables was dead when the compactions began.
+    wastes_space: bool,
     /// Deletions continue, so the same tables would soon be compacted again.
     awaits_more: bool,
     is_disk_full: bool,
@@ -58,7 +66,38 @@ impl Backlog {
     fn is_due(self) -> bool {
         let one_in = if self.awaits_more { MANY } else { FEW };
         let is_worth_it = self.tombstones.saturating_mul(one_in) > self.records;
-        self.tombstones > 0 && (self.is_disk_full || is_worth_it || self.waited >= WAIT_MAX)
+        self.tombstones > 0 && (self.is_disk_full || is_worth_it || self.wastes_space)
+    }
+}
+
+/// Watches an idle store for dead bytes. In a busy one, leveled compaction removes them.
+#[derive(Default)]
+struct Waste {
+    contents: TableContents,
+    memtable_bytes: u64,
+    idle_intervals: u32,
+    is_reclaiming: bool,
+}
+
+impl Waste {
+    /// Whether to compact. Once begun, that goes on until no tombstone is left or writes resume.
+    fn check(&mut self, state: &StoreState, tombstones: u64) -> bool {
+        let before = std::mem::replace(&mut self.memtable_bytes, state.engine.memtable_bytes());
+        let is_quiet = before.abs_diff(self.memtable_bytes) < IDLE_BYTES;
+        self.idle_intervals = if is_quiet { self.idle_intervals.saturating_add(1) } else { 0 };
+        let has_unflushed = state.counters.removed_bytes.load(Relaxed) > 0;
+        if self.idle_intervals < IDLE_INTERVALS || (tombstones == 0 && !has_unflushed) {
+            self.is_reclaiming = false;
+        } else if !self.is_reclaiming || tombstones == 0 {
+            let (live, all) =
+                (RangeSize::sum(&state.sizes.by_range()), self.contents.value_bytes(&state.engine));
+            let dead = all.saturating_sub(live.bytes + live.records * size_of::<RecordHash>() as u64);
+            self.is_reclaiming = dead >= BYTES_MIN && dead * 100 >= all * DEAD_PERCENT;
+            if self.is_reclaiming && has_unflushed {
+                state.wants_seal.store(true, Relaxed);
+            }
+        }
+        self.is_reclaiming
     }
 }
 
@@ -66,18 +105,15 @@ impl Reclaim {
     /// Runs until the maintenance thread stops.
     pub(crate) fn work(self) {
         let mut pause = INTERVAL;
-        let (mut none_since, mut removed_bytes) = (Instant::now(), 0);
+        let (mut waste, mut removed_bytes) = (Waste::default(), 0);
         while self.closing.recv_timeout(pause) != Err(RecvTimeoutError::Disconnected) {
             let tombstones = self.state.engine.tombstones();
-            if tombstones == 0 {
-                none_since = Instant::now();
-            }
             let before =
                 std::mem::replace(&mut removed_bytes, self.state.counters.removed_bytes.load(Relaxed));
             let backlog = Backlog {
                 tombstones,
                 records: RangeSize::sum(&self.state.sizes.by_range()).records,
-                waited: none_since.elapsed(),
+                wastes_space: waste.check(&self.state, tombstones),
                 awaits_more: removed_bytes != before,
                 is_disk_full: self.state.counters.is_disk_full.load(Relaxed),
             };
@@ -162,7 +198,7 @@ mod tests {
         let many = Backlog {
             tombstones: 500,
             records: 1_000,
-            waited: INTERVAL,
+            wastes_space: false,
             awaits_more: false,
             is_disk_full: false,
         };
@@ -170,7 +206,7 @@ mod tests {
         assert!(Backlog { tombstones: 501, awaits_more: true, ..many }.is_due(), "removals may never end");
         for waiting in [Backlog { awaits_more: true, ..many }, Backlog { tombstones: 5, ..many }] {
             assert!(!waiting.is_due());
-            assert!(Backlog { waited: WAIT_MAX, ..waiting }.is_due());
+            assert!(Backlog { wastes_space: true, ..waiting }.is_due());
             assert!(Backlog { is_disk_full: true, ..waiting }.is_due());
         }
         assert!(!Backlog { tombstones: 0, is_disk_full: true, ..many }.is_due());

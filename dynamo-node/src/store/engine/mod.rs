@@ -18,6 +18,7 @@
 //! | `partitioning` | the default pinning policies; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
 //! | `prefetch` | the order in which a lookup visits tables and blocks; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
+//! | `contents` | the property `user_data_size` in a table's metadata block |
 //! | `filler` | the length and reserved bytes of the data block trailer |
 //! | `verify` | `Table::checksum`; keyspace ids follow the order of creation |
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
@@ -30,6 +31,7 @@
 pub(super) mod blocks;
 mod compaction;
 mod compression;
+pub(super) mod contents;
 mod database;
 mod error;
 mod filler;

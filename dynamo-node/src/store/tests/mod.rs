@@ -22,6 +22,7 @@ mod limits;
 mod missing_files;
 mod model;
 mod overlay;
+mod reclaim;
 mod script;
 mod stale_copy;
 mod stalled_sync;
