@@ -9,10 +9,10 @@ use super::blocks::{self, Suspect};
 use super::compaction::{LEVEL0_TABLES_MAX, due};
 use super::throttle::ThrottledWork;
 use super::{Engine, EngineResult, manifest};
-use crate::store::format::layout::Space;
+use crate::store::format::layout::{self, Space};
 
-/// The directory of the objects keyspace. The other keyspaces are scanned in full at startup.
-const OBJECTS: &str = "1";
+/// The directories of the keyspaces that startup does not scan in full.
+const DIRECTORIES: [(&str, Space); 2] = [("1", Space::Objects), ("3", Space::Index)];
 
 /// Whether a closed database has a corrupt block that would be read right after opening it.
 pub(crate) fn is_corrupt(keyspaces: &Path) -> EngineResult<bool> {
@@ -22,29 +22,37 @@ pub(crate) fn is_corrupt(keyspaces: &Path) -> EngineResult<bool> {
         if path.ends_with("0") || !path.join("current").try_exists()? {
             continue;
         }
-        let is_objects = path.ends_with(OBJECTS);
+        let space =
+            DIRECTORIES.iter().find(|(name, _)| path.ends_with(name)).map_or(Space::Hints, |known| known.1);
         let tree = manifest::open(&path)?;
-        if !blocks::find_in_tree(&tree, &read_at_open(&tree, is_objects))?.blocks.is_empty() {
+        if !blocks::find_in_tree(&tree, &read_at_open(&tree, space))?.blocks.is_empty() {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-/// The input of the first compaction for objects, and every table otherwise.
-fn read_at_open(tree: &AnyTree, is_objects: bool) -> Suspect {
-    let due = || due(tree, LEVEL0_TABLES_MAX).map(|due| due.tables).unwrap_or_default();
-    Suspect::Tables(if is_objects {
-        due()
-    } else {
-        tree.current_version().iter_tables().map(Table::id).collect()
-    })
+/// The input of the first compaction, and the tables that startup scans.
+fn read_at_open(tree: &AnyTree, space: Space) -> Suspect {
+    let is_scanned = |table: &&Table| {
+        let keys = &table.metadata.key_range;
+        let holds_only = |kind: &[u8]| keys.min().starts_with(kind) && keys.max().starts_with(kind);
+        match space {
+            Space::Objects => false,
+            Space::Hints => true,
+            // These two grow with the number of keys.
+            Space::Index => !holds_only(layout::KEY) && !holds_only(layout::GARBAGE),
+        }
+    };
+    let mut tables = due(tree, LEVEL0_TABLES_MAX).map(|due| due.tables).unwrap_or_default();
+    tables.extend(tree.current_version().iter_tables().filter(is_scanned).map(Table::id));
+    Suspect::Tables(tables)
 }
 
 impl Engine {
     /// The tables of a keyspace that are read right after opening.
     pub(crate) fn read_at_open(&self, space: Space) -> Suspect {
-        read_at_open(&self.tree(space), space == Space::Objects)
+        read_at_open(&self.tree(space), space)
     }
 
     /// Reads tables in full, throttled, and returns those whose file checksum does not match.

@@ -240,7 +240,7 @@ fn with_index(
         let rebuilt = match rebuild() {
             // The loss is recorded already, so the node will restore these objects too.
             Err(error) if error.is_corruption() => {
-                pre_open::discard_corrupt_objects(&engine, &losses.corruptions).and_then(|()| rebuild())
+                pre_open::discard_corrupt_blocks(&engine, &losses.corruptions).and_then(|()| rebuild())
             }
             rebuilt => rebuilt,
         };

@@ -71,12 +71,15 @@ fn try_repair(
     }))
 }
 
-/// Patches every corrupt block of objects, so that the index can be rebuilt from the others.
-pub(super) fn discard_corrupt_objects(engine: &Engine, found: &CorruptionLog) -> EngineResult<()> {
-    let corruption = blocks::find_corrupt(engine, Space::Objects, &Suspect::Keys(Vec::new(), None))?;
-    let objects = blocks::affected(engine, Space::Objects, corruption.blocks)?;
-    found.add_blocks(Space::Objects, &objects);
-    blocks::patch(engine, Space::Objects, &objects, &|rows| engine.commit(rows, Durability::Synced))
+/// Patches every corrupt block of objects, so that the index can be rebuilt from the others. Any that are left in the index hold
+/// only rows that the rebuild replaces.
+pub(super) fn discard_corrupt_blocks(engine: &Engine, found: &CorruptionLog) -> EngineResult<()> {
+    [Space::Objects, Space::Index].into_iter().try_for_each(|space| {
+        let corruption = blocks::find_corrupt(engine, space, &Suspect::Keys(Vec::new(), None))?;
+        let affected = blocks::affected(engine, space, corruption.blocks)?;
+        found.add_blocks(space, &affected);
+        blocks::patch(engine, space, &affected, &|rows| engine.commit(rows, Durability::Synced))
+    })
 }
 
 fn corrupt_blocks(engine: &Engine, space: Space, found: &CorruptionLog) -> EngineResult<Affected> {
