@@ -24,7 +24,7 @@ pub(super) struct LiveFiles {
     /// Keeps its inode number from being reused. The engine does that for the journal.
     _directory: File,
     directory_id: FileId,
-    journal: u64,
+    pub(super) journal: u64,
     journal_id: FileId,
 }
 

@@ -9,7 +9,7 @@
 //!
 //! | Module | Depends on |
 //! |---|---|
-//! | this one | `Keyspace::{tree, id, rotate_memtable, sealed_memtable_count, table_count}`; `Database::{seqno, cache_capacity, journal_count}`; memtable sizes and highest sequence numbers of a tree |
+//! | this one | `Keyspace::{tree, id, rotate_memtable, sealed_memtable_count, table_count}`; `Database::{seqno, cache_capacity, journal_count}`; memtable contents, sizes and highest sequence numbers of a tree |
 //! | `database` | `worker_threads_unchecked`, `active_compactions`; dropping a database stops its workers |
 //! | `compaction` | `CompactionStrategy::choose`, `current_version`, `next_table_id`, `get_version_history_lock`, `version_free_list_len`, `l0_table_count`, `outstanding_flushes`; the workers' level 0 threshold of 4 |
 //! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
@@ -195,6 +195,20 @@ impl Engine {
             let (key, value) = row.into_inner()?;
             Ok((key.into(), value.into()))
         })
+    }
+
+    /// The values that a key has had in the active memtable, newest first.
+    pub(crate) fn unflushed_versions(&self, space: Space, key: &[u8]) -> impl Iterator<Item = ByteView> {
+        let memtable = self.tree(space).active_memtable();
+        let newest = memtable.get(key, lsm_tree::SeqNo::MAX);
+        std::iter::successors(newest, move |newer| memtable.get(key, newer.key.seqno))
+            .map(|row| row.value.into())
+    }
+
+    /// Changes whenever earlier commits may be missing from the active memtables after a crash.
+    pub(crate) fn replay_start(&self) -> (u64, u64) {
+        let journal = self.live_files.lock().unwrap_or_else(PoisonError::into_inner).journal;
+        (journal, self.tree(Space::Index).active_memtable().id())
     }
 
     /// An upper bound on the number of rows.

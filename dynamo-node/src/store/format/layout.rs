@@ -14,6 +14,7 @@
 //! | `index` | `l`, leaf 4 | Merkle leaf 16 |
 //! | `index` | `r`, group 1 | for each of 32 ranges: records 8, bytes 8 |
 //! | `index` | `t`, slot 2 | from format 5: leaf log entry, which overrides `l` and `r` |
+//! | `index` | `u` | from format 8: how the last batch changed the usage counters |
 //! | `index` | `m`, name | the incarnation; the node state with the cluster metadata |
 //!
 //! There are few keyspaces because each has its own files and flushes.
@@ -62,6 +63,7 @@ pub(crate) const LEAF_LOG: &[u8] = b"t";
 /// Singleton keys.
 pub(crate) const BOOT: &[u8] = b"mboot";
 pub(crate) const KEPT: &[u8] = b"mkept";
+pub(crate) const USAGE_LOG: &[u8] = b"u";
 pub(crate) const KEYS_BUILT: &[u8] = b"j";
 
 /// The key index divides the ring into 2^10 segments. Finding a prefix takes a seek in each, and returning keys in ring order

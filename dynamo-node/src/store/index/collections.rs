@@ -32,15 +32,14 @@ impl CollectionSize {
 pub(crate) struct LargestCollections(BTreeMap<BucketId, Vec<CollectionSize>>);
 
 impl LargestCollections {
-    /// Accounts for a record that was written, removed or recounted.
-    pub(crate) fn replace(&mut self, row: &Row, size: Option<CollectionSize>) {
-        if let Some(kept) = self.0.get_mut(&row.bucket()) {
-            kept.retain(|size| size.row != *row);
-        }
-        let Some(size) = size else { return };
+    /// Accounts for a record that was written, removed or recounted. Returns whether it is new among the largest.
+    pub(crate) fn replace(&mut self, row: &Row, size: Option<CollectionSize>) -> bool {
+        let kept = self.0.get_mut(&row.bucket());
+        let was_kept = kept.is_some_and(|kept| kept.extract_if(.., |size| size.row == *row).count() > 0);
+        let Some(size) = size else { return false };
         let kept = self.0.entry(row.bucket()).or_default();
         if is_outranked(kept, size.entries, size.bytes, KEPT) {
-            return;
+            return false;
         }
         kept.push(size);
         // Each one also counts itself.
@@ -49,6 +48,7 @@ impl LargestCollections {
         {
             kept.swap_remove(at);
         }
+        !was_kept
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &CollectionSize> {

@@ -61,8 +61,8 @@ pub(crate) fn read_index(engine: &Engine) -> Result<Index, String> {
 impl Index {
     /// Loads one row. Returns `None` if it is malformed.
     fn take(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
-        if key == layout::BOOT {
-            // Read by `stored_boot`.
+        if key == layout::BOOT || key == layout::USAGE_LOG {
+            // Read by `stored_boot` and `UsageLog`.
         } else if key == layout::KEPT {
             self.persisted = Some(encoding::decode_state(value)?);
         } else if key == layout::KEYS_BUILT {

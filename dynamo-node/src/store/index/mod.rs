@@ -10,3 +10,4 @@ pub(super) mod merkle;
 pub(super) mod rebuild;
 pub(super) mod recount;
 pub(super) mod usage;
+pub(super) mod usage_log;

@@ -2,10 +2,12 @@
 
 use std::fs;
 
+use dynamo_core::store::OpKind;
 use shared::wire::usage::{PartitionUsage, Usage};
 
 use super::model::partitions;
 use super::script::Script;
+use super::sweeping::op;
 use super::{Fixture, await_condition, fresh_dir, open, row, unlimited};
 use crate::store::index::usage::{ByBucket, Recount, ShardUsage, adjust, usage_of};
 
@@ -50,6 +52,32 @@ fn counters_follow_every_operation_and_recover_from_a_stale_corrupt_or_missing_f
     }
     fs::remove_file(&file).unwrap();
     run(true);
+}
+
+#[test]
+fn counters_are_exact_after_a_crash_without_a_recount() {
+    let (dir, mut script) = (fresh_dir(), Script::new(6));
+    let (mut fixture, file) = (open(dir.path(), unlimited()).unwrap(), dir.path().join("USAGE"));
+    let mut write = |fixture: &mut Fixture| {
+        for _ in 0..150 {
+            let row = script.row();
+            let merge = OpKind::Merge { record: script.foreign(&row), purge_epoch: 0 };
+            fixture.run_durably(op(&row, if script.one_in(4) { OpKind::Drop } else { merge }));
+        }
+        fixture.check_usage();
+    };
+    write(&mut fixture);
+    fixture.store.state.save_usage();
+    let (stale, before) = (fs::read(&file).unwrap(), fixture.usage());
+    write(&mut fixture);
+    let after = fixture.usage();
+    assert_ne!(before, after);
+
+    // The memtable holds what a restart would replay. Without its thread, the store cannot recount.
+    fixture.store.usage.stop();
+    fs::write(&file, &stale).unwrap();
+    fixture.store.state.load_usage();
+    assert_eq!(fixture.usage(), after);
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 use tokio::sync::oneshot;
 
 use super::StoreState;
+use super::index::usage_log::UsageLog;
 
 /// Limits what has to be recounted after a crash, and the error until then.
 const SAVE_INTERVAL: Duration = Duration::from_mins(1);
@@ -85,7 +86,7 @@ impl UsageReader {
 
 pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
     let (mut scan_at, mut saved_at, mut saved_root) = (Instant::now(), Instant::now(), None);
-    let mut is_idle = false;
+    let (mut is_idle, mut replay_start) = (false, state.engine.replay_start());
     state.recount_initial_pages();
     loop {
         match jobs.recv_timeout(scan_at.saturating_duration_since(Instant::now())) {
@@ -102,7 +103,9 @@ pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
                 (scan_at, saved_root) = (Instant::now() + scan_pause(began.elapsed()), None);
             }
         }
-        if saved_at.elapsed() >= SAVE_INTERVAL {
+        // The usage log has to reach back to the saved counters.
+        let is_log_cut = std::mem::replace(&mut replay_start, state.engine.replay_start()) != replay_start;
+        if is_log_cut || saved_at.elapsed() >= SAVE_INTERVAL {
             saved_at = began;
             let root = state.leaves.sum(0, dynamo_core::store::change::LEAVES - 1);
             if saved_root.replace(root) != Some(root) {
@@ -141,7 +144,7 @@ impl StoreState {
 
     pub(super) fn sum_usage(&self, partitions: Partitions, wanted: &[PartitionId]) -> PartitionUsage {
         if self.usage(0).partitions != Some(partitions) {
-            self.reset_usage(partitions, snapshot::Saved::new());
+            self.reset_usage(partitions, snapshot::Saved::new(), &UsageLog::default());
             self.recount_initial_pages();
         }
         let mut sum = PartitionUsage::default();

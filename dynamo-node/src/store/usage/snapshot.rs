@@ -1,7 +1,7 @@
 //! Saves the counters in the file `USAGE`, each partition with its Merkle root.
 //!
 //! Counts whose root still matches are exact, whatever happened in between: a crash, data loss, or a release
-//! that ignores the file. The others serve as estimates until they are recounted.
+//! that ignores the file. The others are advanced by the usage log, or serve as estimates until they are recounted.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +12,7 @@ use shared::wire::protocol::{decode_plain, encode_plain};
 use crate::store::StoreState;
 use crate::store::format::encoding;
 use crate::store::index::usage::{ByBucket, ShardUsage};
+use crate::store::index::usage_log::UsageLog;
 
 const FILE: &str = "USAGE";
 
@@ -30,11 +31,11 @@ impl StoreState {
             if !has_collections {
                 saved.values_mut().for_each(|(root, _)| *root = None);
             }
-            self.reset_usage(partitions, saved);
+            self.reset_usage(partitions, saved, &UsageLog::read(&self.engine, partitions));
         }
     }
 
-    pub(super) fn reset_usage(&self, partitions: Partitions, mut saved: Saved) {
+    pub(super) fn reset_usage(&self, partitions: Partitions, mut saved: Saved, log: &UsageLog) {
         let _running = self.repair.running();
         for shard in 0..self.usage.len() {
             let mut usage = self.usage(shard);
@@ -45,9 +46,11 @@ impl StoreState {
             {
                 let root = self.root(partitions, partition);
                 if root != 0 {
-                    let (saved_root, counts) = saved.remove(&partition).unwrap_or_default();
+                    let (saved_root, mut counts) = saved.remove(&partition).unwrap_or_default();
+                    let is_exact =
+                        saved_root.is_some_and(|saved| log.replay(partition, saved, root, &mut counts));
                     usage.counts.insert(partition, counts);
-                    if saved_root != Some(root) {
+                    if !is_exact {
                         usage.invalidate(partitions.first_token(partition));
                     }
                 }

@@ -5,6 +5,7 @@ use std::sync::{PoisonError, RwLock};
 
 use byteview::ByteView;
 use dynamo_core::durable::PersistentState;
+use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Change, Ticket};
@@ -20,6 +21,7 @@ use crate::store::format::sizes::SizeDelta;
 use crate::store::index::collections::CollectionSize;
 use crate::store::index::counters::count;
 use crate::store::index::usage::usage_of;
+use crate::store::index::usage_log;
 use crate::store::read::overlay::{CachedObject, Overlay, PendingHint};
 use crate::store::read::view::ReadSet;
 
@@ -35,6 +37,7 @@ pub(crate) struct Staged {
     pub(crate) leaves: Vec<(u32, u128)>,
     /// How the sizes change.
     pub(crate) deltas: Vec<SizeDelta>,
+    pub(crate) usage_log: Vec<usage_log::Entry>,
     /// Whether a sweep has finished, which calls for an early flush.
     pub(crate) ends_sweep: bool,
 }
@@ -50,19 +53,27 @@ impl StoreState {
             // A leaf was corrected, so rows have changed unnoticed.
             usage.invalidate(leaf_ends(leaf).0);
         }
+        let (mut objects, mut counted) = (0, None);
         for change in changes {
+            let mut count = |row: &Row, existed, record: Option<&Record>| {
+                let is_large =
+                    usage.collections.replace(row, record.and_then(|record| CollectionSize::of(row, record)));
+                let before = self.replaced_usage(row, existed, read_set);
+                let after = record.map_or_else(Usage::default, |record| usage_of(row, record));
+                usage.replace(row, before, after);
+                objects += 1;
+                // After a crash, only a recount finds a collection that has just become one of the largest.
+                before.filter(|_| objects == 1 && !is_large).map(|before| (row.bucket(), before, after))
+            };
             match &change {
                 Change::Object { row, record, replaces, .. } => {
-                    usage.collections.replace(row, CollectionSize::of(row, record));
-                    usage.replace(
-                        row,
-                        self.replaced_usage(row, replaces.is_some(), read_set),
-                        usage_of(row, record),
-                    );
+                    counted = count(row, replaces.is_some(), Some(record));
                 }
-                Change::Gone { row, .. } => {
-                    usage.collections.replace(row, None);
-                    usage.replace(row, self.replaced_usage(row, true, read_set), Usage::default());
+                Change::Gone { row, .. } => counted = count(row, true, None),
+                &Change::Leaf { leaf, delta } => {
+                    staged
+                        .usage_log
+                        .extend(counted.take().map(|change| usage_log::Entry::new(leaf, delta, change)));
                 }
                 _ => {}
             }
@@ -175,6 +186,7 @@ impl Staged {
         self.rows.reserve(2 * operations);
         self.leaves.reserve(operations);
         self.deltas.reserve(operations);
+        self.usage_log.reserve(operations);
     }
 
     fn grow(&mut self, state: &StoreState, delta: SizeDelta) {

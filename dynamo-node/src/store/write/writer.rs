@@ -17,7 +17,7 @@ use byteview::ByteView;
 use dynamo_core::store::Ticket;
 use shared::id::Boot;
 use shared::level::Durability;
-use shared::wire::Protocol;
+use shared::wire::{Feature, Protocol};
 
 use super::queue::{TaskQueue, WriterTurn};
 use super::staged::{Job, Staged};
@@ -30,6 +30,7 @@ use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::{self, SizeDelta};
 use crate::store::index::keys::IndexChanges;
 use crate::store::index::merkle::STRIPES as SHARDS_MAX;
+use crate::store::index::usage_log;
 
 /// Larger batches would only add latency.
 const BATCH_OPS_MAX: usize = 1_024;
@@ -77,6 +78,7 @@ struct Batch {
     generations: [u64; SHARDS_MAX],
     leaves: Vec<(u32, u128)>,
     deltas: Vec<SizeDelta>,
+    usage_log: Vec<usage_log::Entry>,
     ends_sweep: bool,
     /// The protocol needed to read the rows.
     protocol: Protocol,
@@ -150,6 +152,9 @@ impl Writer {
     fn write(&mut self, batch: &mut Batch) -> EngineResult<()> {
         let jobs = batch.waiting.len() as u64;
         self.add_leaf_log(batch);
+        if !batch.usage_log.is_empty() && self.state.directory.protocol().supports(Feature::UsageLog) {
+            batch.rows.push(usage_log::row(&batch.usage_log));
+        }
         if !batch.rows.is_empty() {
             batch.rows.extend(self.state.engine.journal_gc.take_tombstones().map(|key| (key, None)));
         }
@@ -279,7 +284,8 @@ impl Batch {
     fn add(&mut self, job: Job, boot: Boot) {
         match job {
             Job::Write(staged) => {
-                let Staged { shard, generation, waiting, rows, leaves, deltas, ends_sweep } = staged;
+                let Staged { shard, generation, waiting, rows, leaves, deltas, usage_log, ends_sweep } =
+                    staged;
                 let length = |value: &Option<ByteView>| value.as_ref().map_or(0, ByteView::len);
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
                 // A shard's jobs arrive in order, and each key belongs to one shard.
@@ -292,6 +298,7 @@ impl Batch {
                 );
                 self.leaves.extend(leaves);
                 self.deltas.extend(deltas);
+                self.usage_log.extend(usage_log);
                 self.ends_sweep |= ends_sweep;
             }
             Job::Keep(ticket, kept) => {
@@ -323,11 +330,13 @@ impl Batch {
 
     /// Keeps the allocations.
     fn clear(&mut self) {
-        let Self { rows, bytes, waiting, generations, leaves, deltas, ends_sweep, protocol } = self;
+        let Self { rows, bytes, waiting, generations, leaves, deltas, usage_log, ends_sweep, protocol } =
+            self;
         rows.clear();
         waiting.clear();
         leaves.clear();
         deltas.clear();
+        usage_log.clear();
         (*bytes, *generations, *ends_sweep, *protocol) = Default::default();
     }
 }
