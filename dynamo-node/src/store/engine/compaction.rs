@@ -1,6 +1,6 @@
 //! Runs fjall's leveled compaction on the caller's thread, and deletes obsolete tables.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -29,11 +29,17 @@ pub(crate) struct Compactions {
     running: AtomicUsize,
     ended: AtomicU64,
     ended_us: AtomicU64,
+    /// By keyspace and threshold. The engine takes time quadratic in a level's tables, and several threads ask every second.
+    choices: Mutex<BTreeMap<(Space, u8), Chosen>>,
     /// Ids of tables that failed flushes and compactions may have left behind.
     pub(crate) orphans: Mutex<Vec<(Space, Range<TableId>)>>,
 }
 
+/// The id of a version of a tree, and the compaction that is due in it.
+type Chosen = (u64, Option<Plan>);
+
 /// The input of a compaction.
+#[derive(Clone)]
 pub(crate) struct Plan {
     pub(crate) tables: BTreeSet<TableId>,
     /// The expected size of the output, which needs space before the input is deleted.
@@ -62,7 +68,15 @@ impl Engine {
 
     /// The next compaction at this threshold. A trivial move has an empty plan.
     pub(crate) fn due(&self, space: Space, level0_tables_max: u8) -> Option<Plan> {
-        due(&self.tree(space), level0_tables_max)
+        let (tree, key) = (self.tree(space), (space, level0_tables_max));
+        let version = tree.current_version().id();
+        let choices = || self.compactions.choices.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, plan)) = choices().get(&key).filter(|(chosen_in, _)| *chosen_in == version) {
+            return plan.clone();
+        }
+        let plan = due(&tree, level0_tables_max);
+        choices().insert(key, (version, plan.clone()));
+        plan
     }
 
     /// Runs the next compaction, unless another thread has its tables. Returns whether the tables changed.
@@ -91,7 +105,7 @@ impl Engine {
 
     /// The input of [`Self::compact_down`].
     pub(crate) fn plan_down(&self) -> Option<Plan> {
-        due(&self.tree(Space::Objects), 0)
+        self.due(Space::Objects, 0)
     }
 
     /// Pushes a few object tables toward the last level, by running the strategy with a threshold of zero. A
