@@ -23,7 +23,7 @@ const ROWS_FIRST: usize = 64;
 const PAGE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// The minimum pause after a page. The pause also lasts at least as long as the read.
-const PAUSE_MS: u64 = 10;
+const PAUSE_MS: u64 = 1;
 
 /// The poll interval and timeout for the repair of corrupt rows. A get waits up to a second for the last
 /// owner.
