@@ -12,6 +12,8 @@ mod fixture;
 mod identity;
 mod log;
 #[cfg(target_os = "linux")]
+mod many_cores;
+#[cfg(target_os = "linux")]
 mod memory;
 mod restart;
 mod roles;

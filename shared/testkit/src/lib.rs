@@ -6,6 +6,7 @@
 //! | [`cluster`] | runs `dynamo-node dev` and injects node failures |
 //! | [`disk`] | copies and corrupts a stopped node's data |
 //! | [`corruption`] | the ways to corrupt a single file |
+//! | [`machine`] | emulates a processor count and disk latency |
 //! | [`network`] | reserves loopback addresses and ports |
 //! | [`relay`] | packet loss between the nodes of a cluster |
 //! | [`output`] | a finished program's exit status and output |
@@ -20,7 +21,7 @@
 //! The crate deliberately knows nothing about the protocol. It depends only on the programs' command lines,
 //! the `ready` line and documented files of `dev`, and where a store keeps its records.
 //!
-//! Only tests call it, so it panics when a program misbehaves.
+//! Apart from `machine`, only tests call it, so it panics when a program misbehaves.
 
 mod addition;
 mod binaries;
@@ -29,6 +30,7 @@ pub mod corruption;
 pub mod disk;
 pub mod handout;
 pub mod lab;
+pub mod machine;
 pub mod network;
 mod optional_tools;
 pub mod output;
