@@ -17,6 +17,9 @@ pub(crate) struct Cost {
     pub(crate) cpu: Duration,
     /// Bytes written to disk.
     pub(crate) written_bytes: u64,
+    /// Read calls on files, and their bytes, whether or not the page cache had them.
+    pub(crate) reads: u64,
+    pub(crate) read_bytes: u64,
     /// The current resident set size.
     pub(crate) memory_bytes: u64,
 }
@@ -26,9 +29,12 @@ impl Cost {
     pub(crate) fn of(processes: &[u32]) -> Self {
         processes.iter().fold(Self::default(), |sum, pid| {
             let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+            let io = read("io");
             Self {
                 cpu: sum.cpu + cpu(&read("stat")),
-                written_bytes: sum.written_bytes + number_after(&read("io"), "write_bytes:"),
+                written_bytes: sum.written_bytes + number_after(&io, "write_bytes:"),
+                reads: sum.reads + number_after(&io, "syscr:"),
+                read_bytes: sum.read_bytes + number_after(&io, "rchar:"),
                 memory_bytes: sum.memory_bytes + 1024 * number_after(&read("status"), "VmRSS:"),
             }
         })
@@ -36,8 +42,13 @@ impl Cost {
 
     /// The usage since `before`. Memory stays an absolute figure.
     pub(crate) fn since(self, before: Self) -> Self {
-        let written_bytes = self.written_bytes.saturating_sub(before.written_bytes);
-        Self { cpu: self.cpu.saturating_sub(before.cpu), written_bytes, ..self }
+        Self {
+            cpu: self.cpu.saturating_sub(before.cpu),
+            written_bytes: self.written_bytes.saturating_sub(before.written_bytes),
+            reads: self.reads.saturating_sub(before.reads),
+            read_bytes: self.read_bytes.saturating_sub(before.read_bytes),
+            ..self
+        }
     }
 
     /// Waits up to three turns for the processes to become idle, and returns their usage. Flushes and
@@ -93,7 +104,7 @@ mod tests {
         let at = |cpu_ms, written_mib: u64| Cost {
             cpu: Duration::from_millis(cpu_ms),
             written_bytes: written_mib << 20,
-            memory_bytes: 0,
+            ..Cost::default()
         };
         // A compaction uses CPU, then writes, then ends. Later usage belongs to the next turn.
         let seen =

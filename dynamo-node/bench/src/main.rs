@@ -15,7 +15,7 @@
 //! | `cost` | CPU, memory and disk usage |
 //! | `report` | the result tables |
 //! | `compare` | repeated runs of two builds |
-//! | `scenario/` | recovery, expiry and scaling |
+//! | `scenario/` | recovery, expiry, scaling and slow disks |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
@@ -39,7 +39,7 @@ use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::options::{BaselineNode, Options, WideArea};
-use crate::scenario::{anti_entropy, catch_up, cores, expiry, growth, recovery};
+use crate::scenario::{anti_entropy, catch_up, cores, expiry, growth, recovery, store};
 
 // Baseline nodes use the same allocator as the store.
 #[global_allocator]
@@ -68,7 +68,7 @@ enum Command {
     Compare(compare::Options),
     /// Measure recovery and bulk work on three nodes, with JSON values of about 1 KiB.
     Recovery(recovery::Options),
-    /// Measure records and disk space while new keys expire after 5 s.
+    /// Measure records and disk space while new keys expire after 5 s. Needs cc.
     Expiry(expiry::Options),
     /// Measure latency, traffic between zones, listings and backups on six nodes in three distant zones.
     ///
@@ -82,8 +82,10 @@ enum Command {
     CatchUp(catch_up::Options),
     /// Measure one node's throughput on different numbers of processors. Needs redis-benchmark and taskset.
     Cores(cores::Options),
-    /// Measure memory, CPU and restart time as one node grows.
+    /// Measure crash recovery, reads and memory with cold files as one node grows. Needs cc.
     Growth(growth::Options),
+    /// Measure the store with emulated processors and disk latency. Needs cc.
+    Store(store::Options),
     /// Measure anti-entropy repair as two replicas grow.
     AntiEntropy(anti_entropy::Options),
     /// Run one node of the baseline.
@@ -101,6 +103,7 @@ fn main() -> ExitCode {
         Some(Command::CatchUp(options)) => run(catch_up::measure(&options)),
         Some(Command::Cores(options)) => run(cores::measure(&options)),
         Some(Command::Growth(options)) => run(growth::measure(&options)),
+        Some(Command::Store(options)) => run(store::measure(&options)),
         Some(Command::AntiEntropy(options)) => run(anti_entropy::measure(&options)),
         Some(Command::BaselineNode(node)) => baseline::run(&node),
         None => run(load::measure(&cli.options)),

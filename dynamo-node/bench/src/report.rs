@@ -216,6 +216,15 @@ fn kib(bytes: u64) -> f64 {
     bytes as f64 / 1024.0
 }
 
+#[expect(clippy::cast_precision_loss, reason = "the result is rounded")]
+pub(crate) fn ratio(dividend: u64, divisor: u64) -> String {
+    rounded(dividend as f64 / divisor as f64)
+}
+
+pub(crate) fn mib(bytes: u64) -> String {
+    ratio(bytes, 1 << 20) + " MiB"
+}
+
 /// Rounds to about three significant digits, but keeps the whole integer part.
 pub(crate) fn rounded(number: f64) -> String {
     match number {
@@ -246,7 +255,7 @@ mod tests {
         let latencies = (1..=100).map(Duration::from_millis).collect();
         let done = OperationStats { latencies, operations: 100, puts: 100, ..OperationStats::default() };
         let cpu = Duration::from_millis(cpu_ms);
-        let used = Cost { cpu, written_bytes: 200 * 1024, memory_bytes: 3 << 20 };
+        let used = Cost { cpu, written_bytes: 200 * 1024, memory_bytes: 3 << 20, ..Cost::default() };
         Summary::of(&[Turn { done, successes: vec![100], took: Duration::from_secs(1), used }])
     }
 

@@ -68,3 +68,25 @@ fn a_pinned_node_has_a_rate_for_each_command() {
     assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
     assert!(stdout.contains("| 1 | SET | ") && stdout.contains("| 1 | GET | "), "{stdout}");
 }
+
+#[test]
+#[ignore = "long suite"]
+fn the_store_scenarios_fill_their_tables() {
+    let lab = Lab::on_disk();
+    for (line, rows) in [
+        ("store --keys 1000 --duration 1s --idle 1s", ["| 64 | ", "| SET | ", "% |", "| 50 ms | 3 | "]),
+        (
+            "growth --sizes 0 --value-size 64KiB --gets 100 --partitions 16 --sessions 1s --load 50",
+            ["| start to first answer | ", "| per GET, after 90 ", "| memory after ", " ms | 0 |"],
+        ),
+    ] {
+        let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+        bench.args(line.split(' '));
+        bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
+        let output = bench.output().unwrap();
+        let (stdout, stderr) =
+            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
+        assert!(rows.iter().all(|row| stdout.contains(row)), "{stdout}");
+    }
+}

@@ -1,19 +1,22 @@
 //! `dynamo-bench expiry`: records and disk space under a stream of short-lived keys.
 
-use std::fs;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use dynamo_testkit::machine::Machine;
 
+use super::rig::Rig;
+use super::traffic::Traffic;
 use super::{disk_usage, peak_memory};
 use crate::BoxError;
+use crate::data::Values;
 use crate::options::{Locations, count};
-use crate::report::{begin_table, machine, print_line, row};
-use crate::system::dev::DevCluster;
+use crate::report::{begin_table, machine, mib, print_line, row};
+use crate::system::redis::command;
 
 /// Fits several rounds of tombstone collection into a few minutes.
-const SHORT_GRACE_PERIOD: &str = "\n[core]\nrequest_timeout_max_ms = 5000\nreap_after_ms = 20000\n";
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(20);
+const GRACE_PERIOD_MS: u64 = 20_000;
+const SAMPLE_INTERVAL_S: u64 = 60;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -28,28 +31,44 @@ pub(crate) struct Options {
 }
 
 pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
-    let Options { keys, load, locations } = options;
-    let (programs, directory) = (locations.programs()?, locations.scratch()?);
-    let mut cluster = DevCluster::start(&programs, directory.path(), &[]).await?;
-    cluster.stop();
-    for node in 1..=3 {
-        let config = cluster.path(node, "node.toml");
-        fs::write(&config, fs::read_to_string(&config)? + SHORT_GRACE_PERIOD)?;
-    }
-    let cluster = DevCluster::start(&programs, directory.path(), &[]).await?;
-    cluster.ctl("bucket set sessions --ttl 5s").await?;
+    let mut rig = Rig::new(&options.locations, 3, 1024).await?;
+    let duration = Duration::from_secs(options.keys.div_ceil(options.load).into());
+    write_sessions(&mut rig, options.load, Duration::from_secs(5), duration).await?;
+    print_line(&format!("\n{}", peak_memory(&rig.cluster)?));
+    Ok(())
+}
 
-    begin_table(&format!("{load} writes/s; {}", machine()), &["time", "records of one node", "its disk"]);
-    let began = Instant::now();
-    let mut writer = cluster.spawn_ctl(&format!(
-        "bench --bucket sessions --keys {keys} --count {keys} --rate {load}/s --distribution sequential \
-         --reads 0 --no-fill --warm-up 0s"
-    ))?;
-    while writer.is_running()? {
-        tokio::time::sleep(SAMPLE_INTERVAL).await;
-        let records = cluster.ctl_number("status", ".items[0].records").await?;
-        row(&[format!("{} s", began.elapsed().as_secs()), records.to_string(), disk_usage(&cluster)?]);
+/// Restarts the nodes with a short grace period, writes new keys of 1 KiB that expire, and reports on the first node.
+pub(super) async fn write_sessions(
+    rig: &mut Rig,
+    rate: u32,
+    ttl: Duration,
+    duration: Duration,
+) -> Result<(), BoxError> {
+    rig.reap_after(GRACE_PERIOD_MS);
+    rig.start_all(Machine::default()).await?;
+    begin_table(
+        &format!("{rate} sessions/s with a TTL of {ttl:?}; {}", machine()),
+        &["time", "records of one node", "its disk", "written", "read", "memory", "SETs/s", "p99", "errors"],
+    );
+    let (values, ttl) = (Values::new(1024), ttl.as_millis().to_string());
+    let (began, mut before) = (Instant::now(), rig.cost()?);
+    for sample in 0..duration.as_secs().div_ceil(SAMPLE_INTERVAL_S) {
+        let duration =
+            Duration::from_secs(SAMPLE_INTERVAL_S.min(duration.as_secs() - sample * SAMPLE_INTERVAL_S));
+        let session = |number| {
+            let key = format!("session:{sample}:{number}");
+            command(&[b"SET", key.as_bytes(), &values.get(number), b"PX", ttl.as_bytes()])
+        };
+        let done =
+            Traffic { address: rig.redis, clients: 64, rate: Some(rate), duration }.run(session).await?;
+        let records = rig.cluster.ctl_number("status", ".items[0].records").await;
+        let records = records.map_or_else(|error| error.to_string(), |records| records.to_string());
+        let now = rig.cost()?;
+        let used = now.since(std::mem::replace(&mut before, now));
+        let [written, read, memory] = [used.written_bytes, used.read_bytes, used.memory_bytes].map(mib);
+        let (time, disk) = (format!("{} s", began.elapsed().as_secs()), disk_usage(&rig.cluster)?);
+        row(&[time, records, disk, written, read, memory, done.rate(), done.p99(), done.errors.to_string()]);
     }
-    print_line(&format!("\n{}{}", writer.log()?, peak_memory(&cluster)?));
     Ok(())
 }

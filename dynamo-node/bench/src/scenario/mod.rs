@@ -1,4 +1,4 @@
-//! Benchmarks that drive a cluster with `dynamo-ctl`, as an operator would. Each public module is a subcommand, and
+//! Benchmarks that drive a cluster with `dynamo-ctl` or through its Redis port. Each public module is a subcommand, and
 //! `shared/docs/performance.md` describes its method.
 
 pub(crate) mod anti_entropy;
@@ -8,6 +8,9 @@ pub(crate) mod cores;
 pub(crate) mod expiry;
 pub(crate) mod growth;
 pub(crate) mod recovery;
+mod rig;
+pub(crate) mod store;
+mod traffic;
 
 use std::time::{Duration, Instant};
 

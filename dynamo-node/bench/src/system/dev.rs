@@ -85,6 +85,17 @@ impl DevCluster {
         self.spawn_as(node, taskset)?.await_log(NODE_READY, JOB_TIMEOUT).await
     }
 
+    /// Like [`Self::start_node`], with extra environment variables.
+    pub(crate) async fn start_node_with(
+        &mut self,
+        node: usize,
+        environment: Vec<(&str, String)>,
+    ) -> Result<(), BoxError> {
+        let mut command = self.command("dynamo-node", &run_line(node));
+        command.envs(environment);
+        self.spawn_as(node, command)?.await_log(NODE_READY, JOB_TIMEOUT).await
+    }
+
     /// Starts a new node, which waits to be joined. Dropping the result stops it.
     pub(crate) fn spawn_extra_node(&self) -> Result<Process, BoxError> {
         Process::spawn(

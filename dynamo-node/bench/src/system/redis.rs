@@ -171,6 +171,19 @@ impl WorkerSession {
         }
     }
 
+    /// Sends encoded commands at once, and reads all their replies. A nil reply is an error.
+    pub(crate) async fn pipeline(&mut self, commands: &[Vec<u8>]) -> Result<(), BoxError> {
+        self.stream.get_mut().write_all(&commands.concat()).await?;
+        let mut result = Ok(());
+        for _ in commands {
+            result = result.and(match self.reply().await {
+                Ok(Reply::Value(None)) => Err("a key is missing".into()),
+                other => other.map(drop),
+            });
+        }
+        result
+    }
+
     async fn ask(&mut self, words: &[&[u8]]) -> Result<Reply, BoxError> {
         self.stream.get_mut().write_all(&command(words)).await?;
         self.reply().await
@@ -189,7 +202,7 @@ impl WorkerSession {
 }
 
 /// Encodes a command as a RESP array of bulk strings.
-fn command(words: &[&[u8]]) -> Vec<u8> {
+pub(crate) fn command(words: &[&[u8]]) -> Vec<u8> {
     let mut command = format!("*{}\r\n", words.len()).into_bytes();
     for word in words {
         command.extend(format!("${}\r\n", word.len()).into_bytes());
