@@ -95,7 +95,7 @@ fn only_readers_wait_for_the_disk_with_32_processors() {
         lab.shell_in(&cluster.node(1), "dynamo-node check --config node.toml", &environment).expect_code(0);
     assert!(check.text().contains("8 for store shards, 8 for compaction"), "{check:?}");
     for n in 1..=3 {
-        // Stopping flushes the memtables.
+        // A restart empties the caches and causes a flush.
         cluster.terminate(n);
         cluster.restart_with(n, &environment);
     }

@@ -47,7 +47,7 @@ impl Rig {
         ]);
     }
 
-    /// Starts a node. If it runs, it is stopped first, which flushes its memtables.
+    /// Starts or restarts a node. About a second later, it flushes what it has replayed.
     pub(super) async fn start(&mut self, node: usize, machine: Machine) -> Result<(), BoxError> {
         self.cluster.stop_node(node);
         let mut environment = machine.environment(&self.cluster.home)?;

@@ -135,23 +135,20 @@ async fn deletes(rig: &mut Rig, keys: usize, idle: Duration) -> Result<(), BoxEr
     rig.settle().await?;
     begin_table(
         "Written after 100 small deletes",
-        &["tables", "until purged", "flush", "while idle", "share", "restart, not counted"],
+        &["tables", "until purged", "flush and idle time", "share", "restart, not counted"],
     );
     let (stored, before) = (rig.table_bytes(), rig.cost()?);
     send_all(rig.redis, small, |number| command(&[b"DEL", &key(number)])).await?;
     rig.cluster.await_status(Duration::from_secs(1), &format!(".items[0].records == {keys}")).await?;
     let purging = rig.cost()?.since(before).written_bytes;
-    let old = rig.files("data/db/keyspaces");
-    // A restart flushes, but also rewrites the journal. So the flush is measured by its files.
+    // The restart causes a flush. Before that, startup rewrites the journal, whatever it holds.
     rig.start(1, Machine::default()).await?;
     let started = rig.cost()?;
-    let new = rig.files("data/db/keyspaces").into_iter().filter(|file| !old.contains(file));
-    let flush: u64 = new.map(|(_, bytes)| bytes).sum();
     tokio::time::sleep(idle).await;
     rig.settle().await?;
     let later = rig.cost()?.since(started).written_bytes;
-    let share = ratio((purging + flush + later) * 100, stored) + "%";
-    row(&[mib(stored), mib(purging), mib(flush), mib(later), share, mib(started.written_bytes)]);
+    let share = ratio((purging + later) * 100, stored) + "%";
+    row(&[mib(stored), mib(purging), mib(later), share, mib(started.written_bytes)]);
     Ok(())
 }
 
