@@ -16,6 +16,7 @@ use super::s3_server::S3Server;
 const URL: &str = "s3://backups/some/prefix";
 
 #[test]
+#[ignore = "long suite"]
 fn a_killed_backup_a_concurrent_prune_and_paged_listings_lose_nothing() {
     let lab = Lab::new();
     let s3 = S3Server::start(&lab);

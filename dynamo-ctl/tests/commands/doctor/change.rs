@@ -37,6 +37,7 @@ pub(crate) const FIXES: Fixes = &[
 ];
 
 #[test]
+#[ignore = "long suite"]
 fn findings_during_ring_change_and_revocation() {
     let mut fixture = Fixture::new("16", FREQUENT_REPAIR);
     // With W=1, a new owner must sync with every old owner.

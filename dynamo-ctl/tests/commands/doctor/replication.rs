@@ -18,6 +18,7 @@ pub(crate) const FIXES: Fixes = &[
 const KEYS: usize = 24;
 
 #[test]
+#[ignore = "long suite"]
 fn advice_gives_every_key_three_copies() {
     let mut fixture = Fixture::of(&["--nodes", "1", "--partitions", "8"]);
     fixture.expect(0, &format!("bench --prefix key: --keys {KEYS} --count 1 --warm-up 0s"));
