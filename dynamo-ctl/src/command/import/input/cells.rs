@@ -35,12 +35,25 @@ pub(super) struct Trimmed<R> {
     ready: VecDeque<u8>,
 }
 
-#[derive(Clone, Copy)]
-enum State {
+/// Where a byte is in its cell, by the rules of the csv crate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
     BeforeCell,
     Unquoted,
     Quoted,
     AfterQuote,
+}
+
+impl State {
+    /// A quote opens only at the start of a cell. In `5" disk` it is an ordinary character.
+    pub(super) fn after(self, byte: u8, separator: u8) -> Self {
+        match (self, byte) {
+            (Self::Quoted, b'"') => Self::AfterQuote,
+            (Self::Quoted, _) | (Self::BeforeCell | Self::AfterQuote, b'"') => Self::Quoted,
+            _ if byte == separator || matches!(byte, b'\r' | b'\n') => Self::BeforeCell,
+            _ => Self::Unquoted,
+        }
+    }
 }
 
 impl<R> Trimmed<R> {
@@ -57,22 +70,17 @@ impl<R: BufRead> Read for Trimmed<R> {
                 break;
             }
             for &byte in chunk {
-                self.state = match (self.state, byte) {
-                    (State::Quoted, b'"') => State::AfterQuote,
-                    (State::Quoted, _) | (State::BeforeCell | State::AfterQuote, b'"') => State::Quoted,
-                    _ if [self.separator, b'\r', b'\n'].contains(&byte) => {
+                let next = self.state.after(byte, self.separator);
+                match (next, byte) {
+                    (State::Unquoted, b' ' | b'\t') if self.state == State::BeforeCell => continue,
+                    (State::Unquoted, b' ' | b'\t') => self.held.push(byte),
+                    (State::BeforeCell, _) => {
                         self.held.clear();
-                        State::BeforeCell
+                        self.ready.push_back(byte);
                     }
-                    (State::BeforeCell, b' ' | b'\t') => continue,
-                    (_, b' ' | b'\t') => {
-                        self.held.push(byte);
-                        self.state = State::Unquoted;
-                        continue;
-                    }
-                    _ => State::Unquoted,
-                };
-                self.ready.extend(self.held.drain(..).chain([byte]));
+                    _ => self.ready.extend(self.held.drain(..).chain([byte])),
+                }
+                self.state = next;
             }
             let length = chunk.len();
             self.source.consume(length);

@@ -305,11 +305,20 @@ mod tests {
     }
 
     #[test]
+    fn a_quote_inside_a_cell_opens_nothing() {
+        let rows = read("key,value\na,5\" disk\nb,\"milk\neggs\"").unwrap();
+        assert_eq!(rows, [(2, "a".into(), "5\" disk".into()), (3, "b".into(), "milk\neggs".into())]);
+    }
+
+    #[test]
     fn malformed_rows_are_reported() {
         for (table, why) in [
             ("key,value\na,milk, eggs\n", "2: the row has 3 columns, expected 2"),
             ("key,value\na\n", "2: too few columns (1)"),
             ("key,value\na,\"milk\nb,eggs\nc,bread\n", "2: unclosed quote"),
+            ("key,value\na,5\" disk\nb,\"milk\nc,bread\n", "3: unclosed quote"),
+            ("key,value\na,\"mi", "2: unclosed quote"),
+            ("key,value,\"note\na,milk\n", "1: unclosed quote"),
             ("key,value,expires_ms\na,b,1798000000\n", "looks like seconds"),
             ("key,value,expires_ms\na,b,1.798E+12\n", "1.798E+12"),
         ] {

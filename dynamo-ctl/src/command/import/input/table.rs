@@ -9,7 +9,7 @@ use clap::Args;
 use csv::{ByteRecord, Reader, ReaderBuilder};
 use serde_json::Value as Json;
 
-use super::cells::{Trimmed, unescape};
+use super::cells::{State, Trimmed, unescape};
 use super::{Content, RawRecord};
 use crate::dump::line::{self, Record};
 use crate::text::join_truncated;
@@ -242,7 +242,7 @@ pub(super) struct Table<R> {
 
 impl<R: BufRead> Table<R> {
     pub(super) fn new(source: R, layout: Layout) -> Self {
-        Self { rows: reader(LineTracker::new(source), layout.separator), layout, row: 0 }
+        Self { rows: reader(LineTracker::new(source, layout.separator), layout.separator), layout, row: 0 }
     }
 
     /// The next non-blank data row.
@@ -251,13 +251,13 @@ impl<R: BufRead> Table<R> {
         while self.rows.read_byte_record(&mut row).map_err(io::Error::from)? {
             let is_above = self.layout.header.is_some_and(|header| self.row <= header);
             self.row += 1;
-            if is_above || row.iter().all(|cell| cell.trim_ascii().is_empty()) {
+            // An unclosed quote turns the rest of the input into one cell.
+            let source = self.rows.get_ref();
+            let is_swallowed = source.is_over && source.state == State::Quoted;
+            if !is_swallowed && (is_above || row.iter().all(|cell| cell.trim_ascii().is_empty())) {
                 continue;
             }
             let line_ends = row.as_slice().split(|byte| *byte == b'\n').skip(1).count() as u64;
-            // An unclosed quote turns the rest of the input into one cell.
-            let source = self.rows.get_ref();
-            let is_swallowed = line_ends > 0 && source.is_over && source.has_open_quote;
             // The reader is positioned after the row's line ending, or after its first byte.
             let end = self.rows.position().byte().saturating_sub(u64::from(!is_swallowed));
             let line = self.rows.get_mut().line_of(end).saturating_sub(line_ends);
@@ -309,7 +309,8 @@ impl Layout {
 /// A pass-through reader that tracks line numbers and open quotes, which the CSV reader does not report.
 struct LineTracker<R> {
     source: R,
-    has_open_quote: bool,
+    separator: u8,
+    state: State,
     is_over: bool,
     bytes: u64,
     /// Offsets of the newlines that the CSV reader may not have reached yet; `lines` counts the earlier ones.
@@ -318,8 +319,16 @@ struct LineTracker<R> {
 }
 
 impl<R> LineTracker<R> {
-    fn new(source: R) -> Self {
-        Self { source, has_open_quote: false, is_over: false, bytes: 0, line_ends: VecDeque::new(), lines: 0 }
+    fn new(source: R, separator: u8) -> Self {
+        Self {
+            source,
+            separator,
+            state: State::BeforeCell,
+            is_over: false,
+            bytes: 0,
+            line_ends: VecDeque::new(),
+            lines: 0,
+        }
     }
 
     /// The one-based line number of a byte offset. Offsets must not decrease between calls.
@@ -336,11 +345,10 @@ impl<R: Read> Read for LineTracker<R> {
         let read = self.source.read(into)?;
         self.is_over = read == 0 && !into.is_empty();
         for (index, byte) in (self.bytes..).zip(into.iter().take(read)) {
-            match byte {
-                b'\n' => self.line_ends.push_back(index),
-                b'"' => self.has_open_quote = !self.has_open_quote,
-                _ => {}
+            if *byte == b'\n' {
+                self.line_ends.push_back(index);
             }
+            self.state = self.state.after(*byte, self.separator);
         }
         self.bytes += read as u64;
         Ok(read)
