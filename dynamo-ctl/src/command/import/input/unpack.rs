@@ -70,7 +70,10 @@ impl<R: BufRead> Frames<R> {
                     length,
                     ..
                 })) => {
-                    io::copy(&mut self.packed.by_ref().take(length.into()), &mut io::sink())?;
+                    let length = u64::from(length);
+                    if io::copy(&mut self.packed.by_ref().take(length), &mut io::sink())? < length {
+                        return Err(corrupt(&"incomplete skippable frame"));
+                    }
                 }
                 Err(error) => return Err(corrupt(&error)),
             }
@@ -144,6 +147,13 @@ mod tests {
         for plain in ["", "a", "{\"key\":\"plain\"}"] {
             assert_eq!(unpacked(plain.into()).unwrap(), plain);
         }
+    }
+
+    #[test]
+    fn a_stream_that_ends_in_a_skippable_frame_is_truncated() {
+        let mut packed = compress_to_vec(&b"one\n"[..], CompressionLevel::Fastest);
+        packed.extend([0x50, 0x2a, 0x4d, 0x18, 4, 0, 0, 0, 1, 2]);
+        assert!(unpacked(packed).unwrap_err().to_string().contains("truncated"));
     }
 
     #[test]
