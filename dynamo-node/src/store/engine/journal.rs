@@ -14,6 +14,9 @@ const END_MAGIC: &[u8; 4] = b"FJL\x03";
 /// The size of the smallest batch.
 const BATCH_BYTES_MIN: u64 = 35;
 
+/// The engine panics once its sequence numbers reach 2^63. This leaves room for later writes.
+const SEQUENCE_MAX: u64 = (1 << 63) - (1 << 48);
+
 /// Identifies a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct BatchId {
@@ -60,10 +63,11 @@ enum Found {
 }
 
 impl Contents {
-    /// Parses a journal without its trailing zeros. `known` is a batch that this store wrote.
-    pub(crate) fn of(bytes: &[u8], known: BatchId) -> Self {
+    /// Parses a journal without its trailing zeros. `known` is a batch that this store wrote, and `before` the
+    /// last sequence number in the older journals.
+    pub(crate) fn of(bytes: &[u8], known: BatchId, before: Option<u64>) -> Self {
         let (mut first, mut has_known) = (None, false);
-        let (valid_bytes, last) = whole(bytes, 0, |batch| {
+        let (valid_bytes, last) = whole(bytes, 0, before, |batch| {
             first = first.or(Some(batch.number));
             has_known |= batch.checksum == known.checksum;
         });
@@ -84,11 +88,17 @@ impl Contents {
 }
 
 /// Parses valid batches from an offset. Returns where they end, and the last sequence number.
-fn whole(bytes: &[u8], mut at: usize, mut each: impl FnMut(BatchId)) -> (usize, Option<u64>) {
+fn whole(
+    bytes: &[u8],
+    mut at: usize,
+    before: Option<u64>,
+    mut each: impl FnMut(BatchId),
+) -> (usize, Option<u64>) {
     let mut last = None;
-    // No checksum covers the sequence number, so check that it ascends.
+    // No checksum covers the sequence number, so check that it ascends and is in range.
     while let Some(Found::Valid { end, batch }) = batch_at(bytes, at)
-        && last.is_none_or(|last| last < batch.number)
+        && last.or(before).is_none_or(|last| last < batch.number)
+        && batch.number <= SEQUENCE_MAX
     {
         each(batch);
         (at, last) = (end, Some(batch.number));
@@ -108,7 +118,7 @@ fn is_followed(bytes: &[u8], from: usize, last: Option<u64>) -> bool {
             last.is_none_or(|last| (1..=skipped + SEQUENCE_GAP_MAX).contains(&number.wrapping_sub(last)))
         };
         let starts = bytes.get(at) == Some(&START) && number_at(bytes, at).is_some_and(comes_next);
-        let (end, found) = if starts { whole(bytes, at, |_| {}) } else { (at, None) };
+        let (end, found) = if starts { whole(bytes, at, None, |_| {}) } else { (at, None) };
         if found.is_some() && matches!(bytes.get(end), None | Some(&(0 | START))) {
             return true;
         }
@@ -203,7 +213,7 @@ mod tests {
 
     fn rest(bytes: &[u8]) -> Tail {
         let written = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-        Contents::of(&bytes[..written], UNKNOWN).rest
+        Contents::of(&bytes[..written], UNKNOWN, None).rest
     }
 
     #[test]
@@ -212,11 +222,11 @@ mod tests {
         let first = [batch(5, &[b"flour"]), first].concat();
         let journal = [&first[..], &last].concat();
         assert_eq!(
-            Contents::of(&journal, UNKNOWN),
+            Contents::of(&journal, UNKNOWN, None),
             Contents { valid_bytes: journal.len(), last: Some(12), is_foreign: false, rest: Tail::Nothing }
         );
         for cut in first.len() + 1..journal.len() {
-            let found = Contents::of(&journal[..cut], UNKNOWN);
+            let found = Contents::of(&journal[..cut], UNKNOWN, None);
             let whole =
                 Contents { valid_bytes: first.len(), last: Some(7), is_foreign: false, rest: Tail::OneBatch };
             assert_eq!(found, whole, "cut at {cut}");
@@ -242,7 +252,7 @@ mod tests {
         let last = batch(8, &[&copied, b"bread"]);
         let journal = [&first[..], &last].concat();
         for cut in first.len() + 1..journal.len() {
-            assert_eq!(Contents::of(&journal[..cut], UNKNOWN).rest, Tail::OneBatch, "cut at {cut}");
+            assert_eq!(Contents::of(&journal[..cut], UNKNOWN, None).rest, Tail::OneBatch, "cut at {cut}");
         }
         let mut headless = journal.clone();
         headless[first.len()..first.len() + 20].fill(0);
@@ -250,11 +260,28 @@ mod tests {
     }
 
     #[test]
+    fn a_sequence_number_that_would_stop_the_engine_is_invalid() {
+        for number in [(1 << 63) - 1, (1 << 63) + 8, u64::MAX] {
+            let journal = [batch(7, &[b"milk"]), batch(number, &[b"eggs"])].concat();
+            let found = Contents::of(&journal, UNKNOWN, None);
+            assert_eq!((found.last, found.rest), (Some(7), Tail::OneBatch), "{number}");
+        }
+    }
+
+    #[test]
+    fn sequence_numbers_ascend_across_journals() {
+        let journal = [batch(7, &[b"milk"]), batch(9, &[b"eggs"])].concat();
+        assert_eq!(Contents::of(&journal, UNKNOWN, Some(6)).rest, Tail::Nothing);
+        let found = Contents::of(&journal, UNKNOWN, Some(7));
+        assert_eq!((found.valid_bytes, found.last, found.rest), (0, None, Tail::MoreThanOne));
+    }
+
+    #[test]
     fn a_journal_without_the_known_batch_is_foreign() {
         let journal = [batch(7, &[b"milk"]), batch(9, &[b"eggs"])].concat();
         let rows = [(1, b"key".as_slice(), Some(b"eggs".as_slice()))];
         let known = BatchId { number: 9, checksum: checksum(rows.into_iter()) };
-        let is_foreign = |known| Contents::of(&journal, known).is_foreign;
+        let is_foreign = |known| Contents::of(&journal, known, None).is_foreign;
         assert!(!is_foreign(known));
         assert!(is_foreign(BatchId { checksum: 1, ..known }));
         assert!(!is_foreign(BatchId { number: 10, ..known }), "it ends before");

@@ -43,7 +43,7 @@ pub(crate) fn validate(
         }
         let file = File::options().read(true).write(true).open(&path).map_err(OpenError::at(&path))?;
         let bytes = written(&file).map_err(OpenError::at(&path))?;
-        let contents = Contents::of(&bytes, known.unwrap_or_default());
+        let contents = Contents::of(&bytes, known.unwrap_or_default(), last);
         if contents.is_foreign {
             losses.add(Extent::End, &format!("{} belongs to another store", path.display()))?;
             salvage.take(&path).map_err(OpenError::at(&path))?;

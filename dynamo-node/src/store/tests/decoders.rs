@@ -25,7 +25,7 @@ fn decode_everything(bytes: &[u8]) {
     _ = layout::parse_row_key(bytes);
     _ = layout::split_owner(bytes);
     _ = Watermark::parse(&String::from_utf8_lossy(bytes));
-    _ = Contents::of(bytes, BatchId::default());
+    _ = Contents::of(bytes, BatchId::default(), None);
 }
 
 proptest! {
