@@ -432,7 +432,10 @@ fn parse_manifest(path: &Path, text: &str) -> Result<Manifest, Problem> {
     {
         return Err(Problem::refused(format!("{} was written by a newer dynamo-ctl", path.display())));
     }
-    serde_json::from_value(value).map_err(|error| corrupt(path, error))
+    let manifest: Manifest = serde_json::from_value(value).map_err(|error| corrupt(path, error))?;
+    let keys = manifest.slices().map(|slice| slice.keys).try_fold(0, u64::checked_add);
+    let bytes = manifest.layers().map(|layer| layer.bytes).try_fold(0, u64::checked_add);
+    keys.and(bytes).map(|_| manifest).ok_or_else(|| corrupt(path, "its totals are out of range"))
 }
 
 /// A writer that hashes the bytes written through it.
@@ -488,5 +491,31 @@ impl LayerWriter {
         let bytes = file.size()?;
         self.storage.put(&file_of(&hash), file)?;
         Ok(Some(Layer { hash, bytes, checksum: Some(packed.finalize().to_string()) }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_manifest_whose_totals_overflow_is_corrupt() {
+        let error = |keys: u64, bytes: u64| {
+            let slice = serde_json::json!({ "keys": keys, "layers": [{ "hash": "ab", "bytes": bytes }] });
+            let manifest = serde_json::json!({
+                "format": 1, "id": "id", "cluster": "c", "began_ms": 1, "ended_ms": 2, "added_bytes": 3,
+                "scope": { "lineage": "ab", "buckets": [] },
+                "settings": {
+                    "r": 2, "w": 2, "strict": false, "durability": "synced", "value_bytes_max": 9, "siblings_max": 9,
+                },
+                "buckets": [{
+                    "id": "1", "settings": { "name": "b", "conflict_policy": "siblings" }, "slices": [slice, slice],
+                }],
+            });
+            let text = format!("{manifest}\n\"{}\"\n", blake3::hash(manifest.to_string().as_bytes()));
+            parse_manifest(Path::new("id.json"), &text).err().map(|problem| problem.code)
+        };
+        assert_eq!(error(1, 1), None);
+        assert_eq!([error(u64::MAX, 1), error(1, u64::MAX)], [Some("backup-damaged"); 2]);
     }
 }
