@@ -66,6 +66,8 @@ use dynamo_handouts::environment;
 use crate::app::App;
 use crate::change::Change;
 use crate::cli::Invocation;
+#[cfg(fuzzing)]
+pub use crate::command::fuzz;
 use crate::exit::Exit;
 use crate::output::{Colour, Filter, Format, Output};
 use crate::problem::{Problem, Stop};

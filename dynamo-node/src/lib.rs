@@ -43,6 +43,8 @@ mod descriptors;
 pub mod dev;
 mod failing;
 pub mod fatal;
+#[cfg(fuzzing)]
+pub mod fuzz;
 pub mod gateway;
 mod help;
 mod inbox;

@@ -1,6 +1,8 @@
 //! `delete`: replaces the versions that were read with a tombstone.
 
 mod bulk;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod list;
 mod selection;
 

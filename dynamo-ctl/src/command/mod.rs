@@ -16,6 +16,8 @@ mod deploy;
 mod doctor;
 pub(crate) mod explain;
 mod export;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod get;
 mod health;
 mod hint;

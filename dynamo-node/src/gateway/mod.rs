@@ -36,6 +36,8 @@ use tokio::task::JoinSet;
 use self::backend::Backend;
 pub use self::config::GatewayConfig;
 use self::listener::{Listener, Protocol};
+#[cfg(fuzzing)]
+pub use self::redis::fuzz;
 pub(crate) use self::tls::GatewayTls;
 use crate::context::ServerContext;
 use crate::lifecycle::Lifecycle;

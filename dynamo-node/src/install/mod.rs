@@ -1,6 +1,8 @@
 //! `dynamo-node install`: checks a bundle, writes the node's files and starts the service.
 
 mod advice;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod service;
 mod settings;
 

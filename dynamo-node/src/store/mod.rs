@@ -23,6 +23,8 @@ mod engine;
 mod error;
 pub(crate) mod files;
 mod format;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod index;
 mod open;
 mod read;

@@ -9,6 +9,8 @@ mod dates;
 mod delta;
 mod differences;
 mod folder;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod inspect;
 mod leaves;
 mod loader;

@@ -105,7 +105,7 @@ impl ClusterFile {
         Self::parse(path, stdio::text(path, FILE_BYTES_MAX).await?)
     }
 
-    fn parse(path: &Path, text: String) -> Result<Self, Problem> {
+    pub(super) fn parse(path: &Path, text: String) -> Result<Self, Problem> {
         let source = Source { path: path.to_owned(), text };
         let contents: Contents = toml::from_str(&source.text).map_err(|error| {
             source.error_at(error.span().map_or(0, |span| span.start), error.message().trim())

@@ -15,6 +15,8 @@ mod declared;
 mod difference;
 pub(super) mod export;
 mod file;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod listeners;
 pub(super) mod prepare;
 mod ring_change;

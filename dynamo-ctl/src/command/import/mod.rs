@@ -22,6 +22,8 @@ use tokio::time::{interval, sleep_until};
 
 use self::apply::{ImportLine, ImportOptions, LineResult};
 use self::batches::Batches;
+#[cfg(fuzzing)]
+pub use self::input::fuzz;
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, RawRecord};
 use self::policy::{Policy, PolicyArgs};
 use self::redis::RedisArgs;

@@ -30,6 +30,8 @@ mod error;
 mod eval;
 mod exec;
 mod expiry;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod info;
 mod inline;
 mod keyspace;

@@ -2,6 +2,8 @@
 //! read does not delay Ctrl-C.
 
 mod cells;
+#[cfg(fuzzing)]
+pub mod fuzz;
 mod kind;
 mod table;
 mod unpack;

@@ -1,0 +1,13 @@
+//! The private parsers, for the targets in `shared/fuzz`.
+
+use dynamo_core::message::Envelope;
+use shared::wire::Protocol;
+
+pub use crate::gateway::fuzz as redis;
+pub use crate::install::fuzz as install;
+pub use crate::store::fuzz as store;
+
+/// The envelopes of a bundle of peer messages, up to the first error.
+pub fn envelopes(protocol: Protocol, payload: &[u8]) -> Vec<Envelope> {
+    crate::bundle::read(protocol, payload).flatten().collect()
+}
