@@ -7,9 +7,6 @@ use super::scan::ScanRange;
 use crate::store::StoreState;
 use crate::store::format::layout::{self, Space};
 
-/// More would push other blocks out of the cache before it is used.
-const RANGE_BYTES_MAX: usize = 8 << 20;
-
 /// What an operation will read.
 pub(crate) enum Prefetch {
     /// The objects and hints of these rows.
@@ -17,7 +14,8 @@ pub(crate) enum Prefetch {
     Objects {
         range: TokenRange,
         after: Option<Row>,
-        limit: usize,
+        /// Rows and bytes.
+        limits: (usize, usize),
     },
 }
 
@@ -43,7 +41,7 @@ impl StoreState {
                     self.hint_keys(row).for_each(|key| self.engine.prefetch(Space::Hints, &key));
                 }
             }
-            Prefetch::Objects { range, after, limit } => {
+            Prefetch::Objects { range, after, limits: (limit, bytes_max) } => {
                 let Some(keys) = ScanRange::objects(range.first, range.last, after.as_ref()).keys() else {
                     return;
                 };
@@ -56,7 +54,7 @@ impl StoreState {
                     .map_while(Result::ok)
                 {
                     bytes += value.len();
-                    if bytes >= RANGE_BYTES_MAX {
+                    if bytes >= *bytes_max {
                         break;
                     }
                 }

@@ -40,7 +40,7 @@ impl StoreState {
         let (partitions, (&partition, recount)) = (usage.partitions?, usage.recounts.first_key_value()?);
         let range =
             TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) };
-        Some(Prefetch::Objects { range, after: recount.cursor.clone(), limit: RECOUNT_PAGE.0 })
+        Some(Prefetch::Objects { range, after: recount.cursor.clone(), limits: RECOUNT_PAGE })
     }
 
     fn recount_page(&self, shard: usize) -> Option<()> {

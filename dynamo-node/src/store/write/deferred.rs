@@ -22,6 +22,9 @@ use super::task::Task;
 use crate::store::StoreState;
 use crate::store::read::prefetch::Prefetch;
 
+/// The most to prefetch of a range. More would push other blocks out of the cache before it is used.
+const RANGE_BYTES_MAX: usize = 8 << 20;
+
 pub(crate) struct Deferred {
     readers: Readers,
     /// In the order of submission.
@@ -180,7 +183,11 @@ fn cold_reads(state: &StoreState, task: &Task) -> Option<Prefetch> {
         (!cold.is_empty()).then_some(Prefetch::Rows(cold))
     };
     let objects = |range, after: Option<&Row>, limit| {
-        may_read_disk(state).then(|| Prefetch::Objects { range, after: after.cloned(), limit })
+        may_read_disk(state).then(|| Prefetch::Objects {
+            range,
+            after: after.cloned(),
+            limits: (limit, RANGE_BYTES_MAX),
+        })
     };
     match task {
         Task::Run(_, op) => rows(&mut std::iter::once(&op.row)),

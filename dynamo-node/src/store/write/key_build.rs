@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use byteview::ByteView;
 use dynamo_core::record::Summary;
+use dynamo_core::store::TokenRange;
 use shared::token::Token;
 
 use super::queue::TaskQueue;
@@ -19,9 +20,10 @@ use crate::store::engine::blocks::Suspect;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, SEGMENTS, Space};
 use crate::store::index::keys::{Build, progress};
+use crate::store::read::prefetch::Prefetch;
 use crate::store::read::scan::ScanRange;
 
-/// Rows and bytes. The shard's writes wait for this page.
+/// Rows and bytes. The shard's writes wait for this page, so it is read into the cache first.
 const PAGE: (usize, usize) = (256, 256 << 10);
 
 /// The pause after a step, as a multiple of its duration.
@@ -49,9 +51,18 @@ pub(crate) fn work(state: &StoreState, queues: &[Arc<TaskQueue>], closing: &Rece
 
 /// Runs one step, if one is due. Returns whether it made progress.
 pub(crate) fn step(state: &StoreState, queues: &[Arc<TaskQueue>]) -> bool {
-    let shard = state.shard_of_build(&state.keys.build());
+    let build = state.keys.build().clone();
+    let shard = state.shard_of_build(&build);
     let may_write = state.keys.is_maintained(state.directory.protocol()) && state.disk_refusal().is_none();
     let Some(queue) = shard.and_then(|shard| queues.get(shard)).filter(|_| may_write) else { return false };
+    match build {
+        Build::Clear(after) => drop(state.clear_page(after.as_ref())),
+        Build::Fill(first) => {
+            let range = TokenRange { first, last: Token(u128::MAX) };
+            state.prefetch(&Prefetch::Objects { range, after: None, limits: PAGE });
+        }
+        Build::Done => {}
+    }
     let (done, is_done) = channel();
     queue.add(vec![Task::BuildKeys(done)]);
     // A shard that has ended never answers.
