@@ -60,6 +60,19 @@ pub struct Backup {
     persisted: Option<PersistentState>,
 }
 
+/// Extra latency of one kind of operation. Those that are waiting complete when it ends.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Lag {
+    pub(crate) by_us: u64,
+    pub(crate) until_us: u64,
+}
+
+impl Lag {
+    pub(crate) fn at(self, now_us: u64) -> u64 {
+        self.by_us.min(self.until_us.saturating_sub(now_us))
+    }
+}
+
 /// One node's disk.
 #[derive(Debug)]
 pub struct Disk {
@@ -76,6 +89,9 @@ pub struct Disk {
     pub minters: Minters,
     /// The latency multiplier, normally 1.
     pub slowness: u64,
+    pub(crate) read_lag: Lag,
+    pub(crate) merge_lag: Lag,
+    pub(crate) sync_lag: Lag,
     /// How long it takes to write a record, in microseconds.
     pub record_us: u64,
     pub is_full: bool,
@@ -162,6 +178,9 @@ impl Disk {
             is_known_copy: false,
             minters: Minters::new(),
             slowness: 1,
+            read_lag: Lag::default(),
+            merge_lag: Lag::default(),
+            sync_lag: Lag::default(),
             record_us: 0,
             is_full: false,
             was_full: false,
@@ -180,6 +199,7 @@ impl Disk {
         let lane = self.lanes.get_mut(at).expect("a lane for every remainder");
         lane.waiting.push_back((ticket, task));
         lane.free_at_us = lane.free_at_us.max(now_us) + delay_us;
+        lane.free_at_us += self.merge_lag.at(lane.free_at_us);
         (at, lane.free_at_us)
     }
 

@@ -24,6 +24,10 @@ pub(crate) enum Local {
     Wake,
     /// The simulator polls the node's status and counters.
     Poll,
+    /// The streams to this machine may send more.
+    Pump(usize),
+    /// The round-trip times of the streams are sampled.
+    Measure,
     /// The next operation of a lane is run.
     Lane(usize),
     /// A read is answered.
@@ -75,6 +79,10 @@ pub enum Alarm {
     TypedBurst,
     /// Wakes a racing client.
     Race(u64),
+    /// A gateway sends or retries this command.
+    Gateway(usize),
+    /// A symptom of a gray failure begins or ends.
+    Symptoms,
     /// A partition is being purged or moved, which is a good moment for a burst.
     Aim(PartitionId),
     /// A rolling upgrade takes its next step.

@@ -12,6 +12,7 @@
 //! | [`conditional`] | clients of conditional writes |
 //! | [`typed`] | clients of counters, sets and maps |
 //! | [`races`] | clients that mix all kinds of writes on a healthy cluster |
+//! | [`gateway`], [`gray`] | clients whose latency is checked, and one impaired node |
 //! | [`administrators`] | concurrent ring changes |
 //! | [`check`] | safety checks on the history |
 //! | [`registry`], [`disk_checks`], [`observer`] | observation of metadata, disks and messages |
@@ -34,6 +35,8 @@ pub mod disk;
 pub mod disk_checks;
 mod event;
 pub mod fault;
+pub mod gateway;
+pub mod gray;
 pub mod history;
 pub mod links;
 pub mod machine;

@@ -1,5 +1,6 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
 
+mod gray;
 mod overload;
 mod races;
 mod replication;
@@ -34,6 +35,8 @@ pub struct Options {
     pub races: Option<crate::races::Profile>,
     /// Steady load and one overload. It replaces all other clients, faults and administrators.
     pub overload: Option<Overload>,
+    /// Steady load and one impaired node. It replaces all other faults and administrators.
+    pub gray: Option<crate::gray::Profile>,
     /// The enabled fault classes.
     pub classes: Vec<Class>,
     /// The maximum number of faults per class.
@@ -225,6 +228,7 @@ impl Options {
             typed: None,
             races: None,
             overload: None,
+            gray: None,
             classes,
             often: 4,
             admin_workload,
@@ -262,7 +266,7 @@ impl Options {
     pub fn rougher(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x0709_4e55);
         self.is_rough = true;
-        if self.overload.is_some() {
+        if self.overload.is_some() || self.gray.is_some() {
             return self;
         }
         if let Some(profile) = &mut self.races {

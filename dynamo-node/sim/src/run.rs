@@ -4,6 +4,7 @@
 
 mod absence;
 mod conditional;
+mod gray;
 mod idle;
 mod listing;
 mod overload;
@@ -28,6 +29,7 @@ use crate::coverage::Coverage;
 use crate::disk_checks::{differences, pending_purge, written};
 use crate::event::Alarm;
 use crate::fault::{Class, Fault, FaultScope, Schedule, heal};
+use crate::gateway::Gateways;
 use crate::history::TestKey;
 use crate::network::Side;
 use crate::options::Options;
@@ -74,6 +76,17 @@ impl fmt::Display for Report {
             return Ok(());
         }
         self.violations.iter().try_for_each(|violation| write!(f, "\nVIOLATION {violation}"))?;
+        if let Some(profile) = &options.gray {
+            let setup = &options.setup;
+            let zones = if setup.zones == 0 { setup.nodes } else { setup.zones };
+            write!(
+                f,
+                "\nnodes {}, zones {zones}, shards {}, {profile}",
+                setup.nodes,
+                setup.config.shards.get()
+            )?;
+            return write!(f, "\nreplay: dynamo-sim --seed {} --gray --trace", options.seed);
+        }
         let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
         let rough = if options.is_rough { " --rough" } else { "" };
         let focus = if options.is_focused { " --conditional" } else { "" };
@@ -103,6 +116,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         conditional: options.conditional.as_ref().map(Clients::new).unwrap_or_default(),
         typed: options.typed.as_ref().map(crate::typed::Clients::new).unwrap_or_default(),
         races: crate::races::Clients::default(),
+        gateways: Gateways::default(),
         scanner: Scanner::default(),
         administrators,
         schedule,
@@ -135,6 +149,7 @@ struct Run {
     conditional: Clients,
     typed: crate::typed::Clients,
     races: crate::races::Clients,
+    gateways: Gateways,
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
@@ -152,6 +167,9 @@ impl Run {
     fn play(&mut self) -> Result<(), Violation> {
         if let Some(profile) = self.options.races.clone() {
             return self.play_races(&profile);
+        }
+        if let Some(profile) = self.options.gray.clone() {
+            return self.play_gray(&profile);
         }
         if let Some(overload) = self.options.overload {
             return self.play_overload(overload);
@@ -194,6 +212,15 @@ impl Run {
         self.world.collect_counters();
         self.check_histories();
         Ok(())
+    }
+
+    /// Starts all nodes, with clocks that are off by up to this much.
+    fn start_with_skew(&mut self, skew_ms: u64) {
+        for machine in 0..self.world.machines.len() {
+            let drawn_ms = self.world.rng.between(0, 2 * skew_ms);
+            self.world.jump_clock(machine, drawn_ms.cast_signed() - skew_ms.cast_signed());
+            self.world.start(machine);
+        }
     }
 
     fn run_fault_phase(&mut self) -> Result<(), Violation> {
@@ -260,6 +287,7 @@ impl Run {
                 self.commands.on_reply(world, call, &reply);
                 self.conditional.on_reply(world, call, &reply);
                 self.typed.on_reply(world, call, &reply);
+                self.gateways.on_reply(world, call, &reply);
                 self.races.on_reply(world, call, &reply);
                 self.workload.on_reply(world, call, *reply);
             }
@@ -329,6 +357,8 @@ impl Run {
             Alarm::Burst(key) if !self.is_over => self.burst(key),
             Alarm::Typed(alarm) => self.typed.alarm(&mut self.world, alarm),
             Alarm::Race(alarm) => self.races.alarm(&mut self.world, alarm),
+            Alarm::Gateway(number) => self.gateways.attempt(&mut self.world, number),
+            Alarm::Symptoms => self.options.gray.iter().for_each(|profile| profile.apply(&mut self.world)),
             Alarm::TypedBurst if !self.is_over => self.typed_burst(),
             Alarm::Aim(partition) if !self.is_over => {
                 self.aim_at(partition);

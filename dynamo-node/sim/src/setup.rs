@@ -72,6 +72,8 @@ pub struct Setup {
     pub learns_addresses: bool,
     /// Whether clients send updates. The cluster then has a linearizable bucket, if its protocol allows one.
     pub has_updates: bool,
+    /// Whether connections are ordered, reliable streams. Of the network's rules, only cuts then apply.
+    pub has_streams: bool,
 }
 
 impl Setup {
@@ -97,6 +99,7 @@ impl Setup {
             protocol: Protocol::NEWEST,
             learns_addresses: false,
             has_updates: false,
+            has_streams: false,
         }
     }
 

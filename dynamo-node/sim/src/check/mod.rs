@@ -6,6 +6,7 @@
 pub mod catch_up;
 mod checker;
 pub(crate) mod conditional;
+pub(crate) mod gray;
 pub mod linearizable;
 mod past;
 pub(crate) mod sequential;
@@ -120,8 +121,18 @@ pub enum Check {
     /// A ring change completes once all members are up.
     RingRests,
     /// During a burst, writes succeed or are refused at once, and small requests are not delayed. Service is normal soon
-    /// after it, and soon after one disk becomes slow.
+    /// after it, and soon after one disk becomes slow. A node that has healed coordinates again.
     Recovery,
+    /// Beside one impaired node, no get or put fails, and 99.9% take at most 300 ms.
+    PlainLatency,
+    /// The same for updates, from 5 s after the fault began.
+    UpdateLatency,
+    /// No coordinator starts a write after its request's deadline.
+    Deadline,
+    /// A write never replaces one that began after its deadline.
+    Undone,
+    /// Coordination does not keep moving to and from an impaired node.
+    Flapping,
     /// A node honours its contract with the runtime, such as sending valid messages and not busy-looping.
     Conduct,
 }

@@ -29,11 +29,7 @@ fn author() -> Author {
 
 impl Run {
     pub(super) fn play_races(&mut self, profile: &Profile) -> Result<(), Violation> {
-        for machine in 0..self.world.machines.len() {
-            let drawn_ms = self.world.rng.between(0, 2 * profile.skew_ms);
-            self.world.jump_clock(machine, drawn_ms.cast_signed() - profile.skew_ms.cast_signed());
-            self.world.start(machine);
-        }
+        self.start_with_skew(profile.skew_ms);
         self.pause(3_000_000)?;
         self.races = Clients::new(&mut self.world, profile);
         self.race_for(300_000)?;

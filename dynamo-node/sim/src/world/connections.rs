@@ -4,7 +4,7 @@ use dynamo_core::input::Input;
 use shared::id::NodeId;
 
 use super::World;
-use crate::event::Event;
+use crate::event::{Event, Local};
 use crate::links::{Incarnations, LinkChange, Pair};
 
 impl World {
@@ -26,7 +26,9 @@ impl World {
 
     pub(super) fn possible(&self, Pair { low, high }: Pair) -> Option<Incarnations> {
         let (one, other) = (self.machine(low), self.machine(high));
-        let is_cut = self.network.is_cut(low, high) || self.network.is_cut(high, low);
+        let is_cut = self.network.is_cut(low, high)
+            || self.network.is_cut(high, low)
+            || self.streams.impairment(low, high).is_closed;
         (one.is_running() && other.is_running() && !is_cut).then_some((one.incarnation, other.incarnation))
     }
 
@@ -62,9 +64,17 @@ impl World {
         for (at, incarnation, other) in
             [(pair.low, incarnations.0, pair.high), (pair.high, incarnations.1, pair.low)]
         {
+            if is_lost {
+                self.reset_streams(at, other);
+            }
             if self.machine(at).incarnation == incarnation && (self.knows_address(at, other) || is_lost) {
                 let input = input(self.machine(other).me.node);
-                self.handle_input(at, input);
+                if self.setup.has_streams {
+                    // A paused node learns of it when it resumes.
+                    self.local(at, incarnation, Local::Ask(Box::new(input)));
+                } else {
+                    self.handle_input(at, input);
+                }
             }
         }
     }

@@ -47,6 +47,7 @@ impl World {
         }
         self.observer.on_proposal(&envelope, &mut self.coverage);
         Observer::on_send(&envelope, &mut self.coverage);
+        self.coordination.on_send(self.now_us, to, &envelope.body);
         self.mutate(from, &mut envelope);
         self.check_progress_report(from, &envelope.body);
         self.transmit(from, to, envelope);
@@ -72,6 +73,9 @@ impl World {
         let Ok(bytes) = encode_for(protocol, &envelope) else {
             return self.coverage.count("message that an older release cannot read");
         };
+        if self.setup.has_streams {
+            return self.enqueue(from, to, &envelope.body, (protocol, bytes));
+        }
         // An update must be safe however late it arrives.
         let is_update = matches!(&envelope.body, Body::Forward { request, .. } if matches!(request.verb, Verb::Update(_)));
         let latest_us = match envelope.body {

@@ -64,6 +64,8 @@ impl World {
             Local::Ask(input) => self.handle_input(position, *input),
             Local::Wake => self.wake(position),
             Local::Poll => self.poll(position),
+            Local::Pump(to) => self.pump(position, to),
+            Local::Measure => self.measure_distances(position),
             Local::Lane(lane) => self.run_lane(position, lane),
             Local::Read(ticket, query) => {
                 let input = match self.machine(position).disk.read(ticket, &query) {
@@ -118,7 +120,9 @@ impl World {
     pub(super) fn handle_input(&mut self, position: usize, input: Input) {
         let now_us = self.now_us;
         Observer::on_input(&input, &mut self.coverage);
-        if let Input::Connected(peer) = input {
+        if let Input::Connected(peer) = input
+            && !self.setup.has_streams
+        {
             self.report_round_trip(position, peer);
         }
         self.trace.line(now_us, Some(position), || format!("<- {}", trace_format::of_input(&input)));

@@ -51,6 +51,9 @@ impl World {
         let incarnation = machine.incarnation;
         self.schedule_event(position, incarnation, POLL_US, Local::Poll);
         self.trace.line(now_us, Some(position), || "starts".to_owned());
+        if self.setup.has_streams {
+            self.schedule_event(position, incarnation, 0, Local::Measure);
+        }
         self.note_start(position);
         self.execute_effects(position, effects);
         self.arm_timer(position);

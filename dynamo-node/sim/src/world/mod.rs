@@ -7,8 +7,10 @@ mod addressing;
 mod catch_up;
 mod connections;
 mod consensus;
+mod coordination;
 mod delivery;
 mod dispatch;
+mod distance;
 mod exemptions;
 mod expiry;
 mod joins;
@@ -19,11 +21,13 @@ mod replication;
 mod ring_checks;
 mod status_checks;
 mod storage;
+mod streams;
 mod zones;
 
 pub(crate) use addressing::AddressBook;
 pub(crate) use catch_up::Snapshot;
 pub(crate) use quorums::{Access, quorum_of};
+pub(crate) use streams::Impairment;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -95,6 +99,8 @@ pub struct World {
     /// When each link finishes sending its queued records, by sender and receiver.
     busy_until_us: BTreeMap<(usize, usize), u64>,
     pub(crate) lanes: lanes::Lanes,
+    streams: streams::Streams,
+    pub(crate) coordination: coordination::Coordination,
     /// The latency of each open call from another zone, in microseconds.
     far_calls: BTreeMap<CallId, u64>,
     /// The source of all randomness.
@@ -190,6 +196,8 @@ impl World {
             bytes_sent: 0,
             busy_until_us: BTreeMap::new(),
             lanes: lanes::Lanes::default(),
+            streams: streams::Streams::default(),
+            coordination: coordination::Coordination::default(),
             far_calls: BTreeMap::new(),
             rng,
             machines,
@@ -271,6 +279,17 @@ impl World {
         self.ask_in(0, machine, question)
     }
 
+    /// [`Self::ask`] by the node's own gateway.
+    pub(crate) fn ask_in_process(
+        &mut self,
+        machine: usize,
+        question: impl FnOnce(CallId) -> Input,
+    ) -> CallId {
+        let call = self.next_call();
+        self.local(machine, self.machine(machine).incarnation, Local::Ask(Box::new(question(call))));
+        call
+    }
+
     fn ask_in(&mut self, latency_us: u64, machine: usize, question: impl FnOnce(CallId) -> Input) -> CallId {
         let call = self.next_call();
         let delay_us = latency_us + self.rng.between(50, 800);
@@ -295,6 +314,16 @@ impl World {
     /// The index of a node's machine.
     pub fn position_of(&self, node: NodeId) -> Option<usize> {
         self.machines.iter().position(|machine| machine.me.node == node)
+    }
+
+    /// The machines that own a row, in order.
+    pub(crate) fn owners_of(&self, row: &Row) -> impl Iterator<Item = usize> {
+        let state = self.current_state();
+        state
+            .ring
+            .owners(state.partitions.of(row.token()))
+            .iter()
+            .filter_map(|&owner| self.position_of(owner))
     }
 
     fn deliver_at(

@@ -26,6 +26,7 @@ impl World {
                 {
                     self.coverage.count("key written again after a purge");
                 }
+                self.coordination.on_store(self.now_us, position, &op);
                 self.observer.on_store(position, ticket, &op, &mut self.coverage);
                 if let Some(mutant) = self.mutant {
                     mutant::storing(mutant, &mut op);
@@ -73,7 +74,8 @@ impl World {
     fn read_soon(&mut self, position: usize, ticket: Ticket, query: StoreQuery) {
         let Self { machines, rng, .. } = self;
         let Some(machine) = machines.get_mut(position) else { return };
-        let (incarnation, in_us) = (machine.incarnation, machine.disk.read_us(rng));
+        let (incarnation, in_us) =
+            (machine.incarnation, machine.disk.read_us(rng) + machine.disk.read_lag.at(self.now_us));
         self.schedule_event(position, incarnation, in_us, Local::Read(ticket, Box::new(query)));
     }
 
@@ -259,6 +261,7 @@ impl World {
         let incarnation = machine.incarnation;
         let (reached, wants_sync) = machine.disk.written();
         if wants_sync {
+            let sync_us = sync_us + self.machine(position).disk.sync_lag.at(self.now_us);
             self.schedule_event(position, incarnation, sync_us, Local::Synced);
         } else {
             self.schedule_event(position, incarnation, 700_000, Local::Flush);

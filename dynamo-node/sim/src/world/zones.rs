@@ -10,7 +10,7 @@ use crate::event::Local;
 use crate::network::{NetworkFault, Rule, RuleId, Side};
 
 /// The round trip within a zone, in microseconds.
-const LAN_ROUND_TRIP_US: u64 = 200;
+pub(super) const LAN_ROUND_TRIP_US: u64 = 200;
 
 impl World {
     /// Cuts a zone and its clients off from the others. Returns the rules that do it.

@@ -1,0 +1,124 @@
+//! Checks the latency, deadlines and routing of requests beside an impaired node.
+
+use std::collections::BTreeMap;
+
+use super::Check;
+use crate::gateway::{Gateways, Kind, Sent, TIMEOUT_US, examples};
+use crate::gray::{ONSET_US, Profile};
+use crate::setup::LWW;
+use crate::world::World;
+
+const OBJECTIVE_US: u64 = 300_000;
+
+/// Updates that begin this soon after the fault, or are running when it begins, may wait or fail.
+const DETECTION_US: u64 = 5_000_000;
+
+/// How often a node may go back to the impaired one: every 10 s of the longest fault, and after it.
+const RETURNS_MAX: usize = 3;
+
+/// The requests that have begun, in that order.
+pub(crate) struct Observed<'a> {
+    world: &'a World,
+    profile: &'a Profile,
+    requests: Vec<&'a Sent>,
+}
+
+impl<'a> Observed<'a> {
+    pub(crate) fn new(world: &'a World, profile: &'a Profile, gateways: &'a Gateways) -> Self {
+        let mut requests: Vec<_> = gateways.sent.iter().filter(|sent| sent.at_us < world.now_us).collect();
+        requests.sort_by_key(|sent| sent.at_us);
+        Self { world, profile, requests }
+    }
+
+    pub(crate) fn violations(&self) -> Vec<(Check, String)> {
+        let found = [
+            (Check::PlainLatency, self.missed_objective(|sent| sent.kind.is_plain())),
+            (
+                Check::UpdateLatency,
+                self.missed_objective(|sent| {
+                    !sent.kind.is_plain()
+                        && !(ONSET_US - OBJECTIVE_US..ONSET_US + DETECTION_US).contains(&sent.at_us)
+                }),
+            ),
+            (Check::Deadline, self.late_write()),
+            (Check::Flapping, (0..self.world.machines.len()).find_map(|machine| self.flapping(machine))),
+        ];
+        found.into_iter().filter_map(|(check, message)| Some((check, message?))).collect()
+    }
+
+    /// A SET since this time that the impaired node did not coordinate, though it is the first owner.
+    pub(crate) fn bypass_since(&self, since_us: u64) -> Option<String> {
+        let is_coordinated = |sent: &Sent| {
+            let mut starts =
+                self.world.coordination.starts.iter().rev().take_while(|start| start.at_us >= since_us);
+            starts.any(|start| start.machine == self.profile.victim && start.request == Some(sent.id))
+        };
+        self.victims_writes()
+            .find(|sent| {
+                sent.at_us >= since_us
+                    && sent.kind == Kind::Set
+                    && sent.result.is_some()
+                    && !is_coordinated(sent)
+            })
+            .map(|sent| sent.describe(self.world, ONSET_US))
+    }
+
+    fn missed_objective(&self, counts: fn(&Sent) -> bool) -> Option<String> {
+        let counted = || self.requests.iter().copied().filter(|sent| counts(sent));
+        let (slow, failed): (Vec<_>, Vec<_>) =
+            counted().filter(|sent| !sent.is_served_within(OBJECTIVE_US)).partition(|sent| sent.is_served());
+        // Healthy periods earn no allowance.
+        let total = counted().filter(|sent| (ONSET_US..self.profile.healed_us).contains(&sent.at_us)).count();
+        (!failed.is_empty() || slow.len() > total / 1_000).then(|| {
+            let lines = [&failed, &slow].map(|requests| examples(requests, self.world, ONSET_US)).concat();
+            format!("{} failed and {} slow of {total}{lines}", failed.len(), slow.len())
+        })
+    }
+
+    fn late_write(&self) -> Option<String> {
+        let mut writes = BTreeMap::<_, Vec<&Sent>>::new();
+        for sent in self.requests.iter().filter(|sent| sent.kind != Kind::Get) {
+            writes.entry(&sent.row).or_default().push(sent);
+        }
+        self.world.coordination.starts.iter().find_map(|start| {
+            // Without an id, the key's latest write has the latest deadline that could apply.
+            let earlier =
+                || writes.get(&start.row).into_iter().flatten().filter(|sent| sent.at_us <= start.at_us);
+            let sent =
+                earlier().find(|sent| Some(sent.id) == start.request).or_else(|| earlier().next_back())?;
+            let age_us = start.at_us - sent.at_us;
+            (age_us > TIMEOUT_US + self.profile.grace_us()).then(|| {
+                format!(
+                    "n{} started a write that was {} ms old: {}",
+                    start.machine + 1,
+                    age_us / 1_000,
+                    sent.describe(self.world, ONSET_US)
+                )
+            })
+        })
+    }
+
+    fn flapping(&self, machine: usize) -> Option<String> {
+        let chooses_victim = |sent: &Sent| {
+            let first = self.world.coordination.forwards(sent.id).first();
+            first.is_some_and(|&(_, to)| to == self.profile.victim)
+        };
+        let writes = self.victims_writes().filter(|sent| sent.machine == machine);
+        let mut changes: Vec<_> =
+            writes.map(|sent| (chooses_victim(sent), sent.at_us.saturating_sub(ONSET_US) / 1_000)).collect();
+        changes.dedup_by_key(|(is_chosen, _)| *is_chosen);
+        let returns: Vec<_> =
+            changes.iter().skip(1).filter_map(|&(is_chosen, ms)| is_chosen.then_some(ms)).collect();
+        (returns.len() > RETURNS_MAX)
+            .then(|| format!("n{} went back to the impaired node at {returns:?} ms", machine + 1))
+    }
+
+    /// The writes that the impaired node would coordinate if it were healthy.
+    fn victims_writes(&self) -> impl Iterator<Item = &'a Sent> {
+        self.requests.iter().copied().filter(|sent| {
+            sent.kind != Kind::Get
+                && sent.row.bucket() == LWW
+                && self.world.owners_of(&sent.row).next() == Some(self.profile.victim)
+        })
+    }
+}
