@@ -20,6 +20,7 @@ use crate::inbox::Dispatcher;
 use crate::lifecycle::Lifecycle;
 use crate::observe::backups::Backups;
 use crate::observe::usage::UsageService;
+use crate::pauses::Pauses;
 use crate::tls_state::TlsState;
 
 /// Checks whether the process would start with its current files. It blocks.
@@ -49,6 +50,7 @@ pub(crate) struct ServerContext {
     pub(crate) refused_requests: AtomicU64,
     pub(crate) is_stopping: AtomicBool,
     pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) pauses: Arc<Pauses>,
     pub(crate) auditor: Auditor,
     pub(crate) clients: Arc<Clients>,
     pub(crate) backups: Backups,
@@ -76,6 +78,7 @@ impl ServerContext {
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
             lifecycle: Arc::new(Lifecycle::new()),
+            pauses: Pauses::new(),
             backups: Backups::default(),
             configuration: watch::Sender::default(),
             start_check: OnceLock::new(),

@@ -254,6 +254,7 @@ impl Daemon {
         tokio::spawn(expiry::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
+        server.pauses.start().map_err(|error| StartError::Interrupted(error.to_string()))?;
         server.lifecycle.watch_outdated(opened.store.outdated_flag());
         server.tls.set(&credentials, gateway_tls.certificate.as_ref());
         process::prepare();
@@ -266,7 +267,7 @@ impl Daemon {
         runtime.update_readiness();
         let http = start_http(&config, &runtime).await?;
         server.metadata.send_replace(runtime.node.metadata().cloned());
-        let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?).await;
+        let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?);
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
         tokio::spawn(expiry::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {

@@ -21,6 +21,7 @@
 //! | `clients` | per-client accounting, rate limits and the slow log |
 //! | `audit` | the audit log |
 //! | `lifecycle`, `tls_state` | liveness and readiness, and the certificates in use |
+//! | `pauses` | drops client input that waited through a pause of the process |
 //! | `descriptors` | the share of the open file limit that sockets may use |
 //! | [`store`] | storage |
 //! | `failing` | operations whose last attempt failed |
@@ -53,6 +54,7 @@ mod lifecycle;
 mod logging;
 mod machine;
 pub mod observe;
+mod pauses;
 mod peers;
 pub mod pid_file;
 mod preflight;

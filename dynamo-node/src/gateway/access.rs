@@ -18,6 +18,7 @@ use shared::wire::clients::Credential;
 use super::backend::{Backend, now_ms};
 use crate::audit;
 use crate::clients::Meter;
+use crate::pauses::Epoch;
 
 /// The client on a gateway connection.
 #[derive(Debug, Clone)]
@@ -27,6 +28,8 @@ pub(super) struct Caller {
     /// Set on authentication, which exempts the connection from the limits for unauthenticated ones.
     pub(super) is_authenticated: Arc<AtomicBool>,
     pub(super) meter: Arc<Meter>,
+    /// Tasks that write for the connection must run in it.
+    pub(super) epoch: Epoch,
 }
 
 #[derive(Debug, thiserror::Error)]

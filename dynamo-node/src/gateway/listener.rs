@@ -24,9 +24,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::access::{Auth, Caller};
 use super::backend::{Backend, METER};
-use super::{GatewayTls, http, linger, redis};
+use super::{GatewayTls, backlog, http, linger, redis};
 use crate::clients::ErrorKey;
 use crate::descriptors::Budget;
+use crate::pauses::Epoch;
 
 const AUTH_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -95,6 +96,8 @@ pub(super) struct Listener {
     pub(super) protocol: Protocol,
     pub(super) backend: Arc<Backend>,
     pub(super) tls: watch::Receiver<GatewayTls>,
+    /// No connection in the backlog is older than this.
+    pub(super) epoch: Epoch,
 }
 
 /// The tasks of one port.
@@ -152,7 +155,7 @@ impl Connections {
 
 impl Listener {
     /// Returns when the node is stopping and all connections have closed.
-    pub(super) async fn accept(self, socket: TcpListener) {
+    pub(super) async fn accept(mut self, socket: TcpListener) {
         let (clients, mut connections) = (self.backend.clients(), Connections::default());
         clients.listens_on(self.protocol.port());
         let mut closing = pin!(self.backend.lifecycle().closing());
@@ -161,6 +164,16 @@ impl Listener {
             let accepted = tokio::select! {
                 biased;
                 () = &mut closing => break,
+                () = self.epoch.ended() => {
+                    let next = self.backend.server.pauses.epoch();
+                    match backlog::discard(&socket).await {
+                        Ok(()) => {
+                            self.epoch = next;
+                            continue;
+                        }
+                        Err(error) => Err(error),
+                    }
+                }
                 accepted = socket.accept() => accepted,
             };
             match accepted {
@@ -251,7 +264,8 @@ impl Listener {
         from: SocketAddr,
         is_authenticated: Arc<AtomicBool>,
     ) {
-        let mut serving = Box::pin(self.serve(stream, from, Arc::clone(&is_authenticated)));
+        let serving = self.epoch.clone().run(self.serve(stream, from, Arc::clone(&is_authenticated)));
+        let mut serving = pin!(serving.map(|served| served.unwrap_or(Ok(()))));
         let result = match timeout(AUTH_TIMEOUT, &mut serving).await {
             Ok(result) => result,
             Err(_) if is_authenticated.load(Relaxed) => serving.await,
@@ -305,8 +319,10 @@ impl Listener {
         if let Auth::Certificate { identity, .. } = &auth {
             meter.identify_certificate(&identity.name);
         }
-        let (backend, caller) =
-            (Arc::clone(&self.backend), Caller { from, auth, is_authenticated, meter: Arc::clone(&meter) });
+        let (backend, caller) = (
+            Arc::clone(&self.backend),
+            Caller { from, auth, is_authenticated, meter: Arc::clone(&meter), epoch: self.epoch.clone() },
+        );
         let served = match self.protocol {
             Protocol::Http => {
                 METER.scope(Arc::clone(&meter), http::serve(&mut stream, backend, caller)).await

@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `config` | the `[gateway]` table |
-//! | `listener`, `tls` | accept, limit and close connections |
+//! | `listener`, `backlog`, `tls` | accept, limit and close connections |
 //! | `linger` | closes a connection without losing the last reply |
 //! | `memory`, `stats` | the budget that all connections share, and counters for INFO |
 //! | `access` | authentication and authorisation |
@@ -13,6 +13,7 @@
 
 mod access;
 mod backend;
+mod backlog;
 mod config;
 mod endpoints;
 mod http;
@@ -29,7 +30,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -56,7 +56,7 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     /// Opens the ports that are configured. An error names the address.
-    pub(crate) async fn start(
+    pub(crate) fn start(
         config: &GatewayConfig,
         tls: GatewayTls,
         server: &Arc<ServerContext>,
@@ -74,11 +74,16 @@ impl Gateway {
             [(config.http_listen, Protocol::Http), (config.redis_listen, Protocol::Redis)]
         {
             let Some(address) = address else { continue };
-            match TcpListener::bind(address).await {
+            let epoch = server.pauses.epoch();
+            match backlog::listen(address) {
                 Ok(socket) => {
                     tracing::info!(address = %socket.local_addr().unwrap_or(address), ?protocol, "gateway listening");
-                    let listener =
-                        Listener { protocol, backend: Arc::clone(&backend), tls: gateway.tls.subscribe() };
+                    let listener = Listener {
+                        protocol,
+                        backend: Arc::clone(&backend),
+                        tls: gateway.tls.subscribe(),
+                        epoch,
+                    };
                     gateway.listeners.spawn(listener.accept(socket));
                 }
                 Err(error) if config.optional => {

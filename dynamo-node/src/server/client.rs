@@ -16,6 +16,7 @@ use super::batch;
 use crate::clients::{ErrorKey, Operation};
 use crate::context::ServerContext;
 use crate::inbox::{ClientCall, Intake, ReplyTo, send_response};
+use crate::pauses;
 
 /// Passes requests to the shards until the connection closes.
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
@@ -26,6 +27,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let (mut received, mut is_open) = (Vec::new(), true);
     while is_open && connection.take_incoming(&mut received).await {
         let (mut requests, arrived, mut bytes) = (Vec::with_capacity(received.len()), Instant::now(), 0);
+        pauses::checkpoint().await;
         for incoming in received.drain(..) {
             let Some((payload, responder)) = server.expect_request(connection, incoming) else {
                 is_open = false;

@@ -9,12 +9,19 @@ pub(crate) mod rejections;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
-use dynamo_transport::{Accepted, Counters, Endpoint};
+use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming};
 use shared::wire::Plane;
+use tokio::task::unconstrained;
+use tokio::time::timeout;
 
 use crate::context::ServerContext;
 use crate::control;
+use crate::pauses::Epoch;
+
+/// How long a connection refuses requests after a pause, before it closes. Clients retry for longer.
+const REFUSE_FOR: Duration = Duration::from_millis(100);
 
 /// The total number of connections that the transport has rejected.
 pub(crate) fn refused_connections(counters: &Counters) -> u64 {
@@ -38,21 +45,48 @@ pub(crate) async fn accept(endpoint: Endpoint, server: Arc<ServerContext>) {
 }
 
 async fn accept_connections(endpoint: Endpoint, server: Arc<ServerContext>) {
-    while let Some(Accepted { identity, plane, remote_addr, connection }) = endpoint.accept().await {
-        tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connection accepted");
-        let server = Arc::clone(&server);
-        tokio::spawn(async move {
-            match plane {
-                Plane::Peer => peer::serve(&connection, &server).await,
-                Plane::Client => client::serve(&connection, &server).await,
-                // A peer keeps an idle connection for usage queries, which would hold the port of a dropped daemon.
-                Plane::Look => tokio::select! {
-                    () = control::serve(&connection, &server, plane) => {}
-                    true = was_aborted(&server) => {}
-                },
-                Plane::Admin => control::serve(&connection, &server, plane).await,
+    let mut epoch = server.pauses.epoch();
+    loop {
+        tokio::select! {
+            // Connections that were queued during a pause belong to the old epoch.
+            biased;
+            accepted = unconstrained(endpoint.accept()) => {
+                let Some(accepted) = accepted else { return };
+                tokio::spawn(serve(accepted, Arc::clone(&server), epoch.clone()));
             }
-        });
+            () = epoch.ended() => epoch = server.pauses.epoch(),
+        }
+    }
+}
+
+async fn serve(accepted: Accepted, server: Arc<ServerContext>, epoch: Epoch) {
+    let Accepted { identity, plane, remote_addr, connection } = accepted;
+    tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connection accepted");
+    let served = match plane {
+        Plane::Peer => return peer::serve(&connection, &server).await,
+        // A peer keeps an idle connection for usage queries, which would hold the port of a dropped daemon.
+        Plane::Look => tokio::select! {
+            () = control::serve(&connection, &server, plane) => return,
+            true = was_aborted(&server) => return,
+        },
+        Plane::Client => epoch.run(client::serve(&connection, &server)).await,
+        Plane::Admin => epoch.run(control::serve(&connection, &server, plane)).await,
+    };
+    if served.is_none() {
+        _ = timeout(REFUSE_FOR, refuse_all(&connection)).await;
+        connection.close("the node was paused");
+    }
+}
+
+/// Unlike a closed connection, a refusal tells a client that is still waiting that it can repeat its request.
+async fn refuse_all(connection: &Connection) {
+    let mut received = Vec::new();
+    while connection.take_incoming(&mut received).await {
+        for incoming in received.drain(..) {
+            if let Incoming::Ask { responder, .. } = incoming {
+                responder.refuse("the node was paused, and did not run the request; try again");
+            }
+        }
     }
 }
 

@@ -15,6 +15,7 @@ mod log;
 mod many_cores;
 #[cfg(target_os = "linux")]
 mod memory;
+mod pause;
 mod restart;
 mod roles;
 mod seeds;

@@ -90,11 +90,11 @@ pub(super) async fn process_lines(
     // Read before starting the response, or a client that waits for `100 Continue` never sends the body.
     let first = body.line(line_bytes_max(&call)).await?;
     let (mut output, response) = Lines::open(&call.backend.memory.buffers);
-    tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
+    tokio::spawn(call.caller.epoch.clone().run(METER.scope(Arc::clone(&call.caller.meter), async move {
         let call = Arc::new(call);
         let result = process_body(&call, access, first, body, &mut output).await;
         end(&call, output, result).await;
-    }));
+    })));
     Ok(response)
 }
 

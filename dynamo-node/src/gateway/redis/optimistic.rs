@@ -71,6 +71,8 @@ struct QueueId {
     bucket: BucketId,
     key: Key,
     credential: Credential,
+    /// A pause ends the queue along with the connections of its jobs.
+    epoch: u64,
 }
 
 /// The queues that have a running task.
@@ -144,26 +146,31 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
     }
     let bucket = database.bucket_to_write().await?;
     let (reply, replied) = oneshot::channel();
-    let id = QueueId { bucket: bucket.id, key: key.clone(), credential };
+    let id = QueueId { bucket: bucket.id, key: key.clone(), credential, epoch: database.caller.epoch.number };
     let start = || {
-        tokio::spawn(serve(Arc::clone(backend), bucket, id.clone()));
+        let (backend, id, epoch) = (Arc::clone(backend), id.clone(), database.caller.epoch.clone());
+        tokio::spawn(async move {
+            if epoch.run(serve(&backend, bucket, &id)).await.is_none() {
+                backend.scripts.queues.lock().remove(&id);
+            }
+        });
         Waiting::new()
     };
     backend.scripts.queues.lock().entry(id.clone()).or_insert_with(start).push_back((job, reply));
     replied.await.map_err(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 })?
 }
 
-async fn serve(backend: Arc<Backend>, bucket: Bucket, id: QueueId) {
-    while let Some(batch) = backend.scripts.queues.next_batch(&id) {
+async fn serve(backend: &Backend, bucket: Bucket, id: &QueueId) {
+    while let Some(batch) = backend.scripts.queues.next_batch(id) {
         let (jobs, replies): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         // The slow log attributes a batch to its first client.
         let Some(meter) = jobs.first().map(|job| Arc::clone(&job.meter)) else { continue };
-        let (results, commit_time) = METER.scope(meter, commit_batch(&backend, bucket, &id, &jobs)).await;
-        let is_busy = jobs.len() > 1 || backend.scripts.queues.has_waiting(&id);
+        let (results, commit_time) = METER.scope(meter, commit_batch(backend, bucket, id, &jobs)).await;
+        let is_busy = jobs.len() > 1 || backend.scripts.queues.has_waiting(id);
         for (reply, result) in replies.into_iter().zip(results) {
             drop(reply.send(result));
         }
-        if let Some(time) = commit_time.filter(|_| is_busy && !has_reservations(&backend)) {
+        if let Some(time) = commit_time.filter(|_| is_busy && !has_reservations(backend)) {
             let fraction = f64::from(getrandom::u32().unwrap_or(u32::MAX)) / f64::from(u32::MAX);
             sleep(time.mul_f64(PAUSE_COMMITS_MAX).min(PAUSE_MAX).mul_f64(fraction)).await;
         }
@@ -213,6 +220,7 @@ async fn commit(
             let (results, change) =
                 evaluate(backend, &id.credential, jobs.to_vec(), draft, found.version).await?;
             let Some(change) = change else { return Ok((results, None)) };
+            crate::pauses::checkpoint().await;
             let began = Instant::now();
             // A reservation can lapse, so only the precondition makes this safe. An unknown outcome is never retried.
             found = backend
