@@ -26,6 +26,7 @@ use tokio::sync::oneshot;
 
 use delay::DelayLine;
 pub use links::Link;
+use links::Links;
 use router::{Router, SharedRouter};
 pub use zones::Zone;
 
@@ -48,6 +49,13 @@ pub struct Packet {
     pub to: Option<SocketAddr>,
     /// The size of the UDP payload.
     pub bytes: usize,
+}
+
+impl Packet {
+    /// Whether it is too large for Ethernet, and so for a link with limited bandwidth or with loss.
+    pub fn exceeds_mtu(self) -> bool {
+        self.bytes + links::HEADER_BYTES > links::MTU
+    }
 }
 
 /// A running relay. Dropping it releases its ports.
@@ -79,6 +87,11 @@ impl Relay {
     /// Sets the zone of new clients. Known clients keep theirs.
     pub fn place_clients(&self, zone: &str) {
         self.router.lock().zones.place_clients(zone);
+    }
+
+    /// Replaces the links between zones. Packets in flight arrive as they would have.
+    pub fn set_link(&self, link: Link) {
+        self.router.lock().links = Links::new(link);
     }
 
     /// Drops all packets between this zone and the others, or stops doing so. Packets in flight still arrive.

@@ -9,10 +9,10 @@ use crate::zones::ZoneId;
 const QUEUE_MAX: Duration = Duration::from_millis(100);
 
 /// The IPv4 and UDP headers.
-const HEADER_BYTES: usize = 28;
+pub(crate) const HEADER_BYTES: usize = 28;
 
 /// A link with limited bandwidth or with loss has the MTU of Ethernet, so that packets count as they would there.
-const MTU: usize = 1_500;
+pub(crate) const MTU: usize = 1_500;
 
 /// The properties of every link between two zones, in each direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

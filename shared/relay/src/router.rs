@@ -32,7 +32,7 @@ impl SharedRouter {
 
 pub(crate) struct Router {
     pub(crate) zones: Zones,
-    links: Links,
+    pub(crate) links: Links,
     pub(crate) filter: Box<dyn FnMut(Packet) -> bool + Send>,
     /// Keyed by the address that the node or client has bound.
     proxies: HashMap<SocketAddr, Proxy>,

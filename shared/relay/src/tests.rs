@@ -54,6 +54,19 @@ fn packets_between_zones_are_delayed_counted_and_stay_in_order() {
 }
 
 #[test]
+fn a_link_can_change_while_the_relay_runs() {
+    let relay = Relay::start(Duration::ZERO, "a").unwrap();
+    let [a, b, also_b] = ["a", "b", "b"].map(|zone| Host::node(&relay, zone));
+    relay.set_link(Link { loss_ppm: 1_000_000, ..Link::default() });
+    a.send("lost", b.address);
+    also_b.send("inside", b.address);
+    assert_eq!(b.receive().0, "inside");
+    relay.set_link(Link::default());
+    a.send("healed", b.address);
+    assert_eq!(b.receive().0, "healed");
+}
+
+#[test]
 fn a_cut_drops_only_packets_that_cross_its_border() {
     let relay = Relay::start(Duration::ZERO, "a").unwrap();
     let [a, b, c, also_c] = ["a", "b", "c", "c"].map(|zone| Host::node(&relay, zone));

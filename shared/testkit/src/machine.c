@@ -1,5 +1,6 @@
 /* With this library in LD_PRELOAD, a program sees MACHINE_PROCESSORS processors. While the file MACHINE_SLOW_WHILE exists,
-   each pread takes MACHINE_READ_US longer and each fsync MACHINE_SYNC_US. Zero changes nothing. */
+   each pread takes MACHINE_READ_US longer, each fsync MACHINE_SYNC_US and each fdatasync MACHINE_COMMIT_US.
+   Zero changes nothing. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -57,6 +58,11 @@ ssize_t pread64(int file, void *buffer, size_t size, off64_t offset) {
 int fsync(int file) {
     delay("MACHINE_SYNC_US");
     return (int)syscall(SYS_fsync, file);
+}
+
+int fdatasync(int file) {
+    delay("MACHINE_COMMIT_US");
+    return (int)syscall(SYS_fdatasync, file);
 }
 
 /* The store first tries the page cache with preadv2(RWF_NOWAIT). That is a raw system call, so only a filter can make it miss. */

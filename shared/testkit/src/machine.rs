@@ -14,8 +14,10 @@ pub struct Machine {
     pub processors: u32,
     /// Added to each block read while the disk is slow. Even before that, the page cache appears to be empty.
     pub read_latency: Duration,
-    /// Added to each `fsync`, as of tables and manifests, while the disk is slow. Commits use `fdatasync`.
+    /// Added to each `fsync`, as of tables and manifests, while the disk is slow.
     pub sync_latency: Duration,
+    /// Added to each `fdatasync`, as of commits, while the disk is slow.
+    pub commit_latency: Duration,
 }
 
 impl Machine {
@@ -35,6 +37,7 @@ impl Machine {
             ("MACHINE_PROCESSORS", self.processors.to_string()),
             ("MACHINE_READ_US", self.read_latency.as_micros().to_string()),
             ("MACHINE_SYNC_US", self.sync_latency.as_micros().to_string()),
+            ("MACHINE_COMMIT_US", self.commit_latency.as_micros().to_string()),
             ("MACHINE_SLOW_WHILE", directory.join(SLOW_MARKER).display().to_string()),
         ])
     }
