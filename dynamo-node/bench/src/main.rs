@@ -15,7 +15,7 @@
 //! | `cost` | CPU, memory and disk usage |
 //! | `report` | the result tables |
 //! | `compare` | repeated runs of two builds |
-//! | `scenario/` | recovery, expiry, scaling and slow disks |
+//! | `scenario/` | recovery, expiry, scaling, slow disks and impaired nodes |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
@@ -39,7 +39,7 @@ use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::options::{BaselineNode, Options, WideArea};
-use crate::scenario::{anti_entropy, catch_up, cores, expiry, growth, recovery, store};
+use crate::scenario::{anti_entropy, catch_up, cores, expiry, faults, growth, recovery, store};
 
 // Baseline nodes use the same allocator as the store.
 #[global_allocator]
@@ -86,6 +86,12 @@ enum Command {
     Growth(growth::Options),
     /// Measure the store with emulated processors and disk latency. Needs cc.
     Store(store::Options),
+    /// Measure errors and latency while one node is impaired, and bursts of writes on narrow links. Needs cc.
+    ///
+    /// Each fault starts under load. Each row is 40 requests per second, timed from when they were due. Redis clients use
+    /// the healthy nodes, and the Rust client chooses among all. Updates are DEL, INCR, HSET and SET NX, and count from 5 s
+    /// into the fault. The Rust client is the one in this program, whatever --programs says.
+    Faults(faults::Options),
     /// Measure anti-entropy repair as two replicas grow.
     AntiEntropy(anti_entropy::Options),
     /// Run one node of the baseline.
@@ -104,6 +110,7 @@ fn main() -> ExitCode {
         Some(Command::Cores(options)) => run(cores::measure(&options)),
         Some(Command::Growth(options)) => run(growth::measure(&options)),
         Some(Command::Store(options)) => run(store::measure(&options)),
+        Some(Command::Faults(options)) => run(faults::measure(&options)),
         Some(Command::AntiEntropy(options)) => run(anti_entropy::measure(&options)),
         Some(Command::BaselineNode(node)) => baseline::run(&node),
         None => run(load::measure(&cli.options)),

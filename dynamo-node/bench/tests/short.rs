@@ -90,3 +90,21 @@ fn the_store_scenarios_fill_their_tables() {
         assert!(rows.iter().all(|row| stdout.contains(row)), "{stdout}");
     }
 }
+
+#[test]
+#[ignore = "long suite"]
+fn a_fault_and_a_burst_account_for_every_request() {
+    let lab = Lab::new();
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+    bench.args("faults --fault delay --burst simultaneous --duration 6s --warm-up 1s".split(' '));
+    bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
+    let output = bench.output().unwrap();
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{stderr}\n{stdout}");
+    for client in ["Redis", "Rust"] {
+        for counts in ["GET | 240 | 0", "SET | 240", "updates | 40"] {
+            assert!(stdout.contains(&format!("| delay | {client} | {counts} |")), "{stdout}");
+        }
+    }
+    assert!(stdout.contains("| simultaneous | 180 of 50 kB | 20 Mbit/s | "), "{stdout}");
+}

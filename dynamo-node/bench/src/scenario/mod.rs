@@ -6,6 +6,7 @@ mod background;
 pub(crate) mod catch_up;
 pub(crate) mod cores;
 pub(crate) mod expiry;
+pub(crate) mod faults;
 pub(crate) mod growth;
 pub(crate) mod recovery;
 mod rig;

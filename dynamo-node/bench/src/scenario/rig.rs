@@ -70,6 +70,10 @@ impl Rig {
         for node in 1..=self.cluster.profile.addresses.len() {
             self.start(node, if node == 1 { first } else { Machine::default() }).await?;
         }
+        self.await_health().await
+    }
+
+    pub(super) async fn await_health(&self) -> Result<(), BoxError> {
         self.cluster.await_status(Duration::from_millis(200), r#".health == "healthy""#).await
     }
 

@@ -11,7 +11,7 @@ use dynamo_client::{Profile, Profiles};
 use rustix::process::Signal;
 
 use super::process::{Process, signal};
-use super::servers::{self, STARTUP_TIMEOUT, Servers};
+use super::servers::{self, Frozen, STARTUP_TIMEOUT, Servers};
 use crate::BoxError;
 
 /// The arguments with which `dynamo-node dev` finds the cluster from its home directory.
@@ -119,6 +119,17 @@ impl DevCluster {
         signal(self.pid(node)?, Signal::KILL)?;
         self.stop_node(node);
         Ok(())
+    }
+
+    /// Sends SIGKILL to the nodes that were started individually, and waits for them to exit.
+    pub(crate) fn kill_started_nodes(&mut self) {
+        self.nodes.values_mut().for_each(Process::kill);
+        self.nodes.clear();
+    }
+
+    /// Stops a node's process until the result is dropped.
+    pub(crate) fn freeze(&self, node: usize) -> Result<Frozen, BoxError> {
+        Ok(Frozen::new(Some(self.pid(node)?)))
     }
 
     pub(crate) fn pid(&self, node: usize) -> Result<u32, BoxError> {

@@ -71,6 +71,11 @@ impl Process {
         }
     }
 
+    /// Sends SIGKILL, without waiting.
+    pub(super) fn kill(&mut self) {
+        self.is_stopping = self.child.kill().is_ok();
+    }
+
     /// Sends SIGTERM once, without waiting.
     pub(super) fn terminate(&mut self) {
         // The pid of a process that was reaped may have been reused.
