@@ -53,13 +53,8 @@ impl<'a> Observed<'a> {
                 self.world.coordination.starts.iter().rev().take_while(|start| start.at_us >= since_us);
             starts.any(|start| start.machine == self.profile.victim && start.request == Some(sent.id))
         };
-        self.victims_writes()
-            .find(|sent| {
-                sent.at_us >= since_us
-                    && sent.kind == Kind::Set
-                    && sent.result.is_some()
-                    && !is_coordinated(sent)
-            })
+        self.victims_sets()
+            .find(|sent| sent.at_us >= since_us && sent.result.is_some() && !is_coordinated(sent))
             .map(|sent| sent.describe(self.world, ONSET_US))
     }
 
@@ -81,11 +76,16 @@ impl<'a> Observed<'a> {
             writes.entry(&sent.row).or_default().push(sent);
         }
         self.world.coordination.starts.iter().find_map(|start| {
-            // Without an id, the key's latest write has the latest deadline that could apply.
+            let is_done = |sent: &Sent| {
+                matches!(sent.kind, Kind::HSet | Kind::Incr)
+                    && sent.is_served_within(start.at_us - sent.at_us)
+            };
+            // Without an id, the key's latest open write has the latest deadline that could apply.
             let earlier =
                 || writes.get(&start.row).into_iter().flatten().filter(|sent| sent.at_us <= start.at_us);
-            let sent =
-                earlier().find(|sent| Some(sent.id) == start.request).or_else(|| earlier().next_back())?;
+            let sent = earlier()
+                .find(|sent| Some(sent.id) == start.request)
+                .or_else(|| earlier().rfind(|sent| !is_done(sent)))?;
             let age_us = start.at_us - sent.at_us;
             (age_us > TIMEOUT_US + self.profile.grace_us()).then(|| {
                 format!(
@@ -103,7 +103,7 @@ impl<'a> Observed<'a> {
             let first = self.world.coordination.forwards(sent.id).first();
             first.is_some_and(|&(_, to)| to == self.profile.victim)
         };
-        let writes = self.victims_writes().filter(|sent| sent.machine == machine);
+        let writes = self.victims_sets().filter(|sent| sent.machine == machine);
         let mut changes: Vec<_> =
             writes.map(|sent| (chooses_victim(sent), sent.at_us.saturating_sub(ONSET_US) / 1_000)).collect();
         changes.dedup_by_key(|(is_chosen, _)| *is_chosen);
@@ -113,10 +113,10 @@ impl<'a> Observed<'a> {
             .then(|| format!("n{} went back to the impaired node at {returns:?} ms", machine + 1))
     }
 
-    /// The writes that the impaired node would coordinate if it were healthy.
-    fn victims_writes(&self) -> impl Iterator<Item = &'a Sent> {
+    /// The SETs that the impaired node would coordinate if it were healthy. An update may end without a coordinator.
+    fn victims_sets(&self) -> impl Iterator<Item = &'a Sent> {
         self.requests.iter().copied().filter(|sent| {
-            sent.kind != Kind::Get
+            sent.kind == Kind::Set
                 && sent.row.bucket() == LWW
                 && self.world.owners_of(&sent.row).next() == Some(self.profile.victim)
         })

@@ -58,7 +58,7 @@ impl Profile {
         Self {
             victim,
             healed_us,
-            requests_per_second: rng.pick(&[10, 40, 70, 70, 200]),
+            requests_per_second: rng.pick(&[10, 10, 30, 30, 70, 70, 200]),
             value_bytes: rng.pick(&[16, 200, 1_000]),
             skew_ms: rng.pick(&[0, 0, 0, 20, 200]),
             symptoms,

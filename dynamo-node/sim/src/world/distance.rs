@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 
 use dynamo_core::input::Input;
+use shared::wire::rpc::FAR_RTT_US;
 
 use super::World;
 use crate::event::Local;
@@ -21,6 +22,10 @@ pub(super) struct Distance {
 }
 
 impl Distance {
+    pub(super) fn is_near(&self) -> bool {
+        self.reported_us < Some(FAR_RTT_US)
+    }
+
     pub(super) fn reset(&mut self) {
         *self = Self { reported_us: self.reported_us, ..Self::default() };
     }

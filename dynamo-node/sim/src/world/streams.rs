@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use dynamo_core::input::Input;
-use dynamo_core::message::{Backlog, Body};
+use dynamo_core::message::{Backlog, Body, expiry_ms};
 use shared::wire::Protocol;
 use shared::wire::frame::Traffic;
 
@@ -27,6 +27,9 @@ const ACK_DELAY_US: u64 = 25_000;
 const WINDOW_BYTES_MIN: u64 = 32 * 1024;
 const SCHEDULING_DELAY_US: u64 = 50_000;
 const STANDING_QUEUE_US: u64 = 100_000;
+
+/// While less is outstanding on a near link, the daemon sends values in the lane of control traffic.
+const SHARED_BYTES_MAX: u64 = 64 * 1024;
 
 // The daemon samples its queues this often, and ignores shorter delays.
 const SAMPLE_US: u64 = 10_000;
@@ -103,6 +106,14 @@ impl Streams {
 }
 
 impl Lane {
+    fn queued_bytes(&self) -> u64 {
+        self.queue.iter().map(|message| message.unsent_bytes).sum()
+    }
+
+    fn outstanding_bytes(&self) -> u64 {
+        self.queued_bytes() + self.unconfirmed_bytes
+    }
+
     fn confirm(&mut self, now_us: u64) {
         let due = self.receipts.partition_point(|&(at_us, _)| at_us <= now_us);
         self.unconfirmed_bytes -= self.receipts.drain(..due).map(|(_, bytes)| bytes).sum::<u64>();
@@ -129,7 +140,7 @@ impl Lane {
     fn delay_ms(&self, now_us: u64, path: Path) -> u64 {
         let mut delay_us = self.queue.front().map_or(0, |head| now_us - head.queued_us);
         if delay_us >= STANDING_QUEUE_US {
-            delay_us = delay_us.max(path.us_for(self.queue.iter().map(|message| message.unsent_bytes).sum()));
+            delay_us = delay_us.max(path.us_for(self.queued_bytes()));
         }
         let in_flight = WINDOW_BYTES_MIN + path.bytes_in(path.round_trip_us);
         delay_us += path.us_for(self.unconfirmed_bytes.saturating_sub(in_flight));
@@ -176,13 +187,22 @@ impl World {
     pub(super) fn enqueue(&mut self, from: usize, to: usize, body: &Body, payload: (Protocol, Bytes)) {
         let (bytes, queued_us) = (payload.1.len(), self.now_us);
         self.bytes_sent += bytes as u64;
+        let is_near = self.streams.distances.get(&(from, to)).is_none_or(Distance::is_near);
         let [control, values, background] = &mut self.streams.senders.entry((from, to)).or_default().lanes;
-        let lane = match body.traffic(bytes) {
+        let shares_lane =
+            is_near && control.outstanding_bytes() + values.outstanding_bytes() < SHARED_BYTES_MAX;
+        let (traffic, expiry_ms) = match body.traffic(bytes) {
+            Traffic::Control | Traffic::Values if shares_lane => {
+                (Traffic::Control, expiry_ms(Traffic::Control, 0))
+            }
+            traffic => (traffic, body.expires_after_ms(bytes)),
+        };
+        let lane = match traffic {
             Traffic::Control => control,
             Traffic::Values => values,
             Traffic::Background => background,
         };
-        let expires_us = queued_us + body.expires_after_ms(bytes) * 1_000;
+        let expires_us = queued_us + expiry_ms * 1_000;
         let unsent_bytes = bytes as u64 + HEADER_BYTES;
         lane.queue.push_back(Message { payload, unsent_bytes, queued_us, expires_us });
         self.pump(from, to);
