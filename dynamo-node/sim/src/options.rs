@@ -10,7 +10,7 @@ use dynamo_core::ids::ShardCount;
 use shared::quorum::Quorum;
 use shared::wire::Protocol;
 
-pub use self::overload::Overload;
+pub use self::overload::{Arrival, Overload};
 use crate::administrators::AdminWorkload;
 use crate::client_workload::ClientWorkload;
 use crate::conditional::Profile;

@@ -3,6 +3,7 @@
 //! Only safety is required during faults. After healing, the cluster must converge in bounded time.
 
 mod absence;
+mod batches;
 mod conditional;
 mod gray;
 mod idle;
@@ -93,7 +94,7 @@ impl fmt::Display for Report {
         let typed = if options.is_focused_on_types { " --typed" } else { "" };
         let races = if options.races.is_some() { " --races" } else { "" };
         let overload = if options.overload.is_some() { " --overload" } else { "" };
-        let zones = if options.setup.wan.is_some() { " --zones" } else { "" };
+        let zones = if options.setup.wan.is_some() && options.overload.is_none() { " --zones" } else { "" };
         let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
         write!(
             f,

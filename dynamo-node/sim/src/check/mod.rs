@@ -123,6 +123,8 @@ pub enum Check {
     /// During a burst, writes succeed or are refused at once, and small requests are not delayed. Service is normal soon
     /// after it, and soon after one disk becomes slow. A node that has healed coordinates again.
     Recovery,
+    /// Of writes that arrive together, each succeeds or is refused, and a fair number succeed.
+    Admission,
     /// Beside one impaired node, no get or put fails, and 99.9% take at most 300 ms.
     PlainLatency,
     /// The same for updates, from 5 s after the fault began.

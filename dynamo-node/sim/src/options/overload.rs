@@ -17,12 +17,30 @@ pub enum Overload {
     SlowDisk,
     /// One disk completes no write.
     HungDisk,
+    /// Large writes reach idle links together, faster than a backlog is reported.
+    Batches(Arrival),
+}
+
+/// How writes come to arrive together. All but the first are 720 writes of 10 kB in 10 s, on 2 Mbit/s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Arrival {
+    /// 180 writes of 50 kB, on 20 Mbit/s.
+    AtOnce,
+    InFourBatches,
+    /// Each node in turn pauses for 0.6 s in every second.
+    AllNodesPause,
+    /// The clients' node pauses for 2 s in every 2.5 s.
+    GatewayPauses,
+}
+
+impl Arrival {
+    pub const ALL: [Self; 4] = [Self::AtOnce, Self::InFourBatches, Self::AllNodesPause, Self::GatewayPauses];
 }
 
 impl Options {
     /// A run with the shipped timeouts, and this overload or a random one.
     pub fn with_overload(seed: u64, overload: Option<Overload>) -> Self {
-        use Overload::{Burst, HungDisk, SlowDisk};
+        use Overload::{Batches, Burst, HungDisk, SlowDisk};
         let mut rng = Rng::new(seed ^ 0x0b0e_57ed);
         let overload = overload.unwrap_or(rng.pick(&[Burst(2), Burst(2), Burst(5), SlowDisk, HungDisk]));
         let config = Config {
@@ -37,6 +55,11 @@ impl Options {
             let latencies_us = [rng.pick(&[5_000, 40_000]); 3];
             (setup.nodes, setup.zones) = (rng.pick(&[3, 6]), 3);
             setup.wan = Some(Wan { latencies_us, bytes_per_second: 250_000 });
+        }
+        if let Batches(arrival) = overload {
+            let bytes_per_second = if arrival == Arrival::AtOnce { 2_500_000 } else { 250_000 };
+            (setup.nodes, setup.zones, setup.has_streams) = (3, 3, true);
+            setup.wan = Some(Wan { latencies_us: [rng.pick(&[5_000, 40_000, 40_000]); 3], bytes_per_second });
         }
         Self {
             setup,

@@ -63,6 +63,9 @@ impl Run {
         (0..self.world.machines.len()).for_each(|position| self.world.start(position));
         self.pause(LOAD_US.start)?;
         self.world.had_faults = true;
+        if let Overload::Batches(arrival) = overload {
+            return self.play_batches(arrival);
+        }
         let requests = self.offer_load(overload)?;
         if let Some(message) = self.service_failure(overload, &requests) {
             self.violations.push(self.violation(Check::Recovery, message));
@@ -141,7 +144,7 @@ impl Run {
             |sent: &Sent, within_us| matches!(sent.result, Some((took_us, None)) if took_us <= within_us);
         let during = || requests.values().filter(|sent| OVERLOAD_US.contains(&sent.at_us));
         let normal_from_us = match overload {
-            Overload::Burst(_) => OVERLOAD_US.end + RECOVERY_US,
+            Overload::Burst(_) | Overload::Batches(_) => OVERLOAD_US.end + RECOVERY_US,
             Overload::SlowDisk | Overload::HungDisk => OVERLOAD_US.start + DETECTION_US,
         };
         if let Some(sent) =

@@ -3,6 +3,7 @@
 //! Nodes are numbered from one. Time advances only while the script waits, and faults occur only on request.
 //! Misuse panics.
 
+mod gateway;
 mod node;
 mod ring;
 mod updates;
