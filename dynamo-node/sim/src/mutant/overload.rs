@@ -12,5 +12,7 @@ impl Mutant {
             _ => return,
         };
         *options = Options { mutant: Some(self), ..Options::with_overload(options.seed, Some(overload)) };
+        // `UnboundedQueue` is a bug of `world::lanes`, which streams bypass.
+        options.setup.has_streams = false;
     }
 }

@@ -42,7 +42,10 @@ impl Options {
     pub fn with_overload(seed: u64, overload: Option<Overload>) -> Self {
         use Overload::{Batches, Burst, HungDisk, SlowDisk};
         let mut rng = Rng::new(seed ^ 0x0b0e_57ed);
-        let overload = overload.unwrap_or(rng.pick(&[Burst(2), Burst(2), Burst(5), SlowDisk, HungDisk]));
+        let batches =
+            (0..).zip(Arrival::ALL).find(|&(at, _)| seed % 10 == at).map(|(_, arrival)| Batches(arrival));
+        let overload =
+            overload.or(batches).unwrap_or(rng.pick(&[Burst(2), Burst(2), Burst(5), SlowDisk, HungDisk]));
         let config = Config {
             shards: ShardCount::up_to(rng.pick(&[1, 2, 8])),
             // Only anti-entropy spreads the promise of an abandoned round, and a run waits 30 s for convergence.
@@ -54,6 +57,8 @@ impl Options {
         if let Burst(_) = overload {
             let latencies_us = [rng.pick(&[5_000, 40_000]); 3];
             (setup.nodes, setup.zones) = (rng.pick(&[3, 6]), 3);
+            // Streams do not model a link that several nodes share.
+            setup.has_streams = setup.nodes == 3;
             setup.wan = Some(Wan { latencies_us, bytes_per_second: 250_000 });
         }
         if let Batches(arrival) = overload {
