@@ -5,6 +5,7 @@
 mod consensus;
 mod disk;
 mod mutants;
+mod outages;
 mod regressions;
 mod replication;
 mod ring;

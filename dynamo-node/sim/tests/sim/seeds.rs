@@ -27,6 +27,26 @@ fn the_first_seeds_pass() {
     }
 }
 
+/// Reports every run that fails.
+fn assert_all_pass(runs: impl IntoIterator<Item = Options>) {
+    let reports = runs.into_iter().map(|options| run(options, Trace::default()));
+    let failed: Vec<_> =
+        reports.filter(|report| !report.violations.is_empty()).map(|report| report.to_string()).collect();
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
+
+/// Loss, delay, one-way cuts, low bandwidth, slow reads, slow syncs, flapping and a write that is held too long.
+#[test]
+fn clients_do_not_notice_one_impaired_node() {
+    assert_all_pass([10, 25, 26, 27, 28, 29, 30, 67, 76].map(Options::with_gray_failure));
+}
+
+#[test]
+fn simultaneous_writes_succeed_or_are_refused() {
+    // One seed for each `Arrival`.
+    assert_all_pass((0..4).map(|seed| Options::with_overload(seed, None)));
+}
+
 #[test]
 #[ignore = "slow"]
 fn default_seeds_pass_with_full_coverage() {
