@@ -120,7 +120,7 @@ impl Lan {
             Fault::Flapping => intermittently((ms(1500), ms(3000)), period, || Ok(Cut::new(relay))).await?,
             Fault::Pauses => intermittently((ms(700), ms(2000)), period, || cluster.freeze(1)).await?,
             Fault::LongPause => {
-                intermittently((length * 7 / 10, length), period, || cluster.freeze(1)).await?
+                intermittently((length * 7 / 10, length), period, || cluster.freeze(1)).await?;
             }
             Fault::SlowReads | Fault::SlowSyncs => set_disk_slow(&cluster.home, true)?,
         }
