@@ -103,9 +103,10 @@ pub enum Failure {
         reason: String,
     },
     /// The node is overloaded.
-    #[error("{node} is overloaded: too many requests in flight")]
+    #[error("{}", compat::error::describe_busy(.node))]
     Busy {
         /// The node's name.
+        #[serde(serialize_with = "compat::error::serialize_busy")]
         node: String,
     },
     /// The node is draining or stopping.
@@ -219,6 +220,12 @@ impl Failure {
         compat::error::refusal(code, message)
     }
 
+    /// An overload with its cause.
+    #[doc(hidden)]
+    pub fn busy(node: &str, cause: impl std::fmt::Display) -> Self {
+        compat::error::busy(node, cause)
+    }
+
     /// A stable name for scripts and for `explain`.
     pub fn code(&self) -> &'static str {
         self.kind().as_str()
@@ -292,6 +299,20 @@ mod tests {
     fn quorum_error_mentions_replicas_that_are_catching_up() {
         let failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 1 };
         assert!(failure.to_string().contains("1 more is still catching up"), "{failure}");
+    }
+
+    #[test]
+    fn only_current_readers_get_the_cause_of_an_overload() {
+        use crate::wire::protocol::{Protocol, decode_from, encode_for};
+        let (mut busy, plain) = (Failure::busy("n1", "a link is full"), Failure::Busy { node: "n1".into() });
+        let received = |number| -> Failure {
+            let protocol = Protocol::numbered(number);
+            decode_from(protocol, "an error", &encode_for(protocol, &busy).unwrap()).unwrap()
+        };
+        assert_eq!(received(5).to_string(), "n1 is overloaded: a link is full");
+        assert_eq!(received(4), plain);
+        busy.remove_cause();
+        assert_eq!(busy, plain);
     }
 
     #[test]

@@ -290,6 +290,27 @@ pub struct PeerLink {
     /// How long requests wait to be sent to the peer. `None` for older releases.
     #[serde(default, with = "InfoSince::<4>")]
     pub queue: Option<SendQueue>,
+    /// Set while this node lets others coordinate, because the peer responds much later than they do.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub outlier: Option<Outlier>,
+}
+
+/// How a peer compares with the others of its site. All times are in milliseconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outlier {
+    /// Whether its store was last the cause, rather than its network or process.
+    pub is_disk: bool,
+    /// How long it has been an outlier.
+    pub since_ms: u64,
+    /// For how much of that time it was late.
+    pub late_ms: u64,
+    /// The time since it was last late.
+    pub last_late_ms: u64,
+    /// Its longest recent delay.
+    pub delay_ms: u64,
+    /// The median of the same for the other nodes.
+    pub usual_ms: u64,
 }
 
 /// The queue of requests and values for one peer. Background traffic does not count.
@@ -338,6 +359,7 @@ impl PeerLink {
             machines: None,
             purge_blocker: None,
             queue: None,
+            outlier: None,
         }
     }
 

@@ -60,6 +60,9 @@ pub struct Options {
     pub confirms_metadata: bool,
     /// The sender can decode [sets and maps](super::types). Otherwise a get of one is refused, and a scan returns only its key.
     pub reads_collections: bool,
+    /// The sender has given up on a put's first coordinator, so the next one must not wait for that node again.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub has_failed_over: bool,
 }
 
 impl From<Stamping> for Options {
@@ -164,6 +167,9 @@ pub struct Response {
     /// The round-trip time from the node to its farthest peer in milliseconds, or 0 if that is below [`FAR_RTT_US`].
     #[serde(with = "InfoSince::<3>")]
     pub farthest_rtt_ms: u32,
+    /// Whether the error will outlast a prompt retry on this node.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub is_final: bool,
 }
 
 /// The base round-trip time from which a link is *far*, in microseconds. Routing and timeouts ignore shorter distances.
@@ -180,6 +186,7 @@ impl Response {
             wall_ms: None,
             timing: None,
             farthest_rtt_ms: 0,
+            is_final: false,
         }
     }
 }
