@@ -1,6 +1,7 @@
 //! Liveness, readiness and the shutdown signal. The runtime and the daemon write them; health checks, systemd and the gateway read them.
 
 use std::collections::BTreeSet;
+use std::mem::replace;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
@@ -38,15 +39,21 @@ pub(crate) enum Unready {
     CatchingUp { compared: u32, owned: u32 },
 }
 
-/// How a node is connected to its cluster. Sentinel clients move to another node unless it is `Connected`.
+/// What decides whether a node keeps its clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Membership {
-    /// Also a node that has not joined yet.
-    Connected,
-    /// All its peers are down.
-    Isolated,
-    Leaving,
-    Left,
+pub(crate) struct Standing {
+    pub(crate) reach: Reach,
+    /// The node [wants relief](Lifecycle::wants_relief), and has found a ready peer.
+    pub(crate) is_relieved: bool,
+}
+
+/// The members that a node reaches, including itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    Majority,
+    Only(usize),
+    /// It has not joined, or has left.
+    NotMember,
 }
 
 /// The node's health and shutdown state.
@@ -55,7 +62,7 @@ pub(crate) struct Lifecycle {
     state: Mutex<State>,
     closing: watch::Sender<bool>,
     is_outdated: OnceLock<Arc<AtomicBool>>,
-    membership: watch::Sender<Membership>,
+    standing: watch::Sender<Standing>,
     has_sentinel_clients: AtomicBool,
 }
 
@@ -64,6 +71,7 @@ struct State {
     heartbeat: Instant,
     is_stopping: bool,
     is_draining: bool,
+    is_leaving: bool,
     /// Peers that the failure detector reports as down. A mere suspicion would make readiness flap.
     down: BTreeSet<NodeId>,
     /// A membership or quorum problem, if any.
@@ -78,6 +86,7 @@ impl Lifecycle {
             heartbeat: Instant::now(),
             is_stopping: false,
             is_draining: false,
+            is_leaving: false,
             down: BTreeSet::new(),
             cluster: Some(Unready::Waiting),
             replica: Some(Unready::Starting),
@@ -86,7 +95,7 @@ impl Lifecycle {
             state: Mutex::new(state),
             closing: watch::Sender::new(false),
             is_outdated: OnceLock::new(),
-            membership: watch::Sender::new(Membership::Connected),
+            standing: watch::Sender::new(Standing { reach: Reach::NotMember, is_relieved: false }),
             has_sentinel_clients: AtomicBool::new(false),
         }
     }
@@ -131,8 +140,29 @@ impl Lifecycle {
         async move { drop(closing.wait_for(|is_closing| *is_closing).await) }
     }
 
-    pub(crate) fn membership(&self) -> Membership {
-        *self.membership.borrow()
+    pub(crate) fn standing(&self) -> Standing {
+        *self.standing.borrow()
+    }
+
+    pub(crate) fn watch_standing(&self) -> watch::Receiver<Standing> {
+        self.standing.subscribe()
+    }
+
+    /// Whether its clients would be better off on a ready node.
+    pub(crate) fn wants_relief(&self) -> bool {
+        self.out_of_service().is_some() || self.standing().reach != Reach::Majority || self.state().is_leaving
+    }
+
+    /// The number of peers that are down, if that costs the node its majority or most of its quorums.
+    pub(crate) fn cut_off_from(&self) -> Option<usize> {
+        let is_minority = matches!(self.standing().reach, Reach::Only(_));
+        let state = self.state();
+        (is_minority || matches!(state.cluster, Some(Unready::NoQuorum { .. }))).then_some(state.down.len())
+    }
+
+    pub(crate) fn set_relieved(&self, is_relieved: bool) {
+        self.standing
+            .send_if_modified(|standing| replace(&mut standing.is_relieved, is_relieved) != is_relieved);
     }
 
     /// Records that Sentinel discovery may have sent clients here.
@@ -140,21 +170,8 @@ impl Lifecycle {
         self.has_sentinel_clients.store(true, Relaxed);
     }
 
-    /// Resolves when a Redis connection that opens now should close, since only that makes a client look for another node.
-    /// Without Sentinel, clients would come straight back, so they stay until the node has left.
-    pub(crate) fn failover(&self) -> impl Future<Output = ()> + Send {
-        let mut membership = self.membership.subscribe();
-        async move {
-            while membership.changed().await.is_ok() {
-                match *membership.borrow_and_update() {
-                    Membership::Left => return,
-                    Membership::Isolated | Membership::Leaving if self.has_sentinel_clients.load(Relaxed) => {
-                        return;
-                    }
-                    _ => {}
-                }
-            }
-        }
+    pub(crate) fn has_sentinel_clients(&self) -> bool {
+        self.has_sentinel_clients.load(Relaxed)
     }
 
     /// Fails readiness from now on. Requests are still served.
@@ -199,17 +216,15 @@ impl Lifecycle {
                 missing_quorum(lists, &state.down, needed)
             }
         };
-        let membership = match cluster.map(|cluster| &cluster.members) {
-            _ if has_left => Membership::Left,
-            Some(members) if members.len() > 1 && state.down.len() + 1 >= members.len() => {
-                Membership::Isolated
-            }
-            Some(members) if members.get(&node).is_some_and(|own| own.status == Status::Leaving) => {
-                Membership::Leaving
-            }
-            _ => Membership::Connected,
+        let members = cluster.filter(|_| !has_left).map(|cluster| &cluster.members);
+        state.is_leaving =
+            members.and_then(|members| members.get(&node)).is_some_and(|own| own.status == Status::Leaving);
+        let reach = match members {
+            None => Reach::NotMember,
+            Some(members) if state.down.len() * 2 < members.len() => Reach::Majority,
+            Some(members) => Reach::Only(members.len() - state.down.len()),
         };
-        self.membership.send_if_modified(|current| std::mem::replace(current, membership) != membership);
+        self.standing.send_if_modified(|standing| replace(&mut standing.reach, reach) != reach);
     }
 
     pub(crate) fn set_replica(&self, status: &NodeReport) {

@@ -9,10 +9,10 @@ use futures_util::future::join_all;
 use shared::id::NodeId;
 use shared::wire::control::Query;
 use shared::wire::node::{ConfigurationReport, NodeReport};
+use shared::wire::status::Liveness;
 use tokio::sync::Mutex;
 
 use crate::context::ServerContext;
-use crate::lifecycle::Membership;
 
 /// Below the second after which clients commonly give up on a Sentinel.
 const PEER_TIMEOUT: Duration = Duration::from_millis(400);
@@ -29,7 +29,7 @@ pub(super) struct Endpoint {
     pub(super) is_ready: bool,
 }
 
-/// The peers' endpoints. They are asked only when a client wants to know.
+/// The peers' endpoints. They are asked only when a client wants to know, or should move.
 #[derive(Debug, Default)]
 pub(super) struct Endpoints(Mutex<(Option<Instant>, BTreeMap<NodeId, Endpoint>)>);
 
@@ -37,11 +37,7 @@ impl Endpoints {
     /// `None` unless the node is a member.
     pub(super) fn own(server: &ServerContext) -> Option<Endpoint> {
         let address = server.metadata.borrow().as_ref()?.state.members.get(&server.node)?.address;
-        let is_ready = match server.lifecycle.membership() {
-            Membership::Left => return None,
-            Membership::Leaving => false,
-            Membership::Connected | Membership::Isolated => server.lifecycle.unready().is_none(),
-        };
+        let is_ready = !server.lifecycle.wants_relief() && server.lifecycle.unready().is_none();
         endpoint(server.node, address, &server.configuration.borrow(), is_ready)
     }
 
@@ -65,7 +61,8 @@ impl Endpoints {
                         node,
                         address,
                         &configuration,
-                        member.status != Status::Leaving && status.is_some_and(|status| is_ready(&status)),
+                        member.status != Status::Leaving
+                            && status.is_some_and(|status| is_ready(server, &status)),
                     ),
                     None => known.get(&node).map(|last| Endpoint { is_ready: false, ..last.clone() }),
                 }
@@ -79,8 +76,12 @@ impl Endpoints {
     }
 }
 
-fn is_ready(status: &NodeReport) -> bool {
-    status.drain.is_none()
+fn is_ready(server: &ServerContext, status: &NodeReport) -> bool {
+    let down = status.peers.iter().filter(|peer| peer.liveness == Liveness::Down).count();
+    // Nodes that have lost the same peers must not send their clients to each other.
+    down * 2 <= status.peers.len()
+        && server.lifecycle.cut_off_from().is_none_or(|own| down < own)
+        && status.drain.is_none()
         && status.store.refuses_writes.is_none()
         && status.lacking.is_empty()
         && status.partitions_compared >= status.partitions_owned

@@ -93,6 +93,7 @@ impl Gateway {
                 Err(error) => return Err((address, error)),
             }
         }
+        gateway.listeners.spawn(redis::seek_relief(backend));
         server.services.get_or_init(|| config.services());
         Ok(gateway)
     }

@@ -6,14 +6,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use futures_util::future::select;
 use shared::error::ErrorCode;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::sync::watch;
 use tokio::time::{Instant, interval, sleep};
 
 use super::accounting::{Running, throttle};
 use super::codec::{self, BYTES_MAX, Error, Outcome};
 use super::decoder::{Decoded, Decoder, Request};
+use super::failover;
 use super::session::Session;
 use super::task::Task;
 use crate::gateway::access::Caller;
@@ -21,6 +22,7 @@ use crate::gateway::backend::Backend;
 use crate::gateway::memory::{
     Buffer, CHECK_INTERVAL, Claim, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
 };
+use crate::lifecycle::Standing;
 
 /// How long a client has to finish sending a command.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
@@ -74,8 +76,8 @@ impl Connection<'_> {
         let (mut is_flushed, mut is_eof) = (true, false);
         let mut checks = interval(CHECK_INTERVAL);
         let lifecycle = self.backend.lifecycle();
-        let (stopping, failover) = (pin!(lifecycle.closing()), pin!(lifecycle.failover()));
-        let mut closing = select(stopping, failover);
+        let mut closing = pin!(lifecycle.closing());
+        let mut changed = pin!(next_change(lifecycle.watch_standing()));
         loop {
             self.start_commands().await;
             let is_quiet = self.running.is_empty();
@@ -86,12 +88,16 @@ impl Connection<'_> {
             let wants_write = self.output.len() >= SMALL_BYTES || (is_quiet && !is_answered);
             let (wants_input, has_partial_input) = (!is_eof && self.wants_input(), self.has_partial_input());
             let expects_large = self.decoder.held() + self.input.len() > SMALL_BYTES;
+            let is_idle = is_answered && !has_partial_input && self.session.is_between_requests();
             tokio::select! {
                 biased;
                 Some(outcome) = self.running.next(), if !is_quiet => {
                     if self.output.is_empty() {
                         self.unread_since = Instant::now();
                         self.active = self.unread_since;
+                    }
+                    if let Err(error) = &outcome {
+                        self.session.is_closing |= failover::closes_on_error(&self.session.database, error);
                     }
                     codec::encode(&mut self.output, outcome, self.session.is_resp3);
                 }
@@ -115,7 +121,11 @@ impl Connection<'_> {
                     self.check_timeouts()?;
                 }
                 // Clients reconnect after a closed connection, but pass an error reply on to the application.
-                _ = &mut closing, if is_answered && !has_partial_input && self.session.is_between_requests() => return Ok(()),
+                () = &mut closing, if is_idle => return Ok(()),
+                standing = &mut changed, if is_idle => {
+                    self.session.is_closing |= failover::closes_on_change(&self.session.database);
+                    changed.set(next_change(standing));
+                }
             }
         }
     }
@@ -164,6 +174,13 @@ impl Connection<'_> {
             let may_buffer = unread < SMALL_BYTES || self.session.is_authenticated();
             if !(may_buffer && self.running.admit(&claim, charge, unread, None)) {
                 return self.session.accepted.push_front(request);
+            }
+            if let Ok(command) = command
+                && self.session.is_authenticated()
+                && failover::closes_on_command(&self.session.database, command.name).await
+            {
+                self.session.is_closing = true;
+                return self.session.accepted.clear();
             }
             let running = Running::new(&self.session, &request);
             let Request { name, command, arguments, charge } = request;
@@ -248,6 +265,12 @@ impl Connection<'_> {
         }
         Ok(())
     }
+}
+
+async fn next_change(mut standing: watch::Receiver<Standing>) -> watch::Receiver<Standing> {
+    // The sender outlives the connection.
+    _ = standing.changed().await;
+    standing
 }
 
 /// Writes some of `bytes`, or flushes the TLS buffer if `bytes` is empty.

@@ -12,6 +12,7 @@
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
 //! | `eval`, `scripts`, `lua`, `workers`, `optimistic` | scripts: their commands, storage, sandbox, threads and commit |
 //! | `server`, `info`, `diagnostics` | server commands |
+//! | `sentinel`, `failover` | discovery commands, and when clients are sent to another node |
 //! | `accounting` | counts commands, and applies rate limits |
 //! | `strings`, `collections`, `expiry`, `keyspace` | data commands on a `database` |
 //! | `contexts` | per-connection causal contexts, for buckets that keep siblings |
@@ -30,6 +31,7 @@ mod error;
 mod eval;
 mod exec;
 mod expiry;
+mod failover;
 #[cfg(fuzzing)]
 pub mod fuzz;
 mod info;
@@ -51,6 +53,7 @@ mod watch;
 mod workers;
 
 pub(super) use self::connection::serve;
+pub(super) use self::failover::seek_relief;
 pub(super) use self::scripts::Scripts;
 use super::memory::CONCURRENCY_MAX;
 

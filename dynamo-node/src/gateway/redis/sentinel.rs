@@ -1,13 +1,11 @@
 //! The discovery commands of Redis Sentinel. Any node can serve any key, so there is no election: a ready node names itself.
 
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-
 use bytes::Bytes;
 
 use super::codec::{Error, Outcome, Prefix, Reply, keyword};
 use super::database::Database;
-use crate::gateway::endpoints::{Endpoint, Endpoints};
-use crate::lifecycle::Membership;
+use super::failover::best_node;
+use crate::gateway::endpoints::Endpoint;
 
 pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
     let backend = &database.backend;
@@ -39,42 +37,9 @@ pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
     }
 }
 
-/// This node if it is ready, or else a ready peer. If there is none, a node that can serve anything is still the best.
 async fn master(database: &Database) -> Result<Endpoint, Error> {
-    let backend = &database.backend;
-    backend.lifecycle().expect_sentinel_clients();
-    // Client libraries move on to the next Sentinel after these errors.
-    let own =
-        Endpoints::own(&backend.server).ok_or_else(|| Prefix::Loading.error("this node is not a member"));
-    if backend.lifecycle().membership() == Membership::Isolated {
-        return if can_serve_alone(database)? {
-            own
-        } else {
-            Err(Prefix::Loading.error("this node cannot reach any other member"))
-        };
-    }
-    if own.as_ref().is_ok_and(|own| own.is_ready) {
-        return own;
-    }
-    // Spreads the clients over the peers. Each keeps its answer, because redis-py closes its whole pool when that changes.
-    let rank = |peer: &Endpoint| {
-        BuildHasherDefault::<DefaultHasher>::new().hash_one((database.caller.from.ip(), peer.node))
-    };
-    let peers = backend.endpoints.peers(&backend.server).await;
-    peers.into_iter().filter(|peer| peer.is_ready).max_by_key(rank).map_or(own, Ok)
-}
-
-/// Whether the caller may use a database that reads or writes with one replica.
-fn can_serve_alone(database: &Database) -> Result<bool, Error> {
-    let state = &database.backend.metadata()?.state;
-    let names: Vec<_> = (0..).map_while(|number| database.other(number)).map(|other| other.name).collect();
-    Ok(state.buckets.iter().any(|(&id, bucket)| {
-        let needed = bucket.r.unwrap_or(state.quorum.r()).min(bucket.w.unwrap_or(state.quorum.w()));
-        needed == 1
-            && !state.is_linearizable(id)
-            && names.contains(&bucket.name)
-            && database.caller.can_access(state, &bucket.name)
-    }))
+    let none = || Prefix::Loading.error("this node cannot serve, and knows no node that can; ask another");
+    best_node(database).await.ok_or_else(none)
 }
 
 async fn describe_master(database: &Database, cluster: &str) -> Outcome {

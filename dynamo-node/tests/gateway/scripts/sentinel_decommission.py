@@ -5,9 +5,11 @@ import subprocess
 import time
 
 import redis
-from common import port, same, shell
+from common import eventually, http, port, same, shell
 
 PORTS = [port("redis", node) for node in (1, 2, 3, 4)]
+# While it catches up, it names a peer.
+eventually(lambda: http("GET", "/health/ready")[0] == 200)
 client = redis.Sentinel([("127.0.0.1", number) for number in PORTS], socket_timeout=20).master_for("dev")
 client.set(0, 0)
 same(client.connection_pool.master_address[1], PORTS[0])
