@@ -14,9 +14,9 @@ use tokio::time::{Instant, interval, sleep};
 use super::accounting::{Running, throttle};
 use super::codec::{self, BYTES_MAX, Error, Outcome};
 use super::decoder::{Decoded, Decoder, Request};
-use super::failover;
 use super::session::Session;
 use super::task::Task;
+use super::{failover, sentinel};
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 use crate::gateway::memory::{
@@ -198,6 +198,7 @@ impl Connection<'_> {
             match self.decoder.next(&mut self.input, self.session.is_authenticated()) {
                 Ok(Decoded::Request(mut request)) => {
                     throttle(&mut self.session, &mut request);
+                    sentinel::excuse_subscription(&mut request);
                     self.backend.stats.commands.fetch_add(1, Relaxed);
                     return Some(request);
                 }

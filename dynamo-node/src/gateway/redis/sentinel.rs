@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::codec::{Error, Outcome, Prefix, Reply, keyword};
 use super::database::Database;
+use super::decoder::Request;
 use super::failover::best_node;
 use crate::gateway::endpoints::Endpoint;
 
@@ -40,6 +41,18 @@ pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
 async fn master(database: &Database) -> Result<Endpoint, Error> {
     let none = || Prefix::Loading.error("this node cannot serve, and knows no node that can; ask another");
     best_node(database).await.ok_or_else(none)
+}
+
+/// Rewords the refusal of a subscription to Sentinel's events, and keeps it out of the application's errors.
+/// It stays a refusal, because that makes Jedis poll.
+pub(super) fn excuse_subscription(request: &mut Request) {
+    let Err(error) = &mut request.command else { return };
+    if matches!(keyword(&request.name).as_str(), "SUBSCRIBE" | "PSUBSCRIBE")
+        && request.arguments.iter().any(|channel| channel.ends_with(b"switch-master"))
+    {
+        let message = "there is no pub/sub, and so no Sentinel events; ask for the master again when a connection closes";
+        *error = Error { code: None, ..Error::new(message) };
+    }
 }
 
 async fn describe_master(database: &Database, cluster: &str) -> Outcome {
