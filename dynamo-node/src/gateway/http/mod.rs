@@ -185,7 +185,12 @@ async fn respond(
         meter
             .count(1, failed.map(|Failed(code, detail)| ErrorKey::new(*code, bucket()).with_message(detail)));
         backend.clients().http_response(response.status().as_u16());
-        response
+        // A load balancer can move only a new connection to another node.
+        if response.status().is_server_error() && backend.lifecycle().wants_relief() {
+            with_header(response, CONNECTION, "close")
+        } else {
+            response
+        }
     };
     Ok(with_header(with_header(response, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
 }
