@@ -18,13 +18,15 @@ const OVERHEAD_BYTES: u64 = 512 + 11 * (size_of::<(Dot, Sibling)>() + size_of::<
 /// The estimated ratio of decoded to encoded size.
 const DECODED: u64 = 2;
 
+/// A write prevents only the fills of its own stripe of rows, so that most survive the wait for a slow disk.
+const STRIPES: u16 = 1_024;
+
 /// The estimated memory of a cached object. A typed entry takes several times its encoded size.
 fn weight(object: &CachedObject) -> u64 {
     OVERHEAD_BYTES + DECODED * object.bytes + size_of_val(object.record.entries()) as u64
 }
 
 /// The cache of one shard.
-#[derive(Default)]
 pub(crate) struct RowCache {
     bytes_max: u64,
     state: Mutex<Generations>,
@@ -36,8 +38,16 @@ struct Generations {
     new: HashMap<Row, CachedObject>,
     old: HashMap<Row, CachedObject>,
     new_bytes: u64,
-    /// Counts writes and invalidations.
-    changes: u64,
+    /// Counts writes and invalidations, for each stripe.
+    changes: Vec<u64>,
+}
+
+impl Generations {
+    fn changes(&mut self, row: &Row) -> &mut u64 {
+        let [.., high, low] = row.token().0.to_be_bytes();
+        let stripe = u16::from_be_bytes([high, low]) % STRIPES;
+        self.changes.get_mut(usize::from(stripe)).expect("one for each stripe")
+    }
 }
 
 /// A cache miss. It allows a later fill, unless a write comes in between.
@@ -46,7 +56,8 @@ pub(crate) struct Missed(u64);
 impl RowCache {
     /// A capacity of zero disables the cache.
     pub(crate) fn new(bytes_max: u64) -> Self {
-        Self { bytes_max, state: Mutex::default() }
+        let empty = Generations { changes: vec![0; STRIPES.into()], ..Generations::default() };
+        Self { bytes_max, state: Mutex::new(empty) }
     }
 
     pub(crate) fn get(&self, row: &Row) -> Result<CachedObject, Missed> {
@@ -54,7 +65,9 @@ impl RowCache {
         if let Some(object) = state.new.get(row) {
             return Ok(object.clone());
         }
-        let Some((row, object)) = state.old.remove_entry(row) else { return Err(Missed(state.changes)) };
+        let Some((row, object)) = state.old.remove_entry(row) else {
+            return Err(Missed(*state.changes(row)));
+        };
         self.insert(&mut state, row, object.clone());
         Ok(object)
     }
@@ -62,7 +75,7 @@ impl RowCache {
     /// Caches the result of the read that followed a miss.
     pub(crate) fn fill(&self, missed: &Missed, row: &Row, object: &CachedObject) {
         let mut state = self.lock();
-        if state.changes == missed.0 {
+        if *state.changes(row) == missed.0 {
             self.insert(&mut state, row.clone(), object.clone());
         }
     }
@@ -71,7 +84,7 @@ impl RowCache {
     /// read soon.
     pub(crate) fn put(&self, row: &Row, object: Option<&CachedObject>) {
         let mut state = self.lock();
-        state.changes += 1;
+        *state.changes(row) += 1;
         // Update in place, or a hot key would keep rotating the generations.
         let (Generations { new, new_bytes, .. }, half) = (&mut *state, self.bytes_max / 2);
         if let Some((here, object)) = new.get_mut(row).zip(object) {
@@ -90,7 +103,8 @@ impl RowCache {
     /// Evicts everything.
     pub(crate) fn clear(&self) {
         let mut state = self.lock();
-        *state = Generations { changes: state.changes + 1, ..Generations::default() };
+        let changes = state.changes.iter().map(|count| count + 1).collect();
+        *state = Generations { changes, ..Generations::default() };
     }
 
     fn insert(&self, state: &mut Generations, row: Row, object: CachedObject) {
@@ -164,6 +178,15 @@ mod tests {
         write(&row_cache, 1, &object(3, 1_000_000));
         assert_eq!((held(&row_cache, 1), held(&row_cache, 2)), (None, Some(2)));
         assert_eq!(held(&RowCache::new(0), 1), None);
+    }
+
+    #[test]
+    fn writes_of_other_rows_do_not_prevent_a_fill() {
+        let row_cache = RowCache::new(100_000);
+        let Err(missed) = row_cache.get(&row(0)) else { panic!("it is empty") };
+        (1..10).for_each(|number| row_cache.put(&row(number), None));
+        row_cache.fill(&missed, &row(0), &object(1, 10));
+        assert_eq!(held(&row_cache, 0), Some(1));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! Overlays are always read before the engine, since a row leaves its overlay only after its commit.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLockReadGuard};
 
@@ -66,12 +66,13 @@ impl StoreState {
         Some(self.engine.get(space, key).ok()??.len() as u64)
     }
 
-    /// The stored size of a hint.
-    pub(crate) fn hint_bytes(&self, owner: NodeId, row: &Row) -> Option<u64> {
-        match self.pending_hint(owner, row) {
-            Some(last) => last.map(|hint| hint.bytes),
-            None => self.committed_bytes(Space::Hints, &layout::hint_key(owner, row)),
+    /// The stored size of a hint. Avoids the lookup if the operation has just read it.
+    pub(crate) fn hint_bytes(&self, owner: NodeId, row: &Row, read_set: &ReadSet) -> Option<u64> {
+        if let Some(last) = self.pending_hint(owner, row) {
+            return last.map(|hint| hint.bytes);
         }
+        let known = read_set.hint_bytes.get(&(owner, row.token())).copied();
+        known.or_else(|| self.committed_bytes(Space::Hints, &layout::hint_key(owner, row)))
     }
 
     fn pending_hint(&self, owner: NodeId, row: &Row) -> Option<Last<PendingHint>> {
@@ -85,17 +86,29 @@ impl StoreState {
         encoding::record_bytes(usize::try_from(row_bytes).unwrap_or(usize::MAX))
     }
 
-    /// Reads an object. The caller counts corruption, and may fill the cache only if no write of the row can run meanwhile.
+    /// Reads an object. The caller counts corruption.
     pub(crate) fn read_object(&self, row: &Row, fills_cache: bool) -> Result<Option<CachedObject>, Corrupt> {
+        self.load_object(row, fills_cache, |key| self.committed(Space::Objects, key))
+    }
+
+    /// Safe beside writes of the row, which update the overlay and then the cache. One that comes before the miss is in the overlay
+    /// or the engine, and a later one prevents or replaces the fill.
+    pub(crate) fn load_object(
+        &self,
+        row: &Row,
+        fills_cache: bool,
+        committed: impl FnOnce(&[u8]) -> Result<Option<ByteView>, Corrupt>,
+    ) -> Result<Option<CachedObject>, Corrupt> {
+        let row_cache = self.row_cache(row);
+        let cached = row_cache.get(row);
         if let Some(last) = self.pending_object(row) {
             return Ok(last);
         }
-        let row_cache = self.row_cache(row);
-        let missed = match row_cache.get(row) {
+        let missed = match cached {
             Ok(object) => return Ok(Some(object)),
             Err(missed) => missed,
         };
-        let Some(bytes) = self.committed(Space::Objects, &layout::lookup_key(row))? else { return Ok(None) };
+        let Some(bytes) = committed(&layout::lookup_key(row))? else { return Ok(None) };
         let (record, hash) = (encoding::decode_record(&bytes)?, encoding::decode_hash(&bytes)?);
         let object = CachedObject { record, hash, bytes: encoding::record_bytes(bytes.len()) };
         if fills_cache {
@@ -127,7 +140,10 @@ impl StoreState {
                 Some((last, object)) if last == row => {
                     object.as_ref().is_some_and(|object| object.record.is_conflict())
                 }
-                _ => self.committed_bytes(Space::Index, &layout::conflict_key(row)).is_some(),
+                _ => match read_set.scanned(row) {
+                    Some(scanned) => scanned.is_conflict,
+                    None => self.committed_bytes(Space::Index, &layout::conflict_key(row)).is_some(),
+                },
             },
         }
     }
@@ -138,9 +154,9 @@ impl StoreState {
             _ if read_set.is_corrupt(row) => None,
             _ if !exists => Some(Usage::default()),
             Some((last, Some(object))) if last == row => Some(usage_of(row, &object.record)),
-            _ => match read_set.scanned.binary_search_by_key(&row.token(), |&(token, _)| token) {
-                Ok(index) => read_set.scanned.get(index).map(|&(_, usage)| usage),
-                Err(_) => Some(usage_of(row, &self.read_object(row, false).ok()??.record)),
+            _ => match read_set.scanned(row) {
+                Some(scanned) => Some(scanned.usage),
+                None => Some(usage_of(row, &self.read_object(row, false).ok()??.record)),
             },
         }
     }
@@ -168,21 +184,32 @@ impl StoreState {
 pub(crate) struct ShardView<'a> {
     pub(crate) state: &'a StoreState,
     read_set: RefCell<ReadSet>,
-    fills_cache: bool,
 }
 
-/// The objects that an operation has read, so that staging need not read them again.
+/// The rows that an operation has read, so that staging need not read them again.
 #[derive(Default)]
 pub(crate) struct ReadSet {
     /// The last point read and its result.
     last: Option<(Row, Option<CachedObject>)>,
+    /// The sizes of the committed hints that were read.
+    hint_bytes: BTreeMap<(NodeId, Token), u64>,
     /// The last page of [`StoreView::stored`], from which sweeps remove rows.
-    scanned: Vec<(Token, Usage)>,
+    scanned: Vec<Scanned>,
     /// The rows found corrupt.
     damaged: BTreeSet<Row>,
 }
 
+struct Scanned {
+    token: Token,
+    usage: Usage,
+    is_conflict: bool,
+}
+
 impl ReadSet {
+    fn scanned(&self, row: &Row) -> Option<&Scanned> {
+        self.scanned.get(self.scanned.binary_search_by_key(&row.token(), |scanned| scanned.token).ok()?)
+    }
+
     pub(crate) fn is_corrupt(&self, row: &Row) -> bool {
         self.damaged.contains(row)
     }
@@ -195,12 +222,7 @@ impl ReadSet {
 
 impl<'a> ShardView<'a> {
     pub(crate) fn new(state: &'a StoreState) -> Self {
-        Self { state, read_set: RefCell::default(), fills_cache: true }
-    }
-
-    /// The view of a scan, which may run beside writes of its rows.
-    pub(crate) fn for_scan(state: &'a StoreState) -> Self {
-        Self { fills_cache: false, ..Self::new(state) }
+        Self { state, read_set: RefCell::default() }
     }
 
     pub(crate) fn into_read_set(self) -> ReadSet {
@@ -217,14 +239,18 @@ impl<'a> ShardView<'a> {
         let overlaid = self.state.overlaid_hints(owner, range);
         let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).collect();
         // Corrupt hints are counted by point reads.
-        self.state.scan(range, overlaid, limit, |_, value| Ok(encoding::decode_hint(value).ok()))
+        self.state.scan(range, overlaid, limit, |row, value| Ok(self.decode_hint(owner, row, value).ok()))
+    }
+
+    fn decode_hint(&self, owner: NodeId, row: &Row, value: &ByteView) -> Result<HintBody, Corrupt> {
+        self.read_set.borrow_mut().hint_bytes.insert((owner, row.token()), value.len() as u64);
+        encoding::decode_hint(value)
     }
 }
 
 impl StoreView for ShardView<'_> {
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Corrupt> {
-        let object =
-            self.state.read_object(row, self.fills_cache).map_err(|damaged| self.damaged(row, &damaged))?;
+        let object = self.state.read_object(row, true).map_err(|damaged| self.damaged(row, &damaged))?;
         let record = object.as_ref().map(|object| Arc::clone(&object.record));
         self.read_set.borrow_mut().last = Some((row.clone(), object));
         Ok(record)
@@ -249,7 +275,8 @@ impl StoreView for ShardView<'_> {
             return Ok(last.map(|hint| hint.body));
         }
         let committed = self.state.committed(Space::Hints, &layout::hint_key(owner, row));
-        let hint = committed.and_then(|bytes| bytes.map(|bytes| encoding::decode_hint(&bytes)).transpose());
+        let hint =
+            committed.and_then(|bytes| bytes.map(|bytes| self.decode_hint(owner, row, &bytes)).transpose());
         hint.map_err(|damaged| self.state.count_corrupt("hints", row, &damaged))
     }
 
@@ -286,9 +313,15 @@ impl StoreView for ShardView<'_> {
             let record = encoding::decode_record(value).map_err(|damaged| self.damaged(row, &damaged)).ok();
             Ok((encoding::record_bytes(value.len()), record))
         })?;
-        let usages =
-            rows.iter().filter_map(|(row, (_, record))| Some((row.token(), usage_of(row, record.as_ref()?))));
-        self.read_set.borrow_mut().scanned = usages.collect();
+        let scanned = rows.iter().filter_map(|(row, (_, record))| {
+            let record = record.as_ref()?;
+            Some(Scanned {
+                token: row.token(),
+                usage: usage_of(row, record),
+                is_conflict: record.is_conflict(),
+            })
+        });
+        self.read_set.borrow_mut().scanned = scanned.collect();
         Ok(rows.into_iter().map(|(row, (bytes, record))| Stored { row, bytes, record }).collect())
     }
 

@@ -59,7 +59,7 @@ impl Readers {
         self.start(&self.pools.scans, move |state| {
             let attempt = || {
                 let _running = state.repair.running();
-                answer(&query, &ShardView::for_scan(state))
+                answer(&query, &ShardView::new(state))
             };
             let found = attempt().or_else(|_| {
                 state.repair.await_checks();

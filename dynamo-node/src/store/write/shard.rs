@@ -127,8 +127,7 @@ impl StoreShard {
             }),
             Task::Barrier(ticket, _) => self.change(ticket, synced, |_, _| Ok((None, Vec::new()))),
             Task::Answer(ticket, query) => {
-                let view = if is_scan(&query) { ShardView::for_scan } else { ShardView::new };
-                let mut found = answer(&query, &view(state));
+                let mut found = answer(&query, &ShardView::new(state));
                 // A failed point read falls back to other replicas. A scan is retried after the repair.
                 if found.is_err() && is_scan(&query) {
                     self.dispatch();
@@ -137,7 +136,7 @@ impl StoreShard {
                     running = state.repair.running();
                     self.notice_losses();
                     if was_repaired {
-                        found = answer(&query, &view(state));
+                        found = answer(&query, &ShardView::new(state));
                     }
                 }
                 self.answer(ticket, found);

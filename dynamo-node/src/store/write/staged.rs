@@ -99,8 +99,9 @@ impl StoreState {
                 staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
                 let object = CachedObject { record, hash, bytes };
                 self.stage_key(staged, &row, Some(&object), read_set);
+                // The overlay comes first, or a reader could cache the old version. See `load_object`.
+                overlay().objects.put(generation, row.clone(), Some(object.clone()));
                 self.row_cache(&row).put(&row, Some(&object));
-                overlay().objects.put(generation, row, Some(object));
             }
             Change::Gone { row, bytes } => {
                 let bytes = self.corrupt_record_bytes(&row, read_set).unwrap_or(bytes);
@@ -108,8 +109,8 @@ impl StoreState {
                 staged.grow(self, SizeDelta::of(row.token(), Some(bytes), None));
                 staged.put(Space::Objects, layout::row_key(&row), None);
                 self.stage_key(staged, &row, None, read_set);
+                overlay().objects.put(generation, row.clone(), None);
                 self.evict_cached(&row);
-                overlay().objects.put(generation, row, None);
             }
             Change::Leaf { leaf, delta } => {
                 let sum = self.leaves.add(leaf, delta);
@@ -141,7 +142,7 @@ impl StoreState {
                 overlay().quarantined.put(generation, row, entry);
             }
             Change::Hint { owner, row, body, existed } => {
-                let before = existed.then(|| self.hint_bytes(owner, &row).unwrap_or_default());
+                let before = existed.then(|| self.hint_bytes(owner, &row, read_set).unwrap_or_default());
                 let bytes = body.as_ref().map(encoding::encode_hint);
                 let length = bytes.as_ref().map(|bytes| bytes.len() as u64);
                 self.counters.hint(owner, before, length);
