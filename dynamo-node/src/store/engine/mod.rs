@@ -17,7 +17,7 @@
 //! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
 //! | `partitioning` | the default pinning policies; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
-//! | `prefetch` | the order in which a lookup visits tables and blocks; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
+//! | `prefetch` | the order in which a lookup visits tables and blocks; the cache's eviction policy; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
 //! | `contents` | the property `user_data_size` in a table's metadata block |
 //! | `filler` | the length and reserved bytes of the data block trailer |
 //! | `verify` | `Table::checksum`; keyspace ids follow the order of creation |

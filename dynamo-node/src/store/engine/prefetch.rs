@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io::IoSliceMut;
 use std::sync::Arc;
 
+use byteview::ByteView;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::block::decoder::ParsedItem;
 use lsm_tree::table::filter::block::FilterBlock;
@@ -15,8 +16,8 @@ use lsm_tree::table::{Block, BlockHandle, DataBlock, GlobalTableId, IndexBlock};
 use lsm_tree::{AbstractTree, AnyTree, CompressionType, SeqNo, Table};
 use rustix::io::{ReadWriteFlags, preadv2};
 
-use super::Engine;
 use super::partitioning::is_cacheable;
+use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
 
 impl Engine {
@@ -25,11 +26,13 @@ impl Engine {
         Lookup { tree: &self.tree(space), key, may_wait: false }.run().is_some()
     }
 
-    /// Reads what a lookup needs from the disk. Errors are left for that lookup to report.
-    pub(crate) fn prefetch(&self, space: Space, key: &[u8]) {
-        if (Lookup { tree: &self.tree(space), key, may_wait: true }).run().is_none() {
-            _ = self.get(space, key);
-        }
+    /// A lookup that leaves its blocks in the cache.
+    ///
+    /// The cache keeps a block for long only if it is used twice. This uses indexes and filters twice and values once, so that
+    /// values do not displace them.
+    pub(crate) fn prefetch(&self, space: Space, key: &[u8]) -> EngineResult<Option<ByteView>> {
+        _ = Lookup { tree: &self.tree(space), key, may_wait: true }.run();
+        self.get(space, key)
     }
 
     /// Whether anything has been flushed.
@@ -42,6 +45,7 @@ impl Engine {
 struct Lookup<'a> {
     tree: &'a AnyTree,
     key: &'a [u8],
+    /// Such a lookup ends before the first block of values.
     may_wait: bool,
 }
 
@@ -72,6 +76,9 @@ impl Lookup<'_> {
         let mut handle = self.child(table, table.regions.tli)?;
         if table.regions.index.is_some() {
             handle = self.child(table, handle)?;
+        }
+        if self.may_wait {
+            return None;
         }
         let rows = DataBlock::new(self.load(table, handle, BlockType::Data)?);
         Some(rows.point_read(self.key, SeqNo::MAX).is_some())
@@ -121,7 +128,6 @@ fn read_from_page_cache(file: &File, handle: BlockHandle) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use byteview::ByteView;
     use shared::level::Durability;
 
     use super::*;
@@ -142,7 +148,7 @@ mod tests {
         for number in (0..10_000_u32).step_by(37) {
             let key = number.to_be_bytes();
             if number % 3 == 0 || !engine.is_in_memory(Space::Objects, &key) {
-                engine.prefetch(Space::Objects, &key);
+                engine.prefetch(Space::Objects, &key).unwrap();
             }
             let before = bytes_read_by_thread();
             assert!(engine.is_in_memory(Space::Objects, &key));

@@ -32,13 +32,17 @@ impl StoreState {
         !has_object || self.hint_keys(row).any(|key| !self.engine.is_in_memory(Space::Hints, &key))
     }
 
-    /// Waits for the disk. It fills only the block cache, so it is safe beside writes.
+    /// Waits for the disk. It is safe beside writes, and leaves errors for the operation to report.
     pub(crate) fn prefetch(&self, wanted: &Prefetch) {
         match wanted {
             Prefetch::Rows(rows) => {
                 for row in rows {
-                    self.engine.prefetch(Space::Objects, &layout::lookup_key(row));
-                    self.hint_keys(row).for_each(|key| self.engine.prefetch(Space::Hints, &key));
+                    // A repair must not drop the row between its read and the fill.
+                    let _running = self.repair.running();
+                    _ = self.load_object(row, true, |key| {
+                        Ok(self.engine.prefetch(Space::Objects, key).unwrap_or_default())
+                    });
+                    self.hint_keys(row).for_each(|key| _ = self.engine.prefetch(Space::Hints, &key));
                 }
             }
             Prefetch::Objects { range, after, limits: (limit, bytes_max) } => {
