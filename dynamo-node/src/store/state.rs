@@ -75,6 +75,15 @@ pub(super) struct SlowDisk {
     pub(super) wait: Box<dyn Fn() + Send + Sync>,
 }
 
+#[cfg(test)]
+impl StoreState {
+    /// Treats all rows as cold, or none, whatever the page cache has.
+    pub(super) fn assume_cold(&self, is_cold: bool) {
+        let disk = SlowDisk { is_cold: Box::new(move |_| is_cold), wait: Box::new(|| {}) };
+        assert!(self.slow_disk.set(disk).is_ok());
+    }
+}
+
 impl StoreState {
     /// Staging holds this lock, so its holder sees rows, Merkle leaves and counters that agree.
     pub(super) fn usage(&self, shard: usize) -> MutexGuard<'_, ShardUsage> {

@@ -14,10 +14,18 @@ pub(crate) enum Prefetch {
     Objects {
         range: TokenRange,
         after: Option<Row>,
-        /// Rows and bytes.
-        limits: (usize, usize),
+        limits: Limits,
+    },
+    /// The limits apply to each owner.
+    Hints {
+        range: TokenRange,
+        after: Option<Row>,
+        limits: Limits,
     },
 }
+
+/// Rows and bytes.
+type Limits = (usize, usize);
 
 impl StoreState {
     /// Whether reading a row's object or hints would wait for the disk.
@@ -45,23 +53,30 @@ impl StoreState {
                     self.hint_keys(row).for_each(|key| _ = self.engine.prefetch(Space::Hints, &key));
                 }
             }
-            Prefetch::Objects { range, after, limits: (limit, bytes_max) } => {
-                let Some(keys) = ScanRange::objects(range.first, range.last, after.as_ref()).keys() else {
-                    return;
-                };
-                let mut bytes = 0;
-                // A scan reads one row beyond its limit.
-                for (_, value) in self
-                    .engine
-                    .range(Space::Objects, keys)
-                    .take(limit.saturating_add(1))
-                    .map_while(Result::ok)
-                {
-                    bytes += value.len();
-                    if bytes >= *bytes_max {
-                        break;
-                    }
+            Prefetch::Objects { range, after, limits } => {
+                self.prefetch_range(&ScanRange::objects(range.first, range.last, after.as_ref()), *limits);
+            }
+            Prefetch::Hints { range, after, limits } => {
+                for (owner, _) in self.counters.hinted_owners() {
+                    self.prefetch_range(
+                        &ScanRange::hints(owner, range.first, range.last, after.as_ref()),
+                        *limits,
+                    );
                 }
+            }
+        }
+    }
+
+    fn prefetch_range(&self, range: &ScanRange<'_>, (limit, bytes_max): Limits) {
+        let Some(keys) = range.keys() else { return };
+        let mut bytes = 0;
+        // A scan reads one row beyond its limit.
+        for (_, value) in
+            self.engine.range(range.space, keys).take(limit.saturating_add(1)).map_while(Result::ok)
+        {
+            bytes += value.len();
+            if bytes >= bytes_max {
+                break;
             }
         }
     }

@@ -26,7 +26,7 @@ type Keys = (Bound<Vec<u8>>, Bound<Vec<u8>>);
 pub(crate) struct ScanRange<'a> {
     /// The key prefix of that kind.
     prefix: Vec<u8>,
-    space: Space,
+    pub(super) space: Space,
     first: Token,
     last: Token,
     after: Option<&'a Row>,

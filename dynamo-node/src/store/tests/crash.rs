@@ -54,6 +54,8 @@ fn child() {
     if seed.is_multiple_of(2) {
         store.state.directory.raise_format(Protocol::NEWEST).unwrap();
     }
+    // The model runs the script in order. `late_reads` covers writes that pass a cold one.
+    store.state.assume_cold(false);
     store.throttle_compaction(50);
     for ticket in 0..OPS {
         if ticket >= WINDOW as u64 {

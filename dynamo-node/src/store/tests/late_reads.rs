@@ -1,19 +1,26 @@
 //! Disk reads that finish late, and in any order.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::mpsc::Receiver;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use dynamo_core::row::Row;
-use dynamo_core::store::{Found, OpKind, Outcome, StoreOp, StoreQuery, Sweep, answer};
+use dynamo_core::store::{
+    Found, OpKind, Outcome, Quarantine, Raise, StoreFailure, StoreOp, StoreQuery, Sweep, Ticket, answer,
+};
+use shared::token::PartitionId;
 
 use super::against_model::query;
 use super::corrupt_blocks::keys;
+use super::model::Model;
 use super::script::Script;
 use super::sweeping::op;
-use super::{Fixture, arc_of, await_condition, fresh_dir, open, unlimited};
-use crate::store::StoreConfig;
+use super::{Fixture, WAIT_MAX, arc_of, await_condition, fresh_dir, open, unlimited};
+use crate::store::format::layout::Space;
 use crate::store::state::SlowDisk;
+use crate::store::{Completion, StoreConfig};
 
 /// Flushes first, since a store without tables scans in its shards.
 fn slow_down(fixture: &Fixture, disk: SlowDisk) {
@@ -37,8 +44,92 @@ fn comparable(outcome: Outcome) -> Outcome {
     }
 }
 
+/// Submits writes and reads that know only the earlier batches.
+fn submit_batch(fixture: &mut Fixture, script: &mut Script) -> BTreeMap<Ticket, StoreOp> {
+    let ops = (0..20).flat_map(|_| [script.any_op(), StoreOp::Query(held(&script.row()))]);
+    ops.map(|op| (fixture.submit(op.clone()), op)).collect()
+}
+
+/// An operation's partition, and its row if it uses only one.
+fn place(op: &StoreOp) -> (PartitionId, Option<&Row>) {
+    match op {
+        StoreOp::Lane(op) => (op.partition, Some(&op.row)),
+        StoreOp::Query(StoreQuery::Held { row, partition }) => (*partition, Some(row)),
+        StoreOp::DeleteQuarantined { row } => (arc_of(row).0, None),
+        StoreOp::Sweep(Sweep { partition, .. })
+        | StoreOp::Raise(Raise { partition, .. })
+        | StoreOp::Quarantine(Quarantine { partition, .. })
+        | StoreOp::RepairLeaf { partition, .. } => (*partition, None),
+        other => panic!("{other:?} is not in the script"),
+    }
+}
+
+type Reported = Result<Option<Outcome>, StoreFailure>;
+
+/// Waits for a batch, and returns its results in the order in which they were applied.
+fn results(batch: &BTreeMap<Ticket, StoreOp>, completions: &Receiver<Completion>) -> Vec<(Ticket, Reported)> {
+    let is_silent = |ticket: &Ticket| matches!(batch.get(ticket), Some(StoreOp::DeleteQuarantined { .. }));
+    let (mut results, mut silent) = (Vec::new(), BTreeSet::new());
+    while results.len() + silent.len() < batch.len() {
+        match completions.recv_timeout(WAIT_MAX).unwrap() {
+            Completion::Applied(ticket, outcome) => results.push((ticket, Ok(Some(comparable(outcome))))),
+            Completion::Failed(ticket, failure) => results.push((ticket, Err(failure))),
+            Completion::Synced(ticket, _) => silent.extend(Some(ticket).filter(is_silent)),
+            other => panic!("{other:?}"),
+        }
+    }
+    // A scan must see the whole batch, but its thread may report before the shard does.
+    results.sort_by_key(|(ticket, _)| is_scan(&batch[ticket]));
+    // These report only their sync. They must take effect before anything later in their partition.
+    for ticket in silent {
+        let partition = place(&batch[&ticket]).0;
+        let is_later = |other: &Ticket| {
+            *other > ticket && (is_scan(&batch[other]) || place(&batch[other]).0 == partition)
+        };
+        let position = results.iter().position(|(other, _)| is_later(other)).unwrap_or(results.len());
+        results.insert(position, (ticket, Ok(None)));
+    }
+    results
+}
+
+fn is_scan(op: &StoreOp) -> bool {
+    matches!(op, StoreOp::Query(query) if !matches!(query, StoreQuery::Held { .. } | StoreQuery::HeldUnless { .. }))
+}
+
+/// Runs a batch on the model in the store's order, and checks both the results and that order. Returns how often a write passed
+/// another of its partition.
+fn replay(batch: &BTreeMap<Ticket, StoreOp>, completions: &Receiver<Completion>, model: &mut Model) -> usize {
+    let is_read = |op: &StoreOp| matches!(op, StoreOp::Query(_));
+    let (mut done, mut passes) = (BTreeMap::new(), 0);
+    for (ticket, result) in results(batch, completions) {
+        let (op, epochs) = (&batch[&ticket], model.store.epochs.clone());
+        let expected = match op {
+            StoreOp::Query(query) => Ok(Some(Outcome::Query(answer(query, &model.store).unwrap()))),
+            write => model.run(write.clone()),
+        };
+        assert_eq!(result, expected.map(|outcome| outcome.map(comparable)), "{op:?}");
+        if is_scan(op) {
+            continue;
+        }
+        let (partition, row) = place(op);
+        let is_local = row.is_some() && epochs == model.store.epochs;
+        for (later, &is_later_local) in done.range(ticket..) {
+            let later = &batch[later];
+            if place(later).0 == partition {
+                let is_removal = matches!(later, StoreOp::Sweep(_) | StoreOp::Quarantine(_));
+                let may_pass = if is_read(op) { !is_removal } else { is_local && is_later_local };
+                assert!(may_pass && place(later).1 != row, "{later:?} passed {op:?}");
+                passes += usize::from(!is_read(op) && !is_read(later));
+            }
+        }
+        done.insert(ticket, is_local);
+    }
+    passes
+}
+
 #[test]
 fn the_store_matches_the_model_when_reads_finish_in_any_order() {
+    let mut passes = 0;
     for (seed, lanes) in [(11, 1), (12, 1), (13, 8)] {
         let (dir, mut script) = (fresh_dir(), Script::new(seed));
         let mut fixture = open(dir.path(), StoreConfig { lanes, ..unlimited() }).unwrap();
@@ -48,42 +139,78 @@ fn the_store_matches_the_model_when_reads_finish_in_any_order() {
             Box::new(move || std::thread::sleep(Duration::from_millis(reads.fetch_add(3, Relaxed) % 5)));
         slow_down(&fixture, SlowDisk { is_cold, wait });
         for _ in 0..25 {
-            let mut expected = Vec::new();
-            for _ in 0..20 {
-                let (write, read) = (script.any_op(), held(&script.row()));
-                let outcome = script.model.run(write.clone());
-                expected.push((fixture.submit(write), outcome));
-                let found = answer(&read, &script.model.store).unwrap();
-                expected.push((fixture.submit(StoreOp::Query(read)), Ok(Some(Outcome::Query(found)))));
-            }
+            let mut batch = submit_batch(&mut fixture, &mut script);
             // A scan is ordered only after the writes of its own shard.
-            let scan = query(&mut script);
-            if lanes == 1 && !matches!(scan, StoreQuery::Held { .. } | StoreQuery::HeldUnless { .. }) {
-                assert_eq!(
-                    fixture.ask(scan.clone()).ok(),
-                    answer(&scan, &script.model.store).ok(),
-                    "{scan:?}"
-                );
+            let scan = StoreOp::Query(query(&mut script));
+            if lanes == 1 && is_scan(&scan) {
+                batch.insert(fixture.submit(scan.clone()), scan);
             }
-            for (ticket, outcome) in expected {
-                match outcome.transpose() {
-                    Some(outcome) => {
-                        assert_eq!(fixture.outcome(ticket).map(comparable), outcome.map(comparable));
-                    }
-                    None => _ = fixture.synced(ticket),
-                }
-            }
+            passes += replay(&batch, &fixture.completions, &mut script.model);
         }
         // Closing finishes the tasks that still wait for their reads.
-        for _ in 0..20 {
-            let write = script.any_op();
-            _ = script.model.run(write.clone());
-            fixture.submit(write);
-        }
+        let batch = submit_batch(&mut fixture, &mut script);
         fixture.store.close();
+        replay(&batch, &fixture.completions, &mut script.model);
         let fixture = open(dir.path(), unlimited()).unwrap();
         assert_eq!(fixture.rows(), script.model.rows(), "seed {seed}");
         fixture.check_derived();
+    }
+    assert!(passes > 0, "no write passed another");
+}
+
+#[test]
+fn a_write_passes_a_stalled_one_unless_a_barrier_or_an_epoch_is_between() {
+    let (dir, mut script) = (fresh_dir(), Script::new(1));
+    let mut fixture = open(dir.path(), StoreConfig { lanes: 1, ..unlimited() }).unwrap();
+    let mut merge =
+        |row: &Row, purge_epoch| op(row, OpKind::Merge { record: script.foreign(row), purge_epoch });
+    let [first, second, other] = [0, 1, 2].map(|eighth| -> Vec<Row> {
+        keys(0, 100).into_iter().filter(|row| row.token().eighth() == eighth).collect()
+    });
+    let (gate, cold) = (Arc::new(RwLock::new(())), [first[0].clone(), second[0].clone()]);
+    let (stall, disk) = (gate.write().unwrap(), Arc::clone(&gate));
+    // Without tables, raising an epoch needs no read of its own.
+    let disk = SlowDisk {
+        is_cold: Box::new(move |row| cold.contains(row)),
+        wait: Box::new(move || drop(disk.read())),
+    };
+    assert!(fixture.store.state.slow_disk.set(disk).is_ok());
+
+    let (partition, arc) = arc_of(&first[0]);
+    let fences = [StoreOp::Barrier { partition, first: arc.first }, StoreOp::Lane(merge(&second[1], 1))];
+    let mut waiting = Vec::new();
+    for ((rows, fence), epoch) in [first, second].iter().zip(fences).zip(0..) {
+        waiting.push(fixture.submit(StoreOp::Lane(merge(&rows[0], 0))));
+        fixture.run_durably(merge(&rows[1], 0));
+        waiting.extend([fence, StoreOp::Lane(merge(&rows[2], epoch))].map(|op| fixture.submit(op)));
+    }
+    fixture.run_durably(merge(&other[0], 0));
+    assert!(fixture.applied.is_empty() && fixture.synced.is_empty(), "{:?}", fixture.applied);
+
+    drop(stall);
+    waiting.into_iter().for_each(|ticket| _ = fixture.synced(ticket));
+}
+
+#[test]
+fn a_read_that_ends_after_a_write_does_not_cache_the_old_version() {
+    let (dir, mut script, row) = (fresh_dir(), Script::new(1), super::row("key"));
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let state = Arc::clone(&fixture.store.state);
+    let mut merge = || OpKind::Merge { record: script.foreign(&row), purge_epoch: 0 };
+    let settle = || await_condition("the commit", || state.pending_object(&row).is_none());
+    fixture.run_durably(op(&row, merge()));
+    settle();
+    for kind in [merge(), OpKind::Drop] {
+        state.evict_cached(&row);
+        let mut written = None;
+        let old = state.load_object(&row, true, |key| {
+            let old = state.engine.get(Space::Objects, key).unwrap();
+            written = fixture.run_durably(op(&row, kind)).record;
+            Ok(old)
+        });
+        assert_ne!(old.unwrap().map(|object| object.record), written);
+        settle();
+        assert_eq!(state.read_object(&row, false).unwrap().map(|object| object.record), written);
     }
 }
 

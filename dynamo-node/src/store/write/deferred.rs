@@ -1,19 +1,23 @@
 //! Holds back a shard's tasks until their rows are in memory, and lets unrelated ones pass.
 //!
-//! All reads start at once. The tasks then run in an order that the core cannot tell from the submitted one:
+//! All reads start at once. The tasks then run in this order:
 //!
 //! | Task | Waits for earlier |
 //! |---|---|
-//! | A write | writes of its partition, and reads of its row |
-//! | A read of one row | the same |
+//! | A read or write of one row | reads and writes of its row, and fences and removals of its partition |
+//! | A *fence*: a barrier, a leaf repair, or whatever may raise a purge epoch | writes of its partition, and reads of its row |
 //! | A scan, or saving the node state | writes of any partition |
 //! | Removing a partition's rows | writes of its partition, and all reads and scans |
 //!
 //! So a scan may see later writes, but never misses the rows of a partition that the node owned when it was submitted.
+//!
+//! Writes of different rows commute: they share only the partition's epoch, which just a fence changes, and its minter, which numbers
+//! them as they run. The core waits for each write that it depends on, or for a barrier. The journal has them in the order in
+//! which they ran, so a crash that keeps a fence keeps all earlier writes of its partition.
 
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
-use dynamo_core::store::{OpKind, StoreQuery, TokenRange};
+use dynamo_core::store::{HintBody, LaneOp, OpKind, StoreQuery, TokenRange};
 use foldhash::HashSet;
 use shared::token::{PartitionId, Token};
 
@@ -42,7 +46,8 @@ pub(super) struct Entry {
 
 #[derive(Clone, Copy)]
 enum Scope {
-    Write(PartitionId, Option<Token>),
+    Write(PartitionId, Token),
+    Fence(PartitionId, Option<Token>),
     Read(PartitionId, Token),
     Removal(PartitionId),
     /// A write whose partition is not known.
@@ -52,9 +57,14 @@ enum Scope {
 
 #[derive(Default)]
 struct Held {
-    partitions: HashSet<PartitionId>,
+    written: HashSet<PartitionId>,
+    /// Those of them with a fence or a removal.
+    fenced: HashSet<PartitionId>,
+    /// Those of them with a write that may raise the epoch.
+    raised: HashSet<PartitionId>,
     rows: HashSet<Token>,
-    has_scans: bool,
+    /// Of one row, or scans.
+    has_reads: bool,
     has_everything: bool,
 }
 
@@ -75,8 +85,13 @@ impl Deferred {
 
     /// Starts a new task's reads. Returns the task if the shard is to run it now.
     pub(super) fn admit(&mut self, task: Task) -> Option<Task> {
-        let read = cold_reads(&self.readers.state, &task).map(|wanted| self.readers.prefetch(wanted));
-        self.retry(Entry { scope: Scope::of(&task), task: Some(task), read })
+        let scope = Scope::of(&self.readers.state, &task);
+        // A whole page of records may carry the new epoch, and one read serves them all.
+        let raises_epoch =
+            matches!(scope, Scope::Fence(partition, Some(_)) if !self.held.raised.contains(&partition));
+        let wanted = cold_reads(&self.readers.state, &task, raises_epoch);
+        let read = (!wanted.is_empty()).then(|| self.readers.prefetch(wanted));
+        self.retry(Entry { scope, task: Some(task), read })
     }
 
     /// Returns the task if the shard is to run it now.
@@ -97,14 +112,15 @@ impl Deferred {
 }
 
 impl Scope {
-    fn of(task: &Task) -> Self {
+    fn of(state: &StoreState, task: &Task) -> Self {
         match task {
             Task::Run(_, op) if matches!(op.kind, OpKind::Drop) => Self::Removal(op.partition),
-            Task::Run(_, op) => Self::Write(op.partition, Some(op.row.token())),
+            Task::Run(_, op) if may_raise_epoch(state, op) => Self::Fence(op.partition, Some(op.row.token())),
+            Task::Run(_, op) => Self::Write(op.partition, op.row.token()),
             Task::Sweep(_, step) => Self::Removal(step.partition),
             Task::Quarantine(_, step) => Self::Removal(step.partition),
-            Task::Raise(_, step) => Self::Write(step.partition, None),
-            Task::RepairLeaf(_, partition, _) | Task::Barrier(_, partition) => Self::Write(*partition, None),
+            Task::Raise(_, step) => Self::Fence(step.partition, None),
+            Task::RepairLeaf(_, partition, _) | Task::Barrier(_, partition) => Self::Fence(*partition, None),
             Task::Answer(
                 _,
                 StoreQuery::Held { row, partition } | StoreQuery::HeldUnless { row, partition, .. },
@@ -119,25 +135,56 @@ impl Held {
     fn blocks(&self, scope: Scope) -> bool {
         match scope {
             _ if self.has_everything => true,
-            Scope::Write(partition, None) => self.partitions.contains(&partition),
-            Scope::Write(partition, Some(row)) | Scope::Read(partition, row) => {
-                self.partitions.contains(&partition) || self.rows.contains(&row)
+            Scope::Write(partition, row) | Scope::Read(partition, row) => {
+                self.fenced.contains(&partition) || self.rows.contains(&row)
             }
-            Scope::Removal(partition) => {
-                self.partitions.contains(&partition) || self.has_scans || !self.rows.is_empty()
+            Scope::Fence(partition, row) => {
+                self.written.contains(&partition) || row.is_some_and(|row| self.rows.contains(&row))
             }
-            Scope::AnyWrite | Scope::Shard => !self.partitions.is_empty(),
+            Scope::Removal(partition) => self.written.contains(&partition) || self.has_reads,
+            Scope::AnyWrite | Scope::Shard => !self.written.is_empty(),
         }
     }
 
     fn add(&mut self, scope: Scope) {
         match scope {
-            Scope::Write(partition, _) | Scope::Removal(partition) => _ = self.partitions.insert(partition),
-            Scope::Read(_, row) => _ = self.rows.insert(row),
+            Scope::Write(partition, row) => {
+                self.written.insert(partition);
+                self.rows.insert(row);
+            }
+            Scope::Fence(partition, _) | Scope::Removal(partition) => {
+                self.written.insert(partition);
+                self.fenced.insert(partition);
+                self.raised.extend(matches!(scope, Scope::Fence(_, Some(_))).then_some(partition));
+            }
+            Scope::Read(_, row) => {
+                self.rows.insert(row);
+                self.has_reads = true;
+            }
             Scope::AnyWrite => self.has_everything = true,
-            Scope::Shard => self.has_scans = true,
+            Scope::Shard => self.has_reads = true,
         }
     }
+}
+
+/// Whether a write carries a later purge epoch than its partition has now.
+fn may_raise_epoch(state: &StoreState, op: &LaneOp) -> bool {
+    let carried = match &op.kind {
+        OpKind::Merge { purge_epoch, .. }
+        | OpKind::MergeEncoded { purge_epoch, .. }
+        | OpKind::Repair { purge_epoch, .. }
+        | OpKind::RepairHints { purge_epoch, .. }
+        | OpKind::StoreHint { purge_epoch, body: HintBody::Full(_), .. }
+        | OpKind::Vote { purge_epoch, .. } => Some(*purge_epoch),
+        OpKind::Update { batch, .. } => batch.read.as_ref().map(|&(_, purge_epoch)| purge_epoch),
+        OpKind::Coordinate { .. }
+        | OpKind::StoreHint { body: HintBody::Mark, .. }
+        | OpKind::DeleteHint { .. }
+        | OpKind::DeleteCorruptHint { .. }
+        | OpKind::Purge { .. }
+        | OpKind::Drop => None,
+    };
+    carried.is_some_and(|epoch| epoch > state.epochs.get(op.partition).raised)
 }
 
 /// A failed store refuses its tasks without reading.
@@ -176,37 +223,50 @@ fn runs_beside_writes(query: &StoreQuery) -> bool {
 }
 
 /// What a task that runs in its shard may have to read from the disk.
-fn cold_reads(state: &StoreState, task: &Task) -> Option<Prefetch> {
+fn cold_reads(state: &StoreState, task: &Task, raises_epoch: bool) -> Vec<Prefetch> {
     let rows = |rows: &mut dyn Iterator<Item = &Row>| {
         let cold: Vec<Row> =
             rows.filter(|row| state.poison.get().is_none() && state.is_cold(row)).cloned().collect();
-        (!cold.is_empty()).then_some(Prefetch::Rows(cold))
+        if cold.is_empty() { Vec::new() } else { vec![Prefetch::Rows(cold)] }
     };
-    let objects = |range, after: Option<&Row>, limit| {
-        may_read_disk(state).then(|| Prefetch::Objects {
+    let ranges = |range, after: Option<&Row>, objects, hints: Option<usize>| {
+        if !may_read_disk(state) {
+            return Vec::new();
+        }
+        let hints = hints.map(|rows| Prefetch::Hints {
             range,
             after: after.cloned(),
-            limits: (limit, RANGE_BYTES_MAX),
-        })
+            limits: (rows, RANGE_BYTES_MAX),
+        });
+        let objects = Prefetch::Objects { range, after: after.cloned(), limits: (objects, RANGE_BYTES_MAX) };
+        hints.into_iter().chain([objects]).collect()
     };
+    // An epoch depends on whether the partition has objects or hints.
+    let for_epoch = |arc| ranges(arc, None, 1, Some(usize::MAX));
     match task {
-        Task::Run(_, op) => rows(&mut std::iter::once(&op.row)),
+        Task::Run(_, op) => {
+            let mut wanted = rows(&mut std::iter::once(&op.row));
+            if raises_epoch {
+                wanted.extend(for_epoch(op.arc));
+            }
+            wanted
+        }
         Task::Answer(_, StoreQuery::Held { row, .. } | StoreQuery::HeldUnless { row, .. }) => {
             rows(&mut std::iter::once(row))
         }
         Task::Answer(_, StoreQuery::Agreed { rows: agreed, .. }) => {
             rows(&mut agreed.iter().map(|(row, _)| row))
         }
-        Task::Answer(_, StoreQuery::Verify { arc, after, limit }) => objects(*arc, after.as_ref(), *limit),
-        Task::Sweep(_, step) => objects(step.arc, step.after.as_ref(), step.rows_max),
-        Task::Quarantine(_, step) => objects(step.arc, None, step.rows_max),
-        Task::Raise(_, step) if step.to > state.epochs.get(step.partition).raised => {
-            objects(step.arc, None, 1)
+        Task::Answer(_, StoreQuery::Verify { arc, after, limit }) => {
+            ranges(*arc, after.as_ref(), *limit, None)
         }
+        Task::Sweep(_, step) => ranges(step.arc, step.after.as_ref(), step.rows_max, Some(step.rows_max)),
+        Task::Quarantine(_, step) => ranges(step.arc, None, step.rows_max, Some(step.rows_max)),
+        Task::Raise(_, step) if step.to > state.epochs.get(step.partition).raised => for_epoch(step.arc),
         Task::RepairLeaf(_, _, leaf) => {
             let (first, last) = leaf_ends(*leaf);
-            objects(TokenRange { first, last }, None, usize::MAX)
+            ranges(TokenRange { first, last }, None, usize::MAX, None)
         }
-        _ => None,
+        _ => Vec::new(),
     }
 }

@@ -50,8 +50,8 @@ impl Read {
 }
 
 impl Readers {
-    pub(super) fn prefetch(&self, wanted: Prefetch) -> Read {
-        self.start(&self.pools.lookups, move |state| state.prefetch(&wanted))
+    pub(super) fn prefetch(&self, wanted: Vec<Prefetch>) -> Read {
+        self.start(&self.pools.lookups, move |state| wanted.iter().for_each(|wanted| state.prefetch(wanted)))
     }
 
     /// Answers a query beside the shard's writes. If it meets corruption, it is retried after the repair.
