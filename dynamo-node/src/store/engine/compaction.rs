@@ -194,7 +194,7 @@ impl Engine {
             ended: self.compactions.ended.load(Relaxed),
             ended_ms: self.compactions.ended_us.load(Relaxed) / 1000,
             flushes_waiting: count(of.map_or(0, fjall::Database::outstanding_flushes)),
-            journals: count(of.map_or(1, fjall::Database::journal_count)),
+            journals: count(self.journals.load(Relaxed)),
         }
     }
 }

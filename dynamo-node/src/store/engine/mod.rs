@@ -52,7 +52,7 @@ mod writeback;
 
 use std::ops::RangeBounds;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use byteview::ByteView;
@@ -92,6 +92,8 @@ pub(crate) struct Engine {
     /// Whether compression is on, or an attempt to turn it on has failed since the start.
     compression_tried: AtomicBool,
     compactions: Compactions,
+    /// The number of journals at the last check. Counting them takes a lock that the engine holds across syncs.
+    journals: AtomicUsize,
     live_files: Mutex<LiveFiles>,
     /// The capacity of the descriptor cache.
     descriptors_max: usize,
@@ -123,6 +125,7 @@ impl Engine {
         let database = Database::open(path, cache_bytes, workers, &throttle)?;
         Ok(Self {
             journal_gc: JournalGc::new(database.fjall.seqno()),
+            journals: database.fjall.journal_count().into(),
             compression_tried: compression::is_enabled(&database).into(),
             database: RwLock::new(Some(database)),
             path: path.to_owned(),
@@ -277,7 +280,9 @@ impl Engine {
 
     /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`].
     pub(crate) fn check_journals(&self) {
-        if self.db().fjall.journal_count() > 1 {
+        let journals = self.db().fjall.journal_count();
+        self.journals.store(journals, Relaxed);
+        if journals > 1 {
             self.journal_gc.check(|space| self.tree(space).get_highest_seqno());
         }
     }

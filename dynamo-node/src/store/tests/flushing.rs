@@ -140,6 +140,7 @@ fn a_journal_is_deleted_after_compaction_drops_its_last_rows() {
     engine.seal_memtable(Space::Hints);
     await_condition("the hints are flushed", || engine.flush_progress().0 == 0);
     engine.compact_all(Space::Hints).unwrap();
+    await_condition("the new journal is counted", || engine.compaction().journals > 1);
     assert_eq!((engine.tables(Space::Hints).len(), engine.compaction().journals), (0, 2));
 
     let mut writes = 0;
