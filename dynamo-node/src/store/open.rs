@@ -92,7 +92,7 @@ impl Store {
             usage: (0..lanes).map(|_| Mutex::default()).collect(),
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
-            wants_seal: AtomicBool::new(has_replayed),
+            wants_seal: AtomicBool::new(false),
             poison: OnceLock::new(),
             missing: OnceLock::new(),
             is_outdated: Arc::default(),
@@ -105,6 +105,9 @@ impl Store {
         });
         state.engine.open_tables();
         state.check_disk();
+        if has_replayed {
+            state.schedule_replay_flush();
+        }
         state.load_usage();
         state.report_pre_open_losses(&pre_open_loss.map(|lost| lost.arcs).unwrap_or_default());
         let store = start(&state).map_err(OpenError::at(dir))?;

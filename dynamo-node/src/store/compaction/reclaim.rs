@@ -13,7 +13,7 @@ use dynamo_core::record::RecordHash;
 
 use crate::store::StoreState;
 use crate::store::engine::contents::TableContents;
-use crate::store::engine::{EngineResult, MAJOR_BYTES_MAX};
+use crate::store::engine::{EngineResult, LEVEL0_TABLES_MAX, MAJOR_BYTES_MAX};
 use crate::store::format::layout::Space;
 use crate::store::format::sizes::RangeSize;
 
@@ -98,6 +98,34 @@ impl Waste {
             }
         }
         self.is_reclaiming
+    }
+}
+
+impl StoreState {
+    /// Requests a flush of what startup has replayed, since its tombstones free no space before that. A few rows are not worth it if
+    /// their table would start a compaction: that rewrites the first two levels, however small the table is.
+    pub(crate) fn schedule_replay_flush(&self) {
+        let engine = &self.engine;
+        let would_compact = |space| engine.level0_tables(space) + 1 >= usize::from(LEVEL0_TABLES_MAX);
+        if engine.memtable_bytes() < BYTES_MIN
+            && (would_compact(Space::Objects) || would_compact(Space::Index))
+            && engine.unflushed_tombstones(Space::Hints) == 0
+        {
+            let unflushed = engine.unflushed_tombstones(Space::Objects);
+            let backlog = Backlog {
+                tombstones: unflushed + engine.tombstones(),
+                records: RangeSize::sum(&self.sizes.by_range()).records,
+                wastes_space: false,
+                awaits_more: false,
+                is_disk_full: self.counters.is_disk_full.load(Relaxed),
+            };
+            if !backlog.is_due() {
+                // Their size is unknown, but any amount makes an idle store measure its dead bytes.
+                self.counters.removed_bytes.store(unflushed, Relaxed);
+                return;
+            }
+        }
+        self.wants_seal.store(true, Relaxed);
     }
 }
 

@@ -11,7 +11,7 @@ use super::writeback::TableFiles;
 use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
 use lsm_tree::compaction::{Choice, CompactionStrategy, Leveled};
-use lsm_tree::{AbstractTree, AnyTree, SeqNo, Table, TableId};
+use lsm_tree::{AbstractTree, AnyTree, InternalValue, SeqNo, Table, TableId};
 use shared::wire::status::CompactionStatus;
 
 /// The engine's default table size.
@@ -50,6 +50,11 @@ impl Engine {
     /// The number of tombstones in object tables.
     pub(crate) fn tombstones(&self) -> u64 {
         self.space(Space::Objects).tree.tombstone_count()
+    }
+
+    /// The number of tombstones in a keyspace's active memtable. It visits every row.
+    pub(crate) fn unflushed_tombstones(&self, space: Space) -> u64 {
+        self.tree(space).active_memtable().iter().filter(InternalValue::is_tombstone).count() as u64
     }
 
     /// All tables of a keyspace, if their tombstones cover a good part of the other rows.

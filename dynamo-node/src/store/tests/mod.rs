@@ -194,6 +194,18 @@ impl Fixture {
         ticket
     }
 
+    /// Flushes the memtables, and waits for the compactions that follow.
+    fn flush(&self) {
+        let engine = &self.store.state.engine;
+        assert!(engine.seal_memtables().unwrap());
+        await_condition("a flush", || {
+            Space::ALL.iter().all(|&space| {
+                engine.is_flushed(space) && engine.due(space, engine::LEVEL0_TABLES_MAX).is_none()
+            })
+        });
+        engine.open_tables();
+    }
+
     /// Receives one completion.
     fn listen(&mut self) {
         let completion = self.completions.recv_timeout(WAIT_MAX);

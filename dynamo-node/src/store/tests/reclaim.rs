@@ -1,6 +1,7 @@
-//! The space of a few large values returns, although they leave few tombstones.
+//! A few tombstones cause a compaction only if they cover much space.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::row::Row;
 use dynamo_core::store::{OpKind, StoreOp};
@@ -32,4 +33,33 @@ fn an_idle_store_reclaims_a_tenth_of_its_bytes_under_few_tombstones() {
     let before = state.engine.table_bytes(Space::Objects);
     large.iter().step_by(10).for_each(|row| _ = fixture.run_durably(op(row, OpKind::Drop)));
     await_condition("the space is free", || state.engine.table_bytes(Space::Objects) < before * 92 / 100);
+}
+
+#[test]
+fn a_restart_rewrites_tables_only_after_many_deletes() {
+    let (dir, rows) = (fresh_dir(), keys(0, 90));
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    for rows in rows.chunks(30) {
+        fill(&mut fixture, rows);
+        fixture.flush();
+    }
+    assert_eq!(fixture.store.state.engine.level0_tables(Space::Objects), 2, "one more starts a compaction");
+    let before = fixture.store.state.engine.tables(Space::Objects);
+    fixture.run_durably(op(&rows[0], OpKind::Drop));
+    fixture.store.close();
+
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    await_condition("no flush is pending", || {
+        let state = &fixture.store.state;
+        !state.wants_seal.load(Relaxed) && state.engine.is_flushed(Space::Objects)
+    });
+    assert_eq!(fixture.store.state.engine.tables(Space::Objects), before);
+    let bytes = fixture.store.state.engine.table_bytes(Space::Objects);
+    rows[1..20].iter().for_each(|row| _ = fixture.run_durably(op(row, OpKind::Drop)));
+    fixture.store.close();
+
+    let fixture = open(dir.path(), unlimited()).unwrap();
+    await_condition("the space is free", || {
+        fixture.store.state.engine.table_bytes(Space::Objects) < bytes * 9 / 10
+    });
 }
