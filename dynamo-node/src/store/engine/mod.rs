@@ -15,7 +15,7 @@
 //! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
 //! | `throttle`, `writeback` | sleeping in a compaction filter; `table_id_counter`; the path `tables/<id>` |
 //! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
-//! | `partitioning` | the default pinning policies; the number of shards of the block cache |
+//! | `partitioning` | the default pinning policies; the names of a table's sections; the number of shards of the block cache |
 //! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
 //! | `prefetch` | the order in which a lookup visits tables and blocks; the cache's eviction policy; `Table::pinned_filter_block`, `Cache::{get_block, insert_block}` |
 //! | `contents` | the property `user_data_size` in a table's metadata block |

@@ -3,7 +3,7 @@
 //! The block cache has four shards per processor, and refuses a block that takes most of a shard. Every lookup would then read a
 //! table's whole index again. All releases read partitioned tables, so this needs no new store format.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -44,6 +44,11 @@ pub(super) fn enable(database: &Path, cache_bytes: u64) -> EngineResult<()> {
 
 /// Pinned blocks may take as much memory as the cache. They must be intact, or the keyspace would not open.
 fn needs_pinning(keyspace: &Path, cache_bytes: u64) -> EngineResult<bool> {
+    // Opening the keyspace takes dozens of reads per table.
+    let mut tables = fs::read_dir(keyspace.join("tables")).into_iter().flatten().flatten();
+    if tables.all(|table| is_partitioned(&table.path())) {
+        return Ok(false);
+    }
     let version = manifest::open(keyspace)?.current_version();
     let blocks =
         || version.iter_tables().flat_map(|table| unpartitioned(table).map(move |block| (table, block)));
@@ -54,6 +59,11 @@ fn needs_pinning(keyspace: &Path, cache_bytes: u64) -> EngineResult<bool> {
     Ok(blocks().any(|(_, block)| !is_cacheable(block, cache_bytes))
         && blocks().map(|(_, block)| u64::from(block.size())).sum::<u64>() <= cache_bytes
         && blocks().all(is_intact))
+}
+
+fn is_partitioned(table: &Path) -> bool {
+    sfa::Reader::new(table)
+        .is_ok_and(|table| table.toc().section(b"index").and(table.toc().section(b"filter_tli")).is_some())
 }
 
 /// A table's index and filter, if they are single blocks.
@@ -110,5 +120,22 @@ mod tests {
         engine.space(Space::Objects).rotate_memtable_and_wait().unwrap();
         assert_eq!(whole_blocks(), 0);
         assert!(bytes_read_per_get(&engine) < 32 << 10);
+    }
+
+    #[test]
+    fn startup_does_not_open_partitioned_tables_to_check_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let keyspace = {
+            let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+            let row = |number| ((Space::Objects, key(number).into()), Some(ByteView::from([7; 200])));
+            engine.commit((0..100).map(row).collect(), Durability::Buffered).unwrap();
+            engine.space(Space::Objects).rotate_memtable_and_wait().unwrap();
+            engine.compact_all(Space::Objects).unwrap();
+            engine.path(Space::Objects)
+        };
+        let before = bytes_read_by_thread();
+        assert!(!needs_pinning(&keyspace, 16 << 20).unwrap());
+        let read = bytes_read_by_thread() - before;
+        assert!(read < 2_048, "{read} bytes");
     }
 }
