@@ -35,6 +35,8 @@ pub(crate) enum Suspect {
     Keys(Vec<u8>, Option<Vec<u8>>),
     /// Somewhere in these tables.
     Tables(BTreeSet<TableId>),
+    /// In these tables, or in the others outside these key prefixes.
+    Outside(BTreeSet<TableId>, &'static [&'static [u8]]),
 }
 
 impl Suspect {
@@ -85,6 +87,9 @@ pub(super) fn find_in_tree(tree: &AnyTree, suspect: &Suspect) -> EngineResult<Co
                 **range.max() >= **from && to.as_ref().is_none_or(|to| **range.min() <= **to)
             }
             Suspect::Tables(ids) => ids.contains(&table.id()),
+            Suspect::Outside(ids, prefixes) => {
+                ids.contains(&table.id()) || !is_within(prefixes, range.min(), range.max())
+            }
         };
         if is_suspect {
             check_table(table, suspect, &mut corruption)?;
@@ -126,6 +131,10 @@ fn check_table(table: &Table, suspect: &Suspect, corruption: &mut Corruption) ->
                 *last >= **from && begins_before_end
             }
             Suspect::Tables(_) => true,
+            Suspect::Outside(ids, prefixes) => {
+                ids.contains(&table.id())
+                    || after.as_ref().is_none_or(|after| !is_within(prefixes, after, &last))
+            }
         };
         let handle = block.into_inner();
         if is_suspect && !is_intact(&file, handle, BlockType::Data, table.metadata.data_block_compression)? {
@@ -134,6 +143,10 @@ fn check_table(table: &Table, suspect: &Suspect, corruption: &mut Corruption) ->
         after = Some(last);
     }
     Ok(())
+}
+
+fn is_within(prefixes: &[&[u8]], first: &[u8], last: &[u8]) -> bool {
+    prefixes.iter().any(|prefix| first.starts_with(prefix) && last.starts_with(prefix))
 }
 
 fn is_filter_intact(table: &Table, file: &File) -> Result<bool, LsmError> {
