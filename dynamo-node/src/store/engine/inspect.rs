@@ -1,6 +1,7 @@
 //! Access to the engine's tables, for tests.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use fjall::AbstractTree;
 
@@ -32,8 +33,23 @@ impl Engine {
     }
 }
 
+/// Counts the point lookups in each keyspace.
+#[derive(Default)]
+pub(crate) struct Lookups([AtomicU64; 3]);
+
+impl Lookups {
+    pub(super) fn count(&self, space: Space) {
+        self.0[space as usize].fetch_add(1, Relaxed);
+    }
+
+    /// The number since the last call.
+    pub(crate) fn take(&self, space: Space) -> u64 {
+        self.0[space as usize].swap(0, Relaxed)
+    }
+}
+
 /// How many bytes this thread has read from files.
-pub(super) fn bytes_read_by_thread() -> u64 {
+pub(crate) fn bytes_read_by_thread() -> u64 {
     let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
     counters.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

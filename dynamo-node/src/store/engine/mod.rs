@@ -37,7 +37,7 @@ mod error;
 mod filler;
 pub(super) mod flush;
 #[cfg(test)]
-mod inspect;
+pub(super) mod inspect;
 pub(super) mod journal;
 mod journal_gc;
 mod live_files;
@@ -101,6 +101,8 @@ pub(crate) struct Engine {
     /// The store's background work that is failing.
     pub(crate) failing: Failing,
     pub(crate) journal_gc: JournalGc,
+    #[cfg(test)]
+    pub(crate) lookups: inspect::Lookups,
 }
 
 /// Rows to write. `None` deletes the key.
@@ -134,6 +136,8 @@ impl Engine {
             descriptors_max: super::files::cached_max(),
             throttle,
             failing: Failing::default(),
+            #[cfg(test)]
+            lookups: inspect::Lookups::default(),
         })
     }
 
@@ -182,6 +186,8 @@ impl Engine {
     }
 
     pub(crate) fn get(&self, space: Space, key: &[u8]) -> EngineResult<Option<ByteView>> {
+        #[cfg(test)]
+        self.lookups.count(space);
         Ok(self.space(space).get(key)?.map(Into::into))
     }
 

@@ -22,6 +22,7 @@ mod limits;
 mod missing_files;
 mod model;
 mod overlay;
+mod read_counts;
 mod reclaim;
 mod script;
 mod stale_copy;
