@@ -15,9 +15,9 @@ fn sentinel_clients_survive_a_kill_and_a_rolling_restart() {
 }
 
 #[test]
-fn sentinel_clients_leave_an_isolated_node() {
+fn sentinel_clients_leave_a_drained_or_isolated_node() {
     let lab = Lab::new();
-    lab.require(REDIS_PY);
+    lab.require(&format!("{REDIS_PY} && ruby -e 'require \"redis\"'"));
     script(
         &lab,
         &lab.dev(&["--nodes", "3", "--zones", "3", "--latency", "1ms", "--partitions", "16"]),
@@ -30,6 +30,14 @@ fn sentinel_clients_leave_a_node_before_its_decommission_ends() {
     let lab = Lab::new();
     lab.require(REDIS_PY);
     script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "sentinel_decommission");
+}
+
+#[test]
+#[ignore = "long suite"]
+fn sentinel_clients_stay_if_no_node_is_better() {
+    let lab = Lab::new();
+    lab.require("type python3");
+    script(&lab, &lab.dev(&["--nodes", "5", "--partitions", "16"]), "sentinel_minority");
 }
 
 #[test]
