@@ -88,4 +88,6 @@ pub struct Flaws {
     pub trusts_late_reports: bool,
     /// An owner verifies any number of a peer's old copies at once.
     pub verifies_all_at_once: bool,
+    /// A slow node keeps coordinating for as long as it answers probes.
+    pub ignores_outliers: bool,
 }

@@ -130,7 +130,7 @@ pub enum Body {
         op: OpId,
         response: Box<Response>,
     },
-    /// A failure detector probe. Answered by [`Body::Pong`].
+    /// The probe before protocol 5. Answered by [`Body::Pong`].
     Ping,
     Pong,
     /// Starts a gossip round with a summary of the sender's knowledge.
@@ -189,8 +189,22 @@ pub enum Body {
     /// Hands a partition's writes from one coordinator to another.
     Turn(#[serde(with = "MessageSince::<4>")] Turn),
     /// The sender's disk is slow, so other owners should coordinate for this many milliseconds. It is repeated while
-    /// that lasts.
+    /// that lasts. Only protocol 4 needs it.
     SlowDisk(#[serde(with = "MessageSince::<4>")] u32),
+    /// A probe, with the sender's monotonic time in microseconds. Answered by [`Body::ProbeReply`].
+    Probe(#[serde(with = "MessageSince::<5>")] u64),
+    ProbeReply(#[serde(with = "MessageSince::<5>")] ProbeReply),
+}
+
+/// Reports the delays that a probe does not meet itself.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProbeReply {
+    /// From the probe.
+    pub sent_us: u64,
+    /// The age of the oldest store operation that a request waits for. Zero only if there is none.
+    pub disk_ms: u64,
+    /// The delay of the send queue to the receiver.
+    pub queue_ms: u64,
 }
 
 /// A member's newest metadata version.

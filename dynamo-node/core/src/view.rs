@@ -131,7 +131,7 @@ impl<'a> View<'a> {
     pub(crate) fn fallback_rank(&self, owner: NodeId, node: NodeId) -> u8 {
         let (members, zone_of) =
             (self.members, |node| self.state().members.get(&node).map(|member| &member.zone));
-        let is_avoided = members.is_draining(node) || members.slow_disks.contains(node);
+        let is_avoided = members.is_draining(node) || members.responses.is_outlier(node);
         4 * u8::from(!members.is_responsive(node))
             + 2 * u8::from(is_avoided)
             + u8::from(zone_of(owner) != zone_of(node))

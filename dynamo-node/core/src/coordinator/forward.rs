@@ -10,7 +10,7 @@ use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::client;
 use shared::wire::frame::Traffic;
-use shared::wire::rpc::{Request, Response, Verb};
+use shared::wire::rpc::{Request, Response, Stamping, Verb};
 use shared::wire::trace::Traced;
 
 use super::order::POLL_MS;
@@ -40,6 +40,8 @@ pub(super) struct Forward {
     /// The start time, if this is a put that takes turns on its key.
     queued_since: Option<Instant>,
     began: Instant,
+    /// When the current coordinator is left if it is lagging, and when in any case.
+    check_at: Instant,
     next_at: Instant,
     deadline: Instant,
 }
@@ -96,6 +98,7 @@ impl Forward {
             last_failure: None,
             queued_since: None,
             began: cx.now.monotonic,
+            check_at: cx.now.monotonic,
             next_at: cx.now.monotonic,
             deadline,
         }
@@ -137,13 +140,36 @@ impl Forward {
                 self.try_next(cx, view, op)
             }
             Event::Timer if now >= self.deadline => self.give_up(cx, view),
-            Event::Timer if self.may_be_queued(cx, view) => {
-                self.next_at = now.plus_ms(POLL_MS);
-                Step::Wait(self.next_at.min(self.deadline))
-            }
+            Event::Timer if self.needs_fallback(view) => self.give_up(cx, view),
+            Event::Timer if self.has_prompter_candidate(view) => self.try_next(cx, view, op),
+            Event::Timer if now < self.next_at || self.may_be_queued(cx, view) => self.check_soon(cx),
             Event::Timer => self.try_next(cx, view, op),
-            _ => Step::Wait(self.next_at.min(self.deadline)),
+            _ => self.wait(),
         }
+    }
+
+    fn wait(&self) -> Step {
+        Step::Wait(self.check_at.min(self.deadline))
+    }
+
+    fn check_soon(&mut self, cx: &Context<'_>) -> Step {
+        self.check_at = cx.now.monotonic.plus_ms(POLL_MS);
+        self.wait()
+    }
+
+    fn has_prompter_candidate(&self, view: View<'_>) -> bool {
+        self.may_fail_over()
+            && self.current.is_some_and(|node| !view.members.is_prompt(node))
+            && self.candidates.iter().any(|&node| view.members.is_prompt(node))
+    }
+
+    /// Whether all coordinators of a sloppy put are suspect. Its retry goes to a fallback, long before they are down.
+    fn needs_fallback(&self, view: View<'_>) -> bool {
+        let Verb::Put(put) = &self.request.verb else { return false };
+        let overrides = Overrides { strict: put.strict, ..Overrides::default() };
+        !self.asked.iter().chain(&self.candidates).any(|&node| view.members.is_up(node))
+            && !view.state().is_linearizable(put.bucket)
+            && Settings::of(view.state(), put.bucket, overrides).is_ok_and(|settings| !settings.strict)
     }
 
     /// A trace stays with its coordinator, whose view it reports.
@@ -152,13 +178,12 @@ impl Forward {
     }
 
     /// Whether a put stays with its coordinator, which may be waiting for the key's turn or for its own links. A turn is
-    /// kept for up to `suspect_after_ms`, and a stalled coordinator gives way after the same time.
+    /// kept for up to `suspect_after_ms`.
     fn may_be_queued(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         let wait_ms = cx.config.suspect_after_ms + cx.config.forward_after_ms + 4 * cx.farthest_ms;
-        let is_healthy = |node| view.members.is_responsive(node) && !view.members.slow_disks.contains(node);
         let since = self.queued_since.or(self.value_bytes().map(|_| self.began));
         since.is_some_and(|since| cx.now.monotonic.since_ms(since) < wait_ms)
-            && self.current.is_some_and(is_healthy)
+            && self.current.is_some_and(|node| view.members.is_prompt(node))
     }
 
     fn on_response(
@@ -184,14 +209,14 @@ impl Forward {
         // The value would cross the network again, to a coordinator that needs the same links and replicas.
         let is_overloaded = matches!(response.result, Err(Failure::Busy { .. }))
             && put_of(&self.request.verb).is_some()
-            && !view.members.slow_disks.contains(from);
+            && !view.members.responses.is_outlier(from);
         match response.result {
             Err(failure) if failure.is_worth_retrying() && !self.candidates.is_empty() && !is_overloaded => {
                 self.record_failure(failure);
                 if is_current {
                     return self.try_next(cx, view, op);
                 }
-                Step::Wait(self.next_at.min(self.deadline))
+                self.wait()
             }
             Err(failure) => {
                 self.record_failure(failure);
@@ -213,7 +238,7 @@ impl Forward {
             |put: &client::Put| view.placed(&Row::new(put.bucket, put.key.clone())).readers().contains(&me);
         self.candidates.is_empty()
             && !self.asked.contains(&me)
-            && (view.members.is_draining(me) || view.members.slow_disks.contains(me))
+            && (view.members.is_draining(me) || view.members.responses.is_outlier(me))
             && put_of(&self.request.verb).is_some_and(owns)
     }
 
@@ -236,15 +261,16 @@ impl Forward {
             // No candidates are left, but the last one may still respond.
             self.next_at = self.deadline;
             return if self.current.is_some_and(|node| view.members.is_not_down(node)) {
-                Step::Wait(self.deadline)
+                self.check_soon(cx)
             } else {
                 self.give_up(cx, view)
             };
         };
         let now = cx.now.monotonic;
-        self.current = Some(node);
-        self.asked.insert(node);
         let mut request = self.request.clone();
+        request.options.has_failed_over =
+            self.current.replace(node).is_some_and(|last| !view.members.is_prompt(last));
+        self.asked.insert(node);
         // A request to this node itself would otherwise be overdue within the same tick.
         let left_ms = self.deadline.since_ms(now).max(1);
         // A trace is returned only when the operation ends, possibly at its deadline. So reserve time for the
@@ -258,13 +284,18 @@ impl Forward {
         request.timeout_ms = u32::try_from(left_ms - return_ms).unwrap_or(u32::MAX);
         cx.send(node, Body::Forward { op, request: Box::new(request) });
         self.next_at = if is_traced { self.deadline } else { now.plus_ms(self.wait_ms(cx, view, node)) };
-        Step::Wait(self.next_at.min(self.deadline))
+        // A request that has waited before has less time to spare.
+        let options = self.request.options;
+        let has_waited = options.has_failed_over || matches!(options.stamping, Stamping::Above(_));
+        let patience_ms = if has_waited { POLL_MS } else { cx.config.reroute_after_ms / 2 };
+        self.check_at = now.plus_ms((patience_ms + 2 * cx.farthest_ms).max(1)).min(self.next_at);
+        self.wait()
     }
 
     /// How long a coordinator may take before the next is asked. Even a near one has to wait for far replicas.
     fn wait_ms(&self, cx: &Context<'_>, view: View<'_>, coordinator: NodeId) -> u64 {
         let wait_ms = cx.config.forward_after_ms
-            + view.members.liveness.jitter_ms()
+            + view.members.responses.jitter_ms()
             + view.members.queueing_ms(coordinator);
         if cx.farthest_ms == 0 {
             return wait_ms;
@@ -304,22 +335,12 @@ pub(super) fn put_of(verb: &Verb) -> Option<&client::Put> {
     }
 }
 
-/// The given peers that are not down: healthy ones first, then congested, draining, slow, unresponsive and
-/// suspect. Ties go to the nearest.
+/// The given peers that are not down, the best coordinator first. Ties go to the nearest.
 fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
         nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
-    others.sort_by_key(|&node| {
-        (
-            !members.is_up(node),
-            !members.is_responsive(node),
-            members.is_slow_among(node, nodes),
-            members.is_draining(node),
-            members.backlogs.is_congested(node),
-            members.round_trip_ms(node),
-        )
-    });
+    others.sort_by_key(|&node| (members.coordinator_rank(node, nodes), members.round_trip_ms(node)));
     others
 }
 
@@ -330,9 +351,10 @@ fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
     if readers.contains(&members.me) || !readers.iter().any(|&owner| members.is_far(owner)) {
         return None;
     }
-    let near = readers.iter().copied().filter(|&owner| {
-        members.is_available(owner) && members.is_responsive(owner) && !members.is_far(owner)
-    });
+    let near = readers
+        .iter()
+        .copied()
+        .filter(|&owner| members.is_available(owner) && members.is_prompt(owner) && !members.is_far(owner));
     Some(near.chain([members.me]).collect::<Vec<_>>()).filter(|nodes| nodes.len() > 1)
 }
 

@@ -522,7 +522,7 @@ impl Get {
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> Option<Instant> {
         let owners = || self.list.readers.iter().copied();
         let counted = owners().filter(|&owner| self.tally.has_counted(owner)).count();
-        let is_awaited = |owner| self.tally.awaits(owner) && view.members.is_responsive(owner);
+        let is_awaited = |owner| self.tally.awaits(owner) && view.members.is_prompt(owner);
         if self.caller.is_none() || counted >= usize::from(self.tally.needed()) || !owners().any(is_awaited) {
             return None;
         }

@@ -449,7 +449,8 @@ impl Coordinator {
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         let ended_turn = match &entry.operation {
-            Operation::Put(put) if is_answered && std::mem::take(&mut entry.has_turn) => {
+            Operation::Put(put) if entry.has_turn && (is_answered || put.is_straggling(view)) => {
+                entry.has_turn = false;
                 Some((put.row().clone(), put.ending()))
             }
             _ => None,

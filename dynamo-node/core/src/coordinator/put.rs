@@ -42,8 +42,11 @@ use crate::view::View;
 /// The result reported to a put's sender.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ending {
-    Written { is_second_round: bool },
-    Outranked,
+    Written {
+        is_second_round: bool,
+    },
+    /// This caller will send a second round.
+    Outranked(Caller),
     Failed,
 }
 
@@ -205,6 +208,11 @@ impl Put {
 
     pub(super) fn row(&self) -> &Row {
         &self.row
+    }
+
+    /// Whether other writes should go on without this one, as when W is N and one owner is slow.
+    pub(super) fn is_straggling(&self, view: View<'_>) -> bool {
+        self.spread.awaits_only_slow_nodes(view)
     }
 
     pub(super) fn ending(&self) -> (RequestId, Ending) {
@@ -520,7 +528,7 @@ impl Put {
             match self.end_first_round(cx) {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
-                    self.ending = Ending::Outranked;
+                    self.ending = self.caller.map_or(Ending::Failed, Ending::Outranked);
                     self.respond(cx, view, Ok(Answer::Outranked(rival.into())));
                 }
                 Some(SecondRound::Here(write)) => {

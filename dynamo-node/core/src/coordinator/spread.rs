@@ -201,10 +201,20 @@ impl Spread {
 
     /// Whether the quorum depends on a fallback, although a healthy owner may still acknowledge.
     pub(super) fn awaits_owner(&self, view: View<'_>) -> bool {
-        let is_healthy = |node| view.members.is_responsive(node) && !view.members.slow_disks.contains(node);
         self.fallbacks() > 0
             && !self.options.is_quorum(view, &self.list, |owner| self.confirmed.contains_key(&owner))
-            && self.list.holders.iter().any(|&owner| self.tallies.awaits(owner) && is_healthy(owner))
+            && self
+                .list
+                .holders
+                .iter()
+                .any(|&owner| self.tallies.awaits(owner) && view.members.is_prompt(owner))
+    }
+
+    /// Whether most owners have the write, and its quorum depends on nodes that are not prompt.
+    pub(super) fn awaits_only_slow_nodes(&self, view: View<'_>) -> bool {
+        let has_write = |owner: &&NodeId| self.confirmed.contains_key(owner);
+        2 * self.list.readers.iter().filter(has_write).count() > self.list.readers.len()
+            && self.unresponsive().all(|target| !view.members.is_prompt(target.node))
     }
 
     /// Marks an owner as needing no further hint.

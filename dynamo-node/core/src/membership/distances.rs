@@ -1,7 +1,7 @@
 //! The base round-trip time of each far link, as the runtime reports it. It guides routing and stretches timeouts; no guarantee
 //! depends on it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::wire::rpc::FAR_RTT_US;
@@ -9,21 +9,44 @@ use shared::wire::rpc::FAR_RTT_US;
 /// Bounds every timeout that is derived from a round-trip time.
 const ROUND_TRIP_MAX_MS: u64 = 2_000;
 
-/// Empty on a LAN.
 #[derive(Debug, Default)]
 pub(crate) struct Distances {
     /// A node may be measured before it becomes a member.
     far_ms: BTreeMap<NodeId, u64>,
     farthest_ms: u64,
+    /// The nodes that were measured as near since they started.
+    near: BTreeSet<NodeId>,
+    /// Measurements that have not been applied.
+    reported_us: BTreeMap<NodeId, u64>,
 }
 
 impl Distances {
-    pub(super) fn set(&mut self, node: NodeId, round_trip_us: u64) {
-        if round_trip_us < FAR_RTT_US {
-            self.far_ms.remove(&node);
-        } else {
-            self.far_ms.insert(node, (round_trip_us / 1_000).min(ROUND_TRIP_MAX_MS));
-        }
+    pub(super) fn report(&mut self, node: NodeId, round_trip_us: u64) {
+        self.reported_us.insert(node, round_trip_us);
+    }
+
+    /// A node that restarts may have moved.
+    pub(super) fn on_restart(&mut self, node: NodeId) {
+        self.near.remove(&node);
+    }
+
+    /// Applies the measurements, and returns the nodes that have become far. A near outlier stays near, or its fault
+    /// would pass for distance.
+    pub(super) fn apply(&mut self, is_outlier: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+        let mut moved = Vec::new();
+        self.reported_us.retain(|&node, &mut round_trip_us| {
+            if round_trip_us < FAR_RTT_US {
+                self.far_ms.remove(&node);
+                self.near.insert(node);
+            } else if self.near.contains(&node) && is_outlier(node) {
+                return true;
+            } else if self.far_ms.insert(node, (round_trip_us / 1_000).min(ROUND_TRIP_MAX_MS)).is_none() {
+                self.near.remove(&node);
+                moved.push(node);
+            }
+            false
+        });
+        moved
     }
 
     pub(super) fn find_farthest(&mut self, members: impl Iterator<Item = NodeId>) {

@@ -4,8 +4,7 @@
 //! A peer becomes suspect when a probe outlasts its link's timeout (`timeouts`). Time during which this node
 //! was paused does not count. A flapping peer must respond for a while before it is marked up.
 //!
-//! Requests fail over sooner, once a peer is *unresponsive*. That timeout follows the worst recent delay of the peer's
-//! responses and of this node's own timers, so a busy cluster waits longer than a quiet one.
+//! Any message shows that a peer is up. Whether requests wait for it is decided sooner, in `responses`.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +12,10 @@ use shared::id::{Boot, NodeId};
 use shared::wire::status::Liveness;
 
 use super::Distances;
-use super::timeouts::{PeakDelay, Timeouts, failover_after_ms};
+use super::timeouts::Timeouts;
 use crate::config::Config;
 use crate::context::Context;
 use crate::effect::Notice;
-use crate::message::Body;
 use crate::state::VersionId;
 use crate::time::Instant;
 
@@ -32,11 +30,6 @@ const STABLE_MAX_MS: u64 = 8_000;
 /// The flap count drops by one after this long without a flap.
 const FLAP_DECAY_MS: u64 = 20_000;
 
-/// Within this time of a request, near peers are probed this many times as often. Every node then notices a failure at
-/// about the same time, which the handover of a partition needs.
-const ACTIVE_MS: u64 = 2_000;
-const ACTIVE_SPEEDUP: u64 = 6;
-
 #[derive(Debug)]
 struct PeerState {
     last_seen: Instant,
@@ -45,10 +38,6 @@ struct PeerState {
     /// When it was last probed.
     last_probe: Instant,
     timeouts: Timeouts,
-    /// The delay of its responses to probes, without the distance.
-    delay: PeakDelay,
-    /// Whether its probe has outlasted the failover timeout.
-    is_overdue: bool,
     round_trip_ms: u64,
     liveness: Liveness,
     since: Instant,
@@ -69,18 +58,6 @@ struct PeerState {
 pub(crate) struct LivenessTable {
     peers: BTreeMap<NodeId, PeerState>,
     last_tick: Option<Instant>,
-    next_tick: Option<Instant>,
-    /// How late this node's ticks are.
-    own_delay: PeakDelay,
-    jitter_ms: u64,
-    active_until: Instant,
-}
-
-/// The peers whose state got worse in one tick.
-#[derive(Debug, Default)]
-pub(crate) struct Failures {
-    pub(crate) unresponsive: Vec<NodeId>,
-    pub(crate) down: Vec<NodeId>,
 }
 
 /// A snapshot of one peer's state.
@@ -104,8 +81,6 @@ impl LivenessTable {
                 unanswered_since: Some(now),
                 last_probe: Instant(0),
                 timeouts: Timeouts::default(),
-                delay: PeakDelay::default(),
-                is_overdue: false,
                 round_trip_ms: 0,
                 liveness: Liveness::Suspect,
                 since: now,
@@ -128,19 +103,9 @@ impl LivenessTable {
         self.peers.get(&node).is_some_and(|peer| peer.liveness != Liveness::Down)
     }
 
-    /// Whether a node is connected, even if it flaps, and answers probes within the failover timeout.
-    pub(crate) fn is_responsive(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(PeerState::is_responsive)
-    }
-
-    /// What recent delays add to the timeouts of requests.
-    pub(crate) fn jitter_ms(&self) -> u64 {
-        self.jitter_ms
-    }
-
-    /// Notes that this node is serving requests.
-    pub(crate) fn on_request(&mut self, now: Instant) {
-        self.active_until = now.plus_ms(ACTIVE_MS);
+    /// Whether a node's messages arrive, even if it flaps.
+    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.liveness == Liveness::Up || peer.stable_since.is_some())
     }
 
     /// Whether a peer has never been seen, but has not had enough time to connect.
@@ -209,8 +174,8 @@ impl LivenessTable {
         is_draining: bool,
     ) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
-            let is_healthy = peer.liveness == Liveness::Up && peer.unanswered_since.is_none();
-            is_healthy && (peer.boot, peer.version_id, peer.is_draining) == (boot, version_id, is_draining)
+            peer.liveness == Liveness::Up
+                && (peer.boot, peer.version_id, peer.is_draining) == (boot, version_id, is_draining)
         })
     }
 
@@ -218,6 +183,7 @@ impl LivenessTable {
     pub(crate) fn touch(&mut self, node: NodeId, at: Instant) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.last_seen = peer.last_seen.max(at);
+            peer.unanswered_since.take_if(|since| *since <= at);
         }
     }
 
@@ -231,78 +197,28 @@ impl LivenessTable {
         }
     }
 
-    /// Probes a newly connected peer.
-    pub(crate) fn on_connected(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        if let Some(peer) = self.peers.get_mut(&node) {
-            peer.probe(node, cx);
-        }
+    /// Returns false if the node is not monitored.
+    pub(super) fn on_probe_sent(&mut self, node: NodeId, now: Instant) -> bool {
+        let Some(peer) = self.peers.get_mut(&node) else { return false };
+        (peer.last_probe, peer.unanswered_since) = (now, peer.unanswered_since.or(Some(now)));
+        true
     }
 
-    /// Applies timeouts and probes silent peers.
-    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, distances: &Distances) -> Failures {
-        let (now, config) = (cx.now.monotonic, cx.config);
-        self.own_delay.record(now, self.next_tick.map_or(0, |due| now.since_ms(due)));
-        self.discount_local_pause(now, config);
-        let speedup = if now < self.active_until { ACTIVE_SPEEDUP } else { 1 };
-        let mut failures = Failures::default();
+    pub(super) fn last_probes(&self) -> impl Iterator<Item = (Instant, NodeId)> + '_ {
+        self.peers.iter().map(|(&node, peer)| (peer.last_probe, node))
+    }
+
+    /// Applies the timeouts, and returns the peers that are newly down.
+    pub(super) fn tick(&mut self, cx: &mut Context<'_>, distances: &Distances) -> Vec<NodeId> {
+        self.discount_local_pause(cx.now.monotonic, cx.config);
+        let mut down = Vec::new();
         for (&node, peer) in &mut self.peers {
             peer.round_trip_ms = distances.round_trip_ms(node);
             if peer.check_timeouts(node, cx) && peer.liveness == Liveness::Down {
-                failures.down.push(node);
+                down.push(node);
             }
         }
-        self.send_probes(cx, speedup);
-        let mut next_tick = now.plus_ms((config.ping_interval_ms / speedup).max(1));
-        let mut peak_ms = self.own_delay.ms();
-        for (&node, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_responsive()) {
-            peer.delay.record(now, 0);
-            peak_ms = peak_ms.max(peer.delay.ms());
-            let timeout_ms =
-                failover_after_ms(config, peer.round_trip_ms, peer.delay.ms().max(self.own_delay.ms()));
-            match peer.unanswered_since.map(|since| since.plus_ms(timeout_ms)) {
-                Some(due) if due <= now => {
-                    peer.is_overdue = true;
-                    failures.unresponsive.push(node);
-                }
-                Some(due) => next_tick = next_tick.min(due),
-                None => {}
-            }
-        }
-        (self.next_tick, self.jitter_ms) = (Some(next_tick), (2 * peak_ms).min(config.forward_after_ms));
-        failures
-    }
-
-    /// When the table needs its next tick.
-    pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.next_tick.filter(|_| !self.peers.is_empty())
-    }
-
-    /// Probes silent peers, preferring those least recently seen or probed. In a large cluster, frequent rounds are
-    /// smaller.
-    fn send_probes(&mut self, cx: &mut Context<'_>, speedup: u64) {
-        let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
-        let probes_max = if speedup > 1 { cx.config.probes_max.div_ceil(4) } else { cx.config.probes_max };
-        let last = |peer: &PeerState| peer.last_seen.max(peer.last_probe);
-        let is_due = |peer: &PeerState| {
-            let is_watched = peer.round_trip_ms == 0 && peer.is_responsive();
-            now.since_ms(last(peer)) >= if is_watched { interval_ms / speedup } else { interval_ms }
-        };
-        let mut due: Vec<(Instant, NodeId)> = self
-            .peers
-            .iter()
-            .filter(|(_, peer)| is_due(peer))
-            .map(|(&node, peer)| (last(peer), node))
-            .collect();
-        if due.len() > probes_max {
-            due.select_nth_unstable(probes_max);
-            due.truncate(probes_max);
-        }
-        due.sort();
-        for (_, node) in due {
-            if let Some(peer) = self.peers.get_mut(&node) {
-                peer.probe(node, cx);
-            }
-        }
+        down
     }
 
     /// Discounts the time during which this node was paused, so that peers are not blamed for it.
@@ -321,25 +237,14 @@ impl LivenessTable {
 }
 
 impl PeerState {
-    fn is_responsive(&self) -> bool {
-        (self.liveness == Liveness::Up || self.stable_since.is_some()) && !self.is_overdue
-    }
-
-    fn probe(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        self.last_probe = cx.now.monotonic;
-        self.unanswered_since = self.unanswered_since.or(Some(cx.now.monotonic));
-        cx.send(node, Body::Ping);
-    }
-
     fn on_message(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
         let now = cx.now.monotonic;
         if let Some(unanswered_since) = self.unanswered_since.take()
             && self.liveness == Liveness::Up
         {
             self.timeouts.record_round_trip(now.0.saturating_sub(unanswered_since.0));
-            self.delay.record(now, now.since_ms(unanswered_since).saturating_sub(self.round_trip_ms));
         }
-        (self.last_seen, self.is_overdue) = (now, false);
+        self.last_seen = now;
         if self.liveness == Liveness::Up {
             return false;
         }

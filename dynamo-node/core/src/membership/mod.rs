@@ -1,4 +1,4 @@
-//! This node's observations of the members: liveness, distance, backlogs, slow disks, clocks, addresses and catch-up status.
+//! This node's observations of the members: liveness, responses, distance, backlogs, clocks, addresses and catch-up status.
 //!
 //! Membership itself is explicit in the cluster metadata (`state`), and is never inferred from these (Dynamo
 //! §4.8.1).
@@ -10,7 +10,8 @@ mod clocks;
 mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
-mod slow_disks;
+mod probing;
+mod responses;
 mod timeouts;
 pub(crate) mod unknown_epochs;
 mod voting;
@@ -23,7 +24,8 @@ pub(crate) use clocks::Clocks;
 pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
-pub(crate) use slow_disks::SlowDisks;
+pub(crate) use probing::Schedule;
+pub(crate) use responses::Responses;
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
@@ -49,7 +51,8 @@ pub(crate) struct Members {
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
     pub(crate) backlogs: Backlogs,
-    pub(crate) slow_disks: SlowDisks,
+    pub(crate) responses: Responses,
+    pub(crate) schedule: Schedule,
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
@@ -72,13 +75,35 @@ impl Members {
 
     /// Whether requests should wait for a node. That ends well before it is suspected.
     pub(crate) fn is_responsive(&self, node: NodeId) -> bool {
-        node == self.me || self.liveness.is_responsive(node)
+        node == self.me || (self.liveness.is_reachable(node) && !self.responses.is_overdue(node))
     }
 
-    /// Whether another owner should coordinate because this one's disk is slow. If most are, none is better.
+    /// Whether a node is neither unresponsive nor lagging.
+    pub(crate) fn is_prompt(&self, node: NodeId) -> bool {
+        self.is_responsive(node) && !self.responses.is_lagging(node)
+    }
+
+    /// Whether a node of this site is impaired, as opposed to healthy or gone.
+    pub(crate) fn has_impaired_neighbour(&self) -> bool {
+        self.liveness.up().any(|node| !self.is_far(node) && !self.is_prompt(node))
+    }
+
+    /// Whether another owner should coordinate because this one is an outlier. If most are, none is better.
     pub(crate) fn is_slow_among(&self, node: NodeId, owners: &[NodeId]) -> bool {
-        let slow = owners.iter().filter(|&&owner| self.slow_disks.contains(owner));
-        self.slow_disks.contains(node) && 2 * slow.count() <= owners.len()
+        let slow = owners.iter().filter(|&&owner| self.responses.is_outlier(owner));
+        self.responses.is_outlier(node) && 2 * slow.count() <= owners.len()
+    }
+
+    /// Orders the candidates for coordinating a key, the best first.
+    pub(crate) fn coordinator_rank(&self, node: NodeId, owners: &[NodeId]) -> [bool; 6] {
+        [
+            !self.is_up(node),
+            !self.is_responsive(node),
+            self.responses.is_lagging(node),
+            self.is_slow_among(node, owners) || self.responses.is_unconfirmed(node),
+            self.is_draining(node),
+            self.backlogs.is_congested(node),
+        ]
     }
 
     /// Records the send queue to a peer.
@@ -109,13 +134,28 @@ impl Members {
 
     /// Records the base round-trip time of a link.
     pub(crate) fn set_round_trip(&mut self, node: NodeId, round_trip_us: u64) {
-        self.distances.set(node, round_trip_us);
-        self.find_farthest();
+        self.distances.report(node, round_trip_us);
+        self.apply_distances();
+    }
+
+    fn apply_distances(&mut self) {
+        // Their distance was taken for delay.
+        for node in self.distances.apply(|node| self.responses.is_outlier(node)) {
+            self.responses.forget(node);
+        }
+        self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node));
+    }
+
+    /// Gives a peer that has restarted a fresh start.
+    pub(crate) fn on_restart(&mut self, node: NodeId) {
+        self.responses.forget(node);
+        self.distances.on_restart(node);
     }
 
     /// Must be called after every membership change.
-    pub(crate) fn find_farthest(&mut self) {
-        self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node));
+    pub(crate) fn on_members_changed(&mut self, state: &ClusterState) {
+        self.responses.retain(|node| state.members.contains_key(&node));
+        self.apply_distances();
     }
 
     /// The base round-trip time to a far node; zero for a near or unmeasured one.
@@ -145,7 +185,8 @@ impl Members {
     pub(crate) fn measured_delay_ms(&self, nodes: impl IntoIterator<Item = NodeId>) -> u64 {
         let of = |node| 2 * self.round_trip_ms(node) + (2 * self.queueing_ms(node)).min(QUEUEING_MAX_MS);
         let is_idle_lan = self.farthest_ms() == 0 && self.backlogs.is_empty();
-        self.liveness.jitter_ms() + if is_idle_lan { 0 } else { nodes.into_iter().map(of).max().unwrap_or(0) }
+        self.responses.jitter_ms()
+            + if is_idle_lan { 0 } else { nodes.into_iter().map(of).max().unwrap_or(0) }
     }
 
     /// Polls each live member until it holds no hints for this node (rule P7).

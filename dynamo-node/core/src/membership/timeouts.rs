@@ -4,7 +4,6 @@
 //! more time, up to a multiple of the configured timeout.
 
 use crate::config::Config;
-use crate::time::Instant;
 
 /// A link's smoothed round-trip time and mean deviation, in microseconds. `None` until the first sample.
 #[derive(Debug, Clone, Copy, Default)]
@@ -37,38 +36,6 @@ impl Timeouts {
         let least_ms = config.suspect_after_ms;
         (config.ping_interval_ms * 2 + estimate_ms).clamp(least_ms, least_ms.saturating_mul(STRETCH_MAX))
     }
-}
-
-/// The longest delay of the last one or two periods. Scheduling delays have a long tail, which a mean would hide.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct PeakDelay {
-    current_ms: u64,
-    previous_ms: u64,
-    period_began: Instant,
-}
-
-const PEAK_PERIOD_MS: u64 = 10_000;
-
-/// A peer is unresponsive only after this many times the peak delay.
-const PEAK_FACTOR: u64 = 4;
-
-impl PeakDelay {
-    pub(crate) fn record(&mut self, now: Instant, delay_ms: u64) {
-        if now.since_ms(self.period_began) >= PEAK_PERIOD_MS {
-            *self = Self { current_ms: 0, previous_ms: self.current_ms, period_began: now };
-        }
-        self.current_ms = self.current_ms.max(delay_ms);
-    }
-
-    pub(crate) fn ms(self) -> u64 {
-        self.current_ms.max(self.previous_ms)
-    }
-}
-
-/// How long a probe may go unanswered before requests fail over. It allows a second round trip for a lost packet.
-pub(crate) fn failover_after_ms(config: &Config, round_trip_ms: u64, peak_delay_ms: u64) -> u64 {
-    let measured_ms = config.reroute_after_ms / 2 + PEAK_FACTOR * peak_delay_ms;
-    measured_ms.min(config.suspect_after_ms).max(1) + 2 * round_trip_ms
 }
 
 #[cfg(test)]

@@ -110,7 +110,7 @@ impl Node {
         let (state, me) = (&metadata.state, self.me.node);
         let others = state.members.keys().copied().filter(|&node| node != me);
         self.members.liveness.watch(others, now.monotonic);
-        self.members.find_farthest();
+        self.members.on_members_changed(&metadata.state);
         let belongs = |node| state.members.contains_key(&node) || state.left.contains_key(&node);
         self.members.waiting.retain(|node| !belongs(node));
         self.members.loads.retain(|node, _| state.members.contains_key(node));

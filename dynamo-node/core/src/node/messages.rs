@@ -18,6 +18,9 @@ impl Node {
         if to != self.me.node || from == self.me.node {
             return;
         }
+        if (Boot(1)..boot).contains(&self.members.liveness.boot_of(from)) {
+            self.members.on_restart(from);
+        }
         let mut cx = cx!(self, now, effects);
         let is_newly_up = self.members.liveness.on_message(from, boot, version_id, &mut cx);
         self.members.liveness.set_draining(from, is_draining);
@@ -37,7 +40,15 @@ impl Node {
         }
         match body {
             Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
-            Body::Pong | Body::Machine(_) => {}
+            Body::Pong => self.members.on_probe_reply(&cx!(self, now, effects), from, None),
+            Body::Probe(sent_us) => {
+                let disk_ms = self.disk_delay_ms(now);
+                self.members.on_probe(&mut cx!(self, now, effects), from, sent_us, disk_ms);
+            }
+            Body::ProbeReply(reply) => {
+                self.members.on_probe_reply(&cx!(self, now, effects), from, Some(reply))
+            }
+            Body::Machine(_) => {}
             Body::Bootstrap(message) => self.on_bootstrap(now, from, message, effects),
             Body::Digest(digest) => self.on_digest(now, from, &digest, effects),
             Body::Delta(delta) => self.on_delta(now, delta, effects),
@@ -196,7 +207,7 @@ impl Node {
                 let equal = self.anti_entropy.on_message(&mut cx, view, from, message, has_complete_copy);
                 self.on_exchanges_done(now, equal, effects);
             }
-            Body::SlowDisk(for_ms) => self.members.slow_disks.on_notice(&cx, from, for_ms),
+            Body::SlowDisk(_) => self.members.on_slow_disk_notice(&cx, from),
             Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
             Body::Clock((op, wall)) => self.members.clocks.on_message(&cx, from, op, wall),
             Body::AskVersion(op) => {

@@ -16,7 +16,6 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
-use shared::wire::Feature;
 use shared::wire::status::Counters;
 
 use crate::admin::bootstrap::Bootstrap;
@@ -34,8 +33,8 @@ use crate::hint::Hints;
 use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
-    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, SlowDisks,
-    UnknownEpochs, WaitingNodes,
+    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Responses,
+    Schedule, UnknownEpochs, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
@@ -167,7 +166,8 @@ impl Node {
             liveness: LivenessTable::default(),
             distances: Distances::default(),
             backlogs: Backlogs::default(),
-            slow_disks: SlowDisks::default(),
+            responses: Responses::default(),
+            schedule: Schedule::default(),
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
@@ -317,7 +317,7 @@ impl Node {
         ];
         let member_only = view!(self).map(|view| {
             [
-                (self.members.liveness.deadline(), "liveness"),
+                (self.members.schedule.deadline(), "probing"),
                 (self.hints.deadline(retry_after_ms), "hint"),
                 (self.members.caught_up.deadline(retry_after_ms), "caught_up"),
                 (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
@@ -362,8 +362,9 @@ impl Node {
             Input::Lost(arc) => self.on_data_lost(now, arc, effects),
             Input::Connected(node) => {
                 self.connected.insert(node);
-                self.members.liveness.on_connected(node, &mut cx!(self, now, effects));
-                if self.metadata.is_none() {
+                if let Some(metadata) = &self.metadata {
+                    self.members.on_connected(&mut cx!(self, now, effects), &metadata.state, node);
+                } else {
                     self.gossip.hurry();
                     self.tick(now, effects);
                 }
@@ -371,7 +372,7 @@ impl Node {
             }
             Input::Disconnected(node) => {
                 self.connected.remove(&node);
-                self.members.liveness.on_disconnected(node, &mut cx!(self, now, effects));
+                self.members.on_disconnected(&mut cx!(self, now, effects), node);
                 self.on_peer_unreachable(now, node, effects);
             }
             Input::RoundTrip(node, round_trip_us) => self.members.set_round_trip(node, round_trip_us),
@@ -439,7 +440,8 @@ impl Node {
 
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
     fn detect_failures(&mut self, now: Now, effects: &mut Effects) {
-        let failures = self.members.liveness.tick(&mut cx!(self, now, effects), &self.members.distances);
+        let (Some(metadata), disk_ms) = (&self.metadata, self.disk_delay_ms(now)) else { return };
+        let failures = self.members.tick(&mut cx!(self, now, effects), &metadata.state, disk_ms);
         for node in failures.down {
             self.on_peer_unreachable(now, node, effects);
         }
@@ -448,12 +450,11 @@ impl Node {
                 coordinator.unresponsive(cx, view, node);
             });
         }
-        self.members.backlogs.tick(now.monotonic);
-        // Older releases would go on routing to this node.
-        let can_tell =
-            view!(self).is_some_and(|view| view.state().protocol.supports(Feature::SlowDiskNotices));
-        let oldest = self.oldest_store_request().filter(|_| can_tell);
-        self.members.slow_disks.tick(&mut cx!(self, now, effects), &self.members.liveness, oldest);
+    }
+
+    /// Zero only while the store is idle.
+    fn disk_delay_ms(&self, now: Now) -> u64 {
+        self.oldest_store_request().map_or(0, |since| now.monotonic.since_ms(since).max(1))
     }
 
     /// When the oldest store operation that a request still waits for was submitted.

@@ -369,7 +369,7 @@ impl Node {
             last_seen.iter().for_each(|(&node, &at)| self.members.liveness.touch(node, at));
             last_seen.clear();
             if !latencies.is_empty() {
-                self.members.liveness.on_request(now.monotonic);
+                self.members.schedule.on_request(now.monotonic);
             }
             self.anti_entropy.charge(std::mem::take(&mut deferred.received_bytes));
             latencies.drain(..).for_each(|took| self.admission.answered(took));

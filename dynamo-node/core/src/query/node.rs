@@ -24,6 +24,7 @@ pub(super) fn status(
         link.state_version = peer.version_id.map(|version_id| version_id.version);
         link.machines = members.addresses.machines_of(peer.node, now);
         link.purge_blocker = sources.purger.blocker(peer.node);
+        link.outlier = members.responses.outlier(peer.node, now);
         report.peers.push(link);
     }
     report.drain = members.draining_since.map(|since| DrainStatus {

@@ -79,6 +79,11 @@ impl Grants {
         self.own.is_some_and(|own| cx.now.monotonic.since_ms(own.began) >= cx.config.retry_after_ms)
     }
 
+    /// Whether the open claim waits for a node that is lagging.
+    pub(super) fn awaits_lagging_node(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        self.own.is_some() && self.missing(cx, view).any(|node| view.members.responses.is_lagging(node))
+    }
+
     /// Whether another node's claim precedes this node's own.
     pub(super) fn is_wanted(&self, me: NodeId) -> bool {
         self.deferred.iter().any(|(&node, &ticket)| precedes((ticket, node), self.own, me))
@@ -102,7 +107,10 @@ impl Grants {
         let Some(own) = self.own.filter(|_| !self.is_wanted(cx.me.node)) else { return false };
         let (now, missing) = (cx.now.monotonic, self.missing(cx, view).collect::<Vec<_>>());
         let waited_ms = now.since_ms(own.began);
-        if (missing.is_empty() && view.state().version >= own.version) || self.is_overdue(cx) {
+        let is_impaired = !missing.is_empty()
+            && waited_ms >= handover_ms(view)
+            && missing.iter().all(|&node| has_lasting_fault(cx, view, node));
+        if (missing.is_empty() && view.state().version >= own.version) || self.is_overdue(cx) || is_impaired {
             // A member that answers probes but no claims must not delay every write.
             self.received
                 .extend(missing.into_iter().map(|node| (node, now.plus_ms(cx.config.down_after_ms))));
@@ -127,6 +135,20 @@ impl Grants {
                 && is_active(cx, view, self.partition, node)
         })
     }
+}
+
+/// How long a healthy node takes to finish its writes and grant a claim.
+pub(super) fn handover_ms(view: View<'_>) -> u64 {
+    POLL_MS + view.members.responses.write_jitter_ms()
+}
+
+/// Updates keep their order through a brief stall.
+fn has_lasting_fault(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
+    let responses = &view.members.responses;
+    responses.is_lagging(node)
+        && responses
+            .outlier(node, cx.now.monotonic)
+            .is_some_and(|outlier| outlier.since_ms >= cx.config.suspect_after_ms)
 }
 
 fn precedes(other: (u64, NodeId), own: Option<Claim>, me: NodeId) -> bool {

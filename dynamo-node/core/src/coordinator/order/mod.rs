@@ -20,11 +20,11 @@ use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::token::PartitionId;
 
-use self::claim::Grants;
+use self::claim::{Grants, handover_ms};
 pub(super) use self::puts::row_of_put;
-use self::queue::{KeyQueue, Kind, Queued, Write};
+use self::queue::{Kept, KeyQueue, Kind, Queued, Write};
+use self::route::has_majority;
 pub(super) use self::route::{Route, route};
-use self::route::{has_majority, is_stalled};
 use super::update::Waiter;
 use super::{Coordinator, refuse};
 use crate::context::Context;
@@ -189,12 +189,14 @@ impl Coordinator {
     fn next_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row) {
         let has_updates = self.updates.turn_of(row).is_some();
         let Some(key) = self.order.keys.get_mut(row) else { return };
-        let next = key.waiting.front().map(|next| next.kind);
+        let next = key.waiting.front().map(|next| (next.kind, next.caller()));
         let is_linearizable = view.state().is_linearizable(row.bucket());
         let runs_as = |kind| if kind == Kind::Put && is_linearizable { Kind::Update } else { kind };
-        let Some(kind) = next.filter(|&kind| key.admits(runs_as(kind), has_updates)) else { return };
+        let Some((kind, caller)) = next.filter(|&(kind, _)| key.admits(runs_as(kind), has_updates)) else {
+            return;
+        };
         if let Kind::Reserve(number) = kind {
-            key.reservation = Some((number, cx.now.monotonic));
+            key.reservation = Some((number, Kept { since: cx.now.monotonic, caller }));
         }
         let batch = key.take(|queued| queued.kind == kind);
         self.start_queued(cx, view, row, batch);
@@ -253,9 +255,7 @@ impl Coordinator {
     /// Advances the claims on a partition. One that succeeds gives each key a turn, however many others are waiting.
     fn hand_over(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
         let grants = self.order.grants_of(partition);
-        if grants.is_wanted(cx.me.node)
-            && (grants.is_overdue(cx) || is_stalled(cx) || !self.is_writing(view, partition))
-        {
+        if grants.is_wanted(cx.me.node) && (grants.is_overdue(cx) || !self.is_writing(view, partition)) {
             self.order.grants_of(partition).grant(cx, view);
         }
         if self.order.grants_of(partition).pursue(cx, view) {
@@ -284,12 +284,21 @@ impl Coordinator {
             return;
         }
         self.hand_over_all(cx, view);
-        let mut overdue = Vec::new();
+        let (mut overdue, handover_ms) = (Vec::new(), handover_ms(view));
+        // Under a fault, any turn may depend on the impaired node, and a put's latency comes before its order.
+        let wait_max_ms = if view.members.has_impaired_neighbour() {
+            handover_ms + cx.config.reroute_after_ms / 3
+        } else {
+            cx.config.retry_after_ms
+        };
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
-            // A script's read and commit take up to four round trips between sites.
-            key.expire(now, cx.config, 4 * cx.farthest_ms);
-            let wait_ms = if has_majority(cx, view, row) { cx.config.retry_after_ms } else { 0 };
+            key.expire(cx, view);
+            let wait_max_ms = if has_majority(cx, view, row) { wait_max_ms } else { 0 };
+            let grants = self.order.grants.get(&view.partition_of(row));
+            let is_held_up = grants.is_some_and(|grants| grants.awaits_lagging_node(cx, view));
             let is_overdue = |queued: &Queued| {
+                let is_urgent = is_held_up || queued.has_failed_over();
+                let wait_ms = if is_urgent { handover_ms.min(wait_max_ms) } else { wait_max_ms };
                 now >= queued.deadline || (queued.kind == Kind::Put && now.since_ms(queued.since) >= wait_ms)
             };
             overdue.push((row.clone(), key.take(is_overdue)));

@@ -3,7 +3,7 @@
 use shared::id::RequestId;
 use shared::wire::rpc::{Request, Stamping};
 
-use super::queue::{Kind, Write};
+use super::queue::{Kept, Kind, Write};
 use super::route::{Route, has_majority, route};
 use crate::context::{Caller, Context};
 use crate::coordinator::forward::{Forward, put_of};
@@ -77,12 +77,12 @@ impl Coordinator {
         key.running_puts = key.running_puts.saturating_sub(1);
         match ending {
             // No second round follows a duplicate of a put that has completed.
-            Ending::Outranked
+            Ending::Outranked(caller)
                 if !order.completed.contains(&id) && !flaw!(cx.config, frees_outranked_turn) =>
             {
-                key.outranked.push((id, cx.now.monotonic));
+                key.outranked.push((id, Kept { since: cx.now.monotonic, caller }));
             }
-            Ending::Outranked | Ending::Failed => {}
+            Ending::Outranked(_) | Ending::Failed => {}
             Ending::Written { is_second_round } => {
                 if !key.complete(id) && is_second_round {
                     for &node in

@@ -5,10 +5,11 @@ use std::collections::VecDeque;
 use shared::id::RequestId;
 use shared::wire::rpc::Request;
 
-use crate::config::Config;
-use crate::context::Caller;
+use super::claim::handover_ms;
+use crate::context::{Caller, Context};
 use crate::coordinator::update::Waiter;
 use crate::time::Instant;
+use crate::view::View;
 
 /// A request that needs its key's turn.
 #[derive(Debug)]
@@ -41,15 +42,27 @@ impl Queued {
             Write::Update(waiter) => waiter.caller,
         }
     }
+
+    /// Whether a peer has already waited for another coordinator of this put.
+    pub(super) fn has_failed_over(&self) -> bool {
+        matches!(&self.write, Write::Put(Caller::Node(..), request) if request.options.has_failed_over)
+    }
+}
+
+/// A turn that is kept for a caller's next request.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Kept {
+    pub(super) since: Instant,
+    pub(super) caller: Caller,
 }
 
 /// The puts and the reservation that have a key's turn, and the requests that wait for it.
 #[derive(Debug, Default)]
 pub(super) struct KeyQueue {
     pub(super) running_puts: usize,
-    /// Puts that await their second round, and since when. An update in between would see them applied twice.
-    pub(super) outranked: Vec<(RequestId, Instant)>,
-    pub(super) reservation: Option<(u64, Instant)>,
+    /// Puts that await their second round. An update in between would see them applied twice.
+    pub(super) outranked: Vec<(RequestId, Kept)>,
+    pub(super) reservation: Option<(u64, Kept)>,
     pub(super) waiting: VecDeque<Queued>,
 }
 
@@ -76,13 +89,19 @@ impl KeyQueue {
     }
 
     /// Revokes the turns of second rounds and script commits that have timed out.
-    pub(super) fn expire(&mut self, now: Instant, config: &Config, allowance_ms: u64) {
-        let is_over = |since| now.since_ms(since) >= config.suspect_after_ms + allowance_ms;
-        self.outranked.retain(|&(_, since)| !is_over(since));
+    pub(super) fn expire(&mut self, cx: &Context<'_>, view: View<'_>) {
+        // A script's read and commit take up to four round trips between sites.
+        let waited_ms = |since| cx.now.monotonic.since_ms(since).saturating_sub(4 * cx.farthest_ms);
+        let is_over = |since| waited_ms(since) >= cx.config.suspect_after_ms;
+        let has_lapsed = |Kept { since, caller }| {
+            let is_slow = matches!(caller, Caller::Node(node, _) if !view.members.is_prompt(node));
+            is_over(since) || (is_slow && waited_ms(since) >= handover_ms(view))
+        };
+        self.outranked.retain(|&(_, kept)| !has_lapsed(kept));
         // Consecutive reservations must not add up.
         let delays = self.waiting.iter().find(|queued| !matches!(queued.kind, Kind::Reserve(_)));
         self.reservation
-            .take_if(|(_, since)| is_over(*since) || delays.is_some_and(|next| is_over(next.since)));
+            .take_if(|(_, kept)| has_lapsed(*kept) || delays.is_some_and(|next| is_over(next.since)));
     }
 
     /// Removes and returns the matching requests.

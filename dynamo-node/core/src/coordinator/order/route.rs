@@ -34,14 +34,13 @@ pub(in crate::coordinator) fn route(
     intake: Intake,
 ) -> Route {
     let (me, state, verb) = (cx.me.node, view.state(), &request.verb);
-    let gives_way = is_stalled(cx) && state.is_ordered(row.bucket());
     match caller {
         Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
-            let nodes = candidates(view, (row, verb), gives_way || intake == Intake::Relayed);
+            let nodes = candidates(view, (row, verb), intake == Intake::Relayed);
             if nodes.first().is_some_and(|&first| first != me) { Route::Forward(nodes) } else { Route::Here }
         }
-        Caller::Node(from, _) if from != me && (gives_way || is_abandoned(cx, request)) => {
-            // Only the first owner refuses, so that writes go on if every disk is slow or the sender's clock is wrong.
+        Caller::Node(from, _) if from != me && is_abandoned(cx, request) => {
+            // Only the first owner refuses, so that writes go on if the sender's clock is wrong.
             match candidates(view, (row, verb), false).as_slice() {
                 [first, _, ..] if *first == me => Route::Refuse(Failure::StoreFailed {
                     node: cx.name(),
@@ -84,11 +83,7 @@ fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Ve
     nodes.sort_by_key(|&node| {
         (
             gives_way && node == members.me,
-            !members.is_up(node),
-            !members.is_responsive(node),
-            members.is_slow_among(node, readers),
-            members.is_draining(node),
-            members.backlogs.is_congested(node),
+            members.coordinator_rank(node, readers),
             moving.is_some_and(|moving| !moving.next.contains(&node)),
         )
     });
@@ -105,11 +100,4 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
 pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
     let (partition, owners) = (view.partition_of(row), view.placed(row).readers());
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
-}
-
-/// Whether this node's store is so slow that other owners should take over.
-pub(super) fn is_stalled(cx: &Context<'_>) -> bool {
-    cx.pending
-        .oldest_request()
-        .is_some_and(|since| cx.now.monotonic.since_ms(since) >= cx.config.suspect_after_ms)
 }

@@ -1,0 +1,154 @@
+//! Sends and answers the probes from which `liveness` and `responses` reach their verdicts.
+
+use shared::id::NodeId;
+use shared::wire::Feature;
+
+use super::Members;
+use super::responses::Subject;
+use crate::context::Context;
+use crate::message::{Body, ProbeReply};
+use crate::state::ClusterState;
+use crate::time::Instant;
+
+/// Within this time of a request, near peers are probed this many times as often. Every node then notices a failure at
+/// about the same time, which the handover of a partition needs.
+const ACTIVE_MS: u64 = 3_000;
+const ACTIVE_SPEEDUP: u64 = 6;
+
+/// When to probe and to judge.
+#[derive(Debug, Default)]
+pub(crate) struct Schedule {
+    next_round: Instant,
+    next_tick: Option<Instant>,
+    active_until: Instant,
+}
+
+impl Schedule {
+    /// Notes that this node is serving requests.
+    pub(crate) fn on_request(&mut self, now: Instant) {
+        self.active_until = now.plus_ms(ACTIVE_MS);
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.next_tick
+    }
+
+    fn overdue_ms(&self, now: Instant) -> u64 {
+        self.next_tick.map_or(0, |due| now.since_ms(due))
+    }
+}
+
+/// The peers whose state got worse in one tick.
+#[derive(Debug, Default)]
+pub(crate) struct Failures {
+    pub(crate) unresponsive: Vec<NodeId>,
+    pub(crate) down: Vec<NodeId>,
+}
+
+impl Members {
+    /// Probes and judges the peers. `disk_ms` is the delay of the local store.
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, state: &ClusterState, disk_ms: u64) -> Failures {
+        let now = cx.now.monotonic;
+        self.backlogs.tick(now);
+        let down = self.liveness.tick(cx, &self.distances);
+        if self.schedule.next_tick.is_some_and(|due| now < due) {
+            return Failures { down, unresponsive: Vec::new() };
+        }
+        self.record_own_delay(cx);
+        if now >= self.schedule.next_round {
+            self.send_probes(cx, state);
+            self.record_own_disk(cx, state, disk_ms);
+        }
+        let subjects = state.members.iter().map(|(&node, member)| Subject {
+            node,
+            site: self.is_far(node).then_some(&member.zone),
+            round_trip_ms: self.round_trip_ms(node),
+            is_reachable: node == self.me || self.liveness.is_reachable(node),
+        });
+        let subjects: Vec<_> = subjects.collect();
+        let (unresponsive, again) = self.responses.judge(cx, &subjects);
+        self.schedule.next_tick = Some(again.min(self.schedule.next_round));
+        self.apply_distances();
+        Failures { unresponsive, down }
+    }
+
+    fn record_own_delay(&mut self, cx: &Context<'_>) {
+        let (now, delay_ms) = (cx.now.monotonic, self.schedule.overdue_ms(cx.now.monotonic));
+        self.responses.on_own_delay(self.me, now, delay_ms, delay_ms > cx.config.ping_interval_ms);
+    }
+
+    /// Until an upgrade is finished, stores cannot be compared. A fixed limit applies, as in release 0.4.
+    fn record_own_disk(&mut self, cx: &mut Context<'_>, state: &ClusterState, disk_ms: u64) {
+        if !state.protocol.supports(Feature::TimedProbes) {
+            if disk_ms < cx.config.reroute_after_ms || !state.protocol.supports(Feature::SlowDiskNotices) {
+                return;
+            }
+            let for_ms = u32::try_from(cx.config.down_after_ms).unwrap_or(u32::MAX);
+            self.liveness.up().for_each(|peer| cx.send(peer, Body::SlowDisk(for_ms)));
+        }
+        self.responses.on_disk_delay(self.me, cx.now.monotonic, disk_ms);
+    }
+
+    pub(crate) fn on_slow_disk_notice(&mut self, cx: &Context<'_>, from: NodeId) {
+        self.responses.on_disk_delay(from, cx.now.monotonic, cx.config.reroute_after_ms);
+    }
+
+    /// Probes the peers that have waited longest. In a large cluster, frequent rounds are smaller.
+    fn send_probes(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
+        let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
+        let (round_ms, probes_max) = if now < self.schedule.active_until {
+            (interval_ms / ACTIVE_SPEEDUP, cx.config.probes_max.div_ceil(4))
+        } else {
+            (interval_ms, cx.config.probes_max)
+        };
+        self.schedule.next_round = now.plus_ms(round_ms.max(1));
+        let is_due = |&(last, node): &(Instant, NodeId)| {
+            now.since_ms(last) >= interval_ms || (!self.is_far(node) && self.is_responsive(node))
+        };
+        let mut due: Vec<_> = self.liveness.last_probes().filter(is_due).collect();
+        due.sort_unstable();
+        due.into_iter().take(probes_max).for_each(|(_, node)| self.probe(cx, state, node));
+    }
+
+    fn probe(&mut self, cx: &mut Context<'_>, state: &ClusterState, node: NodeId) {
+        let now = cx.now.monotonic;
+        if self.liveness.on_probe_sent(node, now) {
+            self.responses.on_probe_sent(node, now);
+            cx.send(
+                node,
+                if state.protocol.supports(Feature::TimedProbes) { Body::Probe(now.0) } else { Body::Ping },
+            );
+        }
+    }
+
+    pub(crate) fn on_connected(&mut self, cx: &mut Context<'_>, state: &ClusterState, node: NodeId) {
+        self.responses.on_connection_changed(node);
+        self.probe(cx, state, node);
+    }
+
+    pub(crate) fn on_disconnected(&mut self, cx: &mut Context<'_>, node: NodeId) {
+        self.responses.on_connection_changed(node);
+        self.liveness.on_disconnected(node, cx);
+    }
+
+    pub(crate) fn on_probe(&self, cx: &mut Context<'_>, from: NodeId, sent_us: u64, disk_ms: u64) {
+        let reply = ProbeReply { sent_us, disk_ms, queue_ms: self.queueing_ms(from) };
+        cx.send(from, Body::ProbeReply(reply));
+    }
+
+    /// `None` is the reply to a [`Body::Ping`].
+    pub(crate) fn on_probe_reply(&mut self, cx: &Context<'_>, from: NodeId, reply: Option<ProbeReply>) {
+        self.record_own_delay(cx);
+        let (now, sent) = (cx.now.monotonic, reply.map(|reply| Instant(reply.sent_us)));
+        let ProbeReply { disk_ms, queue_ms, .. } = reply.unwrap_or_default();
+        // Probes overtake queued values. Between sites, a queue is no fault of the node.
+        let queue_ms = if self.is_far(from) { 0 } else { queue_ms.max(self.queueing_ms(from)) };
+        let Some(is_notable) = self.responses.on_reply(from, now, sent, (self.round_trip_ms(from), queue_ms))
+        else {
+            return;
+        };
+        if self.responses.on_disk_delay(from, now, disk_ms) || is_notable {
+            self.schedule.next_tick = Some(now);
+        }
+    }
+}
