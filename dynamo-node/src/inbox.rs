@@ -6,12 +6,14 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::{ShardCount, ShardId};
-use dynamo_core::input::{shard_of_body, shard_of_request};
+use dynamo_core::input::{Intake, shard_of_body, shard_of_request};
 use dynamo_core::message::Envelope;
+use dynamo_core::time::LONG_PAUSE_MS;
 use dynamo_transport::{Connection, Responder};
 use serde::Serialize;
 use shared::compat::ReplyFormat;
@@ -19,7 +21,7 @@ use shared::id::NodeId;
 use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::plan::Author;
 use shared::wire::protocol::{TooOld, encode_for};
-use shared::wire::rpc::Request;
+use shared::wire::rpc::{Request, Verb};
 use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
@@ -73,8 +75,8 @@ pub(crate) enum ShardEvent {
     Woken,
     /// Validated messages from a peer.
     Messages(Vec<Envelope>),
-    /// Client requests.
-    Request(Vec<ClientCall>),
+    /// Client requests, and when they arrived.
+    Request(Vec<ClientCall>, Instant),
 }
 
 /// A client request, with the destination of its response.
@@ -85,15 +87,14 @@ pub(crate) struct ClientCall {
     pub(crate) to: ReplyTo,
 }
 
-/// How the core admits a request.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Intake {
-    /// Subject to load shedding.
-    Limited,
-    /// Exempt from load shedding.
-    Unlimited,
-    /// A put that the local store rejected, to be relayed to another owner.
-    Relayed,
+impl ClientCall {
+    /// Deducts its time in the inbox from its timeout. A write that waited through a long pause has none left.
+    pub(crate) fn deduct(&mut self, waited: Duration) {
+        let (request, waited_ms) = (&mut self.request, u32::try_from(waited.as_millis()).unwrap_or(u32::MAX));
+        let is_abandoned =
+            u64::from(waited_ms) >= LONG_PAUSE_MS && matches!(request.verb, Verb::Put(_) | Verb::Update(_));
+        request.timeout_ms = if is_abandoned { 0 } else { request.timeout_ms.saturating_sub(waited_ms) };
+    }
 }
 
 /// The destination of a response.
@@ -272,9 +273,10 @@ impl Dispatcher {
 
     /// Routes client requests to their shards, waiting for queue space.
     pub(crate) async fn request(&self, requests: Vec<ClientCall>) -> Result<(), Closed> {
+        let arrived = Instant::now();
         for (shard, requests) in group_by(requests, |call| shard_of_request(&call.request, self.shards)) {
             let senders = self.shard_senders.get(shard.index()).ok_or(Closed)?;
-            senders.calls.send(ShardEvent::Request(requests)).await.map_err(|_| Closed)?;
+            senders.calls.send(ShardEvent::Request(requests, arrived)).await.map_err(|_| Closed)?;
         }
         Ok(())
     }

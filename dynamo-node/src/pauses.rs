@@ -14,12 +14,10 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 use std::{io, thread};
 
+use dynamo_core::time::LONG_PAUSE_MS;
 use tokio::sync::Notify;
 
 use crate::clocks::Clocks;
-
-/// Below the two seconds after which clients are advised to give up on a node.
-const PAUSE_MS: u64 = 1_500;
 
 const HEARTBEAT_MS: u64 = 100;
 
@@ -79,7 +77,7 @@ impl Pauses {
             let now = read();
             let paused_ms = self.silence_ms(now);
             // The heartbeat changes last, so a thread that skips the lock sees the new count.
-            if paused_ms >= PAUSE_MS {
+            if paused_ms >= LONG_PAUSE_MS {
                 self.count.fetch_add(1, SeqCst);
                 self.resumed.notify_waiters();
                 tracing::warn!(
@@ -180,7 +178,7 @@ mod tests {
         let idle = tokio::spawn(pauses.epoch().run(pending::<()>()));
         tokio::task::yield_now().await;
         let interrupted = pauses.epoch().run(async {
-            pauses.heartbeat[1].fetch_sub(2 * PAUSE_MS, SeqCst);
+            pauses.heartbeat[1].fetch_sub(2 * LONG_PAUSE_MS, SeqCst);
             checkpoint().await;
         });
         assert_eq!((interrupted.await, idle.await.unwrap()), (None, None));

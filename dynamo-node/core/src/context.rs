@@ -6,6 +6,7 @@ use shared::error::Failure;
 use shared::id::{Boot, NodeId};
 use shared::wire::rpc::{Answer, Response};
 use shared::wire::status::Counters;
+use smallvec::SmallVec;
 
 use crate::admission::{Admission, Priority, Throttle};
 use crate::config::Config;
@@ -82,6 +83,10 @@ pub(crate) struct Context<'a> {
     /// with its arrival time.
     pub(crate) earlier_acknowledgements: Vec<(NodeId, Instant)>,
     pub(crate) timing: crate::measure::Observed,
+    /// The caller whose next error is not worth a prompt retry.
+    pub(crate) final_for: Option<Caller>,
+    /// The clients that were answered, and whether they succeeded. Admission control drains them.
+    pub(crate) answered: SmallVec<[(CallId, bool); 2]>,
 }
 
 impl Context<'_> {
@@ -196,8 +201,12 @@ impl Context<'_> {
         response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
         response.is_draining = self.is_draining;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
+        response.is_final = self.final_for.take() == Some(caller);
         match caller {
-            Caller::Client(call) => self.reply(call, Reply::Client(response)),
+            Caller::Client(call) => {
+                self.answered.push((call, response.result.is_ok()));
+                self.reply(call, Reply::Client(response));
+            }
             Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),
             Caller::Internal | Caller::Round => {}
         }

@@ -90,4 +90,8 @@ pub struct Flaws {
     pub verifies_all_at_once: bool,
     /// A slow node keeps coordinating for as long as it answers probes.
     pub ignores_outliers: bool,
+    /// The timeout of a forwarded write begins when it is read.
+    pub restarts_timeouts: bool,
+    /// Admission control does not count bytes.
+    pub admits_any_size: bool,
 }

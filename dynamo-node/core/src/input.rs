@@ -14,17 +14,28 @@ use crate::load::Load;
 use crate::message::{Backlog, Body, Envelope, Replicate, ReplicateEncoded};
 use crate::store::{Outcome, StoreFailure, Ticket, TokenRange};
 
+/// How a request is admitted under overload, which depends on what its client does when it is refused or delayed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Intake {
+    /// The client backs off and retries, so it is refused early.
+    Limited,
+    /// A gateway's client does not retry, so it waits out a short overload.
+    Single,
+    /// One of several requests on a gateway's connection. That client slows down, so it waits as long as it can.
+    Pipelined,
+    /// Part of a batch, or from a client of protocol 1. Only its bytes and `operations_max` limit it.
+    Bulk,
+    /// It was admitted before, but the local store refused it. Another owner coordinates.
+    Relayed,
+}
+
 /// An event for the node to handle.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {
-    /// A client request.
+    /// A client request with [`Intake::Limited`].
     Client(CallId, Request),
-    /// A retry of a request that the local store rejected, from a client that cannot try another node.
-    /// Another owner coordinates it.
-    Relay(CallId, Request),
-    /// A request that is exempt from load shedding: from a protocol 1 client, which cannot be told to back
-    /// off, or from the gateway, where it has already queued.
-    Unlimited(CallId, Request),
+    /// A request from any kind of client.
+    Request(CallId, Request, Intake),
     /// A status request.
     Query(CallId, Query),
     /// An admin request, with the author from its certificate.
@@ -59,7 +70,7 @@ impl Input {
     /// The shard that handles this input, or `None` if the node does.
     pub fn shard(&self, shards: ShardCount) -> Option<ShardId> {
         match self {
-            Self::Client(_, request) | Self::Relay(_, request) | Self::Unlimited(_, request) => {
+            Self::Client(_, request) | Self::Request(_, request, _) => {
                 Some(shard_of_request(request, shards))
             }
             Self::Peer(envelope) => shard_of_body(&envelope.body, shards),

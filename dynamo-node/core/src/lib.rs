@@ -45,6 +45,7 @@ mod admin;
 mod admission;
 mod anti_entropy;
 mod backoff;
+mod busy;
 pub mod config;
 mod context;
 mod coordinator;

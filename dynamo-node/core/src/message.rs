@@ -124,6 +124,9 @@ pub enum Body {
         op: OpId,
         /// Keeps the client's request id.
         request: Box<Request>,
+        /// The sender's monotonic time, from which the request's timeout counts.
+        #[serde(with = "InfoSince::<5>")]
+        sent_us: Option<u64>,
     },
     /// The response to [`Body::Forward`].
     Forwarded {
@@ -201,6 +204,8 @@ pub enum Body {
 pub struct ProbeReply {
     /// From the probe.
     pub sent_us: u64,
+    /// The sender's monotonic time.
+    pub answered_us: u64,
     /// The age of the oldest store operation that a request waits for. Zero only if there is none.
     pub disk_ms: u64,
     /// The delay of the send queue to the receiver.

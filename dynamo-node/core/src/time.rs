@@ -2,6 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+/// Input that waited through a pause of this length is not run. It is below the two seconds after which clients are
+/// advised to give up on a node.
+pub const LONG_PAUSE_MS: u64 = 1_500;
+
 /// A monotonic time, in microseconds since an arbitrary origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Instant(pub u64);

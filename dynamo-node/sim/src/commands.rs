@@ -245,8 +245,8 @@ impl Commands {
         let Operation { number, machine, .. } = running.operation;
         let request = running.retries.request(running.operation.left_ms(world));
         world.trace.line(world.now_us, Some(machine), || format!("command {number}: {request:?}"));
-        let input = if running.retries.is_relayed() { Input::Relay } else { Input::Client };
-        running.call = Some(world.ask(machine, |call| input(call, request)));
+        let intake = running.retries.intake();
+        running.call = Some(world.ask(machine, |call| Input::Request(call, request, intake)));
         let timeout_us = world.rng.between(60_000, 700_000);
         self.wait(world, timeout_us, Some(running));
     }

@@ -21,7 +21,8 @@ use crate::setup::LWW;
 use crate::world::World;
 
 /// How long a request may take, with its retries.
-pub(crate) const TIMEOUT_US: u64 = 5_000_000;
+const TIMEOUT_MS: u32 = 5_000;
+pub(crate) const TIMEOUT_US: u64 = TIMEOUT_MS as u64 * 1_000;
 
 /// A Redis command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -177,7 +178,7 @@ impl Gateways {
             sent.at_us = world.now_us;
             let sent_ms = cluster_time(world, sent.machine);
             let mut request =
-                Request::new(sent.id, sent_ms, 0, sent.verb(self.contexts.get(&sent.row).cloned()));
+                Request::new(sent.id, sent_ms, TIMEOUT_MS, sent.verb(self.contexts.get(&sent.row).cloned()));
             request.options.reads_collections = sent.kind == Kind::Get;
             if sent.kind == Kind::Set {
                 request.options.stamping = Stamping::At(sent_ms * 1_000 + world.now_us % 1_000);
@@ -185,8 +186,7 @@ impl Gateways {
             Retries::new(request)
         });
         let request = retries.request(sent.left_ms(world));
-        let input = if retries.is_relayed() { Input::Relay } else { Input::Client };
-        let call = world.ask_in_process(sent.machine, |call| input(call, request));
+        let call = world.ask_in_process(sent.machine, |call| Input::Request(call, request, retries.intake()));
         world.trace.line(world.now_us, Some(sent.machine), || {
             format!("gateway {:x}: {:?} as {call:?}", sent.id.0, sent.kind)
         });
@@ -202,7 +202,7 @@ impl Gateways {
         world.trace.line(world.now_us, Some(sent.machine), || {
             format!("gateway {:x}: {:?}", sent.id.0, response.result.as_ref().map(drop))
         });
-        match retries.next(response.result.clone(), left_ms) {
+        match retries.on_response(response.clone(), left_ms) {
             Next::Again(pause_ms) => world.alarm(pause_ms * 1_000, Alarm::Gateway(number)),
             Next::Done(result) => {
                 if let Ok(Answer::Got(got)) = &result

@@ -170,6 +170,12 @@ pub enum Mutant {
     UnboundedQueue,
     /// A node does not tell its peers that its disk is slow.
     HidesSlowDisk,
+    /// A slow node keeps coordinating for as long as it answers probes.
+    IgnoresOutliers,
+    /// The timeout of a forwarded write begins when it is read.
+    RestartsTimeouts,
+    /// Admission control does not count bytes.
+    AdmitsAnySize,
     /// P5: a write marks as replaced what lost in its reader's merge. Only a script catches it.
     SupersedesUnshown,
 }
@@ -253,6 +259,9 @@ impl Mutant {
         (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
         (Self::UnboundedQueue, "unbounded-queue", &[Check::Recovery]),
         (Self::HidesSlowDisk, "hides-slow-disk", &[Check::Recovery]),
+        (Self::IgnoresOutliers, "ignores-outliers", &[Check::PlainLatency, Check::UpdateLatency]),
+        (Self::RestartsTimeouts, "restarts-timeouts", &[Check::Deadline, Check::Undone]),
+        (Self::AdmitsAnySize, "admits-any-size", &[Check::Admission]),
     ];
 
     pub fn named(name: &str) -> Option<Self> {

@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
+use dynamo_core::input::Intake;
 use shared::error::Failure;
 use shared::id::{BucketId, RequestId};
 use shared::key::Key;
@@ -29,20 +30,16 @@ use self::metadata::MetadataSync;
 use super::config::GatewayConfig;
 use super::http::Watches;
 use super::memory::Memory;
-use super::queue::Queue;
 use super::redis::Scripts;
 use super::stats::Stats;
 use crate::audit::{Auditor, Caller, Refusal};
 use crate::clients::{Clients, Meter, Operation};
 use crate::context::ServerContext;
-use crate::inbox::{ClientCall, Closed, Intake, ReplyTo};
+use crate::inbox::{ClientCall, Closed, ReplyTo};
 use crate::lifecycle::Lifecycle;
 
 /// How long a request may take, with its retries.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
-
-/// A request stops queueing once it has less than this much time left.
-const ATTEMPT_MIN: Duration = Duration::from_secs(1);
 
 tokio::task_local! {
     /// The connection that a task serves. Its reads and writes are timed for that client.
@@ -62,8 +59,6 @@ pub(super) struct Backend {
     seed: u64,
     requests: AtomicU64,
     sent_once: Mutex<SentOnce>,
-    reads: Queue,
-    writes: Queue,
     metadata: MetadataSync,
 }
 
@@ -143,8 +138,6 @@ impl Backend {
             seed,
             requests: AtomicU64::new(0),
             sent_once: Mutex::default(),
-            reads: Queue::new(),
-            writes: Queue::new(),
             metadata: MetadataSync::new(),
         }
     }
@@ -163,11 +156,7 @@ impl Backend {
 
     /// Whether some member is at another site.
     pub(super) fn has_far_members(&self) -> bool {
-        self.farthest_rtt_ms() > 0
-    }
-
-    fn farthest_rtt_ms(&self) -> u64 {
-        self.server.farthest_rtt_ms.load(Relaxed)
+        self.server.farthest_rtt_ms.load(Relaxed) > 0
     }
 
     /// The latest bucket usage, which may be a few seconds old.
@@ -212,7 +201,8 @@ impl Backend {
     }
 
     async fn read(&self, get: Get, is_poll: bool) -> Result<Got, Failure> {
-        let _reserved = self.memory.reserve_read().await.ok_or_else(|| self.busy())?;
+        let reserved = self.memory.reserve_read().await;
+        let _reserved = reserved.ok_or_else(|| self.busy("the gateway has reached its memory limit"))?;
         let mut request = self.new_request(Verb::Get(get));
         (request.options.is_poll, request.options.reads_collections) = (is_poll, true);
         let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
@@ -263,7 +253,7 @@ impl Backend {
     /// `timing` becomes the sum over all attempts.
     async fn retry(
         &self,
-        request: Request,
+        mut request: Request,
         deadline: Instant,
         timing: &mut Timing,
     ) -> Result<Answer, Failure> {
@@ -271,44 +261,27 @@ impl Backend {
             || u64::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX);
         let token =
             if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
-        let queue =
-            if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) { &self.writes } else { &self.reads };
+        request.timeout_ms = u32::try_from(left_ms()).unwrap_or(u32::MAX);
         let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
         let in_flight = METER.try_with(Meter::begin_request).ok();
         let is_pipelined = || in_flight.as_ref().is_none_or(|request| !request.is_alone());
         loop {
-            let Ok(permit) =
-                queue.acquire(deadline - ATTEMPT_MIN, self.farthest_rtt_ms(), is_pipelined()).await
-            else {
-                return Err(retries.give_up(self.busy()));
-            };
+            crate::pauses::checkpoint().await;
             let mut request = retries.request(left_ms());
             request.sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
-            let intake = match permit {
-                _ if retries.is_relayed() => Intake::Relayed,
-                Some(_) => Intake::Unlimited,
-                None => Intake::Limited,
-            };
-            let result = self.attempt(request, intake).await.and_then(|response| {
-                let earlier = std::mem::replace(timing, response.timing.unwrap_or_default());
-                timing.disk_us = timing.disk_us.saturating_add(earlier.disk_us);
-                timing.network_us = timing.network_us.saturating_add(earlier.network_us);
-                response.result
-            });
-            drop(permit);
-            match (&result, token) {
-                (Err(Failure::Busy { .. }), _) => {
-                    retries.waits_while_busy = is_pipelined();
-                    // Retries would only prolong a lasting overload.
-                    if queue.record_busy() && !is_first && !is_pipelined() {
-                        return Err(retries.give_up(self.busy()));
-                    }
-                }
-                (Ok(Answer::Written(_)), Some(token)) if is_first => self.sent_once().add(token, id),
-                _ => {}
+            retries.is_pipelined |= is_pipelined();
+            let response = self.attempt(request, retries.intake()).await;
+            let response = response.unwrap_or_else(|failure| Response::new(0, Err(failure)));
+            let earlier = std::mem::replace(timing, response.timing.unwrap_or_default());
+            timing.disk_us = timing.disk_us.saturating_add(earlier.disk_us);
+            timing.network_us = timing.network_us.saturating_add(earlier.network_us);
+            if let (Ok(Answer::Written(_)), Some(token), true) = (&response.result, token, is_first) {
+                self.sent_once().add(token, id);
             }
             is_first = false;
-            match retries.next(result, left_ms()) {
+            // The first request of a pipeline was alone when it began.
+            retries.is_pipelined |= is_pipelined();
+            match retries.on_response(response, left_ms()) {
                 Next::Done(result) => return result,
                 Next::Again(0) => {}
                 Next::Again(pause_ms) => sleep(Duration::from_millis(pause_ms)).await,
@@ -326,8 +299,8 @@ impl Backend {
         }
     }
 
-    pub(super) fn busy(&self) -> Failure {
-        Failure::Busy { node: self.server.name.to_string() }
+    pub(super) fn busy(&self, cause: &str) -> Failure {
+        Failure::busy(self.server.name.as_str(), cause)
     }
 
     fn sent_once(&self) -> MutexGuard<'_, SentOnce> {

@@ -21,7 +21,6 @@ mod linger;
 mod listener;
 mod listing;
 mod memory;
-mod queue;
 mod redis;
 mod stats;
 mod tls;

@@ -17,7 +17,7 @@ use tokio::sync::RwLock;
 
 use super::Runtime;
 use crate::clocks::Alarm;
-use crate::inbox::{BATCH_MAX, ClientCall, Inbox, Intake, NodeEvent, ReplyTo, ShardEvent};
+use crate::inbox::{BATCH_MAX, ClientCall, Inbox, NodeEvent, ReplyTo, ShardEvent};
 use crate::observe::telemetry::Recorder;
 use crate::observe::telemetry::recorder::Second;
 use crate::peers::Outbox;
@@ -136,8 +136,10 @@ impl Worker {
                         for_node.extend(self.handle_message(runtime, now, envelope));
                     }
                 }
-                ShardEvent::Request(requests) => {
-                    for call in requests {
+                ShardEvent::Request(requests, arrived) => {
+                    let waited = arrived.elapsed();
+                    for mut call in requests {
+                        call.deduct(waited);
                         let refusal = runtime.node.metadata().and_then(|metadata| {
                             let failure = runtime.server.usage.refusal(&metadata.state, &call.request)?;
                             Some(Response::new(metadata.state.version, Err(failure)))
@@ -186,13 +188,8 @@ impl Worker {
         self.last_call.0 += CALL_ID_STRIDE as u64;
         let call = self.last_call;
         tracing::trace!(call = call.0, request = %request.id, "request accepted");
-        let input = match intake {
-            Intake::Limited => Input::Client,
-            Intake::Unlimited => Input::Unlimited,
-            Intake::Relayed => Input::Relay,
-        };
         self.calls.insert(call, to);
-        input(call, request)
+        Input::Request(call, request, intake)
     }
 
     fn execute_effects(&mut self, runtime: &Runtime, now: Now) {

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use dynamo_core::effect::Reply;
+use dynamo_core::input::Intake;
 use dynamo_transport::Responder;
 use shared::key::Value;
 use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
@@ -12,7 +13,7 @@ use tokio::sync::oneshot;
 
 use crate::clients::{Meter, Operation};
 use crate::context::ServerContext;
-use crate::inbox::{ClientCall, Intake, ReplyTo, send_response_counted};
+use crate::inbox::{ClientCall, ReplyTo, send_response_counted};
 
 /// The limit on value bytes in a response. The client retries the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;
@@ -41,11 +42,7 @@ pub(super) fn split(
         let mut request = Request::new(id, sent_ms, timeout_ms, verb);
         request.options = options;
         // A batch is a queue by design. The overload limit would refuse most of it, and other clients along with it.
-        requests.push(ClientCall {
-            request,
-            intake: Intake::Unlimited,
-            to: ReplyTo::Batch(sender, operation),
-        });
+        requests.push(ClientCall { request, intake: Intake::Bulk, to: ReplyTo::Batch(sender, operation) });
     }
     let state_version = server.state_version.load(Relaxed);
     let meter = Arc::clone(meter);

@@ -5,6 +5,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
+use dynamo_core::input::Intake;
 use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::clients::{Credential, Port};
@@ -15,7 +16,7 @@ use shared::wire::{Feature, Protocol};
 use super::batch;
 use crate::clients::{ErrorKey, Operation};
 use crate::context::ServerContext;
-use crate::inbox::{ClientCall, Intake, ReplyTo, send_response};
+use crate::inbox::{ClientCall, ReplyTo, send_response};
 use crate::pauses;
 
 /// Passes requests to the shards until the connection closes.
@@ -23,7 +24,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let credential = Credential::Certificate(connection.identity().name.clone());
     let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
     let (protocol, is_reader) = (connection.protocol(), connection.is_reader());
-    let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Unlimited };
+    let intake = if protocol.supports(Feature::RetryAfter) { Intake::Limited } else { Intake::Bulk };
     let (mut received, mut is_open) = (Vec::new(), true);
     while is_open && connection.take_incoming(&mut received).await {
         let (mut requests, arrived, mut bytes) = (Vec::with_capacity(received.len()), Instant::now(), 0);

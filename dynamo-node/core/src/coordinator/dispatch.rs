@@ -1,24 +1,17 @@
 //! Admits a request, and chooses between forwarding it, queueing it for its key and starting it.
 
+use shared::error::Failure;
 use shared::wire::rpc::{Request, Verb};
 
+use super::deadline::{deadline_of, is_late};
 use super::forward::Forward;
-use super::operation::{self, Operation, deadline_of};
+use super::operation::{self, Operation};
 use super::{Coordinator, Entry, Step, confirm, order, refuse, trace, update};
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
+use crate::input::Intake;
 use crate::row::Row;
 use crate::view::View;
-
-/// How a request is admitted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Intake {
-    /// Subject to load shedding.
-    Limited,
-    /// Subject only to `operations_max`. It does not count towards the adaptive limit.
-    Unlimited,
-    /// This node's store has refused it, so another owner should coordinate.
-    Relayed,
-}
 
 impl Coordinator {
     /// Begins a client's request, which another node may have forwarded.
@@ -31,6 +24,42 @@ impl Coordinator {
         intake: Intake,
     ) {
         request.sent_once.drain(..).for_each(|earlier| self.never_retried.was_sent_once(earlier));
+        let admitted = match caller {
+            Caller::Client(call) => self.overload.admit(cx, view, call, request, intake),
+            _ => Some(request),
+        };
+        if let Some(request) = admitted {
+            self.dispatch(cx, view, caller, request, intake);
+        }
+    }
+
+    /// Begins a request that has waited for admission. Returns whether there was one.
+    pub(crate) fn admit_next(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
+        let Some(next) = self.overload.next(cx, view) else { return false };
+        // It must not inherit the timing of the request that made way for it.
+        (cx.timing, cx.disk_us) = Default::default();
+        self.dispatch(cx, view, Caller::Client(next.call), next.request, next.intake);
+        true
+    }
+
+    fn dispatch(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        request: Request,
+        intake: Intake,
+    ) {
+        if is_late(&request) && !update::is_update(&request.verb) {
+            // Only updates are checked for duplicates, so another copy of a forwarded put may have been written.
+            let is_forwarded = matches!(caller, Caller::Node(..));
+            let failure = if is_forwarded {
+                Failure::OutcomeUnknown { needed: 1, reached: 0 }
+            } else {
+                Busy::Late.failure(cx)
+            };
+            return cx.answer(caller, view.state().version, Err(failure));
+        }
         if let Some(row) = update::row_of(view, caller, &request.verb) {
             // Finish the put as a plain write, even though its bucket became linearizable after the first
             // round.
@@ -42,10 +71,10 @@ impl Coordinator {
         if let Some(row) = order::row_of_put(cx, view, &request) {
             return self.order_put(cx, view, caller, (row, request), intake);
         }
-        let is_limited = intake != Intake::Unlimited;
-        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_capacity(cx, &request.verb)
-        {
-            return refuse(cx, view, caller);
+        let is_saturated =
+            !matches!(caller, Caller::Client(_)) && self.overload.is_saturated(cx, &request.verb);
+        if let Some(cause) = self.exhausted(cx, &request.verb).or(is_saturated.then_some(Busy::Requests)) {
+            return refuse(cx, view, caller, cause);
         }
         if let Verb::Map { known_version } = request.verb
             && !request.options.confirms_metadata
@@ -60,7 +89,7 @@ impl Coordinator {
             let step = forward.start(cx, view, op);
             return self.keep(cx, view, Entry::new(op, Operation::Forward(Box::new(forward))), step);
         }
-        self.start(cx, view, caller, request, is_limited, None);
+        self.start(cx, view, caller, request, intake != Intake::Bulk, None);
     }
 
     /// Starts a request's operation. `turn` is set for a put that holds its key's turn.
@@ -98,21 +127,16 @@ impl Coordinator {
 
     pub(super) fn keep_new(&mut self, cx: &mut Context<'_>, view: View<'_>, entry: Entry, step: Step) {
         if let Some((kind, _)) = entry.operation.unanswered().filter(|_| entry.is_limited) {
-            self.limiter(kind).began();
+            self.overload.began(kind);
         }
         self.keep(cx, view, entry, step);
     }
 
-    pub(super) fn is_queue_too_long(&self, cx: &Context<'_>, verb: &Verb) -> bool {
-        match verb {
-            Verb::Get(_) => !self.gets.admits(cx.farthest_ms, cx.config),
-            Verb::Put(_) => !self.puts.admits(cx.farthest_ms, cx.config),
-            _ => false,
+    /// The memory limit that another such request would exceed.
+    pub(super) fn exhausted(&self, cx: &Context<'_>, verb: &Verb) -> Option<Busy> {
+        if matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config) {
+            return Some(Busy::Store);
         }
-    }
-
-    pub(super) fn has_capacity(&self, cx: &Context<'_>, verb: &Verb) -> bool {
-        let is_behind = matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config);
-        !is_behind && self.operations.len() < cx.config.shard_operations_max()
+        (self.operations.len() >= cx.config.shard_operations_max()).then_some(Busy::Requests)
     }
 }

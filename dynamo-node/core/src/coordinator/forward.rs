@@ -13,10 +13,12 @@ use shared::wire::frame::Traffic;
 use shared::wire::rpc::{Request, Response, Stamping, Verb};
 use shared::wire::trace::Traced;
 
+use super::deadline::left_ms;
 use super::order::POLL_MS;
 use super::settings::{Overrides, Settings};
 use super::update::row_of;
 use super::{Event, Step};
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::{Body, transfer_ms};
@@ -219,6 +221,7 @@ impl Forward {
                 self.wait()
             }
             Err(failure) => {
+                cx.final_for = self.caller.filter(|_| response.is_final);
                 self.record_failure(failure);
                 self.give_up(cx, view)
             }
@@ -250,11 +253,15 @@ impl Forward {
     /// Tries the next candidate. The previous one may have applied the write, which the next recognises by
     /// its id if it was replicated.
     fn try_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
+        let now = cx.now.monotonic;
+        if !self.asked.is_empty() && left_ms(cx, view, self.began, self.deadline) == 0 {
+            return self.give_up(cx, view);
+        }
         self.may_be_applied |= self.current.is_some();
         if let Some(bytes) = self.value_bytes() {
             let is_full = |node: &mut NodeId| view.members.is_link_full(*node, Traffic::Values, bytes);
             while self.candidates.pop_if(is_full).is_some() {
-                self.last_failure.get_or_insert_with(|| Failure::Busy { node: cx.name() });
+                self.last_failure.get_or_insert_with(|| Busy::Link.failure(cx));
             }
         }
         let Some(node) = self.candidates.pop() else {
@@ -266,7 +273,6 @@ impl Forward {
                 self.give_up(cx, view)
             };
         };
-        let now = cx.now.monotonic;
         let mut request = self.request.clone();
         request.options.has_failed_over =
             self.current.replace(node).is_some_and(|last| !view.members.is_prompt(last));
@@ -282,7 +288,7 @@ impl Forward {
             0
         };
         request.timeout_ms = u32::try_from(left_ms - return_ms).unwrap_or(u32::MAX);
-        cx.send(node, Body::Forward { op, request: Box::new(request) });
+        cx.send(node, Body::Forward { op, request: Box::new(request), sent_us: Some(now.0) });
         self.next_at = if is_traced { self.deadline } else { now.plus_ms(self.wait_ms(cx, view, node)) };
         // A request that has waited before has less time to spare.
         let options = self.request.options;

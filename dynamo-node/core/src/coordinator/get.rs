@@ -187,6 +187,7 @@ impl Get {
         self.log.absent(cx.now, view, &self.list.readers);
         if self.tally.verdict() == Verdict::Lost {
             let needed = self.tally.needed();
+            self.discourage_retry(cx, view);
             return Err(Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 });
         }
         let own = asked.iter().copied().find(|target| target.node == me);
@@ -563,7 +564,14 @@ impl Get {
             Failure::QuorumNotMet { needed, reached, uncompared }
         };
         self.linger(cx, view);
+        self.discourage_retry(cx, view);
         self.respond(cx, view, Err(failure));
+    }
+
+    /// Retries wait for failure detection, so they are useless once too many owners are down.
+    fn discourage_retry(&self, cx: &mut Context<'_>, view: View<'_>) {
+        let owners = self.list.readers.iter().filter(|&&owner| view.members.is_not_down(owner)).count();
+        cx.final_for = self.caller.filter(|_| owners < usize::from(self.tally.needed()));
     }
 }
 

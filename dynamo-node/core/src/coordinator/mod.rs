@@ -2,6 +2,7 @@
 //! This module owns them and routes responses and timers to them.
 
 mod confirm;
+pub(crate) mod deadline;
 mod dispatch;
 mod forward;
 mod get;
@@ -31,6 +32,7 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::wire::rpc::Response;
 
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::effect::Notice;
 use crate::ids::OpId;
@@ -42,12 +44,11 @@ use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
-pub(crate) use dispatch::Intake;
 use hedging::Hedging;
 use never_retried::NeverRetried;
 use operation::Operation;
 use order::Order;
-use overload::Limiter;
+use overload::Overload;
 use reading::Reader;
 use resend::Acknowledgements;
 use trace::TraceLog;
@@ -179,8 +180,7 @@ pub(crate) struct Coordinator {
     /// Keyed by operation number.
     operations: InFlight<Entry>,
     wakes: BTreeSet<(Instant, u64)>,
-    gets: Limiter,
-    puts: Limiter,
+    overload: Overload,
     never_retried: NeverRetried,
     hedging: Hedging,
     acknowledgements: Acknowledgements,
@@ -191,13 +191,6 @@ pub(crate) struct Coordinator {
 }
 
 impl Coordinator {
-    fn limiter(&mut self, kind: Kind) -> &mut Limiter {
-        match kind {
-            Kind::Get => &mut self.gets,
-            Kind::Put => &mut self.puts,
-        }
-    }
-
     /// Records the latency of a finished request and frees its slot. `distance_ms` was spent on far links,
     /// and does not indicate load.
     fn release(
@@ -211,7 +204,7 @@ impl Coordinator {
             // A base round-trip time is a minimum, so a quarter is added for jitter.
             self.answered_us.push(cx.now.monotonic.0.saturating_sub(began.plus_ms(distance_ms * 5 / 4).0));
             if is_limited {
-                self.limiter(kind).ended(began, cx.now.monotonic, distance_ms, cx.config);
+                self.overload.ended(cx, kind, began, distance_ms);
             }
         }
     }
@@ -349,6 +342,7 @@ impl Coordinator {
     pub(crate) fn abandon(&mut self, cx: &mut Context<'_>) {
         let failure = Failure::Left { node: cx.name() };
         let mut ended = std::mem::take(self);
+        ended.overload.abandon(cx, &failure);
         ended.order.abandon(cx, &failure);
         for op in ended.matching_ids(|_| true) {
             if let Some(operation) = ended.remove(cx, op) {
@@ -370,7 +364,7 @@ impl Coordinator {
 
     /// The number of running and queued operations.
     pub(crate) fn running(&self) -> usize {
-        self.operations.len() + self.order.waiting
+        self.operations.len() + self.order.waiting + self.overload.waiting()
     }
 
     /// Whether any write has or awaits its key's turn.
@@ -417,7 +411,13 @@ impl Coordinator {
 
     /// The earliest timer.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.wakes.first().map(|&(wake, _)| wake).into_iter().chain(self.order.poll_at).min()
+        self.wakes
+            .first()
+            .map(|&(wake, _)| wake)
+            .into_iter()
+            .chain(self.order.poll_at)
+            .chain(self.overload.deadline())
+            .min()
     }
 
     fn deliver(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
@@ -495,7 +495,6 @@ impl Coordinator {
     }
 }
 
-fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller) {
-    let node = cx.name();
-    cx.answer(caller, view.state().version, Err(Failure::Busy { node }));
+fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller, cause: Busy) {
+    cx.answer(caller, view.state().version, Err(cause.failure(cx)));
 }

@@ -4,6 +4,7 @@ use shared::error::Failure;
 use shared::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
+use super::deadline::deadline_of;
 use super::forward::Forward;
 use super::get::Get;
 use super::inspect::Inspect;
@@ -96,10 +97,6 @@ impl Operation {
             cx.answer(caller, state_version, Err(failure));
         }
     }
-}
-
-pub(super) fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
-    cx.now.monotonic.plus_ms(u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms))
 }
 
 /// Starts a request's state machine. On failure, nothing was started.

@@ -9,6 +9,7 @@ use shared::wire::frame::Traffic;
 use smallvec::SmallVec;
 
 use super::settings::Settings;
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::state::ClusterState;
@@ -88,12 +89,17 @@ impl Spread {
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };
-        Self::choose(view, list, options)
+        Self::choose(cx, view, list, options)
     }
 
     /// Chooses the targets: the first reachable nodes, plus owners that are only suspect. Fails up front if
     /// they cannot form a quorum, or if that needs a node behind a full link.
-    fn choose(view: View<'_>, list: PreferenceList, options: SpreadOptions) -> Result<Self, Failure> {
+    fn choose(
+        cx: &Context<'_>,
+        view: View<'_>,
+        list: PreferenceList,
+        options: SpreadOptions,
+    ) -> Result<Self, Failure> {
         let mut targets = targets(view, &list, options);
         if !list.readers.contains(&options.me) {
             join_as_fallback(view, &list, options, &mut targets)?;
@@ -114,7 +120,7 @@ impl Spread {
         let is_usable = |owner| view.members.is_responsive(owner) && !spread.skipped.contains(&owner);
         let needs_skipped = !spread.skipped.is_empty() && !options.is_quorum(view, &spread.list, is_usable);
         if has_skipped && (needs_skipped || spread.tallies.verdict() == Verdict::Lost) {
-            return Err(Failure::Busy { node: view.state().name_of(options.me) });
+            return Err(Busy::Link.failure(cx));
         }
         if spread.tallies.verdict() == Verdict::Lost {
             return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });

@@ -6,4 +6,5 @@ mod command;
 mod retries;
 
 pub use command::{Command, Condition, Conflict, Entry, Expiry, Mutation, is_conditionally_written};
+pub(crate) use retries::FINISH_MS;
 pub use retries::{Next, Retries};

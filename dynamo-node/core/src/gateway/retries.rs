@@ -1,13 +1,21 @@
 //! Decides whether to retry a request, and which result its client gets.
 
 use shared::error::{Failure, Outcome};
-use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
+
+use crate::input::Intake;
 
 /// The delay before each retry. Their sum is about the time that failure detection takes.
 const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
 /// The delay between the retries of a request that waits out an overload.
 const BUSY_PAUSE_MS: u64 = 100;
+
+/// A single request is no longer retried as `busy` after this long. That would only prolong a lasting overload.
+const BUSY_RETRY_MS: u64 = 250;
+
+/// Under overload, a request needs this much of its timeout to finish.
+pub(crate) const FINISH_MS: u64 = 1_500;
 
 /// The action after an attempt.
 #[derive(Debug)]
@@ -24,15 +32,16 @@ pub struct Retries {
     request: Request,
     pauses: usize,
     is_relayed: bool,
-    /// Whether `busy` is retried until the deadline. That suits a client which slows down when it has to wait.
-    pub waits_while_busy: bool,
+    /// Whether its client has other requests in flight, and so slows down when it has to wait.
+    pub is_pipelined: bool,
     /// Set once an attempt may have been written. No later refusal undoes that.
     unknown: Option<Failure>,
 }
 
 impl Retries {
+    /// The request's timeout covers all attempts.
     pub fn new(request: Request) -> Self {
-        Self { request, pauses: 0, is_relayed: false, waits_while_busy: false, unknown: None }
+        Self { request, pauses: 0, is_relayed: false, is_pipelined: false, unknown: None }
     }
 
     /// Builds the next attempt, with the remaining time as its timeout.
@@ -42,9 +51,21 @@ impl Retries {
         request
     }
 
-    /// Whether another owner is to coordinate, because the local store has refused the request.
-    pub fn is_relayed(&self) -> bool {
-        self.is_relayed
+    /// How the next attempt is admitted.
+    pub fn intake(&self) -> Intake {
+        match (self.is_relayed, self.is_pipelined) {
+            (true, _) => Intake::Relayed,
+            (false, true) => Intake::Pipelined,
+            (false, false) => Intake::Single,
+        }
+    }
+
+    /// Records the response to an attempt.
+    pub fn on_response(&mut self, response: Response, left_ms: u64) -> Next {
+        match response.result {
+            Err(failure) if response.is_final => Next::Done(Err(self.give_up(failure))),
+            result => self.next(result, left_ms),
+        }
     }
 
     /// Records the result of an attempt.
@@ -72,9 +93,12 @@ impl Retries {
                 self.is_relayed = true;
                 return Next::Again(0);
             }
-            Failure::Busy { .. } if self.waits_while_busy && self.pauses >= 2 && BUSY_PAUSE_MS < left_ms => {
-                return Next::Again(BUSY_PAUSE_MS);
+            Failure::Busy { .. } if left_ms < FINISH_MS => false,
+            // A write that may have begun should finish.
+            Failure::Busy { .. } if !self.is_pipelined && self.unknown.is_none() => {
+                self.pauses < 3 && left_ms + BUSY_RETRY_MS > self.request.timeout_ms.into()
             }
+            Failure::Busy { .. } if self.pauses >= 2 => return Next::Again(BUSY_PAUSE_MS),
             Failure::Stopping { .. } | Failure::Left { .. } | Failure::Full { .. } => false,
             _ => failure.is_worth_retrying(),
         };

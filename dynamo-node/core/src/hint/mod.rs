@@ -142,6 +142,10 @@ impl Hints {
         op: OpId,
         durability: Durability,
     ) -> bool {
+        // On a slow link, the hints of an earlier pass are ahead of this one's. Another pass would only lengthen that queue.
+        if let Some(handoff) = self.handoffs.get_mut(&from).filter(|_| op.is_background()) {
+            handoff.last_progress_at = cx.now.monotonic;
+        }
         let delivering = self.handoffs.values_mut().find(|handoff| handoff.is_delivering(op));
         let Some(handoff) = delivering.filter(|_| durability >= Durability::Synced) else { return false };
         handoff.confirmed(cx, view, from, op);

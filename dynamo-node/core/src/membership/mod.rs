@@ -12,6 +12,7 @@ pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod probing;
 mod responses;
+mod send_times;
 mod timeouts;
 pub(crate) mod unknown_epochs;
 mod voting;
@@ -26,6 +27,7 @@ pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use probing::Schedule;
 pub(crate) use responses::Responses;
+pub(crate) use send_times::SendTimes;
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
@@ -41,7 +43,7 @@ use crate::message::Backlog;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
-/// The most that a link's backlog adds to a timeout. A write that waits longer expires.
+/// The most that a link's backlog adds to a timeout.
 const QUEUEING_MAX_MS: u64 = 2_000;
 
 /// What this node observes of all members, itself included.
@@ -53,6 +55,7 @@ pub(crate) struct Members {
     pub(crate) backlogs: Backlogs,
     pub(crate) responses: Responses,
     pub(crate) schedule: Schedule,
+    pub(crate) send_times: SendTimes,
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
@@ -149,6 +152,7 @@ impl Members {
     /// Gives a peer that has restarted a fresh start.
     pub(crate) fn on_restart(&mut self, node: NodeId) {
         self.responses.forget(node);
+        self.send_times.forget(node);
         self.distances.on_restart(node);
     }
 

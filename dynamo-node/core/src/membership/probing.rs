@@ -8,7 +8,7 @@ use super::responses::Subject;
 use crate::context::Context;
 use crate::message::{Body, ProbeReply};
 use crate::state::ClusterState;
-use crate::time::Instant;
+use crate::time::{Instant, LONG_PAUSE_MS};
 
 /// Within this time of a request, near peers are probed this many times as often. Every node then notices a failure at
 /// about the same time, which the handover of a partition needs.
@@ -21,6 +21,8 @@ pub(crate) struct Schedule {
     next_round: Instant,
     next_tick: Option<Instant>,
     active_until: Instant,
+    /// The end of this node's last long pause.
+    resumed: Instant,
 }
 
 impl Schedule {
@@ -31,6 +33,11 @@ impl Schedule {
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.next_tick
+    }
+
+    /// Whether this node has had a long pause since then. A shard may ask before the node's own timer has fired.
+    pub(crate) fn has_paused_since(&self, since: Instant, now: Instant) -> bool {
+        since < self.resumed || (since < now && self.overdue_ms(now) >= LONG_PAUSE_MS)
     }
 
     fn overdue_ms(&self, now: Instant) -> u64 {
@@ -75,6 +82,15 @@ impl Members {
     fn record_own_delay(&mut self, cx: &Context<'_>) {
         let (now, delay_ms) = (cx.now.monotonic, self.schedule.overdue_ms(cx.now.monotonic));
         self.responses.on_own_delay(self.me, now, delay_ms, delay_ms > cx.config.ping_interval_ms);
+        if delay_ms >= LONG_PAUSE_MS {
+            self.schedule.resumed = now;
+        }
+    }
+
+    /// Whether this node has recently been stopped or starved.
+    pub(crate) fn is_pausing(&self, cx: &Context<'_>) -> bool {
+        self.responses.peak_delay_ms(self.me).max(self.schedule.overdue_ms(cx.now.monotonic))
+            > cx.config.reroute_after_ms
     }
 
     /// Until an upgrade is finished, stores cannot be compared. A fixed limit applies, as in release 0.4.
@@ -132,7 +148,12 @@ impl Members {
     }
 
     pub(crate) fn on_probe(&self, cx: &mut Context<'_>, from: NodeId, sent_us: u64, disk_ms: u64) {
-        let reply = ProbeReply { sent_us, disk_ms, queue_ms: self.queueing_ms(from) };
+        let reply = ProbeReply {
+            sent_us,
+            answered_us: cx.now.monotonic.0,
+            disk_ms,
+            queue_ms: self.queueing_ms(from),
+        };
         cx.send(from, Body::ProbeReply(reply));
     }
 
@@ -147,6 +168,9 @@ impl Members {
         else {
             return;
         };
+        if let Some(reply) = reply {
+            self.send_times.record(from, Instant(reply.sent_us), now, reply.answered_us);
+        }
         if self.responses.on_disk_delay(from, now, disk_ms) || is_notable {
             self.schedule.next_tick = Some(now);
         }

@@ -14,9 +14,8 @@ const CONTROL_BYTES_MAX: usize = 4 * 1024;
 /// A link is full when a short message would wait this long in its queue, besides two round trips.
 const QUEUE_DELAY_MAX_MS: u64 = 500;
 
-/// How long a message may wait in a queue, besides the time for its own size. By then a write has become a hint, a
-/// request has timed out, and a transfer has been restarted.
-const WRITE_EXPIRY_MS: u64 = 2_000;
+/// How long a message may wait in a queue, besides the time for its own size. By then a request has timed out, and a
+/// transfer has been restarted.
 const REQUEST_EXPIRY_MS: u64 = 5_000;
 const BACKGROUND_EXPIRY_MS: u64 = 30_000;
 
@@ -49,7 +48,6 @@ impl Body {
     pub fn expires_after_ms(&self, bytes: usize) -> u64 {
         match self {
             Self::Forward { request, .. } => request.timeout_ms.into(),
-            Self::Forwarded { .. } | Self::Scanned(_) => expiry_ms(Traffic::Control, bytes),
             body => expiry_ms(body.traffic(bytes), bytes),
         }
     }
@@ -59,8 +57,7 @@ impl Body {
 pub fn expiry_ms(traffic: Traffic, bytes: usize) -> u64 {
     transfer_ms(bytes as u64)
         + match traffic {
-            Traffic::Control => REQUEST_EXPIRY_MS,
-            Traffic::Values => WRITE_EXPIRY_MS,
+            Traffic::Control | Traffic::Values => REQUEST_EXPIRY_MS,
             Traffic::Background => BACKGROUND_EXPIRY_MS,
         }
 }
@@ -98,10 +95,10 @@ impl Backlog {
 
     /// Whether such a message could not be sent soon. A large one may wait as long as it would take itself.
     pub(crate) fn refuses(self, traffic: Traffic, bytes: usize, round_trip_ms: u64) -> bool {
-        let limit_ms = (QUEUE_DELAY_MAX_MS + 2 * round_trip_ms).min(WRITE_EXPIRY_MS * 3 / 4);
+        let limit_ms = (QUEUE_DELAY_MAX_MS + 2 * round_trip_ms).min(3 * QUEUE_DELAY_MAX_MS);
         match traffic {
             _ if bytes > SHORT_PAYLOAD_BYTES_MAX => {
-                self.bulk_ms >= limit_ms.max(WRITE_EXPIRY_MS / 2) + transfer_ms(bytes as u64)
+                self.bulk_ms >= limit_ms.max(2 * QUEUE_DELAY_MAX_MS) + transfer_ms(bytes as u64)
             }
             Traffic::Control => self.control_ms >= limit_ms,
             Traffic::Values | Traffic::Background => self.values_ms >= limit_ms,

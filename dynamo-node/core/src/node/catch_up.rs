@@ -3,8 +3,8 @@
 use shared::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
-use crate::coordinator::Intake;
 use crate::exchange::ExchangeResult;
+use crate::input::Intake;
 use crate::input::shard_of_request;
 use crate::membership::caught_up::Coverage;
 use crate::pending::AfterSync;

@@ -34,7 +34,7 @@ use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
     Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Responses,
-    Schedule, UnknownEpochs, WaitingNodes,
+    Schedule, SendTimes, UnknownEpochs, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
@@ -128,6 +128,8 @@ macro_rules! cx {
             disk_us: 0,
             earlier_acknowledgements: Vec::new(),
             timing: $crate::measure::Observed::default(),
+            final_for: None,
+            answered: smallvec::SmallVec::new(),
         }
     };
 }
@@ -168,6 +170,7 @@ impl Node {
             backlogs: Backlogs::default(),
             responses: Responses::default(),
             schedule: Schedule::default(),
+            send_times: SendTimes::default(),
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
@@ -352,7 +355,7 @@ impl Node {
     fn route(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
             // Shards always consume client requests.
-            Input::Client(..) | Input::Relay(..) | Input::Unlimited(..) => {}
+            Input::Client(..) | Input::Request(..) => {}
             Input::Query(call, query) => self.on_query(now, call, query, None, effects),
             Input::Command(call, author, command) => self.on_command(now, call, author, command, effects),
             Input::Peer(envelope) => self.on_peer_message(now, envelope, effects),

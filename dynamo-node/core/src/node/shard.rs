@@ -13,11 +13,11 @@ use shared::wire::status::Counters;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::{Background, Deferred};
-use crate::coordinator::Intake;
+use crate::coordinator::deadline::deduct_transit;
 use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
-use crate::input::Input;
+use crate::input::{Input, Intake};
 use crate::measure::Observed;
 use crate::message::{Body, Envelope};
 use crate::metadata::acceptor;
@@ -87,8 +87,7 @@ impl Shard {
         let mut scope = ShardScope { shard: self, node, entropy, now, effects, disk_us: 0 };
         match input {
             Input::Client(call, request) => scope.client(call, request, Intake::Limited),
-            Input::Relay(call, request) => scope.client(call, request, Intake::Relayed),
-            Input::Unlimited(call, request) => scope.client(call, request, Intake::Unlimited),
+            Input::Request(call, request, intake) => scope.client(call, request, intake),
             Input::Peer(envelope) if node.is_routine(&envelope) => {
                 let Envelope { from, body, .. } = envelope;
                 scope.shard.report.last_seen.insert(from, now.monotonic);
@@ -145,11 +144,16 @@ impl ShardScope<'_> {
             disk_us: self.disk_us,
             earlier_acknowledgements: Vec::new(),
             timing: Observed::default(),
+            final_for: None,
+            answered: smallvec::SmallVec::new(),
         };
         let view = view!(node);
         handler(coordinator, &mut cx, view);
         while let Some(view) = view {
             coordinator.pass_turns(&mut cx, view);
+            if coordinator.admit_next(&mut cx, view) {
+                continue;
+            }
             let Some(body) = cx.local_messages.pop_front() else { break };
             let body = match body {
                 Body::AskVersion(op) => {
@@ -283,7 +287,8 @@ fn on_message(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_
         }
         Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),
         Body::Scan(message) => replica::scan::read(cx, view, from, *message),
-        Body::Forward { op, request } => {
+        Body::Forward { op, mut request, sent_us } => {
+            deduct_transit(cx, view, from, sent_us, &mut request);
             coordinator.begin(cx, view, Caller::Node(from, op), *request, Intake::Limited);
         }
         body => coordinator.on_message(cx, view, from, body),

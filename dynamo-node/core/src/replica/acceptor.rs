@@ -3,6 +3,7 @@
 use shared::error::Failure;
 use shared::id::NodeId;
 
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
 use crate::pending::{Pending, VoteKind, VoteStep};
@@ -37,8 +38,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
             cx.query(query, Pending::Acceptor(step));
         }
         (Question::Vote(_), None) if cx.pending.is_backlogged(cx.config) => {
-            let node = cx.name();
-            reply(cx, &step, KeyVote::Failed(Failure::Busy { node }));
+            reply(cx, &step, KeyVote::Failed(Busy::Store.failure(cx)));
         }
         (Question::Vote(motion), None) => {
             cx.lane(

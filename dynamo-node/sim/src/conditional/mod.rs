@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::input::{Input, Intake};
 use shared::error::{self, Failure};
 use shared::id::RequestId;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
@@ -141,9 +141,9 @@ impl Clients {
         let is_update = matches!(request.verb, Verb::Update(_));
         let timeout_ms = if is_update { client.left_ms(world) + 50 } else { world.rng.between(20, 700) };
         // The usual proposer passes a relayed update to another owner, so the two compete.
-        let is_relayed = client.retries.is_relayed() || (is_update && world.rng.chance(300));
-        let input = if is_relayed { Input::Relay } else { Input::Client };
-        client.call = Some(world.ask(client.machine, |call| input(call, request)));
+        let is_relayed = is_update && world.rng.chance(300);
+        let intake = if is_relayed { Intake::Relayed } else { client.retries.intake() };
+        client.call = Some(world.ask(client.machine, |call| Input::Request(call, request, intake)));
         self.wait(world, timeout_ms, client);
     }
 

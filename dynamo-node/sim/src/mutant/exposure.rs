@@ -199,6 +199,9 @@ impl Mutant {
             | Self::FreesOutrankedTurn
             | Self::UnboundedQueue
             | Self::HidesSlowDisk
+            | Self::IgnoresOutliers
+            | Self::RestartsTimeouts
+            | Self::AdmitsAnySize
             | Self::SupersedesUnshown
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],

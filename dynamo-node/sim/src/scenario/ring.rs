@@ -51,7 +51,12 @@ impl Cluster {
     }
 
     /// Like [`Self::puts`], with another kind of input.
-    pub fn puts_as(&mut self, input: fn(CallId, Request) -> Input, number: usize, keys: &[String]) -> usize {
+    pub fn puts_as(
+        &mut self,
+        input: impl Fn(CallId, Request) -> Input,
+        number: usize,
+        keys: &[String],
+    ) -> usize {
         let mut asked: BTreeMap<CallId, (Row, RequestId)> = BTreeMap::new();
         let mut acknowledged = 0;
         for (key, wait_us) in keys.iter().map(|key| (Some(key), 100)).chain([(None, 5_000_000)]) {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::input::{Input, Intake};
 use dynamo_core::row::Row;
 use shared::error::Failure;
 use shared::id::RequestId;
@@ -240,9 +240,9 @@ impl Clients {
         let is_update = matches!(request.verb, Verb::Update(_));
         let timeout_ms = if is_update { left_ms + 50 } else { world.rng.between(100, 1_200) };
         // A relayed update gets another coordinator than the usual one.
-        let is_relayed = sending.retries.is_relayed() || (is_update && world.rng.chance(300));
-        let input = if is_relayed { Input::Relay } else { Input::Client };
-        sending.call = Some(world.ask(machine, |call| input(call, request)));
+        let is_relayed = is_update && world.rng.chance(300);
+        let intake = if is_relayed { Intake::Relayed } else { sending.retries.intake() };
+        sending.call = Some(world.ask(machine, |call| Input::Request(call, request, intake)));
         self.wait(world, timeout_ms * 1_000, client);
     }
 

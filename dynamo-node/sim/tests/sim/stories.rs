@@ -1,7 +1,7 @@
 //! Scripted scenarios, each for one guarantee.
 
 use dynamo_core::ids::CallId;
-use dynamo_core::input::Input;
+use dynamo_core::input::{Input, Intake};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;
@@ -299,30 +299,28 @@ fn load_shedding_preserves_throughput_at_double_capacity() {
 }
 
 #[test]
-fn unlimited_burst_is_queued_instead_of_shed() {
+fn a_burst_is_shed_only_if_its_clients_can_back_off() {
     let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
-    let acknowledged = [Input::Client, Input::Unlimited].map(|input| {
+    let acknowledged = [Intake::Limited, Intake::Single, Intake::Pipelined, Intake::Bulk].map(|intake| {
         let mut t = Cluster::of(3);
         t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
-        t.puts_as(input, 1, &keys)
+        t.puts_as(|call, request| Input::Request(call, request, intake), 1, &keys)
     });
     assert!(acknowledged[0] < keys.len(), "the burst is too much for the disks");
-    assert_eq!(acknowledged[1], keys.len());
+    assert_eq!(acknowledged[1..], [keys.len(); 3]);
 }
 
 #[test]
-fn unlimited_burst_does_not_starve_other_clients() {
+fn a_batch_or_pipeline_does_not_starve_other_clients() {
     let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
-    let mut t = Cluster::of(3);
-    t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
-    let one_in_a_hundred = |call: CallId, request| {
-        if call.0.is_multiple_of(100) {
-            Input::Client(call, request)
-        } else {
-            Input::Unlimited(call, request)
-        }
-    };
-    assert_eq!(t.puts_as(one_in_a_hundred, 1, &keys), keys.len());
+    for burst in [Intake::Bulk, Intake::Pipelined] {
+        let mut t = Cluster::of(3);
+        t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
+        let one_in_a_hundred = |call: CallId, request| {
+            Input::Request(call, request, if call.0.is_multiple_of(100) { Intake::Limited } else { burst })
+        };
+        assert_eq!(t.puts_as(one_in_a_hundred, 1, &keys), keys.len(), "{burst:?}");
+    }
 }
 
 /// With W=N a node needs no catch-up. It must still ask its peers, instead of relying on gossip to reveal the

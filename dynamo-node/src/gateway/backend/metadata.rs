@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use dynamo_core::effect::Reply;
+use dynamo_core::input::Intake;
 use dynamo_core::state::ClusterMetadata;
 use shared::error::Failure;
 use shared::id::Name;
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{Backend, Bucket, TIMEOUT, unexpected_response};
 use crate::audit::Caller;
 use crate::control;
-use crate::inbox::{Intake, NodeRequest};
+use crate::inbox::NodeRequest;
 
 /// The backoff between attempts to create a bucket, which can lose to concurrent metadata changes.
 const CREATE_PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
@@ -136,12 +137,15 @@ impl Backend {
     async fn query_voters(&self) -> Result<(), Failure> {
         let mut request = self.new_request(Verb::Map { known_version: u64::MAX });
         request.options.confirms_metadata = true;
-        let response = self.attempt(request, Intake::Unlimited).await?;
+        let response = self.attempt(request, Intake::Bulk).await?;
         response.result?;
         // The runtime may publish the version after it has answered.
         let mut published = self.server.metadata.subscribe();
         let version = Some(response.state_version);
         let current = published.wait_for(|known| known.as_ref().map(|known| known.state.version) >= version);
-        timeout(TIMEOUT, current).await.map(drop).map_err(|_| self.busy())
+        timeout(TIMEOUT, current)
+            .await
+            .map(drop)
+            .map_err(|_| self.busy("it has not received the latest cluster metadata"))
     }
 }

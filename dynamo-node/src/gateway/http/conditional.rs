@@ -58,7 +58,6 @@ pub(super) async fn send(call: &Call, update: Update) -> Result<Updated, Problem
         .check_updates()
         .map_err(|failure| Problem { status: StatusCode::NOT_IMPLEMENTED, ..failure.into() })?;
     let is_conditional = !update.preconditions.is_empty();
-    crate::pauses::checkpoint().await;
     call.backend.update(update).await.map_err(|failure| problem(failure, is_conditional))
 }
 

@@ -39,7 +39,6 @@ impl Call {
             put.context = Some(self.read(put.key.clone()).await?.context);
         }
         let time_to_live_ms = put.time_to_live_ms.or(self.query.ttl_ms).filter(|_| put.value.is_some());
-        crate::pauses::checkpoint().await;
         self.backend.put(self.bucket, Put { w: self.query.w, time_to_live_ms, ..put }).await
     }
 }

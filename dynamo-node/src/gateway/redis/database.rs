@@ -166,7 +166,11 @@ impl Database {
     /// that has since been purged.
     pub(super) async fn fetch_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let (began, got) = (Instant::now(), self.fetch(key).await?);
-        if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy()) } else { Ok(got) }
+        if began.elapsed() > 4 * TIMEOUT {
+            Err(self.backend.busy("the command took too long"))
+        } else {
+            Ok(got)
+        }
     }
 
     /// Runs a command as a plain write. `is_shown`: the reply contains the value that was read.

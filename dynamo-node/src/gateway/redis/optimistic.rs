@@ -220,7 +220,6 @@ async fn commit(
             let (results, change) =
                 evaluate(backend, &id.credential, jobs.to_vec(), draft, found.version).await?;
             let Some(change) = change else { return Ok((results, None)) };
-            crate::pauses::checkpoint().await;
             let began = Instant::now();
             // A reservation can lapse, so only the precondition makes this safe. An unknown outcome is never retried.
             found = backend

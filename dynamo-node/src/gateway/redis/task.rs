@@ -45,7 +45,6 @@ impl Work {
 
 impl Job<Outcome> for Task {
     async fn run(mut self) -> Outcome {
-        crate::pauses::checkpoint().await;
         self.running.begin();
         let outcome = self.work.run().await;
         self.running.end(&outcome);
@@ -82,7 +81,6 @@ async fn update(database: Arc<Database>, key: Key, mut calls: Vec<Call>) -> Opti
         calls.push(Operation::RemoveMembers(Vec::new()).into());
     }
     let mode = if rules.is_ordered { Mode::Plain } else { Mode::Convergent };
-    crate::pauses::checkpoint().await;
     match database.update(rules.bucket, &key, &calls, mode).await {
         Ok(outcomes) => outcomes,
         Err(failure) if failure.outcome() == Effect::Unchanged => None,

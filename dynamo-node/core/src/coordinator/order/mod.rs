@@ -25,8 +25,10 @@ pub(super) use self::puts::row_of_put;
 use self::queue::{Kept, KeyQueue, Kind, Queued, Write};
 use self::route::has_majority;
 pub(super) use self::route::{Route, route};
+use super::deadline::left_ms;
 use super::update::Waiter;
 use super::{Coordinator, refuse};
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::message::Turn;
 use crate::row::Row;
@@ -155,7 +157,7 @@ impl Coordinator {
     ) {
         let queued = Queued { write, kind, since: cx.now.monotonic, deadline };
         if self.order.waiting >= cx.config.shard_operations_max() {
-            return refuse(cx, view, queued.caller());
+            return refuse(cx, view, queued.caller(), Busy::Requests);
         }
         self.order.waiting += 1;
         self.order.keys.entry(row.clone()).or_default().waiting.push_back(queued);
@@ -209,11 +211,11 @@ impl Coordinator {
         let is_linearizable = view.state().is_linearizable(row.bucket());
         let mut updates = VecDeque::new();
         for queued in batch {
-            let left_ms = queued.deadline.since_ms(cx.now.monotonic);
+            let left_ms = left_ms(cx, view, queued.since, queued.deadline);
             match queued.write {
-                _ if left_ms == 0 => refuse(cx, view, queued.caller()),
+                _ if left_ms == 0 => refuse(cx, view, queued.caller(), Busy::Late),
                 Write::Put(caller, mut request) => {
-                    request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
+                    request.timeout_ms = left_ms;
                     if is_linearizable {
                         match Waiter::new(cx, view, caller, row, *request) {
                             Ok(waiter) => updates.push_back(waiter),

@@ -6,10 +6,12 @@ use shared::wire::rpc::{Request, Stamping};
 use super::queue::{Kept, Kind, Write};
 use super::route::{Route, has_majority, route};
 use crate::context::{Caller, Context};
+use crate::coordinator::deadline::deadline_of;
 use crate::coordinator::forward::{Forward, put_of};
-use crate::coordinator::operation::{Operation, deadline_of};
+use crate::coordinator::operation::Operation;
 use crate::coordinator::put::Ending;
-use crate::coordinator::{Coordinator, Entry, Intake, refuse};
+use crate::coordinator::{Coordinator, Entry, refuse};
+use crate::input::Intake;
 use crate::message::{Body, Turn};
 use crate::row::Row;
 use crate::view::View;
@@ -39,10 +41,9 @@ impl Coordinator {
         intake: Intake,
     ) {
         // Load is shed where a put enters. Refusing it here would only move the partition to the next owner.
-        let is_limited = intake == Intake::Limited && matches!(caller, Caller::Client(_));
-        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_capacity(cx, &request.verb)
-        {
-            return refuse(cx, view, caller);
+        let is_limited = intake != Intake::Bulk && matches!(caller, Caller::Client(_));
+        if let Some(cause) = self.exhausted(cx, &request.verb) {
+            return refuse(cx, view, caller, cause);
         }
         let deadline = deadline_of(cx, &request);
         match route(cx, view, caller, (&row, &request), intake) {

@@ -7,11 +7,11 @@ use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
 use crate::context::{Caller, Context};
-use crate::coordinator::Intake;
+use crate::coordinator::deadline::is_abandoned;
 use crate::coordinator::forward::minting_fallbacks;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::update::{convergent, copies_value, is_update};
-use crate::record::STAMP_AGE_MAX_MS;
+use crate::input::Intake;
 use crate::ring::phase::majority_of;
 use crate::row::Row;
 use crate::view::View;
@@ -51,12 +51,6 @@ pub(in crate::coordinator) fn route(
         }
         _ => Route::Here,
     }
-}
-
-/// Whether a DEL or the like is older than its gateway's timeout, as after this node was frozen. It would erase later writes.
-fn is_abandoned(cx: &Context<'_>, request: &Request) -> bool {
-    matches!(&request.verb, Verb::Update(update) if update.allows_resets)
-        && cx.cluster_time.0.saturating_sub(request.sent_ms) >= STAMP_AGE_MAX_MS
 }
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.

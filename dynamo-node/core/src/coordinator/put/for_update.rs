@@ -9,6 +9,7 @@ use super::super::settings::Settings;
 use super::super::spread::Spread;
 use super::super::{RequestParams, Step};
 use super::Put;
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::record::UpdateBatch;
@@ -29,7 +30,7 @@ impl Put {
         is_traced: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
         if cx.pending.is_backlogged(cx.config) {
-            return Err(Failure::Busy { node: cx.name() });
+            return Err(Busy::Store.failure(cx));
         }
         let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
         let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();

@@ -71,7 +71,7 @@ impl LegacyRead {
 
     pub(super) fn request(&self, op: OpId, reads_at: Timestamp) -> Body {
         let request = Request::new(RequestId(0), reads_at.0, TIMEOUT_MS, Verb::Keys(self.keys.clone()));
-        Body::Forward { op, request: Box::new(request) }
+        Body::Forward { op, request: Box::new(request), sent_us: None }
     }
 
     /// Every request starts before the first token, so it does not matter which of them a page answers.

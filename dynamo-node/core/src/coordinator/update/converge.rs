@@ -11,6 +11,7 @@ use shared::wire::update::Updated;
 
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace};
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::coordinator::get::Get;
 use crate::coordinator::put::Put;
@@ -106,7 +107,7 @@ impl Converge {
         let is_starting = matches!(self.phase, Phase::Idle);
         let (op, step) = match event {
             Event::Submitted(waiter) if is_queue_full(cx, &self.queue) => {
-                waiter.fail(cx, view, &self.row, &Failure::Busy { node: cx.name() });
+                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx));
                 (op, Step::Wait(self.wake))
             }
             Event::Submitted(waiter) => {

@@ -9,7 +9,9 @@ use shared::id::NodeId;
 use shared::wire::rpc::{Answer, Request, Response};
 
 use super::{convergent, unavailable, unknown, value_bytes};
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
+use crate::coordinator::deadline::left_ms;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
 use crate::message::{Body, KeyVote, Question, VoteRequest, traffic_by_size};
@@ -31,12 +33,14 @@ pub(in crate::coordinator) struct Delegate {
     /// The owner that has the update.
     proposer: Option<NodeId>,
     last_failure: Option<Failure>,
+    began: Instant,
     wake: Instant,
     deadline: Instant,
 }
 
 impl Delegate {
     pub(super) fn new(
+        cx: &Context<'_>,
         view: View<'_>,
         caller: Caller,
         row: Row,
@@ -54,6 +58,7 @@ impl Delegate {
             probed,
             proposer: None,
             last_failure: None,
+            began: cx.now.monotonic,
             wake: deadline,
             deadline,
         }
@@ -132,14 +137,17 @@ impl Delegate {
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, owner: NodeId) -> Step {
         let bytes = value_bytes(&self.request.verb);
         if view.members.is_link_full(owner, traffic_by_size(bytes), bytes) {
-            return self.answer(cx, view, Err(Failure::Busy { node: cx.name() }));
+            return self.answer(cx, view, Err(Busy::Link.failure(cx)));
+        }
+        let left_ms = u64::from(left_ms(cx, view, self.began, self.deadline));
+        if left_ms == 0 {
+            return self.answer(cx, view, Err(Busy::Late.failure(cx)));
         }
         let mut request = Box::new(self.request.clone());
         // A failure that wrote nothing has to be back in time, or the outcome would be unknown.
-        let left_ms = self.deadline.since_ms(cx.now.monotonic).max(1);
         let travel_ms = view.members.round_trip_ms(owner).min(left_ms / 2);
         request.timeout_ms = u32::try_from(left_ms - travel_ms).unwrap_or(u32::MAX);
-        cx.send(owner, Body::Forward { op, request });
+        cx.send(owner, Body::Forward { op, request, sent_us: Some(cx.now.monotonic.0) });
         self.untried.extend(self.probed.drain(..));
         (self.proposer, self.wake) = (Some(owner), self.deadline);
         Step::Wait(self.wake)

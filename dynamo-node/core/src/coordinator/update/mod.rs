@@ -29,13 +29,15 @@ use shared::id::NodeId;
 use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
+use super::deadline::{deadline_of, is_late};
 use super::forward::{Forward, put_of};
-use super::operation::{Operation, deadline_of};
+use super::operation::Operation;
 use super::order::{Route, route};
-use super::{Coordinator, Entry, Event, Intake, Step, refuse};
+use super::{Coordinator, Entry, Event, Step, refuse};
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::input::key_of;
+use crate::input::{Intake, key_of};
 use crate::message::traffic_by_size;
 use crate::ring::phase::majority_of;
 use crate::row::Row;
@@ -108,7 +110,7 @@ pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
 }
 
 /// The size of the values that a request writes.
-fn value_bytes(verb: &Verb) -> usize {
+pub(super) fn value_bytes(verb: &Verb) -> usize {
     match verb {
         Verb::Update(update) | Verb::TraceUpdate(update) => update.value_bytes(),
         verb => put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, shared::key::Value::len),
@@ -160,10 +162,15 @@ impl Coordinator {
             return;
         }
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
-            return refuse(cx, view, caller);
+            return refuse(cx, view, caller, Busy::Requests);
+        }
+        if is_late(&request) {
+            return refuse(cx, view, caller, Busy::Late);
         }
         match route(cx, view, caller, (&row, &request), intake) {
-            Route::Here if needs_full_link(view, &row, &request.verb) => return refuse(cx, view, caller),
+            Route::Here if needs_full_link(view, &row, &request.verb) => {
+                return refuse(cx, view, caller, Busy::Link);
+            }
             Route::Here => {}
             Route::Forward(owners) => return self.forward_to(cx, view, caller, (row, request), owners),
             Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
@@ -241,7 +248,7 @@ impl Coordinator {
         let (step, operation) = if is_update(&request.verb) && !flaw!(cx.config, resends_after_silence) {
             let responded = owners.first().and_then(|first| self.updates.responded.get(first));
             let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);
-            let mut delegate = Box::new(Delegate::new(view, caller, row, request, owners, deadline));
+            let mut delegate = Box::new(Delegate::new(cx, view, caller, row, request, owners, deadline));
             (delegate.try_next(cx, view, op, is_alive), Operation::Delegate(delegate))
         } else {
             let mut forward = Box::new(Forward::new(cx, caller, &request, owners, deadline));

@@ -13,6 +13,7 @@ use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
 use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
+use crate::busy::Busy;
 use crate::context::Context;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
@@ -124,7 +125,7 @@ impl Proposer {
         match (event, std::mem::take(&mut self.state)) {
             (Event::Submitted(waiter), state) if is_queue_full(cx, &self.queue) => {
                 self.state = state;
-                waiter.fail(cx, view, &self.row, &Failure::Busy { node: cx.name() });
+                waiter.fail(cx, view, &self.row, &Busy::Key.failure(cx));
             }
             (Event::Submitted(mut waiter), state) => {
                 waiter.was_queued = self.waiting() > 0;

@@ -74,7 +74,7 @@ impl Responses {
         subjects: &[Subject<'_>],
     ) -> (Vec<NodeId>, Instant) {
         let (now, me, (all, sites)) = (cx.now.monotonic, cx.me.node, self.groups(cx, subjects));
-        let own_ms = self.records.get(&me).map_or(0, |record| record.network.peak_ms());
+        let own_ms = self.peak_delay_ms(me);
         let (mut unresponsive, mut again, mut jitter_ms) = (Vec::new(), Instant(u64::MAX), own_ms);
         for subject in subjects {
             let Some(record) = self.records.get_mut(&subject.node) else { continue };

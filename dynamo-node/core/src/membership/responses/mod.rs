@@ -78,6 +78,10 @@ impl Responses {
         2 * (self.usual_ms + self.usual_disk_ms)
     }
 
+    pub(super) fn peak_delay_ms(&self, node: NodeId) -> u64 {
+        self.records.get(&node).map_or(0, |record| record.network.peak_ms())
+    }
+
     pub(super) fn forget(&mut self, node: NodeId) {
         self.records.remove(&node);
     }

@@ -1,4 +1,4 @@
-//! Load shedding: an adaptive concurrency limit, so that a saturated node rejects some requests instead of
+//! An adaptive concurrency limit, so that a saturated node rejects some requests instead of
 //! delaying all.
 //!
 //! A standing queue, unlike a burst, delays even the fastest request of a period. The limit then falls until
