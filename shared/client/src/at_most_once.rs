@@ -4,6 +4,7 @@
 //! leaves its outcome unknown, so a harmless probe first finds a node that is alive. Across sites that is the nearest one, which
 //! forwards the update to the key's coordinator.
 
+use std::future::pending;
 use std::time::Duration;
 
 use shared::error::Failure;
@@ -14,7 +15,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::request::call::{Call, Completed, deadline_after, final_error};
+use crate::request::call::{Call, Completed, PROBE, deadline_after, final_error};
 use crate::request::route::Candidate;
 
 /// A node that completed an update this recently is not probed.
@@ -77,7 +78,7 @@ impl Failover<'_> {
                 }
             };
             untried.retain(|other| other.address != node.address);
-            match self.client.run(self.call.clone(), vec![node], self.deadline).await {
+            match self.send(node, &untried).await {
                 Ok(completed) => {
                     dispatcher.last_updates().insert(completed.from.address, Instant::now());
                     return Ok(Some(completed));
@@ -87,6 +88,25 @@ impl Failover<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// A late update cannot move on. A probe can, and so tells later updates whether to avoid the node.
+    async fn send(&self, node: Candidate, others: &[Candidate]) -> Result<Completed, ClientError> {
+        let late_after = self.client.dispatcher().late_after();
+        let probe = async {
+            sleep_until(deadline_after(late_after)).await;
+            // A probe without time to finish would count against a healthy node.
+            if deadline_after(late_after.saturating_mul(3)) < self.retry_until {
+                let nodes: Vec<_> = std::iter::once(&node).chain(others).cloned().collect();
+                _ = Box::pin(self.first_alive(&nodes)).await;
+            }
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            result = self.client.run(self.call.clone(), vec![node.clone()], self.deadline) => result,
+            never = probe => never,
+        }
     }
 
     async fn first_alive(&self, nodes: &[Candidate]) -> Result<Candidate, ClientError> {
@@ -101,7 +121,7 @@ impl Failover<'_> {
         let timeout =
             if self.failures.is_empty() { Duration::MAX } else { dispatcher.timeouts(Duration::MAX).total };
         let deadline = self.retry_until.min(deadline_after(timeout));
-        Ok(self.client.ask_any(nodes.to_vec(), Verb::Map { known_version: u64::MAX }, deadline).await?.from)
+        Ok(self.client.ask_any(nodes.to_vec(), PROBE, deadline).await?.from)
     }
 
     fn is_overloaded(&self) -> bool {

@@ -202,7 +202,12 @@ impl Client {
     ) -> Result<UpdateTrace, ClientError> {
         let token = Token::of(update.bucket, &update.key);
         match self.send_at_most_once(&self.map(), token, Verb::TraceUpdate(update), deadline).await? {
-            Completed { answer: Answer::UpdateTraced(trace), .. } => Ok(*trace),
+            Completed { answer: Answer::UpdateTraced(mut trace), .. } => {
+                if let Err(failure) = &mut trace.result {
+                    failure.remove_cause();
+                }
+                Ok(*trace)
+            }
             other => Err(outcome_unknown(unexpected_response(&other))),
         }
     }

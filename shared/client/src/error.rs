@@ -61,7 +61,7 @@ pub enum ClientError {
         known: Vec<Name>,
     },
     /// A node returned an error.
-    #[error("{failure}")]
+    #[error("{}", with_cause(.failure, .attempts))]
     Failed {
         /// The node's error.
         failure: Failure,
@@ -151,7 +151,8 @@ impl ClientError {
     pub fn answered_by(&self) -> Option<&str> {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
-        let is_same_failure = matches!(&first.trouble, Trouble::Failure(returned) if returned == failure);
+        let is_same_failure =
+            matches!(&first.trouble, Trouble::Failure(returned) if without_cause(returned) == *failure);
         (is_same_failure && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 
@@ -227,6 +228,22 @@ impl ClientError {
     }
 }
 
+/// Programs may compare the `node` of [`Failure::Busy`], in which nodes also send the cause.
+pub(crate) fn without_cause(failure: &Failure) -> Failure {
+    let mut failure = failure.clone();
+    failure.remove_cause();
+    failure
+}
+
+/// The failure as its node sent it.
+fn with_cause<'a>(failure: &'a Failure, attempts: &'a Attempts) -> &'a Failure {
+    let sent = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
+        Trouble::Failure(sent) if without_cause(sent) == *failure => Some(sent),
+        _ => None,
+    });
+    sent.unwrap_or(failure)
+}
+
 fn hint_for(failure: &Failure) -> Option<&'static str> {
     Some(match failure {
         Failure::NotAuthorised { .. } => {
@@ -268,7 +285,7 @@ fn buckets(near: &[Name], known: &[Name]) -> String {
 pub enum Trouble {
     /// The connection failed.
     Link(LinkError),
-    /// The node returned an error.
+    /// The node returned an error. Here, the cause of [`Failure::Busy`] may follow the name in its `node`.
     Failure(Failure),
     /// The node has not responded for this long, but still may.
     Silent(Duration),

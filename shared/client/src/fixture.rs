@@ -21,6 +21,7 @@ use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{Plane, Protocol};
 
 use crate::client::Client;
+use crate::request::call::PROBE;
 use crate::sample;
 use crate::settings::Settings;
 
@@ -28,6 +29,8 @@ use crate::settings::Settings;
 pub(crate) enum Reply {
     Answer(Answer),
     Fail(Failure),
+    /// Fails, and says that a retry is pointless.
+    Final(Failure),
     /// Reports overload, with a retry delay in milliseconds.
     Overloaded(u64),
     /// Never responds.
@@ -49,6 +52,8 @@ pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
     /// Reported in every response.
     pub(crate) farthest_rtt_ms: AtomicU32,
+    /// The node that does not respond to probes.
+    pub(crate) ignores_probes: Mutex<Option<usize>>,
     scripts: Mutex<Vec<Script>>,
     received: Mutex<Vec<(usize, Request)>>,
     held: Mutex<Vec<(Answer, Responder)>>,
@@ -111,6 +116,7 @@ impl Fixture {
             scripts: Mutex::new((0..count).map(refuse).collect()),
             farthest_rtt_ms: AtomicU32::new(0),
             received: Mutex::default(),
+            ignores_probes: Mutex::default(),
             held: Mutex::default(),
             unanswered: Mutex::default(),
             look: Mutex::new(Box::new(|_, _| None)),
@@ -218,6 +224,10 @@ async fn serve_connection(connection: Connection, number: usize, shared: Arc<Sha
 impl Shared {
     /// Handles a request. Returns whether to close the connection.
     fn request(&self, number: usize, request: &Request, responder: Responder) -> bool {
+        if request.verb == PROBE && *self.ignores_probes.lock().unwrap() == Some(number) {
+            self.unanswered.lock().unwrap().push(responder);
+            return false;
+        }
         if let Verb::Map { known_version } = request.verb {
             let map = self.map.lock().unwrap().clone();
             let newer = (map.version > known_version).then(|| Arc::new(map));
@@ -229,6 +239,11 @@ impl Shared {
         match reply {
             Reply::Answer(answer) => self.respond(Ok(answer), responder),
             Reply::Fail(failure) => self.respond(Err(failure), responder),
+            Reply::Final(failure) => {
+                let mut response = Response::new(0, Err(failure));
+                response.is_final = true;
+                self.send(Some(response), responder);
+            }
             Reply::Overloaded(pause_ms) => {
                 let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
                 let mut response = Response::new(0, result);
@@ -239,9 +254,7 @@ impl Shared {
             Reply::Hold(answer) => self.held.lock().unwrap().push((answer, responder)),
             Reply::Release => {
                 self.unanswered.lock().unwrap().push(responder);
-                for (answer, responder) in self.held.lock().unwrap().drain(..) {
-                    self.respond(Ok(answer), responder);
-                }
+                self.release();
             }
             Reply::Disconnect => {
                 self.unanswered.lock().unwrap().push(responder);
@@ -249,6 +262,13 @@ impl Shared {
             }
         }
         false
+    }
+
+    /// Sends all withheld responses.
+    pub(crate) fn release(&self) {
+        for (answer, responder) in self.held.lock().unwrap().drain(..) {
+            self.respond(Ok(answer), responder);
+        }
     }
 
     fn respond(&self, result: Result<Answer, Failure>, responder: Responder) {

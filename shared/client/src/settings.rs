@@ -19,6 +19,9 @@ pub struct Settings {
     pub dial_max: Duration,
     /// How long to wait for any packet from a node before also trying the next. This detects a crashed or
     /// partitioned node sooner than `attempt_max`.
+    ///
+    /// After two fifths of this time, an unusually slow get or put is also sent to a second node. If that is much faster, the
+    /// first is tried last for ten times `avoid_min`, and for as long as it keeps being late.
     pub quiet_max: Duration,
     /// The maximum number of passes over a key's candidate nodes.
     ///

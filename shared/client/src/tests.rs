@@ -2,7 +2,9 @@
 
 mod batches;
 mod conditional;
+mod final_errors;
 mod listing;
+mod outliers;
 mod overload;
 mod types;
 mod zones;

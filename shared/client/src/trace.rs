@@ -74,7 +74,12 @@ impl Client {
         let mut last_error = ClientError::NoAddress;
         for candidate in self.candidates(map, map.partitions.of(token)) {
             match self.run(call.clone(), vec![candidate], deadline).await {
-                Ok(Completed { answer: Answer::Traced(trace), .. }) => return Ok(*trace),
+                Ok(Completed { answer: Answer::Traced(mut trace), .. }) => {
+                    if let Err(failure) = &mut trace.result {
+                        failure.remove_cause();
+                    }
+                    return Ok(*trace);
+                }
                 Ok(other) => return Err(unexpected_response(&other)),
                 Err(error) if can_fail_over(&error) && Instant::now() < deadline => last_error = error,
                 Err(error) => return Err(error),

@@ -72,6 +72,10 @@ impl InFlight {
         (at + idle).min(self.since + total)
     }
 
+    pub(super) fn sent_at(&self) -> Option<Instant> {
+        self.sent.get().map(|sent| sent.at)
+    }
+
     pub(super) fn is_sent(&self) -> bool {
         self.sent.get().is_some()
     }

@@ -4,6 +4,8 @@
 //! the same request id, which nodes deduplicate (rule P3). No attempt starts after the deadline or is given a
 //! later one. Updates are not deduplicated, so their calls have one candidate and one round.
 
+mod late;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
@@ -21,11 +23,11 @@ use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
 use shared::wire::trace::Traced;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};
-use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::request::attempt::{AttemptResult, InFlight, dial_and_attempt, is_known_unapplied};
+use crate::error::{Attempt, Attempts, ClientError, Trouble, without_cause};
+use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
@@ -34,8 +36,8 @@ use crate::request::scan_cache::ScanCache;
 use crate::request::throttle::Throttle;
 use crate::settings::{AttemptTimeouts, Settings};
 
-/// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
-const HEDGE_ROUND_TRIPS: u32 = 3;
+/// Shows that a node is alive, and transfers no map.
+pub(crate) const PROBE: Verb = Verb::Map { known_version: u64::MAX };
 
 /// The cap on the retry delay that an overloaded node can request.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -57,6 +59,8 @@ pub(crate) struct Dispatcher {
     last_updates: Mutex<HashMap<SocketAddr, Instant>>,
     gets: Latencies,
     puts: Latencies,
+    updates: Latencies,
+    probes: Latencies,
 }
 
 /// A request with its id and retry policy.
@@ -101,7 +105,7 @@ pub(crate) struct Completed {
 
 impl Dispatcher {
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
-        let (gets, puts) = (Latencies::default(), Latencies::default());
+        let (gets, puts, updates, probes) = Default::default();
         let (detector, distances, throttle, scans, clock, sent_once, last_updates) = Default::default();
         Self {
             pool,
@@ -115,6 +119,8 @@ impl Dispatcher {
             last_updates,
             gets,
             puts,
+            updates,
+            probes,
         }
     }
 
@@ -132,6 +138,8 @@ impl Dispatcher {
         match verb {
             Verb::Get(_) => Some(&self.gets),
             Verb::Put(_) => Some(&self.puts),
+            Verb::Update(_) => Some(&self.updates),
+            _ if *verb == PROBE => Some(&self.probes),
             _ => None,
         }
     }
@@ -147,18 +155,13 @@ impl Dispatcher {
         if state.has_candidate() {
             state.start_next_attempt();
         }
-        // Hedge only reads: a hedged write would create two versions.
-        let is_read = matches!(call.verb, Verb::Get(_));
-        let now = Instant::now();
-        let hedge_delay = is_read.then(|| self.gets.hedge_delay(&state.candidates)).flatten();
-        // The estimate may reflect mostly local reads, so allow for a read that has to cross zones.
-        let hedge_delay =
-            hedge_delay.map(|hedge_delay| hedge_delay.max(self.distances.farthest() * HEDGE_ROUND_TRIPS));
-        let mut hedge_at = hedge_delay.map(|hedge_delay| now + hedge_delay).filter(|at| *at < deadline);
+        let mut hedge_at = state.first_hedge_at();
         let mut timer = pin!(sleep_until(deadline));
         loop {
-            let late_at = hedge_at.unwrap_or(deadline);
-            let next_at = Some(state.next_at).filter(|at| *at < late_at && state.has_candidate());
+            hedge_at = hedge_at.filter(|at| *at < state.deadline);
+            let late_at = hedge_at.unwrap_or(state.deadline);
+            let has_next_step = state.has_candidate() || state.are_owners_down;
+            let next_at = Some(state.next_at).filter(|at| *at < late_at && has_next_step);
             timer.as_mut().reset(next_at.unwrap_or(late_at));
             let step = tokio::select! {
                 biased;
@@ -166,8 +169,8 @@ impl Dispatcher {
                 () = &mut timer => {
                     if next_at.is_some() {
                         state.start_next_attempt();
-                    } else if hedge_at.take().is_some() {
-                        state.hedge();
+                    } else if hedge_at.is_some() {
+                        hedge_at = state.hedge();
                     } else {
                         state.report_overdue(Instant::now());
                         return Err(state.give_up());
@@ -196,37 +199,27 @@ impl Dispatcher {
         }
     }
 
-    /// Sorts recently failed nodes last, and probes the suspected ones.
+    /// Sorts recently failed nodes and outliers last, and probes them.
     pub(crate) fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let (now, detector) = (Instant::now(), &self.detector);
-        let avoids_suspects = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_) | Verb::Update(_));
-        // An overloaded node responds immediately, so it sorts before a suspected one. A single late read
-        // causes a suspicion, so the node that has been suspected longest sorts last.
+        // A probe chooses the node for an update.
+        let is_update = matches!(verb, Verb::Update(_)) || *verb == PROBE;
+        let avoids_suspects = is_update || matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_));
+        let outliers = detector.outliers(candidates.iter().map(|node| node.address), now, is_update);
+        // An overloaded node responds immediately and an outlier late, so they sort before a suspected one. A single overdue
+        // attempt causes a suspicion, so the node that has been suspected longest sorts last.
         candidates.sort_by_cached_key(|node| {
             let suspected_since = detector.suspected_since(node.address).filter(|_| avoids_suspects);
-            (suspected_since.map(Reverse), detector.avoids(node.address, now))
+            (
+                suspected_since.map(Reverse),
+                outliers.contains(&node.address),
+                detector.avoids(node.address, now),
+            )
         });
-        for node in candidates.iter().filter(|node| avoids_suspects && detector.suspects(node.address)) {
+        for node in candidates.iter().filter(|node| avoids_suspects && detector.doubts(node.address, now)) {
             self.probe(node.address, now);
         }
         candidates
-    }
-
-    /// Probes a suspected node in the background, if a probe is due.
-    fn probe(&self, node: SocketAddr, now: Instant) {
-        let deadline = deadline_after(self.timeouts(Duration::MAX).total);
-        if !self.detector.take_probe(node, now, deadline) {
-            return;
-        }
-        let verb = Verb::Map { known_version: u64::MAX };
-        let request = Request::new(RequestId(0), 0, 0, verb);
-        let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
-        let detector = Arc::clone(&self.detector);
-        tokio::spawn(async move {
-            if let Ok(Ok(_)) = timeout_at(deadline, probe).await {
-                detector.answered_probe(node);
-            }
-        });
     }
 }
 
@@ -253,6 +246,10 @@ struct CallState<'a> {
     maybe_applied: bool,
     /// The retry delay that an overloaded node requested in this round.
     overloaded: Option<Duration>,
+    /// If the first attempt was hedged, when it times out.
+    hedged_until: Option<Instant>,
+    /// Whether a node has said that this read lacks owners. The call then does not wait for overdue attempts.
+    are_owners_down: bool,
 }
 
 impl<'a> CallState<'a> {
@@ -277,6 +274,8 @@ impl<'a> CallState<'a> {
             failed_attempts: Vec::new(),
             maybe_applied: false,
             overloaded: None,
+            hedged_until: None,
+            are_owners_down: false,
         }
     }
 
@@ -317,7 +316,15 @@ impl<'a> CallState<'a> {
             return;
         }
         self.report_overdue(now);
+        if !self.has_candidate() {
+            (self.next_at, self.deadline) = (now, now);
+            return;
+        }
         let Some(candidate) = self.untried.pop_front() else { return self.next_round(now) };
+        self.start_attempt(candidate, now);
+    }
+
+    fn start_attempt(&mut self, candidate: Candidate, now: Instant) {
         let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
         self.next_at = now + timeouts.connect.min(timeouts.idle);
         let (pool, request) = (&self.dispatcher.pool, self.request_for(candidate.address));
@@ -331,7 +338,24 @@ impl<'a> CallState<'a> {
         let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
         let mut request = Request::new(id, sent_ms, 0, verb.clone());
         (request.sent_once, request.options) = (sent_once.unwrap_or_default(), options);
+        request.options.has_failed_over =
+            matches!(verb, Verb::Put(_) | Verb::Batch(_)) && self.has_silent_node();
         request
+    }
+
+    fn has_silent_node(&self) -> bool {
+        !self.open_attempts.is_empty()
+            || self.failed_attempts.iter().any(|attempt| matches!(attempt.trouble, Trouble::Link(_)))
+    }
+
+    /// Handles a read's final error. The node may be the one that is cut off, so others are still asked, unless they are
+    /// suspected here too.
+    fn rule_out(&mut self, node: SocketAddr) {
+        let detector = &self.dispatcher.detector;
+        let may_succeed = |next: &Candidate| next.address != node && !detector.suspects(next.address);
+        self.untried.retain(may_succeed);
+        self.candidates.retain(may_succeed);
+        self.are_owners_down = true;
     }
 
     /// Polls the open attempts, and removes the first that has finished.
@@ -344,24 +368,15 @@ impl<'a> CallState<'a> {
         Poll::Pending
     }
 
-    /// The first node is late with a read: try the next one now.
-    fn hedge(&mut self) {
-        let is_first = self.failed_attempts.is_empty() && self.open_attempts.len() == 1;
-        if is_first && !self.untried.is_empty() && self.dispatcher.gets.take_hedge() {
-            let none =
-                AttemptTimeouts { connect: Duration::ZERO, idle: Duration::ZERO, total: Duration::ZERO };
-            self.open_attempts.iter_mut().for_each(|in_flight| in_flight.timeouts = none);
-            self.start_next_attempt();
-        }
-    }
-
     /// Handles an overload response. One overloaded node is only avoided; a second means that this client
     /// must slow down.
     fn back_off(&mut self, candidate: &Candidate, pause: Duration) {
         let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
-        self.dispatcher.detector.deprioritise(candidate.address, now + pause);
-        // Waiting for the retry delay is faster than timing out on a suspected node.
-        self.untried.retain(|next| !self.dispatcher.detector.suspects(next.address));
+        let detector = &self.dispatcher.detector;
+        detector.deprioritise(candidate.address, now + pause);
+        // Waiting for the retry delay is faster than timing out on a suspected node or an outlier.
+        let outliers = detector.outliers(self.candidates.iter().map(|node| node.address), now, false);
+        self.untried.retain(|next| !detector.suspects(next.address) && !outliers.contains(&next.address));
         if self.overloaded.replace(pause).is_some() || self.untried.is_empty() {
             self.dispatcher.throttle.shrink(&candidate.name, pause, now);
         }
@@ -397,7 +412,7 @@ impl<'a> CallState<'a> {
         in_flight: InFlight,
         result: AttemptResult,
     ) -> Option<Result<Completed, ClientError>> {
-        let sent = in_flight.is_sent();
+        let (sent, sent_at) = (in_flight.is_sent(), in_flight.sent_at().unwrap_or(in_flight.since));
         let candidate = in_flight.candidate;
         self.reached |= sent;
         if let Ok(response) = &result {
@@ -408,10 +423,6 @@ impl<'a> CallState<'a> {
                 if let Some(wall_ms) = wall_ms {
                     self.dispatcher.clock.observe(now_ms(), wall_ms);
                 }
-                if let Some(latencies) = self.dispatcher.latencies(&self.call.verb) {
-                    let now = Instant::now();
-                    latencies.add(candidate.address, now - in_flight.since, now);
-                }
                 self.dispatcher.record_response(candidate.address, is_draining);
                 let was_alone = self.failed_attempts.is_empty() && self.open_attempts.is_empty();
                 if let Some(token) =
@@ -421,6 +432,7 @@ impl<'a> CallState<'a> {
                 }
                 let maybe_applied_elsewhere =
                     self.maybe_applied || self.open_attempts.iter().any(InFlight::is_sent);
+                self.judge(candidate.address, sent_at);
                 return Some(Ok(Completed {
                     answer,
                     state_version,
@@ -428,7 +440,14 @@ impl<'a> CallState<'a> {
                     maybe_applied_elsewhere,
                 }));
             }
-            Ok(Response { result: Err(mut failure), state_version, is_draining, retry_after_ms, .. }) => {
+            Ok(Response {
+                result: Err(mut failure),
+                state_version,
+                is_draining,
+                retry_after_ms,
+                is_final,
+                ..
+            }) => {
                 // A node with older metadata may not have heard of the bucket yet.
                 if failure == Failure::UnknownBucket && state_version < self.call.map_version {
                     failure = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
@@ -438,10 +457,13 @@ impl<'a> CallState<'a> {
                     self.back_off(&candidate, Duration::from_millis(ms));
                 }
                 self.maybe_applied |= failure.outcome() == Outcome::Unknown;
-                let is_final = !failure.is_worth_retrying();
+                if is_final && matches!(self.call.verb, Verb::Get(_)) {
+                    self.rule_out(candidate.address);
+                }
+                let is_permanent = !failure.is_worth_retrying();
                 self.failed_attempts
                     .push(Attempt { node: candidate.name, trouble: Trouble::Failure(failure) });
-                if is_final {
+                if is_permanent && !self.await_other_attempt() {
                     return Some(Err(self.give_up()));
                 }
             }
@@ -509,7 +531,7 @@ impl<'a> CallState<'a> {
 /// The most informative error of a call that changed nothing.
 pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
     let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
-        Trouble::Failure(failure) => Some(failure.clone()),
+        Trouble::Failure(failure) => Some(without_cause(failure)),
         _ => None,
     });
     let distrusted = attempts.0.iter().any(|attempt| {

@@ -44,6 +44,8 @@ pub(crate) struct Distances {
     /// The round trip to the node that served the first map, if that is far.
     seed_ms: AtomicU32,
     has_preferred: AtomicBool,
+    /// Whether some zone was measured to be farther than the nearest.
+    has_far_zone: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -70,6 +72,11 @@ impl Distances {
     /// The longest round trip between nodes; zero on a LAN.
     pub(crate) fn farthest(&self) -> Duration {
         Duration::from_millis(self.farthest_ms.load(Relaxed).into())
+    }
+
+    /// Like [`Self::farthest`], but zero while all zones are equally near. A far node is then a fault, and earns no patience.
+    pub(crate) fn between_sites(&self) -> Duration {
+        if self.has_far_zone.load(Relaxed) { self.farthest() } else { Duration::ZERO }
     }
 
     /// An estimate of the round trip from here through a coordinator to its farthest replica.
@@ -149,6 +156,8 @@ impl Distances {
         let [last, before] = state.measured.entry(zone).or_insert([rtt; 2]);
         *before = std::mem::replace(last, rtt);
         state.rank();
+        let rtts = || state.measured.values().map(|&[last, before]| last.min(before));
+        self.has_far_zone.store(rtts().max() > rtts().min().map(|nearest| nearest + NEAR), Relaxed);
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -236,6 +245,16 @@ mod tests {
         assert_eq!(order(&distances), [4, 2, 3, 1]);
         distances.prefer(zone(1));
         assert_eq!(order(&distances), [1, 4, 2, 3]);
+    }
+
+    #[test]
+    fn a_reported_distance_is_between_sites_only_if_a_zone_is_far() {
+        let (distances, ms) = (Distances::default(), Duration::from_millis);
+        distances.reported(200);
+        (1..=2).for_each(|number| distances.add(zone(number), ms(number)));
+        assert_eq!(distances.between_sites(), ms(0));
+        distances.add(zone(3), ms(200));
+        assert_eq!(distances.between_sites(), ms(200));
     }
 
     #[test]

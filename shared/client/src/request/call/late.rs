@@ -1,0 +1,161 @@
+//! Late attempts: when a second node is asked, and what the race says about the first.
+//!
+//! Lateness alone proves nothing, since all nodes may be slow. A node is an outlier only if another did the same work much faster.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use shared::id::RequestId;
+use shared::wire::rpc::{Request, Verb};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::{CallState, Dispatcher, PROBE, deadline_after};
+use crate::request::attempt::{InFlight, dial_and_attempt};
+use crate::request::latency::{NOISE, slow_beside};
+
+/// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
+const HEDGE_ROUND_TRIPS: u32 = 3;
+
+/// A larger value may be late because of the client's own link, which a second copy would slow further.
+const HEDGED_VALUE_BYTES_MAX: usize = 64 * 1024;
+
+impl Dispatcher {
+    /// How long an attempt may take before it counts against its node: 100 ms by default. That leaves another node the time to
+    /// respond within 300 ms.
+    pub(crate) fn late_after(&self) -> Duration {
+        (self.settings.quiet_max / 5 * 2).max(self.distances.between_sites() * HEDGE_ROUND_TRIPS)
+    }
+
+    /// Probes a suspected node or an outlier in the background, if a probe is due.
+    pub(super) fn probe(&self, node: SocketAddr, now: Instant) {
+        let deadline = deadline_after(self.timeouts(Duration::MAX).total);
+        let ends_suspicion = self.detector.take_probe(node, now, deadline);
+        let limit = self.detector.take_outlier_probe(node, now);
+        if !ends_suspicion && limit.is_none() {
+            return;
+        }
+        let request = Request::new(RequestId(0), 0, 0, PROBE);
+        let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
+        let (detector, settings) = (Arc::clone(&self.detector), self.settings.clone());
+        tokio::spawn(async move {
+            let mut probe = pin!(async {
+                if matches!(timeout_at(deadline, probe).await, Ok(Ok(_))) && ends_suspicion {
+                    detector.answered_probe(node);
+                }
+            });
+            if let Some(limit) = limit {
+                if ends_by(deadline_after(limit), &mut probe).await {
+                    return;
+                }
+                detector.was_late(node, limit, Instant::now(), &settings);
+            }
+            probe.await;
+        });
+    }
+}
+
+impl CallState<'_> {
+    /// When to ask a second node, if this request may be sent twice and its usual latency is known.
+    pub(super) fn first_hedge_at(&self) -> Option<Instant> {
+        let dispatcher = self.dispatcher;
+        let usual = dispatcher.latencies(&self.call.verb)?.hedge_delay(&self.candidates);
+        // A steady stream of updates needs too few probes for an estimate.
+        let of_updates =
+            || dispatcher.updates.hedge_delay(&self.candidates).filter(|_| self.call.verb == PROBE);
+        let (delay, is_settled) = usual.or_else(of_updates)?;
+        let floor = match &self.call.verb {
+            // The estimate may reflect mostly local reads, so allow for a read that has to cross zones.
+            Verb::Get(_) if is_settled => dispatcher.distances.between_sites() * HEDGE_ROUND_TRIPS,
+            Verb::Put(put)
+                if put.value.as_ref().is_some_and(|value| value.len() > HEDGED_VALUE_BYTES_MAX) =>
+            {
+                return None;
+            }
+            Verb::Update(_) => return None,
+            // A duplicate put costs every replica a write, so it is sent only to meet the objective.
+            _ => dispatcher.late_after(),
+        };
+        Some(deadline_after(delay.max(floor)))
+    }
+
+    /// Asks a second node beside the first. If the budget is spent, returns when to try again.
+    pub(super) fn hedge(&mut self) -> Option<Instant> {
+        let ([first], []) = (self.open_attempts.as_slice(), self.failed_attempts.as_slice()) else {
+            return None;
+        };
+        let (dispatcher, now) = (self.dispatcher, Instant::now());
+        let late_after = dispatcher.late_after();
+        // All requests that wait for an outlier may leave it, however many they are.
+        let outlier_until = |node| dispatcher.detector.outlier_until(node, now);
+        let is_free = outlier_until(first.candidate.address) > outlier_until(self.untried.front()?.address);
+        if !is_free && !dispatcher.latencies(&self.call.verb)?.take_hedge(now - first.since >= late_after) {
+            return Some(deadline_after(NOISE.max(late_after / 4)));
+        }
+        self.hedged_until = Some(first.since + first.timeouts.total);
+        let second = self.untried.pop_front()?;
+        self.start_attempt(second, now);
+        None
+    }
+
+    /// After a permanent failure, ends the failover but gives the other attempt of a hedged call its usual time. Otherwise a
+    /// refused hedge would turn a slow success into an unknown outcome. Returns whether there is such an attempt.
+    pub(super) fn await_other_attempt(&mut self) -> bool {
+        let Some(until) = self.hedged_until.filter(|_| !self.open_attempts.is_empty()) else { return false };
+        self.untried.clear();
+        self.candidates.clear();
+        self.deadline = self.deadline.min(until);
+        true
+    }
+
+    /// Judges the node that succeeded with a request sent at this time, and the nodes that it overtook.
+    pub(super) fn judge(&mut self, winner: SocketAddr, sent_at: Instant) {
+        let Some(latencies) = self.dispatcher.latencies(&self.call.verb) else { return };
+        let (Dispatcher { detector, settings, .. }, now) = (self.dispatcher, Instant::now());
+        let (took, late_after) = (now - sent_at, self.dispatcher.late_after());
+        // A node that forwards to an outlier is slow through no fault of its own.
+        if let Some(limit) = latencies.add(winner, took, late_after, now)
+            && !detector.has_outlier_besides(winner, now)
+        {
+            detector.was_late(winner, limit, now, settings);
+        }
+        let limit = slow_beside(took).max(late_after);
+        for attempt in std::mem::take(&mut self.open_attempts) {
+            let node = attempt.candidate.address;
+            let waited = now - attempt.sent_at().unwrap_or(attempt.since);
+            if waited < slow_beside(took) {
+                continue;
+            }
+            if !attempt.is_sent() {
+                if !detector.avoids(node, now) {
+                    detector.failed(node, now, settings);
+                }
+            } else if waited >= limit {
+                latencies.refund_hedge();
+                detector.was_late(node, limit, now, settings);
+            } else if matches!(self.call.verb, Verb::Get(_)) {
+                self.watch(attempt, deadline_after(limit.saturating_sub(waited)), limit);
+            }
+        }
+    }
+
+    /// A read is hedged long before it is late. It stays open, to tell a hiccup from a fault, and its node is avoided meanwhile.
+    fn watch(&self, attempt: InFlight, late_at: Instant, limit: Duration) {
+        let (detector, settings) = (Arc::clone(&self.dispatcher.detector), self.dispatcher.settings.clone());
+        let node = attempt.candidate.address;
+        if !detector.suspects(node) && !detector.avoids(node, Instant::now()) {
+            detector.deprioritise(node, late_at + NOISE);
+        }
+        tokio::spawn(async move {
+            if !ends_by(late_at, attempt.response).await {
+                detector.was_late(node, limit, Instant::now(), &settings);
+            }
+        });
+    }
+}
+
+/// Waits twice: after a pause of this process, timers fire before the responses that arrived meanwhile are read.
+async fn ends_by(at: Instant, mut work: impl Future + Unpin) -> bool {
+    timeout_at(at, &mut work).await.is_ok() || timeout(NOISE, work).await.is_ok()
+}
