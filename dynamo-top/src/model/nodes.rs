@@ -43,6 +43,9 @@ pub struct NodeRow {
     pub freshness: Option<Freshness>,
     /// Whether it responds to dynamo-top but no other member can reach it.
     pub is_cut_off: bool,
+    /// Whether a finding reports it as slow.
+    #[serde(skip)]
+    pub is_slow: bool,
     /// The time since its last sample, unless it is live.
     pub silent_ms: Option<u64>,
     /// The error of the last poll.
@@ -184,6 +187,7 @@ impl NodeRow {
     /// [`Self::state`] in words.
     pub fn state_label(&self) -> String {
         let words = self.state.chars().filter_map(|letter| match letter {
+            'U' if self.is_slow => Some("slow"),
             'S' => Some("stale"),
             'D' if self.is_cut_off => Some("cut off"),
             'D' => Some("down"),
@@ -221,6 +225,7 @@ impl NodeRow {
             // Unknown until the first poll succeeds or fails.
             freshness: (age_ms.is_some() || is_known_down(scene, source, latest)).then_some(shown),
             is_cut_off,
+            is_slow: source.node.is_some_and(|node| scene.is_diagnosed_slow(node)),
             silent_ms: age_ms.filter(|_| freshness != Freshness::Live),
             trouble: latest.error().filter(|_| freshness != Freshness::Live).map(str::to_owned),
             ..Self::default()

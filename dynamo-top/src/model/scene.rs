@@ -164,6 +164,15 @@ impl<'a> Scene<'a> {
         findings.any(|finding| finding.calls_down(&self.name(node)))
     }
 
+    /// Whether a finding reports that the node is slow or keeps stalling.
+    pub fn is_diagnosed_slow(&self, node: NodeId) -> bool {
+        self.diagnoses().unwrap_or_default().iter().any(|finding| {
+            matches!(finding.code, Check::SlowReplica | Check::Late)
+                && !finding.is_past()
+                && finding.node == Some(self.name(node))
+        })
+    }
+
     /// Whether the node responds to dynamo-top, but a finding reports its zone as isolated.
     fn is_diagnosed_isolated(&self, node: NodeId) -> bool {
         let findings = self.diagnoses().unwrap_or_default().iter();

@@ -158,6 +158,7 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
     let number = |value: Value| Cell::number(value.human(), value.sort_key());
     let (rate, counted) = (|rate| number(Value::Rate(rate)), |count| number(Value::Count(count)));
     let (role, severity) = match row.freshness {
+        Some(Freshness::Live) if row.is_slow => (Role::Warn, 2.5),
         Some(Freshness::Live) if row.state.ends_with('N') => (Role::Good, 0.0),
         Some(Freshness::Live) => (Role::Transfer, 1.0),
         None => (Role::Dim, 2.0),

@@ -3,6 +3,7 @@
 
 mod conflicts;
 mod labels;
+mod outliers;
 mod ranges;
 mod reports;
 mod rewind;

@@ -196,9 +196,9 @@ checks! {
         "The finding names the key; `dynamo-ctl ring owners KEY` lists its replicas.",
         "Rebalancing cannot fix a hot key: shard or cache it in the application.";
     SlowReplica "slow-replica":
-        "A node responds much more slowly than the others, or its disk syncs are slow.",
-        "Run `dynamo-ctl latency --by replica`, and check the node's disk and CPU.",
-        "Fix its disk or host, or move other work off them.";
+        "A node responds much more slowly than the others, keeps pausing, or its disk syncs are slow.",
+        "Run `dynamo-ctl latency --by replica`, and check the node's disk, CPU and network.",
+        "Fix its disk, host or network, or move other work off them.";
     Failures "failures":
         "Nodes keep rejecting requests. Clients retry on other nodes, so the requests may still succeed.",
         "`dynamo-ctl latency` counts the failures; application errors give the reason.",

@@ -9,7 +9,7 @@ use shared::wire::cluster::Status;
 use shared::wire::telemetry::{Histogram, HotKey, RANGES, range_of};
 use shared::wire::vitals::{EpisodeKind, Machine};
 
-use super::slow_replicas;
+use super::{outliers, slow_replicas};
 use crate::findings::format::{abbreviate, key_argument, ms, size, time};
 use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Observed, Severity};
@@ -32,6 +32,7 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
     skew(snapshot, findings);
     hot_key(snapshot, findings);
     hot_ranges(snapshot, findings);
+    outliers::run_checks(snapshot, findings);
     slow_replicas::run_checks(snapshot, &snapshot.topology(), findings);
     service(snapshot, findings);
 }

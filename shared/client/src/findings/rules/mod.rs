@@ -15,6 +15,7 @@ mod maintenance;
 mod measured_link;
 mod nodes;
 mod outages;
+mod outliers;
 mod past;
 mod paths;
 mod quorums;

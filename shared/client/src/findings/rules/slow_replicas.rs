@@ -24,6 +24,8 @@ struct Median {
 type Answers = fn(&PeerSample) -> &AnswerSample;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, topology: &Topology, findings: &mut Vec<Diagnosis>) {
+    let known = findings.iter().filter(|finding| finding.code == Check::SlowReplica);
+    let known: Vec<String> = known.filter_map(|finding| finding.node.clone()).collect();
     let kinds: [(&str, Answers); 2] = [("gets", |peer| &peer.gets), ("puts", |peer| &peer.puts)];
     for (requests, answers) in kinds {
         let medians = medians(snapshot, topology, answers);
@@ -34,6 +36,7 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, topology: &Topology, findin
         let Some((node, _)) = snapshot
             .responding()
             .find(|(node, report)| node.node == slowest.node && !is_explained(snapshot, report))
+            .filter(|(node, _)| !known.contains(&node.name.to_string()))
         else {
             continue;
         };
