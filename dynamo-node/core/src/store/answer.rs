@@ -236,21 +236,23 @@ fn hints(
     partitions: Partitions,
 ) -> Result<Vec<Hint>, Corrupt> {
     let mut found: Vec<Hint> = Vec::new();
-    let mut bytes = 0;
+    let (mut bytes, mut after) = (0, after.cloned());
     while found.len() < limit && bytes < HINTS_BYTES_MAX {
         // Estimate how many fit from the average size so far, and at most double the page with each read.
         let each = bytes.checked_div(found.len()).unwrap_or_default().max(1);
         let most = found.len().clamp(1, limit - found.len());
         let fit = ((HINTS_BYTES_MAX - bytes) / each).clamp(1, most);
-        let after = found.last().map(|(row, ..)| row.clone()).or_else(|| after.cloned());
         let read = store.hints_of(owner, after.as_ref(), fit)?;
+        after = read.last().map(|(row, _)| row.clone());
         let is_last = read.len() < fit;
         for (row, body) in read {
             // A record's epoch may be too old, but never too new, so reread the hint after the epoch.
             let purge_epoch = store.epoch(partitions.of(row.token())).raised;
-            let record = match store.hint(owner, &row).map(|now| now.or(body)) {
+            let record = match store.hint(owner, &row) {
                 Ok(Some(HintBody::Full(record))) => Some(record),
                 Ok(Some(HintBody::Mark)) => store.object(&row).ok().map(Option::unwrap_or_default),
+                // It may have been quarantined, and must not be sent under the new epoch.
+                Ok(None) if body.is_some() => continue,
                 Ok(None) | Err(_) => None,
             };
             bytes += record.as_ref().map_or(0, |record| record.payload_bytes());
