@@ -141,7 +141,7 @@ async fn deletes(rig: &mut Rig, keys: usize, idle: Duration) -> Result<(), BoxEr
     send_all(rig.redis, small, |number| command(&[b"DEL", &key(number)])).await?;
     rig.cluster.await_status(Duration::from_secs(1), &format!(".items[0].records == {keys}")).await?;
     let purging = rig.cost()?.since(before).written_bytes;
-    // The restart causes a flush. Before that, startup rewrites the journal, whatever it holds.
+    // The restart may cause a flush. Before that, startup rewrites the journal, whatever it holds.
     rig.start(1, Machine::default()).await?;
     let started = rig.cost()?;
     tokio::time::sleep(idle).await;

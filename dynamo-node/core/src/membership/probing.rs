@@ -87,10 +87,16 @@ impl Members {
         }
     }
 
+    /// The age of the oldest store operation, without a pause of this node. Zero only while the store is idle.
+    pub(crate) fn disk_delay_ms(&self, now: Instant, oldest: Option<Instant>) -> u64 {
+        let age_ms = oldest.map(|since| now.since_ms(since.max(self.responses.resumed)));
+        age_ms.map_or(0, |age_ms| age_ms.saturating_sub(self.schedule.overdue_ms(now)).max(1))
+    }
+
     /// Whether this node has recently been stopped or starved.
     pub(crate) fn is_pausing(&self, cx: &Context<'_>) -> bool {
         self.responses.peak_delay_ms(self.me).max(self.schedule.overdue_ms(cx.now.monotonic))
-            > cx.config.reroute_after_ms
+            > cx.config.suspect_after_ms / 2
     }
 
     /// Until an upgrade is finished, stores cannot be compared. A fixed limit applies, as in release 0.4.

@@ -455,9 +455,8 @@ impl Node {
         }
     }
 
-    /// Zero only while the store is idle.
     fn disk_delay_ms(&self, now: Now) -> u64 {
-        self.oldest_store_request().map_or(0, |since| now.monotonic.since_ms(since).max(1))
+        self.members.disk_delay_ms(now.monotonic, self.oldest_store_request())
     }
 
     /// When the oldest store operation that a request still waits for was submitted.

@@ -1,6 +1,8 @@
 //! Requests between sites: how many round trips they take, and how often a value crosses.
 
+mod admission;
 mod failures;
+mod outliers;
 mod reads;
 mod slowness;
 

@@ -46,7 +46,8 @@ same({one.result() for one in offer(12, 3)}, {"OK"})
 burst = offer(72, 8)
 assert any(has_recovered() for _ in range(5)), "service did not return in five rounds of normal load"
 results = [one.result() for one in burst]
-assert any("overloaded" in result for result in results), set(results)
+refusals = set(results) - {"OK"}
+assert refusals and all("overloaded" in result and "replica" in result for result in refusals), refusals
 # The link carries 24 writes a second.
 assert results.count("OK") >= 0.8 * 8 * 24, results.count("OK")
 same({one.result() for one in reads}, {b"1"})

@@ -15,6 +15,9 @@ const NEAR_BYTES_MIN: u64 = 4 << 20;
 /// doubles with each round trip.
 const PERIOD_MS: u64 = 500;
 
+/// A node that keeps pausing sends for only a part of the time.
+const PAUSING_DIVISOR: u64 = 4;
+
 #[derive(Debug, Default)]
 pub(super) struct Window {
     in_flight: u64,
@@ -28,13 +31,12 @@ impl Window {
     pub(super) fn admits(&mut self, cx: &Context<'_>, view: View<'_>, bytes: u64) -> bool {
         let min =
             if cx.farthest_ms > 0 { FAR_BYTES_MIN } else { NEAR_BYTES_MIN } / cx.config.shards.get() as u64;
-        let excess = (self.in_flight + bytes).saturating_sub(min);
-        if self.in_flight == 0 || excess == 0 || flaw!(cx.config, admits_any_size) {
+        let wanted = self.in_flight + bytes;
+        if self.in_flight == 0 || wanted <= min / PAUSING_DIVISOR || flaw!(cx.config, admits_any_size) {
             return true;
         }
         self.proven.record(cx.now.monotonic, 0);
-        // A node that keeps pausing sends for only a part of the time.
-        excess <= self.proven.get() / if view.members.is_pausing(cx) { 2 } else { 1 }
+        wanted <= (min + self.proven.get()) / if view.members.is_pausing(cx) { PAUSING_DIVISOR } else { 1 }
     }
 
     pub(super) fn began(&mut self, bytes: u64) {

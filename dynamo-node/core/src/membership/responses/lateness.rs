@@ -73,8 +73,7 @@ impl Lateness {
     pub(super) fn judge(&mut self, now: Instant, [network, disk]: [Delay; 2]) {
         let elapsed_us = now.0.saturating_sub(std::mem::replace(&mut self.judged, now).0);
         self.level_us = self.level_us.saturating_sub(elapsed_us / LEAK);
-        // A pause also makes the store look slow.
-        let delay = if disk.excess_ms() > 2 * network.excess_ms() { disk } else { network };
+        let delay = if disk.excess_ms() > network.excess_ms() { disk } else { network };
         if delay.excess_ms() > 0 {
             self.count(now, delay);
         }

@@ -42,7 +42,7 @@ struct Record {
 pub(crate) struct Responses {
     records: BTreeMap<NodeId, Record>,
     /// When this node last resumed from a pause. Peers are not blamed for the time before.
-    resumed: Instant,
+    pub(super) resumed: Instant,
     usual_ms: u64,
     usual_disk_ms: u64,
 }

@@ -1,0 +1,96 @@
+//! Coordination moves away from a node that is slower than the others, and only from such a node.
+
+use super::*;
+
+/// Three near nodes, and a key whose first owner is node 2. With two zones, a delay affects only that node.
+fn cluster(zones: u64) -> (Fixture, String) {
+    let mut fixture = Fixture::spread(16, 3, zones, 0);
+    use_bucket(&mut fixture, ConflictPolicy::Lww, false);
+    let key = (0..).map(|number| format!("key-{number}")).find(|key| fixture.owners(key)[0] == 2).unwrap();
+    fixture.enqueue(1, Input::RoundTrip(NodeId(2), 100));
+    // The coarse steps of the setup count as jitter until then.
+    assert_eq!(writes(&mut fixture, &key, 210).0, [true]);
+    (fixture, key)
+}
+
+/// Writes through node 1 every 100 ms. Returns each change in whether node 2 was asked, and the highest latency.
+fn writes(fixture: &mut Fixture, key: &str, count: u64) -> (Vec<bool>, u64) {
+    let (mut asked, mut slowest_ms) = (Vec::new(), 0);
+    for _ in 0..count {
+        fixture.delivered.clear();
+        slowest_ms = slowest_ms.max(timed(fixture, 1, put(fixture, key, "milk", 2)).1);
+        fixture.run_for_precisely(100);
+        let mut received = fixture.delivered.iter().filter(|envelope| envelope.to == NodeId(2));
+        asked.push(received.any(|envelope| matches!(envelope.body, Body::Forward { .. })));
+    }
+    asked.dedup();
+    (asked, slowest_ms)
+}
+
+fn outliers(fixture: &mut Fixture, node: u64) -> Vec<u64> {
+    status(fixture, node).peers.iter().filter(|peer| peer.outlier.is_some()).map(|peer| peer.node.0).collect()
+}
+
+#[test]
+fn a_node_that_is_slow_now_and_then_is_avoided_until_it_stays_fast() {
+    let (mut fixture, key) = cluster(2);
+    fixture.set_delay(200);
+    let (asked, slowest_ms) = writes(&mut fixture, &key, 10);
+    assert!(asked == [true, false] && slowest_ms < 300, "{asked:?} {slowest_ms}");
+    assert_eq!([1, 2, 3].map(|node| outliers(&mut fixture, node)), [vec![2], vec![], vec![2]]);
+    for delay_ms in [0, 200, 0, 200] {
+        fixture.set_delay(delay_ms);
+        assert_eq!(writes(&mut fixture, &key, 60).0, [false]);
+    }
+    fixture.set_delay(0);
+    assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
+}
+
+#[test]
+fn nothing_moves_if_all_nodes_are_slow() {
+    let (mut fixture, key) = cluster(3);
+    fixture.set_delay(120);
+    assert_eq!(writes(&mut fixture, &key, 20).0, [true]);
+    assert!((1..=3).all(|node| outliers(&mut fixture, node).is_empty()));
+}
+
+#[test]
+fn a_lasting_delay_does_not_pass_for_distance() {
+    let (mut fixture, key) = cluster(2);
+    fixture.set_delay(200);
+    writes(&mut fixture, &key, 10);
+    fixture.enqueue(1, Input::RoundTrip(NodeId(2), 200_000));
+    writes(&mut fixture, &key, 150);
+    assert_eq!(outliers(&mut fixture, 1), [2]);
+}
+
+#[test]
+fn a_node_that_can_only_send_delays_no_write() {
+    let (mut fixture, key) = cluster(2);
+    [1, 3].into_iter().for_each(|node| fixture.lose(node, 2));
+    assert!(writes(&mut fixture, &key, 30).1 < 300);
+}
+
+#[test]
+fn a_put_that_needs_the_slow_node_does_not_hold_up_its_key() {
+    let (mut fixture, key) = cluster(2);
+    fixture.set_delay(2_000);
+    writes(&mut fixture, &key, 30);
+    fixture.begin(5_000, 1, None, put(&fixture, &key, "1", 3));
+    let update = changed!(increment(&fixture); key: fixture.row(&key).key().clone());
+    assert!(timed(&mut fixture, 1, Verb::Update(update)).1 < 300);
+}
+
+#[test]
+fn a_forwarded_write_does_not_start_after_its_deadline() {
+    let (mut fixture, key) = cluster(2);
+    let update = changed!(increment(&fixture); key: fixture.row(&key).key().clone());
+    // The response to this saves the update its probe.
+    fixture.put(1, &key, "1");
+    fixture.set_delay(2_000);
+    let call = fixture.begin(500, 1, None, Verb::Update(update));
+    fixture.set_delay(0);
+    assert!(matches!(finish(&mut fixture, call).0, Err(Failure::OutcomeUnknown { .. })));
+    fixture.run_for(3_000);
+    assert_eq!(fixture.get(1, &key), ["1"]);
+}
