@@ -156,8 +156,11 @@ impl Node {
         if is_last {
             cx.publish(Notice::CaughtUp);
         }
-        // Clear the persisted data loss once every partition has caught up and may vote.
-        let is_loss_recorded = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
+        // Clear the persisted data loss once every partition has caught up and may vote. A version that is still
+        // being written may have revealed a loss in partitions that this node does not serve yet.
+        let is_loss_recorded = self.durable_state.submitted().is_some_and(|persisted| {
+            persisted.lacks_data && persisted.metadata.state.version_id() == metadata.state.version_id()
+        });
         if is_loss_recorded
             && !self.members.caught_up.is_waiting()
             && !self.members.caught_up.voting.lacks_votes()
