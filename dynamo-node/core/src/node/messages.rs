@@ -166,6 +166,8 @@ impl Node {
                 |persisted| persisted.incarnations.clone_from(incarnations),
                 AfterSync::Nothing,
             );
+            // It ignored any request from before it knew this node, and votes wait for its response.
+            self.members.caught_up.request_hint_count(&mut cx, from);
         }
         self.hints.asked_by(&mut cx, from);
     }

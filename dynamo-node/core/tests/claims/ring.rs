@@ -388,6 +388,22 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
 }
 
+/// Until then the joiner abstains, so that restarting another owner would fail conditional writes.
+#[test]
+fn a_member_that_learns_late_of_a_joiner_checks_it_at_once() {
+    let mut fixture = Fixture::of(3);
+    fixture.add_node(4);
+    fixture.stall_disk(3);
+    fixture.change(1, &[join(4)]);
+    fixture.time_until(|fixture| fixture.metadata(4).is_some());
+    fixture.run_for(300);
+    fixture.delivered.clear();
+    fixture.resume_disk(3);
+    fixture.run_for(500);
+    let mut received = fixture.delivered.iter().filter(|envelope| (envelope.from.0, envelope.to.0) == (3, 4));
+    assert!(received.any(|envelope| matches!(envelope.body, Body::HintsHeld { .. })));
+}
+
 /// A wiped node first receives a version in which it owns nothing yet, and then restarts.
 #[test]
 fn a_wipe_is_detected_after_a_restart_on_stale_metadata() {
