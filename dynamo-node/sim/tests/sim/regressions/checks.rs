@@ -116,13 +116,13 @@ fn a_value_may_expire_early_only_while_the_clocks_of_all_its_owners_are_ahead() 
     let mut t = Cluster::with_setup(Setup::of(4).with_purging());
     assert!(!is_loss_reported(&mut t, |t, owner| t.node(owner).jump(2 * HOUR_MS)));
 
-    // Three clocks are still ahead, but one owner's is right again. A jump that the world does not record stands for a bug.
-    let (owner, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
-    t.node(owner).jump(-2 * HOUR_MS);
-    t.node(other).jump(2 * HOUR_MS);
-    t.advance(10);
+    // This time all clocks but one owner's go ahead. A jump that the world does not record stands for a bug.
+    let owner = *t.owners(KEY).first().unwrap();
+    t.owners(KEY).into_iter().for_each(|owner| t.node(owner).jump(-2 * HOUR_MS));
+    t.advance(3_000);
     assert!(is_loss_reported(&mut t, |t, node| {
         if node == owner {
+            (1..=4).filter(|&other| other != owner).for_each(|other| t.node(other).jump(2 * HOUR_MS));
             t.world.machine_mut(node - 1).clock.wall_offset_ms = 2 * HOUR_MS;
             assert!(t.until(|t| t.record(node, KEY).is_empty()));
             t.world.machine_mut(node - 1).clock.wall_offset_ms = 0;
