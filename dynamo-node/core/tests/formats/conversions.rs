@@ -99,6 +99,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.certificate, node.gateway_certificate) = (None, None);
         node.peers = vec![any(seed)];
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
+        node.peers[0].outlier = None;
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, node.large_collections) = Default::default();

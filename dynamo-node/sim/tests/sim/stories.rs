@@ -298,13 +298,18 @@ fn load_shedding_preserves_throughput_at_double_capacity() {
     );
 }
 
+fn as_gateway(call: CallId, mut request: shared::wire::rpc::Request, intake: Intake) -> Input {
+    request.timeout_ms = 5_000;
+    Input::Request(call, request, intake)
+}
+
 #[test]
 fn a_burst_is_shed_only_if_its_clients_can_back_off() {
     let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
     let acknowledged = [Intake::Limited, Intake::Single, Intake::Pipelined, Intake::Bulk].map(|intake| {
         let mut t = Cluster::of(3);
         t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
-        t.puts_as(|call, request| Input::Request(call, request, intake), 1, &keys)
+        t.puts_as(|call, request| as_gateway(call, request, intake), 1, &keys)
     });
     assert!(acknowledged[0] < keys.len(), "the burst is too much for the disks");
     assert_eq!(acknowledged[1..], [keys.len(); 3]);
@@ -317,7 +322,7 @@ fn a_batch_or_pipeline_does_not_starve_other_clients() {
         let mut t = Cluster::of(3);
         t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
         let one_in_a_hundred = |call: CallId, request| {
-            Input::Request(call, request, if call.0.is_multiple_of(100) { Intake::Limited } else { burst })
+            as_gateway(call, request, if call.0.is_multiple_of(100) { Intake::Limited } else { burst })
         };
         assert_eq!(t.puts_as(one_in_a_hundred, 1, &keys), keys.len(), "{burst:?}");
     }

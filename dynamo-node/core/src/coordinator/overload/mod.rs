@@ -110,8 +110,7 @@ impl Overload {
         let Some(cause) = self.limits.obstacle(cx, view, first) else { return Some(self.count(new).request) };
         // A client that backs off waits for a slot only while the other lanes would take them all.
         let backs_off = (intake, cause) == (Intake::Limited, Busy::Requests)
-            && (self.queue.heads().all(|head| head.intake == intake)
-                || now.since_ms(first.since) >= cx.config.overload_after_ms);
+            && self.queue.heads().all(|head| head.intake == intake);
         if backs_off
             || self.queue.is_full(now, class, intake)
             || self.waiting() >= cx.config.shard_operations_max()
