@@ -16,6 +16,9 @@ const SPAN_MS_MIN: u64 = 10_000;
 /// The least share of that time for which the node was late.
 const LATE_PERMILLE_MIN: u64 = 100;
 
+/// From this share on, the ratio of the delays does not matter. It is that of one moment, at which the others may have been busy.
+const STEADY_PERMILLE: u64 = 333;
+
 /// A node that has been on time for longer has recovered.
 const ON_TIME_MS_MAX: u64 = 5_000;
 
@@ -53,7 +56,8 @@ fn is_lasting(snapshot: &ClusterSnapshot, verdict: &Outlier) -> bool {
         && verdict.last_late_ms <= ON_TIME_MS_MAX
         && reaches(verdict.late_ms, span_ms, LATE_PERMILLE_MIN)
         && verdict.delay_ms >= DELAY_MS_MIN.max(snapshot.criteria.slow_least_ms)
-        && reaches(verdict.delay_ms, verdict.usual_ms, snapshot.criteria.slow_permille)
+        && (reaches(verdict.delay_ms, verdict.usual_ms, snapshot.criteria.slow_permille)
+            || reaches(verdict.late_ms, span_ms, STEADY_PERMILLE))
 }
 
 /// Whether the node was absent, or its store has a known reason to be late.
@@ -140,7 +144,7 @@ mod tests {
         let pausing = only(&reported_by(2, |_| ()), "slow-replica");
         assert_eq!(pausing.what, "node-4 is slow: it responds in up to 600ms, its peers in 2ms");
         assert_eq!(pausing.evidence, ["late for 4s of the last 20s; node-1, node-2 route around it"]);
-        let far = reported_by(3, |it| (it.delay_ms, it.late_ms, it.last_late_ms) = (200, 20_000, 0));
+        let far = reported_by(3, |it| (it.delay_ms, it.late_ms, it.usual_ms) = (200, 9_000, 56));
         assert_eq!(only(&far, "slow-replica").node.as_deref(), Some("node-4"));
         assert!(only(&reported_by(3, |it| it.is_disk = true), "slow-replica").advice.contains("disk"));
     }

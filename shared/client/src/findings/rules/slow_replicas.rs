@@ -50,7 +50,7 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, topology: &Topology, findin
                     ms(slowest.us),
                     ms(usual_us)
                 ))
-                .advise("check its disk and CPU, and what else runs on its host"),
+                .advise("check its disk, CPU and network, and what else runs on its host"),
         );
     }
 }
