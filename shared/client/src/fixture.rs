@@ -155,6 +155,11 @@ impl Fixture {
         self.endpoints.iter().map(|endpoint| endpoint.local_addr().to_string()).collect()
     }
 
+    /// One address. Of several, a client would avoid those with a slow handshake, which changes the order of attempts.
+    pub(crate) fn seed(&self) -> [String; 1] {
+        [self.endpoints[0].local_addr().to_string()]
+    }
+
     pub(crate) fn client_credentials(&self) -> Credentials {
         credentials(&self.authority, &Subject::Client("tester".parse().unwrap()))
     }
@@ -165,7 +170,7 @@ impl Fixture {
 
     /// A client with the [`test_settings`] settings.
     pub(crate) async fn client(&self) -> Client {
-        Client::connect_with(&self.addresses(), &self.client_credentials(), test_settings()).await.unwrap()
+        Client::connect_with(&self.seed(), &self.client_credentials(), test_settings()).await.unwrap()
     }
 }
 

@@ -135,9 +135,8 @@ async fn put_past_a_slow_owner(fixture: &Fixture) -> (Client, Vec<usize>) {
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Hold(written(1)));
     fixture.script(owners[1], |_| Reply::Release);
-    let client = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover())
-        .await
-        .unwrap();
+    let client =
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), fast_failover()).await.unwrap();
     put(&client, "cart").await.unwrap();
     (client, owners)
 }
@@ -191,7 +190,7 @@ async fn unresponsive_owner_is_skipped_then_tried_last() {
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Silence);
     let client = Client::connect_with(
-        &fixture.addresses(),
+        &fixture.seed(),
         &fixture.client_credentials(),
         Settings { avoid_min: Duration::from_mins(1), avoid_max: Duration::from_mins(1), ..fast_failover() },
     )
@@ -211,7 +210,7 @@ async fn longest_failing_owner_is_tried_last() {
     let (owners, minute) = (fixture.owners(&key("cart")), Duration::from_mins(1));
     let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..test_settings() };
     let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
     put(&client, "cart").await.unwrap_err();
     assert_eq!(nodes(&fixture.received()), owners);
     put(&client, "cart").await.unwrap_err();
@@ -226,7 +225,7 @@ async fn recovery_is_detected_by_probe_instead_of_put() {
     fixture.script(owners[0], |_| Reply::Silence);
     let settings = Settings { avoid_min: Duration::ZERO, ..fast_failover() };
     let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
     put(&client, "cart").await.unwrap();
     fixture.script(owners[0], |_| Reply::Answer(written(1)));
     let before = fixture.received().len();
@@ -262,9 +261,8 @@ async fn unresponsive_owner_does_not_block_retries() {
             if asked == 1 { Reply::Fail(quorum_not_met()) } else { Reply::Answer(written(1)) }
         });
     }
-    let client = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover())
-        .await
-        .unwrap();
+    let client =
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), fast_failover()).await.unwrap();
     put(&client, "cart").await.unwrap();
     assert_eq!(nodes(&fixture.received()), [owners[0], owners[1], owners[2], owners[1]]);
 }
@@ -283,7 +281,7 @@ async fn fails_over_early_when_no_packets_arrive() {
         ..test_settings()
     };
     let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
     let put = put(&client, "cart");
     tokio::time::timeout(Duration::from_secs(30), put).await.expect("it does not wait for an hour").unwrap();
     assert_eq!(nodes(&fixture.received())[..2], owners[..2]);
@@ -390,8 +388,7 @@ async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
     let (fixture, other) = (Fixture::of(3), Fixture::of(1));
     let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
     for credentials in [other.client_credentials(), operator] {
-        let error =
-            Client::connect_with(&fixture.addresses(), &credentials, test_settings()).await.unwrap_err();
+        let error = Client::connect_with(&fixture.seed(), &credentials, test_settings()).await.unwrap_err();
         assert_eq!(error.code(), "not-authorised", "{error:?}");
     }
 }
@@ -555,8 +552,7 @@ async fn read_is_hedged_when_fast_node_stops_responding() {
     // With these timeouts, only a hedge can complete the read.
     let day = Duration::from_hours(24);
     let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..test_settings() };
-    let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), patient).await.unwrap();
+    let client = Client::connect_with(&fixture.seed(), &fixture.client_credentials(), patient).await.unwrap();
     for _ in 0..200 {
         get(&client, "cart").await.unwrap();
     }

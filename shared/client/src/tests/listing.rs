@@ -69,7 +69,7 @@ async fn list(client: &Client, options: KeysOptions) -> (Vec<Key>, Vec<u32>) {
 async fn client_without_retries(fixture: &Fixture) -> Client {
     let hour = Duration::from_hours(1);
     let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..fast_failover() };
-    Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap()
+    Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap()
 }
 
 #[tokio::test]

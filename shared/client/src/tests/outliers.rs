@@ -30,9 +30,8 @@ async fn warm_client(farthest_rtt_ms: u32) -> (Fixture, Vec<usize>, Client) {
         avoid_max: DAY,
         ..test_settings()
     };
-    let client = Client::connect_with(&fixture.addresses()[..1], &fixture.client_credentials(), settings)
-        .await
-        .unwrap();
+    let client =
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
     for _ in 0..8 {
         put(&client, "cart").await.unwrap();
     }

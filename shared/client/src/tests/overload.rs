@@ -10,7 +10,7 @@ async fn overload_is_waited_out_unless_the_client_tries_only_once() {
         if asked.fetch_add(1, Relaxed) < 15 { Reply::Overloaded(1) } else { Reply::Answer(written(1)) }
     });
     let once = Settings { rounds_max: 1, ..test_settings() };
-    let once = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), once).await.unwrap();
+    let once = Client::connect_with(&fixture.seed(), &fixture.client_credentials(), once).await.unwrap();
     let refused = put(&once, "cart").await.unwrap_err();
     assert_eq!(
         (refused.code(), refused.outcome(), fixture.received().len()),
@@ -31,7 +31,7 @@ async fn overload_does_not_fail_over_to_suspected_owner() {
     let minute = Duration::from_mins(1);
     let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..fast_failover() };
     let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+        Client::connect_with(&fixture.seed(), &fixture.client_credentials(), settings).await.unwrap();
     put(&client, "cart").await.unwrap();
     let before = fixture.received().len();
     owners[1..].iter().for_each(|&owner| fixture.script(owner, |_| Reply::Overloaded(1_000)));

@@ -21,8 +21,7 @@ async fn an_increment_reaches_a_fallback_when_no_owner_responds() {
         map.members.get_mut(&NodeId(*owner as u64 + 1)).unwrap().address = silent.local_addr().unwrap();
     }
     fixture.script_all(|_| sum(7));
-    let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover()).await;
+    let client = Client::connect_with(&fixture.seed(), &fixture.client_credentials(), fast_failover()).await;
     let counter = client.unwrap().counter_at(&default_bucket(), &key("visits"));
     assert_eq!(counter.increment(1).await.unwrap(), 7);
     let [(node, Request { verb: Verb::Update(update), .. })] = &fixture.received()[..] else { panic!() };
