@@ -21,7 +21,7 @@ use super::{Event, Step};
 use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
-use crate::message::{Body, transfer_ms};
+use crate::message::{Body, Turn, transfer_ms};
 use crate::ring::preference::PreferenceList;
 use crate::row::Row;
 use crate::time::Instant;
@@ -226,11 +226,21 @@ impl Forward {
                 self.give_up(cx, view)
             }
             result => {
+                self.release_turns(cx, from);
                 if let Some(caller) = self.caller.take() {
                     cx.answer(caller, response.state_version, result);
                 }
                 Step::Done
             }
+        }
+    }
+
+    /// A coordinator that was left may still run the put, and would then keep the key's turn for a second round.
+    fn release_turns(&self, cx: &mut Context<'_>, responder: NodeId) {
+        let Some(put) = put_of(&self.request.verb).filter(|_| self.queued_since.is_some()) else { return };
+        for &node in self.asked.iter().filter(|&&node| node != responder) {
+            let row = Row::new(put.bucket, put.key.clone());
+            cx.send(node, Body::Turn(Turn::Completed { row, put: self.request.id }));
         }
     }
 

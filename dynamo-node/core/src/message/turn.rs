@@ -23,7 +23,7 @@ pub enum Turn {
         /// As in the claim.
         ticket: u64,
     },
-    /// The sender has run the second round of a put whose first round ran elsewhere.
+    /// A put has gone on at another coordinator, so the receiver should not await its second round.
     Completed { row: Row, put: RequestId },
 }
 

@@ -38,6 +38,9 @@ use crate::view::View;
 /// How often timeouts and liveness are checked while anything waits.
 pub(super) const POLL_MS: u64 = 25;
 
+/// How many completed puts a shard remembers.
+const COMPLETED_MAX: usize = 1_024;
+
 /// The queues and grants of one shard.
 #[derive(Debug, Default)]
 pub(super) struct Order {
@@ -80,6 +83,11 @@ impl Order {
         for queued in self.keys.values().flat_map(|key| &key.waiting) {
             cx.answer(queued.caller(), 0, Err(failure.clone()));
         }
+    }
+
+    fn remember_completed(&mut self, put: RequestId) {
+        self.completed.truncate(COMPLETED_MAX - 1);
+        self.completed.push_front(put);
     }
 
     fn grants_of(&mut self, partition: PartitionId) -> &mut Grants {
@@ -240,6 +248,7 @@ impl Coordinator {
             Turn::Claim { ticket, .. } => self.order.grants_of(partition).claimed_by(from, ticket),
             Turn::Grant { ticket, .. } => self.order.grants_of(partition).granted_by(view, from, ticket),
             Turn::Completed { row, put } => {
+                self.order.remember_completed(put);
                 if self.order.keys.get_mut(&row).is_some_and(|key| key.complete(put)) {
                     self.order.changed.push(row);
                 }

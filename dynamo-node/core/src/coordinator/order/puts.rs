@@ -16,9 +16,6 @@ use crate::message::{Body, Turn};
 use crate::row::Row;
 use crate::view::View;
 
-/// How many completed puts a shard remembers.
-const COMPLETED_MAX: usize = 1_024;
-
 /// The row of a put that takes turns with updates. Across sites that would cost a round trip, and without a majority its
 /// availability. A restored version ranks below concurrent writes anyway.
 pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, request: &Request) -> Option<Row> {
@@ -92,8 +89,7 @@ impl Coordinator {
                         cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: id }));
                     }
                 }
-                order.completed.truncate(COMPLETED_MAX - 1);
-                order.completed.push_front(id);
+                order.remember_completed(id);
             }
         }
         order.changed.push(row);

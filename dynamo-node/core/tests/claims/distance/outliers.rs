@@ -82,6 +82,22 @@ fn a_put_that_needs_the_slow_node_does_not_hold_up_its_key() {
 }
 
 #[test]
+fn a_coordinator_that_was_left_awaits_no_second_round() {
+    let (mut fixture, key) = cluster(2);
+    let mut request = Request::new(RequestId(9_999), fixture.now_ms, 5_000, put(&fixture, &key, "old", 2));
+    request.options.stamping = Stamping::At(fixture.now_ms * 1_000);
+    fixture.set_delay(800);
+    fixture.enqueue(1, Input::Client(CallId(9_999), request));
+    finish(&mut fixture, CallId(9_999)).0.unwrap();
+    fixture.set_delay(0);
+    // This outranks the copy that is still on its way to node 2.
+    fixture.put(1, &key, "1");
+    fixture.run_for_precisely(500);
+    let update = changed!(increment(&fixture); key: fixture.row(&key).key().clone());
+    assert!(timed(&mut fixture, 1, Verb::Update(update)).1 < 300);
+}
+
+#[test]
 fn a_forwarded_write_does_not_start_after_its_deadline() {
     let (mut fixture, key) = cluster(2);
     let update = changed!(increment(&fixture); key: fixture.row(&key).key().clone());
