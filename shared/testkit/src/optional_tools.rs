@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 /// What CI installs, and other common programs that a minimal system lacks.
 const PROGRAMS: &str = "bc bzip2 curl fish git haproxy ip jq lsof make man mandoc nc node npm openssl perl pgrep \
-    pkill prometheus promtool ps python python3 redis-benchmark redis-cli redis-server rsync ruby shellcheck socat \
+    pkill prometheus promtool ps python python3 redis-benchmark redis-cli redis-server rsync rubocop ruby shellcheck socat \
     ss strace unzip weed wget xxd xz zip zsh zstd";
 
 const PYTHON_PACKAGES: &str =
