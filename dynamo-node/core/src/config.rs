@@ -13,7 +13,7 @@ pub struct Config {
     /// How often the failure detector pings a peer that has been silent.
     ///
     /// Default 250: allows three lost pings before the peer becomes suspect. While the node serves requests, it pings
-    /// silent peers at its own site six times as often.
+    /// the peers at its own site six times as often.
     pub ping_interval_ms: u64,
     /// How long a peer may be silent before it is marked suspect and requests stop relying on it.
     ///
@@ -31,7 +31,7 @@ pub struct Config {
     ///
     /// Default 300: keep it above healthy tail latency and well below client timeouts. After twice this time, the put is
     /// resent to the nodes that have not responded. Requests fail over from a peer whose ping is unanswered for half of it,
-    /// plus four times the worst recent delay.
+    /// plus four times the other nodes' recent delays.
     pub reroute_after_ms: u64,
     /// How long a replica has to acknowledge a put before a hint is stored for it (hinted handoff). A value
     /// gets one more millisecond per 1,000 bytes.

@@ -307,9 +307,9 @@ pub struct Outlier {
     pub late_ms: u64,
     /// The time since it was last late.
     pub last_late_ms: u64,
-    /// Its longest recent delay.
+    /// Its longest delay in that time.
     pub delay_ms: u64,
-    /// The median of the same for the other nodes.
+    /// The median of the other nodes' longest recent delays at that moment.
     pub usual_ms: u64,
 }
 
