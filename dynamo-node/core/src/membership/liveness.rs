@@ -204,6 +204,10 @@ impl LivenessTable {
         true
     }
 
+    pub(super) fn silence_ms(&self, node: NodeId, now: Instant) -> u64 {
+        self.peers.get(&node).map_or(0, |peer| now.since_ms(peer.last_seen))
+    }
+
     pub(super) fn last_probes(&self) -> impl Iterator<Item = (Instant, NodeId)> + '_ {
         self.peers.iter().map(|(&node, peer)| (peer.last_probe, node))
     }

@@ -123,9 +123,13 @@ impl Members {
         } else {
             (interval_ms, cx.config.probes_max)
         };
-        self.schedule.next_round = now.plus_ms(round_ms.max(1));
+        // Where all nodes are slow, frequent probes would add to the load and detect nothing sooner.
+        let pause_ms = (2 * self.responses.usual_near_ms).min(cx.config.suspect_after_ms);
+        self.schedule.next_round = now.plus_ms(round_ms.max(pause_ms).min(interval_ms).max(1));
         let is_due = |&(last, node): &(Instant, NodeId)| {
-            now.since_ms(last) >= interval_ms || (!self.is_far(node) && self.is_responsive(node))
+            let is_watched = !self.is_far(node) && self.is_responsive(node);
+            let is_talking = self.liveness.silence_ms(node, now) < interval_ms;
+            now.since_ms(last) >= if is_watched && is_talking { pause_ms } else { interval_ms }
         };
         let mut due: Vec<_> = self.liveness.last_probes().filter(is_due).collect();
         due.sort_unstable();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shared::id::{Name, NodeId};
 
-use super::lateness::Delay;
+use super::lateness::{Delay, late_after_ms};
 use super::{Record, Responses};
 use crate::config::Config;
 use crate::context::Context;
@@ -76,6 +76,7 @@ impl Responses {
         let (now, me, (all, sites)) = (cx.now.monotonic, cx.me.node, self.groups(cx, subjects));
         let own_ms = self.peak_delay_ms(me);
         let (mut unresponsive, mut again, mut jitter_ms) = (Vec::new(), Instant(u64::MAX), own_ms);
+        self.usual_near_ms = own_ms;
         for subject in subjects {
             let Some(record) = self.records.get_mut(&subject.node) else { continue };
             let Some(site) = sites.get(&subject.site).filter(|_| subject.is_reachable) else {
@@ -103,6 +104,9 @@ impl Responses {
             let usual_ms =
                 usual(|group| &group.replies, peak_ms).filter(|_| subject.site.is_none()).unwrap_or(peak_ms);
             jitter_ms = jitter_ms.max(peak_ms.min(usual_ms));
+            if subject.site.is_none() {
+                self.usual_near_ms = self.usual_near_ms.max(peak_ms.min(usual_ms));
+            }
             let timeout_ms = failover_after_ms(cx.config, subject.round_trip_ms, usual_ms.max(own_ms));
             let was_overdue = record.is_overdue;
             record.is_overdue =
@@ -110,7 +114,7 @@ impl Responses {
             if record.is_overdue {
                 unresponsive.extend((!was_overdue).then_some(subject.node));
             } else if record.probes.oldest().is_some() {
-                let is_silent = silence_ms > Delay::LATE_MIN_MS;
+                let is_silent = silence_ms > late_after_ms(usual_ms.max(own_ms));
                 again = again.min(now.plus_ms(if is_silent { RECHECK_MS } else { timeout_ms.div_ceil(2) }));
             }
         }

@@ -28,12 +28,13 @@ pub(super) struct Delay {
     pub(super) is_disk: bool,
 }
 
-impl Delay {
-    /// No shorter delay is late.
-    pub(super) const LATE_MIN_MS: u64 = 20;
+pub(super) fn late_after_ms(usual_ms: u64) -> u64 {
+    20 + 3 * usual_ms
+}
 
+impl Delay {
     fn excess_ms(self) -> u64 {
-        self.ms.saturating_sub(Self::LATE_MIN_MS + 3 * self.usual_ms)
+        self.ms.saturating_sub(late_after_ms(self.usual_ms))
     }
 }
 

@@ -18,7 +18,7 @@ use shared::id::NodeId;
 use shared::wire::node::Outlier;
 
 pub(super) use self::judge::Subject;
-use self::lateness::{Delay, Lateness};
+use self::lateness::{Lateness, late_after_ms};
 use self::probes::{Probes, Series};
 use crate::time::Instant;
 
@@ -45,6 +45,8 @@ pub(crate) struct Responses {
     pub(super) resumed: Instant,
     usual_ms: u64,
     usual_disk_ms: u64,
+    /// Like `usual_ms`, without far peers.
+    pub(super) usual_near_ms: u64,
 }
 
 impl Responses {
@@ -115,13 +117,13 @@ impl Responses {
             (now.since_ms(sent).saturating_sub(round_trip_ms), false);
         let delay_ms = record.last_delay_ms.max(queue_ms);
         record.network.record(now, delay_ms);
-        Some(record.is_overdue || delay_ms > Delay::LATE_MIN_MS)
+        Some(record.is_overdue || delay_ms > late_after_ms(self.usual_near_ms))
     }
 
     /// Records the delay of a node's store. Returns whether a verdict may change.
     pub(super) fn on_disk_delay(&mut self, node: NodeId, now: Instant, delay_ms: u64) -> bool {
         self.records.entry(node).or_default().disk.record(now, delay_ms);
-        delay_ms > Delay::LATE_MIN_MS
+        delay_ms > late_after_ms(self.usual_disk_ms)
     }
 
     /// Records how late this node's own timer is.
