@@ -51,6 +51,7 @@ impl Request {
 /// Modifiers of a [`Request`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Options {
     /// How a put gets its last-writer-wins stamp.
     pub stamping: Stamping,

@@ -46,7 +46,7 @@ impl Node {
                 self.members.on_probe(&mut cx!(self, now, effects), from, sent_us, disk_ms);
             }
             Body::ProbeReply(reply) => {
-                self.members.on_probe_reply(&cx!(self, now, effects), from, Some(reply))
+                self.members.on_probe_reply(&cx!(self, now, effects), from, Some(reply));
             }
             Body::Machine(_) => {}
             Body::Bootstrap(message) => self.on_bootstrap(now, from, message, effects),

@@ -6,7 +6,7 @@ use super::*;
 fn cluster(zones: u64) -> (Fixture, String) {
     let mut fixture = Fixture::spread(16, 3, zones, 0);
     use_bucket(&mut fixture, ConflictPolicy::Lww, false);
-    let key = (0..).map(|number| format!("key-{number}")).find(|key| fixture.owners(key)[0] == 2).unwrap();
+    let key = (0..99).map(|number| format!("key-{number}")).find(|key| fixture.owners(key)[0] == 2).unwrap();
     fixture.enqueue(1, Input::RoundTrip(NodeId(2), 100));
     // The coarse steps of the setup count as jitter until then.
     assert_eq!(writes(&mut fixture, &key, 210).0, [true]);
