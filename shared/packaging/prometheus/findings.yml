@@ -234,7 +234,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="slow-replica",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A node responds much more slowly than the others, or its disk syncs are slow."
+          summary: "A node responds much more slowly than the others, keeps pausing, or its disk syncs are slow."
           runbook: dynamo-ctl explain slow-replica
       - alert: DynamoFailures
         expr: max by (cluster, node, severity) (dynamo_finding{code="failures",severity!="note",symptom="false"})
