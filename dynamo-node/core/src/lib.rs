@@ -67,7 +67,6 @@ mod membership;
 pub mod message;
 mod metadata;
 pub mod node;
-mod peak;
 mod pending;
 mod purge;
 mod query;

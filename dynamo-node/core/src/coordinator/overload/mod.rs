@@ -8,6 +8,7 @@
 //! | `queue` | holds the requests that wait for either |
 
 mod limiter;
+mod peak;
 mod queue;
 mod window;
 

@@ -2,8 +2,8 @@
 //!
 //! A link reports its backlog only once the values are queued, which is too late for writes that arrive together.
 
+use super::peak::Peak;
 use crate::context::Context;
-use crate::peak::Peak;
 use crate::time::Instant;
 use crate::view::View;
 

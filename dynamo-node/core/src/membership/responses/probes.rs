@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use crate::peak::Peak;
 use crate::time::Instant;
 
 const UNANSWERED_MAX: usize = 64;
@@ -10,27 +9,43 @@ const UNANSWERED_MAX: usize = 64;
 /// Longer delays would only make the comparison blind.
 const PEAK_MAX_MS: u64 = 1_000;
 
+/// A delay counts as a node's peak for a second or two, and for longer if it recurs in this many of the last seconds.
+/// One stall of a healthy node, as at its start, must not hide another node's fault for long.
+const RECURRENCES: usize = 3;
+const SECONDS: usize = 16;
+
 /// One kind of delay.
 #[derive(Debug, Default)]
 pub(super) struct Series {
     /// The longest that has not been judged.
     new_ms: u64,
-    peak: Peak,
+    /// The longest of each second, the current one first.
+    seconds: [u64; SECONDS],
+    second_began: Instant,
+    peak_ms: u64,
 }
 
 impl Series {
     pub(super) fn record(&mut self, now: Instant, delay_ms: u64) {
+        if now.since_ms(self.second_began) >= 1_000 {
+            let mut sorted = self.seconds;
+            sorted.sort_unstable();
+            self.peak_ms = self.seconds[0].max(sorted[SECONDS - RECURRENCES]);
+            self.seconds.rotate_right(1);
+            (self.seconds[0], self.second_began) = (0, now);
+        }
         self.new_ms = self.new_ms.max(delay_ms);
-        self.peak.record(now, delay_ms.min(PEAK_MAX_MS));
+        self.seconds[0] = self.seconds[0].max(delay_ms.min(PEAK_MAX_MS));
+        self.peak_ms = self.peak_ms.max(self.seconds[0]);
     }
 
     pub(super) fn take_new_ms(&mut self, now: Instant) -> u64 {
-        self.peak.record(now, 0);
+        self.record(now, 0);
         std::mem::take(&mut self.new_ms)
     }
 
     pub(super) fn peak_ms(&self) -> u64 {
-        self.peak.get()
+        self.peak_ms
     }
 }
 

@@ -72,6 +72,15 @@ fn a_node_that_can_only_send_delays_no_write() {
 }
 
 #[test]
+fn an_earlier_stall_of_the_healthy_nodes_does_not_hide_a_fault() {
+    let (mut fixture, key) = cluster(2);
+    fixture.now_ms += 300;
+    writes(&mut fixture, &key, 25);
+    fixture.stop(2);
+    assert!(writes(&mut fixture, &key, 10).1 < 300);
+}
+
+#[test]
 fn a_put_that_needs_the_slow_node_does_not_hold_up_its_key() {
     let (mut fixture, key) = cluster(2);
     fixture.set_delay(2_000);
