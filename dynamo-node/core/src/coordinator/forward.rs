@@ -303,8 +303,8 @@ impl Forward {
         // A request that has waited before has less time to spare.
         let options = self.request.options;
         let has_waited = options.has_failed_over || matches!(options.stamping, Stamping::Above(_));
-        let patience_ms = if has_waited { POLL_MS } else { cx.config.reroute_after_ms / 2 };
-        self.check_at = now.plus_ms((patience_ms + 2 * cx.farthest_ms).max(1)).min(self.next_at);
+        let timeout_ms = if has_waited { POLL_MS } else { cx.config.reroute_after_ms / 2 };
+        self.check_at = now.plus_ms((timeout_ms + 2 * cx.farthest_ms).max(1)).min(self.next_at);
         self.wait()
     }
 

@@ -74,7 +74,7 @@ impl Distances {
         Duration::from_millis(self.farthest_ms.load(Relaxed).into())
     }
 
-    /// Like [`Self::farthest`], but zero while all zones are equally near. A far node is then a fault, and earns no patience.
+    /// Like [`Self::farthest`], but zero while all zones are equally near. A far node is then a fault, and extends no timeout.
     pub(crate) fn between_sites(&self) -> Duration {
         if self.has_far_zone.load(Relaxed) { self.farthest() } else { Duration::ZERO }
     }
