@@ -299,7 +299,9 @@ fn load_shedding_preserves_throughput_at_double_capacity() {
 }
 
 fn as_gateway(call: CallId, mut request: shared::wire::rpc::Request, intake: Intake) -> Input {
-    request.timeout_ms = 5_000;
+    if matches!(intake, Intake::Single | Intake::Pipelined) {
+        request.timeout_ms = 5_000;
+    }
     Input::Request(call, request, intake)
 }
 
