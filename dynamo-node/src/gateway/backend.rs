@@ -44,6 +44,8 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 tokio::task_local! {
     /// The connection that a task serves. Its reads and writes are timed for that client.
     pub(super) static METER: Arc<Meter>;
+    /// The deadline that all requests of one command share, such as a read and the write that follows it.
+    pub(super) static DEADLINE: Instant;
 }
 
 /// State shared by all gateway connections.
@@ -243,7 +245,8 @@ impl Backend {
     async fn run(&self, request: Request) -> Result<Answer, Failure> {
         let (began, mut timing) = (Instant::now(), Timing::default());
         let operation = METER.try_with(|meter| Operation::begin(meter, &request.verb, began.into_std()));
-        let result = self.retry(request, began + TIMEOUT, &mut timing).await;
+        let deadline = DEADLINE.try_get().unwrap_or(began + TIMEOUT);
+        let result = self.retry(request, deadline, &mut timing).await;
         if let Ok(Some(operation)) = operation {
             operation.end(&result, timing);
         }

@@ -8,13 +8,14 @@ use shared::error::Outcome as Effect;
 use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::wire::update::{OPERATIONS_MAX, Operation};
+use tokio::time::Instant;
 
 use super::accounting::Running;
 use super::call::Call;
 use super::codec::{Error, Outcome};
 use super::database::Database;
 use super::route::Mode;
-use crate::gateway::backend::Bucket;
+use crate::gateway::backend::{Bucket, DEADLINE, TIMEOUT};
 use crate::gateway::memory::Job;
 
 pub(super) struct Task {
@@ -37,7 +38,9 @@ impl Work {
     async fn run(self) -> Outcome {
         match self {
             Self::Done(outcome) => outcome,
-            Self::Call(database, key, call) => database.call(&key, &call).boxed().await,
+            Self::Call(database, key, call) => {
+                DEADLINE.scope(Instant::now() + TIMEOUT, database.call(&key, &call).boxed()).await
+            }
             Self::Alone(outcome) => outcome.await,
         }
     }
