@@ -50,7 +50,9 @@ impl Burst {
         let arguments: Vec<&str> = line.split(' ').collect();
         let cluster = DevCluster::start(&locations.programs()?, directory.path(), &arguments).await?;
         let [_, redis] = cluster.gateways(1)?;
-        let (pool, values) = (Pool::open(redis, count as usize).await?, Values::new(kilobytes * 1000));
+        // A node closes all its connections after a long pause.
+        let connections = if self == Self::GatewayPauses { 0 } else { count as usize };
+        let (pool, values) = (Pool::open(redis, connections).await?, Values::new(kilobytes * 1000));
         let write = |number| pool.send(set(number, &values.get(number)));
 
         // Creates the bucket, opens the congestion windows, and lets the links drain.
