@@ -91,3 +91,12 @@ pub(crate) struct Observed {
     pub(crate) has_sent: bool,
     pub(crate) has_answered: bool,
 }
+
+impl Observed {
+    /// Sets [`Timing::merged_items`] for the responses to this input.
+    pub(crate) fn set_merged_items(&mut self, items: usize) {
+        if let Some(timing) = &mut self.so_far {
+            timing.merged_items = u32::try_from(items).unwrap_or(u32::MAX);
+        }
+    }
+}

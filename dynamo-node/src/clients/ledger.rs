@@ -9,16 +9,13 @@ use shared::wire::clients::{ClientId, Credential, Port, Traffic};
 use super::counts::Counts;
 use super::top::{Key, TRACKED_MAX, Top};
 use super::window::{Moment, Window};
-use super::{ErrorKey, Tally};
+use super::{ErrorKey, Tally, work};
 
 /// Credentials that get their own metrics.
 pub(super) const LABELS_MAX: usize = 128;
 
 /// After this long without traffic, a credential's metrics may be dropped for another's.
 const LABEL_IDLE_MS: u64 = 600_000;
-
-/// The number of bytes that weigh as much as one request when choosing which clients stay tracked.
-const BYTES_PER_REQUEST: u64 = 16 << 10;
 
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
@@ -69,11 +66,11 @@ impl Key for (ClientId, ErrorKey) {
 impl Ledger {
     /// Empties a tally into the totals.
     pub(super) fn take(&mut self, tally: &mut Tally, now: Moment) {
-        let (counts, id) = (std::mem::take(&mut tally.counts), &tally.id);
+        let (mut counts, id) = (std::mem::take(&mut tally.counts), &tally.id);
+        counts.traffic.work_us += work::of_traffic(&counts.traffic);
         let traffic = counts.traffic;
         tally.active_ms = now.wall_ms;
-        let weight = traffic.requests + (traffic.bytes_in + traffic.bytes_out) / BYTES_PER_REQUEST;
-        self.clients.add(id, &counts, weight, now);
+        self.clients.add(id, &counts, traffic.work_us, now);
         if let Credential::Token(name) = &id.credential {
             self.tokens_used.insert(name.clone(), now.wall_ms);
         }

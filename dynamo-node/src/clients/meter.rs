@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Instant;
 
 use bytes::Bytes;
 use shared::error::ErrorCode;
@@ -211,6 +212,15 @@ impl Meter {
         if tally.errors.len() >= ERRORS_MAX {
             self.clients.flush(tally, self.clients.now());
         }
+    }
+
+    /// Adds the duration of `compute`, which must not wait, to the client's work.
+    pub(crate) fn charge<T>(&self, compute: impl FnOnce() -> T) -> T {
+        let began = Instant::now();
+        let result = compute();
+        let us = u32::try_from(began.elapsed().as_micros()).unwrap_or(u32::MAX);
+        self.tally().counts.traffic.work_us += u64::from(us);
+        result
     }
 
     pub(crate) fn received(&self, bytes: usize) {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `meter` | the counters of one connection |
 //! | `operation` | times one read or write |
+//! | `work` | estimates what a request costs |
 //! | `ledger`, `top`, `window`, `counts` | the node's bounded totals |
 //! | `report`, `metrics` | the same for tools and for Prometheus |
 //! | `key_sample` | the clients of hot keys |
@@ -26,6 +27,7 @@ mod tests;
 mod tokens;
 mod top;
 mod window;
+mod work;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -12,7 +12,7 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::slowlog::{SlowRequest, Timing};
 
 use super::key_sample::{Sampled, is_sampled};
-use super::{ErrorKey, Meter};
+use super::{ErrorKey, Meter, work};
 use crate::clocks::wall;
 
 /// The slow log and the key sample truncate keys to this length.
@@ -99,6 +99,12 @@ impl Operation {
         let total_us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         let mut tally = self.meter.tally();
         tally.counts.traffic.bytes_out += bytes_out as u64;
+        tally.counts.traffic.work_us += match result {
+            Ok(Some(answer)) => work::of_operation(Ok(answer), self.value_bytes, timing),
+            Err((code, Some(_))) => work::of_operation(Err(code), self.value_bytes, timing),
+            // A script is charged for its Lua time, reads and writes as they happen.
+            Ok(None) | Err((_, None)) => 0,
+        };
         // A page of a scan is not held to the latency objective.
         if self.name != "scan" {
             tally.counts.time(self.bucket, total_us);

@@ -122,6 +122,9 @@ pub struct Traffic {
     pub bytes_in: u64,
     /// Bytes sent.
     pub bytes_out: u64,
+    /// The estimated CPU time on all nodes in microseconds, for comparing clients. Nodes before protocol 5 report 0.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub work_us: u64,
 }
 
 impl Traffic {
@@ -132,6 +135,7 @@ impl Traffic {
         self.rejected = self.rejected.saturating_add(other.rejected);
         self.bytes_in = self.bytes_in.saturating_add(other.bytes_in);
         self.bytes_out = self.bytes_out.saturating_add(other.bytes_out);
+        self.work_us = self.work_us.saturating_add(other.work_us);
     }
 }
 

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::clients::ClientId;
+use super::protocol::InfoSince;
 use crate::id::{Name, NodeId};
 
 /// What a coordinator waited for, along the path that completed the quorum.
@@ -18,6 +19,10 @@ pub struct Timing {
     pub replica: Option<NodeId>,
     /// The node that the request was forwarded to, if it was.
     pub forwarded_to: Option<NodeId>,
+    /// The rows and digests that replicas sent for a scan, or an update's share of its collection's entries.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<5>")]
+    pub merged_items: u32,
 }
 
 /// One slow read or write. It is logged by the node that the client is connected to.

@@ -17,6 +17,10 @@ use crate::units::micros_short;
 /// A client is a certificate or token at one address, over one protocol. Rates cover the last 5 to 10 seconds;
 /// errors and latency cover the last minute. Each key of a bulk request counts as a request. Each node tracks
 /// up to 256 of its busiest clients, and sums the rest by credential or as `other`. Exits 3 if some members do not respond.
+///
+/// WORK is a client's share of the last minute's work: an estimate of the CPU time that it cost all nodes. It counts reads, writes,
+/// bytes, the keys that listings read, the size of updated sets and maps, and the running time of scripts, but no waiting.
+/// Nodes before release 0.5 do not report it.
 #[derive(Debug, Args)]
 pub(super) struct ClientList {
     /// Only the clients of this node.
@@ -44,6 +48,7 @@ enum Order {
     Connections,
     Bytes,
     Latency,
+    Work,
 }
 
 impl Subcommand for ClientList {
@@ -51,6 +56,7 @@ impl Subcommand for ClientList {
     const EXITS: Exits = &[exit::CONNECT, &[Exit::Partly, Exit::Refused]];
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl client list",
+        "dynamo-ctl client list --sort work",
         "dynamo-ctl client list --by credential --sort errors -o wide",
         "dynamo-ctl client list --node node-1 --by address --sort connections",
     ];
@@ -73,7 +79,16 @@ impl Subcommand for ClientList {
         if groups.is_empty() {
             app.output.note("no client has connected since the nodes started");
         }
-        let rows = groups.into_iter().map(|(who, (stats, codes))| ClientRow::new(who, stats, codes));
+        let lacks_work = |client: &ClientStats| client.total.requests > 0 && client.total.work_us == 0;
+        if matches!(self.sort, Order::Work)
+            && reports.iter().flat_map(|report| &report.clients).any(lacks_work)
+        {
+            app.output.note("nodes before release 0.5 do not report work, so their clients rank too low");
+        }
+        let all_work_us =
+            groups.iter().map(|(_, (stats, _))| stats.recent.work_us).fold(0, u64::saturating_add);
+        let rows =
+            groups.into_iter().map(|(who, (stats, codes))| ClientRow::new(who, stats, codes, all_work_us));
         app.output.list("clients", Head { silent: reports.silent() }, rows.collect())?;
         reports.exit()
     }
@@ -96,6 +111,7 @@ impl ClientList {
             Order::Connections => stats.connections,
             Order::Bytes => stats.per_kilosecond.bytes_in.saturating_add(stats.per_kilosecond.bytes_out),
             Order::Latency => stats.latency.quantile_us(990_000).map_or(0, u64::from),
+            Order::Work => stats.recent.work_us,
         }
     }
 }
@@ -119,11 +135,14 @@ struct ClientRow {
     bytes_in: u64,
     bytes_out: u64,
     last_seen: Option<String>,
+    recent_work_us: Option<u64>,
+    work_share: Option<f64>,
 }
 
 impl ClientRow {
     #[expect(clippy::cast_precision_loss, reason = "rates are far below 2^52")]
-    fn new(who: Who, stats: ClientStats, codes: BTreeMap<String, u64>) -> Self {
+    fn new(who: Who, stats: ClientStats, codes: BTreeMap<String, u64>, all_work_us: u64) -> Self {
+        let recent_work_us = (stats.total.work_us > 0).then_some(stats.recent.work_us);
         Self {
             who,
             connections: stats.connections,
@@ -141,6 +160,8 @@ impl ClientRow {
             bytes_in: stats.total.bytes_in,
             bytes_out: stats.total.bytes_out,
             last_seen: (stats.last_ms > 0).then(|| format_timestamp(stats.last_ms)),
+            recent_work_us,
+            work_share: recent_work_us.map(|us| us as f64 / all_work_us.max(1) as f64),
         }
     }
 }
@@ -154,6 +175,7 @@ impl Item for ClientRow {
         Column::new("PROTOCOL", |row| or_dash(row.who.protocol)),
         Column::new("CONNS", |row| cell(row.connections)),
         Column::new("REQ/S", |row| cell(format!("{:.1}", row.requests_per_second))),
+        Column::new("WORK", |row| or_dash(row.work_share.map(|share| format!("{:.0}%", share * 100.0)))),
         Column::new("IN/S", |row| cell(format_bytes(row.bytes_in_per_second))),
         Column::new("OUT/S", |row| cell(format_bytes(row.bytes_out_per_second))),
         Column::wide("P50", |row| or_dash(row.p50_us.map(micros_short))),

@@ -114,6 +114,10 @@ impl Eval {
 
     /// Blocks while the script runs. An error leaves `draft` unchanged.
     pub(super) fn evaluate(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
+        self.database.caller.meter.charge(|| self.interpret(key, draft))
+    }
+
+    fn interpret(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
         let (mut changed, mut has_used_key) = (draft.clone(), false);
         self.replace_wanted(None);
         let reply = lua::run(

@@ -1,7 +1,7 @@
 //! SCRIPT, and where scripts are kept: in each node's cache, and in a bucket through which the nodes share them.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fmt, slice};
 
@@ -171,7 +171,11 @@ fn script_sha(source: &[u8]) -> Result<Bytes, Error> {
 
 async fn add(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -> Result<(), Error> {
     let (scripts, checked) = (&database.backend.scripts, source.clone());
-    scripts.workers.run(&credential(database), move |_| lua::check_syntax(&checked)).await??;
+    let meter = Arc::clone(&database.caller.meter);
+    scripts
+        .workers
+        .run(&credential(database), move |_| meter.charge(|| lua::check_syntax(&checked)))
+        .await??;
     scripts.cache().insert(sha, source);
     // The script works on this node without the shared copy, and the others answer NOSCRIPT.
     drop(share(database, sha, source, origin).await);

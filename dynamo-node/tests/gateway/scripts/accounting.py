@@ -104,8 +104,24 @@ status, headers, _ = http("GET", KEY, None, loader)
 same((status, 1 < int(headers["Retry-After"]) <= 301, other.get("k")), (429, True, b"loaded"))
 shell("dynamo-ctl token revoke loader --yes")
 
-# A command that walks a database pays for its keys, at a second each for FLUSHDB.
+# One listing that finds nothing, one script, or one addition to a large set is more work than twenty reads.
 other.mset(dict.fromkeys(range(600), "v"))
+other.sadd("crowd", *range(1000))
+workloads = {
+    "reader": [["GET", "k"]] * 20,
+    "lister": [["KEYS", "*absent"]],
+    "scripter": [["EVAL", "local n = 0 for i = 1, 300000 do n = n + i % 7 end", 0]],
+    "adder": [["SADD", "crowd", "one more"]],
+}
+for name, commands in workloads.items():
+    connection = redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=token(name)[0], db=1)
+    for command in commands:
+        connection.execute_command(*command)
+ranked = [row["client"].removeprefix("token:") for row in items("client list --sort work")]
+same(max(workloads, key=ranked.index), "reader")
+shell(" && ".join(f"dynamo-ctl token revoke {name} --yes" for name in workloads))
+
+# A command that walks a database pays for its keys, at a second each for FLUSHDB.
 sweeper_secret, sweeper = token("sweeper --rate 1")
 assert redis.Redis(port=port("redis", 1), retry=None, socket_timeout=50, password=sweeper_secret, db=1).flushdb()
 status, headers, _ = http("GET", KEY, None, sweeper)

@@ -75,6 +75,8 @@ pub(super) struct Scan {
     hints_until: Option<Token>,
     /// The members that some round has skipped.
     skipped: BTreeSet<NodeId>,
+    /// What the members have sent in all rounds. A page may be empty after many tombstones or partitions.
+    merged_items: usize,
     reader: Reader,
     began: Instant,
     round_began: Instant,
@@ -120,6 +122,7 @@ impl Scan {
             hints: Hints::new(),
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
             skipped: BTreeSet::new(),
+            merged_items: 0,
             page,
             reader: *reader,
             began: now,
@@ -142,7 +145,11 @@ impl Scan {
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> (OpId, Step) {
         let now = cx.now.monotonic;
         match event {
-            Event::Scanned { from, result: Ok(batch) } => self.round.on_response(from, Reply::Batch(batch)),
+            Event::Scanned { from, result: Ok(batch) } => {
+                self.merged_items +=
+                    batch.entries.len() + batch.summaries.len() + batch.partitions.len() + batch.leaves.len();
+                self.round.on_response(from, Reply::Batch(batch));
+            }
             Event::Scanned { from, result: Err(reason) } => {
                 self.round.on_response(from, Reply::Failed(store_failed(view, from, reason)));
             }
@@ -445,6 +452,7 @@ impl Scan {
     }
 
     fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
+        cx.timing.set_merged_items(self.merged_items);
         cx.answer(self.caller, view.state().version, result);
         Step::Done
     }

@@ -42,6 +42,8 @@ pub(in crate::coordinator) struct Converge {
     queue: VecDeque<Waiter>,
     /// Whether the store has applied the batch.
     is_applied: bool,
+    /// The size of the collection, which the batch rewrites once.
+    entries: usize,
     /// The timer of the current read or write.
     wake: Instant,
     /// The earliest deadline of any request.
@@ -60,7 +62,17 @@ impl Converge {
                 queue.push_back(waiter);
             }
         }
-        Self { row, settings, phase: Phase::Idle, batch, queue, is_applied: false, wake: deadline, deadline }
+        Self {
+            row,
+            settings,
+            phase: Phase::Idle,
+            batch,
+            queue,
+            is_applied: false,
+            entries: 0,
+            wake: deadline,
+            deadline,
+        }
     }
 
     pub(in crate::coordinator) fn row(&self) -> &Row {
@@ -194,6 +206,7 @@ impl Converge {
             return next;
         }
         let (read, failure) = get.into_read();
+        self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());
         match &failure {
             None => trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Read, || RoundStep::Majority),
             Some(failure) => self
@@ -269,6 +282,7 @@ impl Converge {
     }
 
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        cx.timing.set_merged_items(self.entries / self.batch.len().max(1));
         for mut waiter in self.batch.drain(..) {
             if let Some(evaluated) = waiter.applied.take() {
                 waiter.answer(cx, view, &self.row, evaluated);
