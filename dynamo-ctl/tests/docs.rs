@@ -1,4 +1,4 @@
-//! Every link, source path and test that the Markdown files name exists.
+//! Every link, source path, test and man page that the Markdown files name exists.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
@@ -81,6 +81,24 @@ fn broken_references_are_detected() {
         ["[a](no.md)", "[a](#no)", "[no_test](dynamo-ctl/tests/docs.rs)", "`shared/no`", "`no/lib.rs`"]
     {
         assert_eq!(broken_references(&readme, text, &files), [text.trim_matches('`')]);
+    }
+}
+
+#[test]
+fn every_spelling_of_a_command_has_a_man_page() {
+    let root = dynamo_ctl::cli::command();
+    for file in files().iter().filter(|file| file.extension() == Some("md".as_ref())) {
+        let text = fs::read_to_string(file).unwrap();
+        let prose = without_code_blocks(&text);
+        let lines = text.split("dynamo-ctl ").skip(1).filter_map(|rest| rest.split(['`', '\n']).next());
+        for line in lines.chain(prose.split('`').skip(1).step_by(2)) {
+            let (mut command, mut page) = (&root, "dynamo-ctl".to_owned());
+            for word in line.split_whitespace() {
+                let Some(child) = command.find_subcommand(word) else { break };
+                (command, page) = (child, format!("{page}-{word}"));
+            }
+            assert!(Path::new(&format!("{ROOT}/man/{page}.1")).exists(), "{}: `{line}`", file.display());
+        }
     }
 }
 

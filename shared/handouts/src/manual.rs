@@ -32,7 +32,7 @@ pub enum Section {
 }
 
 impl Manual<'_> {
-    /// A page for the program, and for each of its commands.
+    /// A page for the program, and for each of its commands and their aliases.
     pub fn pages(&self) -> Vec<Page> {
         let mut tree = self.command.clone().disable_help_subcommand(true);
         tree.build();
@@ -46,6 +46,10 @@ impl Manual<'_> {
         pages.push(self.page(command, &name, parent));
         for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
             self.pages_of(child, Some(&name), pages);
+            // These are copies, because `man -l` cannot follow a `.so` link.
+            for alias in child.get_visible_aliases() {
+                pages.push(self.page(child, &format!("{name}-{alias}"), Some(&name)));
+            }
         }
     }
 
@@ -63,8 +67,9 @@ impl Manual<'_> {
         if !aliases.is_empty() {
             roff.control("PP", []).text([roman("Aliases: "), bold(aliases.join(", "))]);
         }
-        let (explained, sections): (Vec<_>, Vec<_>) =
-            (self.sections)(name).into_iter().partition(|section| matches!(section, Section::Examples(_)));
+        let (explained, sections): (Vec<_>, Vec<_>) = (self.sections)(&name_of(command))
+            .into_iter()
+            .partition(|section| matches!(section, Section::Examples(_)));
         // Examples with descriptions replace those from the help.
         if explained.is_empty() {
             examples(&mut roff, command);
@@ -366,6 +371,13 @@ mod tests {
             assert!(page.contains(wanted), "no {wanted} in\n{page}");
         }
         assert!(page.find(".SH EXAMPLES") < page.find(".SH OPTIONS"), "{page}");
+    }
+
+    #[test]
+    fn an_alias_has_the_page_of_its_command() {
+        let [alias, command] = ["tool-add.1", "tool-join.1"].map(page);
+        assert!(alias.contains("tool\\-add \\- Let somebody in\n"), "{alias}");
+        assert_eq!(alias.split_once("SYNOPSIS").unwrap().1, command.split_once("SYNOPSIS").unwrap().1);
     }
 
     #[test]
