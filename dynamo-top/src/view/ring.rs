@@ -14,6 +14,8 @@ use crate::tui::theme::Role;
 use crate::tui::widget::strip::{Cell, Marks, Strip};
 use crate::tui::widget::table::{Cell as TableCell, Column};
 
+const FEW_RANGES: usize = 16;
+
 /// The shade of the median load.
 const MEDIAN_SHADE: f64 = 0.375;
 
@@ -85,7 +87,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let readout = match &ring.hottest {
         _ if is_focused => readout(canvas.model, ring.cursor.into()),
         Some(hot) => readout(canvas.model, usize::from(hot.range)),
-        None if notes.is_empty() && ring.mean_per_s.is_some() => "no hot ranges".to_owned(),
+        None if notes.is_empty() && ring.mean_per_s.is_some() => spread(&ring.ranges),
         None => notes.join("; "),
     };
     let strip = Strip {
@@ -116,6 +118,14 @@ fn legend(canvas: &Canvas<'_>, cells: &[Cell]) -> String {
         }
     }
     legend.join(", ")
+}
+
+/// Describes a ring without hot ranges. If nearly all are idle, the rest set the median and cannot exceed it.
+fn spread(ranges: &[RangeCell]) -> String {
+    match ranges.iter().filter(|range| range.ops_per_s > Some(0.0)).count() {
+        busy @ 1..=FEW_RANGES => format!("all load is on {busy} of {} ranges", ranges.len()),
+        _ => "no hot ranges".to_owned(),
+    }
 }
 
 /// The `dynamo-ctl` arguments for the selected range, or for its hottest key if known.

@@ -22,6 +22,13 @@ fn every_hot_range_is_counted_and_can_be_opened() {
 }
 
 #[test]
+fn load_on_a_single_range_is_not_called_even() {
+    let mut app = fixture::empty();
+    play_with(&mut app, 0..10, |sample| sample.ranges.truncate(1));
+    assert_shows(&press(&mut app, ""), &["all load is on 1 of 256 ranges"]);
+}
+
+#[test]
 fn a_range_with_many_partitions_scrolls() {
     let (mut app, mut map) = (fixture::until(10), fixture::map());
     (map.version, map.partitions) = (8, Partitions::new(4_096).unwrap());
