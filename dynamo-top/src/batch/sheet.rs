@@ -122,7 +122,7 @@ fn nodes(model: &Model) -> Sheet {
     Sheet { columns, rows: rows.into_iter().map(|row| node(row).map(|(_, value)| value).into()).collect() }
 }
 
-fn node(row: &NodeRow) -> [(&'static str, Value); 23] {
+fn node(row: &NodeRow) -> [(&'static str, Value); 24] {
     [
         ("node", text_cell(row.name.clone())),
         ("st", text_cell(row.state.clone())),
@@ -147,6 +147,7 @@ fn node(row: &NodeRow) -> [(&'static str, Value); 23] {
         ("cpu", Value::Share(row.cpu_share)),
         ("disk_read_bytes_per_s", Value::Count(row.disk_read_bytes_per_s)),
         ("disk_write_bytes_per_s", Value::Count(row.disk_write_bytes_per_s)),
+        ("served_per_s", Value::Rate(row.served_per_s)),
     ]
 }
 

@@ -1,9 +1,11 @@
 //! Load and errors by client, summed over all nodes.
 
 use serde::Serialize;
-use shared::wire::clients::{ClientErrors, ClientStats};
+use shared::wire::clients::ClientStats;
 
+use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
+use crate::state::reports::ClientSummary;
 
 /// The cluster's clients.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -43,6 +45,8 @@ pub struct ClientRow {
     pub bucket: Option<String>,
     /// The errors of the last minute, most frequent first.
     pub errors: Vec<ErrorCount>,
+    /// Its share of all clients' estimated CPU time in the last minute. Nodes before release 0.5 report none.
+    pub work_share: Option<f64>,
 }
 
 /// How often a client got one error.
@@ -61,13 +65,13 @@ impl Clients {
     /// `None` if no node had reported any.
     pub fn of(scene: &Scene<'_>) -> Option<Self> {
         let (at_ms, summary) = scene.app.state.reports.clients.at(scene.reported_ms, &scene.app.state.latest);
-        let rows = summary.clients.iter().map(|client| row(client, &summary.errors)).collect();
+        let rows = summary.clients.iter().map(|client| row(client, &summary)).collect();
         (summary.nodes > 0).then_some(Self { at_ms, nodes: summary.nodes, rows, omitted: summary.omitted })
     }
 }
 
-fn row(client: &ClientStats, errors: &[ClientErrors]) -> ClientRow {
-    let errors = errors.iter().filter(|errors| errors.client == client.id).map(|errors| ErrorCount {
+fn row(client: &ClientStats, summary: &ClientSummary) -> ClientRow {
+    let errors = summary.errors.iter().filter(|errors| errors.client == client.id).map(|errors| ErrorCount {
         code: errors.code.clone(),
         command: errors.command.clone(),
         bucket: errors.bucket.as_ref().map(ToString::to_string),
@@ -85,5 +89,6 @@ fn row(client: &ClientStats, errors: &[ClientErrors]) -> ClientRow {
         p99_us: client.latency.quantile_us(990_000).map(u64::from),
         bucket: client.bucket.as_ref().map(ToString::to_string),
         errors: errors.collect(),
+        work_share: (client.total.work_us > 0).then(|| share(client.recent.work_us, summary.work_us.max(1))),
     }
 }

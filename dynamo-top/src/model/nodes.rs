@@ -58,6 +58,8 @@ pub struct NodeRow {
     /// Its share of replica responses, on the scale of `owned_share`. A higher value means above-average
     /// load.
     pub load_share: Option<f64>,
+    /// Its replica responses per second, to which `load_share` is proportional.
+    pub served_per_s: Option<f64>,
     /// The share of partitions that its weight entitles it to.
     pub target_share: Option<f64>,
     pub partitions_owned: Option<u32>,
@@ -268,6 +270,7 @@ impl NodeRow {
         let replicas_per_partition = replicas.zip(partitions).map(|(replicas, all)| share(replicas, all));
         self.load_share =
             work.load_share(node).zip(replicas_per_partition).map(|(load, replicas)| load * replicas);
+        self.served_per_s = work.answers.get(&node).copied().or(sample.map(|_| 0.0));
         self.decides_share = work.decides_share(node);
         self.hinted =
             (!scene.moment.samples.is_empty()).then(|| work.hinted.get(&node).copied().unwrap_or(0));

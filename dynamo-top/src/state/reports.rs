@@ -37,6 +37,8 @@ pub struct ClientSummary {
     pub nodes: usize,
     /// The top clients, busiest first.
     pub clients: Vec<ClientStats>,
+    /// The recent work of all clients, including the omitted ones.
+    pub work_us: u64,
     /// How many others there are.
     pub omitted: usize,
     /// The most frequent recent errors.
@@ -173,9 +175,10 @@ impl Summary for ClientSummary {
     fn of(latest: &Collector) -> Self {
         let reports = || latest.polled().filter_map(|(_, source)| source.clients());
         let mut clients = merge_clients(reports());
+        let work_us = clients.iter().map(|client| client.recent.work_us).fold(0, u64::saturating_add);
         let mut rest = clients.split_off(CLIENTS_KEPT.min(clients.len()));
-        let measures: [fn(&ClientStats) -> u64; 2] =
-            [|client| client.recent.errors, |client| client.connections];
+        let measures: [fn(&ClientStats) -> u64; 3] =
+            [|client| client.recent.work_us, |client| client.recent.errors, |client| client.connections];
         for measure in measures {
             rest.sort_by_key(|client| Reverse(measure(client)));
             let count = rest.partition_point(|client| measure(client) > 0);
@@ -183,7 +186,7 @@ impl Summary for ClientSummary {
         }
         let errors = merge_errors(reports()).into_iter().filter(|errors| errors.recent > 0);
         let errors = errors.take(CLIENTS_KEPT).collect();
-        Self { nodes: reports().count(), clients, omitted: rest.len(), errors }
+        Self { nodes: reports().count(), clients, work_us, omitted: rest.len(), errors }
     }
 }
 

@@ -14,8 +14,8 @@ const BUCKETS: [(&str, Column); 7] = [
     ("bucket", Column::text("BUCKET", 12, 64)),
     ("keys", Column::numeric("KEYS", 6)),
     ("bytes", Column::numeric("BYTES", 6)),
-    ("quota_keys", Column::numeric("MAX KEYS", 9).drop_order(3)),
-    ("quota_bytes", Column::numeric("MAX BYTES", 10).drop_order(3)),
+    ("quota_keys", Column::numeric("MAX-KEYS", 9).drop_order(3)),
+    ("quota_bytes", Column::numeric("MAX-BYTES", 10).drop_order(3)),
     ("quota_used", Column::numeric("QUOTA%", 7).drop_order(2)),
     ("state", Column::text("STATE", 10, 10).drop_order(2)),
 ];

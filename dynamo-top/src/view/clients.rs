@@ -9,18 +9,19 @@ use crate::model::clients::{ClientRow, ErrorCount};
 use crate::text;
 use crate::tui::widget::table::Column;
 
-const COLUMNS: [(&str, Column); 11] = [
+const COLUMNS: [(&str, Column); 12] = [
     ("client", Column::text("CLIENT", 18, 48)),
     ("address", Column::text("ADDRESS", 15, 39).drop_order(2)),
     ("protocol", Column::text("PROTO", 5, 5).drop_order(3)),
     ("connections", Column::numeric("CONNS", 5).drop_order(2)),
     ("requests_per_s", Column::numeric("req/s", 5)),
     ("errors_per_s", Column::numeric("err/s", 5)),
-    ("bytes_in_per_s", Column::numeric("in B/s", 6).drop_order(4)),
-    ("bytes_out_per_s", Column::numeric("out B/s", 7).drop_order(4)),
+    ("bytes_in_per_s", Column::numeric("in-B/s", 6).drop_order(4)),
+    ("bytes_out_per_s", Column::numeric("out-B/s", 7).drop_order(4)),
     ("p99_us", Column::numeric("p99", 4).drop_order(2)),
-    ("error", Column::text("TOP ERROR", 15, 40).drop_order(5)),
+    ("error", Column::text("TOP-ERROR", 15, 40).drop_order(5)),
     ("bucket", Column::text("BUCKET", 10, 32).drop_order(6)),
+    ("work", Column::numeric("WORK%", 5)),
 ];
 
 /// The clients pane.
@@ -51,6 +52,7 @@ fn row(client: &ClientRow) -> Row {
         Value::Us(client.p99_us),
         Value::optional(client.errors.first().map(label).as_deref()),
         Value::optional(client.bucket.as_deref()),
+        Value::Share(client.work_share),
     ];
     let detail = |error: &ErrorCount| {
         let bucket = error.bucket.as_ref().map(|bucket| format!(" in bucket {bucket}")).unwrap_or_default();

@@ -22,14 +22,14 @@ const KEYS: [(&str, Column); 6] = [
     ("siblings", Column::numeric("SIBLINGS", 8)),
     ("bytes", Column::numeric("BYTES", 5).drop_order(4)),
     ("age_ms", Column::numeric("AGE", 7).drop_order(2)),
-    ("cause", Column::text("LIKELY CAUSE", 19, 19).drop_order(3)),
+    ("cause", Column::text("LIKELY-CAUSE", 19, 19).drop_order(3)),
     ("key", Column::text("KEY", 16, 300)),
 ];
 
 const VERSIONS: [(&str, Column); 5] = [
     ("age_ms", Column::numeric("AGE", 7)),
-    ("coordinator", Column::text("WRITTEN VIA", 11, 24).drop_order(3)),
-    ("replicas", Column::text("STORED ON", 20, 60).drop_order(4)),
+    ("coordinator", Column::text("WRITTEN-VIA", 11, 24).drop_order(3)),
+    ("replicas", Column::text("STORED-ON", 20, 60).drop_order(4)),
     ("bytes", Column::numeric("BYTES", 5).drop_order(2)),
     ("value", Column::text("VALUE", 16, 300)),
 ];

@@ -13,12 +13,12 @@ pub(super) const GLOSSARY: [&str; 11] = [
     "           catch-up: first repair since startup is running",
     "OWN%       share of partitions with a replica on the node",
     "STORED     size of its records in bytes",
-    "LOAD       its share of replica responses",
-    "op/s, p99  requests that it coordinates; latency in ms",
-    "WAITED ON  share of quorums completed by its response",
+    "served/s   its responses as a replica, which LOAD draws",
+    "coord/s    requests that it coordinates; their p99 in ms",
+    "WAITED-ON  share of quorums completed by its response",
     "CPU%       100 is one core",
-    "DISK FREE  bytes used by its store, and still available",
-    "R/s, W/s   bytes that it reads from and writes to disk",
+    "DISK-USED  bytes used by its store; FREE: still available",
+    "DISK-R/s   bytes that it reads from disk; W/s: writes",
     "...        no data",
 ];
 

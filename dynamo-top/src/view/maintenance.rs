@@ -12,7 +12,7 @@ use crate::tui::theme::Role;
 use crate::tui::widget::table::{Cell, Column};
 
 const HINTS: [Column; 4] = [
-    Column::text("STORED ON", 8, 16),
+    Column::text("STORED-ON", 8, 16),
     Column::text("TARGET", 8, 16),
     Column::numeric("HINTS", 6),
     Column::numeric("AGE", 8),
@@ -23,7 +23,7 @@ const REPAIR: [Column; 5] = [
     Column::numeric("CHECKED", 7),
     Column::numeric("OWNED", 5),
     Column::numeric("DIFFERED", 8).drop_order(2),
-    Column::numeric("LAST ROUND", 10).drop_order(3),
+    Column::numeric("LAST-ROUND", 10).drop_order(3),
 ];
 
 /// The hints that pass the filter.

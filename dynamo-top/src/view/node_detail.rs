@@ -12,7 +12,7 @@ use crate::tui::widget::table::Column;
 const COLUMNS: [(&str, Column); 7] = [
     ("node", Column::text("FROM", 12, 32).drop_order(4)),
     ("peer", Column::text("TO", 12, 32)),
-    ("rtt_us", Column::numeric("RTT ms", 7)),
+    ("rtt_us", Column::numeric("RTT-ms", 7)),
     ("loss", Column::numeric("LOSS%", 6)),
     ("mtu", Column::numeric("MTU", 5)),
     ("outages", Column::numeric("OUTAGES/h", 10).drop_order(3)),

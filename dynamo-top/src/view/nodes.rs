@@ -24,10 +24,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let selected = selected(canvas.model, canvas.ui);
     let detail_height = if area.height >= 16 && selected.is_some() { 5 } else { 0 };
     let (upper, lower) = split(area, area.height - detail_height);
-    // The nodes keep at least half of the rows.
-    let reserved = rows(canvas.model.nodes.rows.len() + 2).min(upper.height / 2);
-    let upper = super::zones::section(canvas, upper, reserved);
     let (table, spare) = split(upper, rows(canvas.model.nodes.rows.len().max(1) + 2));
+    let spare = super::zones::section(canvas, spare, 0);
     section(canvas, table);
     let spare = overview::clients_and_buckets(canvas, spare);
     if spare.height > rows(GLOSSARY.len()) {
@@ -94,30 +92,9 @@ pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
 }
 
 /// Fits the text columns to their contents, and decides which columns a narrow screen drops.
-fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 23] {
+fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 24] {
     let mut columns = NODE_COLUMNS;
-    let [
-        name,
-        state,
-        _,
-        _,
-        load,
-        _,
-        _,
-        _,
-        _,
-        _,
-        failures,
-        ..,
-        cpu,
-        memory,
-        disk,
-        free,
-        read,
-        write,
-        zone,
-        uptime,
-    ] = &mut columns;
+    let [name, state, .., cpu, memory, disk, free, read, write, zone, uptime] = &mut columns;
     let fit = |column: &mut Column, text: fn(&NodeRow) -> String| {
         // Names and addresses often differ only at the end, so they are truncated only to keep the state.
         let longest = rows.iter().map(|row| width(&text(row))).max().unwrap_or(0);
@@ -128,11 +105,9 @@ fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 2
     fit(state, NodeRow::state_label);
     fit(zone, |row| row.zone.clone().unwrap_or_default());
     if canvas.ui.pane == Pane::Nodes {
-        // The overview prioritizes load columns, and the full-screen pane prioritizes resources.
-        [&mut *cpu, memory, disk, free, &mut *read, &mut *write]
-            .into_iter()
-            .for_each(|column| column.drop_order = 1);
-        (failures.drop_order, uptime.drop_order, load.drop_order) = (2, 2, 5);
+        // After the load, the overview prioritizes latency, and the full-screen pane resources.
+        [&mut *cpu, memory, disk, free].into_iter().for_each(|column| column.drop_order = 1);
+        [&mut *read, &mut *write, uptime].into_iter().for_each(|column| column.drop_order = 2);
     }
     if rows.iter().all(|row| row.cpu_share.is_none()) {
         // Releases before 0.4 do not report these.
@@ -177,6 +152,7 @@ fn cells(row: &NodeRow, full: f64) -> Vec<Cell> {
         number(Value::Share(row.owned_share)),
         counted(row.stored_bytes),
         bullet,
+        rate(row.served_per_s),
         rate(row.ops_per_s),
         number(Value::Us(row.write_p99_us)),
         number(Value::Us(row.read_p99_us)),
@@ -229,9 +205,11 @@ fn draw_selected(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
             text::count(row.conflicts),
         ),
         format!(
-            " hints: {} stored here, {} pending for this node",
+            " hints: {} here, {} pending for it  disk: {}B/s read, {}B/s written",
             text::count(row.hints),
             text::count(row.hinted),
+            text::count(row.disk_read_bytes_per_s),
+            text::count(row.disk_write_bytes_per_s),
         ),
         format!(
             " {} get/s  {} put/s{}  put p99 {}{}  sched delay {}  {}",

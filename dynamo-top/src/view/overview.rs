@@ -76,7 +76,7 @@ fn draw_two_columns(canvas: &mut Canvas<'_>, area: Rect) {
 /// Divides the rows among the bands of the two-column layout, top to bottom.
 fn heights(model: &Model, total: u16) -> [u16; 7] {
     let nodes = table_height(model.nodes.rows.len().max(1)).min(total / 2);
-    let links = table_height(model.topology.links.len().min(6));
+    let links = table_height(zones::notable_links(&model.topology).len().min(6));
     let acks = rows(model.writes.ranks.len() + model.nodes.rows.len() + 2).clamp(5, 10);
     let (usage, events) = (clients_and_buckets_height(model), table_height(model.events.len()));
     // Each pass grows the bands to these heights while rows remain.

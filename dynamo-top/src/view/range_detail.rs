@@ -16,8 +16,8 @@ const COLUMNS: [(&str, Column); 5] = [
     ("partition", Column::numeric("PARTITION", 9).drop_order(0)),
     ("owners", Column::text("OWNERS (PRIMARY FIRST)", 22, 120)),
     ("state", Column::text("STATE", 16, 16).drop_order(1)),
-    ("next_owners", Column::text("MOVING TO", 20, 120).drop_order(2)),
-    ("hottest_key", Column::text("HOTTEST KEY", 11, 60).drop_order(3)),
+    ("next_owners", Column::text("MOVING-TO", 20, 120).drop_order(2)),
+    ("hottest_key", Column::text("HOTTEST-KEY", 11, 60).drop_order(3)),
 ];
 
 /// The partitions of the range.

@@ -1,4 +1,6 @@
-//! Draws the tab bar, which lists each pane and its key.
+//! Draws the tab bar, which lists each pane and its key. A narrow bar shows the page with the current pane.
+
+use std::ops::Range;
 
 use ratatui::layout::Rect;
 
@@ -9,13 +11,10 @@ use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::paint::{put, width};
 
-/// Below this width, more names are abbreviated.
-const SHORT_NAMES: u16 = 89;
+/// Stands for the tabs that do not fit, and opens the nearest.
+const MORE: &str = "more";
 
-/// The minimum width for unabbreviated names.
-const FULL_NAMES: u16 = 112;
-
-/// The minimum width for a space between key and name.
+/// The minimum width for two spaces between tabs.
 const SPACED: u16 = 140;
 
 /// Whether the screen has space for the tab bar.
@@ -24,41 +23,37 @@ pub fn fits(area: Rect) -> bool {
 }
 
 pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
-    let gap = if area.width >= SPACED { " " } else { "" };
-    let mut x = 0;
-    for pane in Pane::TABS {
+    let (gap, current) = (if area.width >= SPACED { 2 } else { 1 }, canvas.ui.pane.tab());
+    let tabs = Pane::TABS.map(|pane| {
         let chords = keymap.chords(Context::Pane(canvas.ui.pane), Action::Show(pane));
-        let key = chords.first().map_or(":".to_owned(), |chord| chord.short(canvas.skin.glyphs));
-        let name = if area.width >= FULL_NAMES { pane.name() } else { abbreviation(pane, area.width) };
-        // A key that is a letter of the name replaces that letter.
-        let (before, after) =
-            name.split_once(&key.to_lowercase()).filter(|_| gap.is_empty()).unwrap_or(("", name));
-        let (key_role, name_role) = if canvas.ui.pane.tab() == pane {
-            (Role::Selected, Role::Selected)
-        } else {
-            (Role::Accent, Role::Dim)
-        };
+        let key = chords.first().map(|chord| chord.short(canvas.skin.glyphs));
+        (pane, key.unwrap_or_default() + ":")
+    });
+    let widths = tabs.each_ref().map(|(pane, key)| width(key) + width(pane.name()));
+    let shown =
+        page(&widths, Pane::TABS.iter().position(|pane| *pane == current).unwrap_or(0), gap, area.width);
+    let mut x = 0;
+    for (at, (pane, key)) in tabs.iter().enumerate().take(shown.end + 1).skip(shown.start.saturating_sub(1)) {
+        let (key, name) = if shown.contains(&at) { (key.as_str(), pane.name()) } else { (MORE, "") };
+        let roles = if *pane == current { [Role::Selected; 2] } else { [Role::Accent, Role::Dim] };
         let start = x;
-        for (text, role) in [(before, name_role), (&key, key_role), (gap, name_role), (after, name_role)] {
+        for (text, role) in [key, name].into_iter().zip(roles) {
             x = put(canvas.buf, area, (x, 0), text, canvas.skin.style(role));
         }
-        canvas
-            .hits
-            .add(Rect { x: area.x + start, width: x - start, ..area }, Target::Key(Action::Show(pane)));
-        x += 1 + width(gap);
+        let place = Rect { x: area.x + start, width: x.saturating_sub(start), ..area };
+        canvas.hits.add(place, Target::Key(Action::Show(*pane)));
+        x += gap;
     }
 }
 
-fn abbreviation(pane: Pane, width: u16) -> &'static str {
-    match pane {
-        Pane::Overview => "all",
-        Pane::Latency => "lat",
-        Pane::Maintenance => "maint",
-        Pane::Findings => "find",
-        Pane::Slowlog => "slow",
-        Pane::Matrix if width < SHORT_NAMES => "mtx",
-        Pane::Events if width < SHORT_NAMES => "log",
-        Pane::Conflicts if width < SHORT_NAMES => "confl",
-        _ => pane.name(),
-    }
+/// The first tabs if `current` is among them, and otherwise it with as many later and then earlier tabs as fit.
+fn page(widths: &[u16], current: usize, gap: u16, available: u16) -> Range<usize> {
+    let fits = |tabs: Range<usize>| {
+        let markers = u16::from(tabs.start > 0) + u16::from(tabs.end < widths.len());
+        let used: u16 = widths.get(tabs).into_iter().flatten().map(|tab| tab + gap).sum();
+        used + markers * (width(MORE) + gap) - gap <= available
+    };
+    let end_from = |start| (current + 1..=widths.len()).rfind(|&end| fits(start..end));
+    let end = end_from(0).or_else(|| end_from(current)).unwrap_or(current + 1);
+    (0..current).find(|&start| fits(start..end)).unwrap_or(current)..end
 }

@@ -2,6 +2,7 @@
 
 use dynamo_client::zones::{LinkState, Topology, Zone, ZoneLink};
 use ratatui::layout::Rect;
+use shared::wire::rpc::FAR_RTT_US;
 
 use super::canvas::{Canvas, rows, split};
 use super::listing::{Listing, Row};
@@ -14,13 +15,13 @@ const COLUMNS: [(&str, Column); 11] = [
     ("from", Column::text("FROM", 10, 24)),
     ("to", Column::text("TO", 10, 24)),
     ("link", Column::text("LINK", 7, 7)),
-    ("rtt_us", Column::numeric("RTT ms", 7)),
-    ("base_rtt_us", Column::numeric("MIN RTT", 7).drop_order(4)),
-    ("sent_bytes_per_s", Column::numeric("SENT B/s", 8).drop_order(2)),
+    ("rtt_us", Column::numeric("RTT-ms", 7)),
+    ("base_rtt_us", Column::numeric("MIN-RTT", 7).drop_order(4)),
+    ("sent_bytes_per_s", Column::numeric("SENT-B/s", 8).drop_order(2)),
     ("hints", Column::numeric("HINTS", 6)),
     ("hints_age_ms", Column::numeric("OLDEST", 7).drop_order(3)),
     ("catch_up", Column::numeric("CATCH-UP", 8).drop_order(3)),
-    ("queue_us", Column::numeric("QUEUE ms", 8).drop_order(2)),
+    ("queue_us", Column::numeric("QUEUE-ms", 8).drop_order(2)),
     ("loss", Column::numeric("LOSS", 5).drop_order(2)),
 ];
 
@@ -41,10 +42,21 @@ pub fn listing(model: &Model) -> Listing {
     listing
 }
 
-/// Draws the links at the bottom of an area, if they fit below `reserved` rows. Returns the rest.
+/// The links that deserve space in other panes: all but the healthy ones within a site.
+pub fn notable_links(topology: &Topology) -> Vec<&ZoneLink> {
+    let mut links = topology.links_by_urgency();
+    links.retain(|link| {
+        let is_behind = link.hints > 0 || link.catch_up_partitions > 0;
+        link.state != LinkState::Up || is_behind || link.base_rtt_us >= Some(FAR_RTT_US)
+    });
+    links
+}
+
+/// Draws the notable links at the bottom of an area, if they fit below `reserved` rows. Returns the rest.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, reserved: u16) -> Rect {
-    let links = canvas.model.topology.links.len();
-    let height = (rows(links.min(SECTION_LINKS)) + HEADER_ROWS).min(area.height.saturating_sub(reserved));
+    let (links, notable) = (canvas.model.topology.links.len(), notable_links(&canvas.model.topology));
+    let height =
+        (rows(notable.len().min(SECTION_LINKS)) + HEADER_ROWS).min(area.height.saturating_sub(reserved));
     if height <= HEADER_ROWS {
         return area;
     }
@@ -52,7 +64,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect, reserved: u16) -> Rect {
     let shown = usize::from(height - HEADER_ROWS);
     let more = if shown < links { format!("{} more in :zones", links - shown) } else { ":zones".to_owned() };
     let mut listing = listing(canvas.model);
-    listing.rows.truncate(shown);
+    listing.rows = notable.into_iter().take(shown).map(row).collect();
     let table = canvas.title(section, Pane::Zones, listing.title, &listing.description, &more);
     listing.draw_rows(canvas, table);
     rest

@@ -32,7 +32,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "nodes",
-                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. WAITED ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean; dynamo-ctl rebalance reduces it.",
+                "State, ownership, load, request rates, latency, hints, CPU, memory, disk space and disk I/O of each node, with down nodes first. Rates and percentiles cover five seconds. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. The load bar draws served/s, the responses that the node gives as a replica; a get or put takes up to N, and an update of a counter, set or map up to 2N. Listings and the votes on conditional writes are not counted. coord/s and the percentiles cover the requests that it coordinates. WAITED-ON (decides in batch output) is the share of quorums that its response completed. CPU% is 100 for one core; it and disk I/O need nodes of release 0.4 or later. Load skew is the highest rate of replica responses divided by the mean; dynamo-ctl rebalance reduces it.",
             ),
             (
                 "latency",
@@ -58,7 +58,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "clients",
-                "Connections, requests, errors, bytes and latency by credential, address and protocol, and the recent errors of the selected client. This pane and those below need nodes of release 0.3 or later.",
+                "Connections, requests, errors, bytes and latency by credential, address and protocol, and the recent errors of the selected client. WORK% is its share of the estimated CPU time of the last minute, including listings and scripts, as in dynamo-ctl client list. This pane and those below need nodes of release 0.3 or later.",
             ),
             (
                 "buckets",
@@ -71,6 +71,10 @@ const SECTIONS: &[Section] = &[
             (
                 "node-detail",
                 "Disk, memory, file descriptors, connections, uptime and compaction backlog of the selected node (or of all), and round-trip time, packet loss and MTU for each peer.",
+            ),
+            (
+                "zones",
+                "Round-trip time, traffic and replication backlog of each link between zones. The overview and the nodes pane use spare rows for links that are down, behind or between sites.",
             ),
             (
                 "largest-keys",

@@ -47,9 +47,29 @@ fn a_large_screen_has_every_column_and_lists_clients_and_buckets() {
         }
     }
     assert_shows(
-        &press(&mut app, "3"),
-        &["CPU% MEM DISK FREE DISK R/s DISK W/s", "124 60M 41M 1.0G 12k 3.4M"],
+        &press(&mut app, "3j"),
+        &["CPU% MEM DISK-USED DISK-FREE", "124 60M 41M 1.0G", "12kB/s read, 3.4MB/s written"],
     );
+}
+
+#[test]
+fn each_heading_of_the_node_table_is_one_word() {
+    assert!(NODE_COLUMNS.iter().all(|column| !column.title.contains(' ')));
+}
+
+#[test]
+fn tabs_are_whole_words_and_include_the_current_pane() {
+    let mut app = until(1);
+    for (pane, width) in Pane::TABS.into_iter().flat_map(|pane| [79, 80, 120, 140].map(|width| (pane, width)))
+    {
+        app.ui.pane = pane;
+        let screen = screen_of(&app, width, 24);
+        let bar = screen.lines().nth(22).unwrap();
+        let tabs = bar.split_whitespace().filter(|tab| *tab != "more");
+        let shown: Vec<_> = tabs.map(|tab| Pane::named(&tab[2..]).expect(bar)).collect();
+        assert!(shown.contains(&pane), "{bar}");
+        assert_eq!(bar.contains("more"), shown != Pane::TABS, "{bar}");
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod conflicts;
 mod labels;
+mod load;
 mod outliers;
 mod ranges;
 mod reports;
@@ -145,7 +146,7 @@ fn help_overlay_opens_and_closes() {
     act(&mut app, &[Action::Help]);
     assert!(screen_of(&app, 80, 24).contains("Toggle help"), "{}", screen_of(&app, 80, 24));
     let whole = screen_of(&app, 80, 100);
-    assert!(whole.contains("WAITED ON") && whole.contains("● no quorum"), "{whole}");
+    assert!(whole.contains("WAITED-ON") && whole.contains("● no quorum"), "{whole}");
     act(&mut app, &[Action::Back]);
     assert_eq!(screen_of(&app, 80, 24), before);
 }

@@ -205,6 +205,22 @@ fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
 }
 
 #[test]
+fn a_client_with_few_but_costly_requests_ranks_first_by_work() {
+    let (mut app, mut report) = (busy(), ClientsReport::default());
+    for n in 1..=201 {
+        let mut client = client(Credential::Token, &format!("app-{n}"), n);
+        client.recent.work_us = if n == 1 { 600_000 } else { 1_000 };
+        client.total = client.recent;
+        report.clients.push(client);
+    }
+    replay(&mut app, &Response::new(START_MS + 20_100, address(1), Ok(vec![Report::Clients(report)])));
+    press(&mut app, "C");
+    let screen = (0..12).map(|_| press(&mut app, "s")).find(|screen| screen.contains("▼WORK%")).unwrap();
+    let first = screen.lines().find(|line| line.starts_with('▶')).unwrap();
+    assert!(first.contains("token:app-1 ") && first.ends_with("75.0"), "{screen}");
+}
+
+#[test]
 fn old_and_silent_nodes_have_no_reports() {
     let mut app = busy();
     let old = press(&mut app, "3jj\n");

@@ -3,6 +3,7 @@
 /// A column definition. Widths are in terminal cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Column {
+    /// Its words are joined by hyphens, because a single space separates columns.
     pub title: &'static str,
     pub width_min: u16,
     pub width_max: u16,
