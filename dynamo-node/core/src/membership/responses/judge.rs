@@ -13,6 +13,10 @@ use crate::time::Instant;
 /// How often a silent peer is judged, until it is unresponsive.
 const RECHECK_MS: u64 = 15;
 
+/// A peer whose every reply takes this long is compared with the others' latest replies. Their peaks would hide it when
+/// they are short of CPU.
+const STEADY_MS: u64 = 100;
+
 /// A member to judge, which may be this node.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::membership) struct Subject<'a> {
@@ -50,6 +54,8 @@ struct Group {
     replies: Peaks,
     /// Includes probes that are still unanswered, so that a delay which reaches all peers at once has no outlier.
     waits: Peaks,
+    /// Like `waits`, with the latest reply instead of the peak.
+    latest: Peaks,
     /// Without idle stores, which would make any working one look slow.
     disks: Peaks,
 }
@@ -94,8 +100,12 @@ impl Responses {
             let network = usual(|group| &group.waits, peak_ms.max(silence_ms))
                 .filter(|_| subject.node != me)
                 .map(|usual_ms| Delay { ms, usual_ms: usual_ms.max(own_ms), is_disk: false });
+            let ms = record.shortest.ms().saturating_sub(subject.round_trip_ms);
+            let steady = (site.latest.median_without(record.last_delay_ms.max(silence_ms)))
+                .filter(|_| ms >= STEADY_MS)
+                .map(|usual_ms| Delay { ms, usual_ms, is_disk: false });
             if !flaw!(cx.config, ignores_outliers) {
-                record.lateness.judge(now, [network.unwrap_or_default(), disk]);
+                record.lateness.judge(now, [disk, steady.unwrap_or_default(), network.unwrap_or_default()]);
             }
             if subject.node == me {
                 continue;
@@ -135,7 +145,9 @@ impl Responses {
                 if subject.node != cx.me.node {
                     let peak_ms = record.network.peak_ms();
                     group.replies.add(peak_ms);
-                    group.waits.add(peak_ms.max(record.silence_ms(subject, cx.now.monotonic, self.resumed)));
+                    let silence_ms = record.silence_ms(subject, cx.now.monotonic, self.resumed);
+                    group.waits.add(peak_ms.max(silence_ms));
+                    group.latest.add(record.last_delay_ms.max(silence_ms));
                 }
                 if record.disk.peak_ms() > 0 {
                     group.disks.add(record.disk.peak_ms());

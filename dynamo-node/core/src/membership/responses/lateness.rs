@@ -23,7 +23,7 @@ const PERSISTENT_MS: u64 = 1_000;
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Delay {
     pub(super) ms: u64,
-    /// The median of the other nodes' peaks.
+    /// The median of the other nodes' delays.
     pub(super) usual_ms: u64,
     pub(super) is_disk: bool,
 }
@@ -70,11 +70,11 @@ impl Lateness {
             .is_some_and(|episode| self.judged < self.lagging_until || episode.late_ms >= PERSISTENT_MS)
     }
 
-    /// Counts the worse of two current delays.
-    pub(super) fn judge(&mut self, now: Instant, [network, disk]: [Delay; 2]) {
+    /// Counts the worst of the current delays.
+    pub(super) fn judge(&mut self, now: Instant, delays: [Delay; 3]) {
         let elapsed_us = now.0.saturating_sub(std::mem::replace(&mut self.judged, now).0);
         self.level_us = self.level_us.saturating_sub(elapsed_us / LEAK);
-        let delay = if disk.excess_ms() > network.excess_ms() { disk } else { network };
+        let delay = delays.into_iter().max_by_key(|delay| delay.excess_ms()).unwrap_or_default();
         if delay.excess_ms() > 0 {
             self.count(now, delay);
         }

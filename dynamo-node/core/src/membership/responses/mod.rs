@@ -19,7 +19,7 @@ use shared::wire::node::Outlier;
 
 pub(super) use self::judge::Subject;
 use self::lateness::{Lateness, late_after_ms};
-use self::probes::{Probes, Series};
+use self::probes::{Minimum, Probes, Series};
 use crate::time::Instant;
 
 /// The measurements of one node, and the verdicts on it.
@@ -31,6 +31,7 @@ struct Record {
     /// The age of its oldest store operation. A hung disk completes nothing that could be timed.
     disk: Series,
     last_delay_ms: u64,
+    shortest: Minimum,
     lateness: Lateness,
     is_overdue: bool,
     /// Whether it has not answered since its connection closed.
@@ -117,6 +118,7 @@ impl Responses {
             (now.since_ms(sent).saturating_sub(round_trip_ms), false);
         let delay_ms = record.last_delay_ms.max(queue_ms);
         record.network.record(now, delay_ms);
+        record.shortest.record(now, record.last_delay_ms);
         Some(record.is_overdue || delay_ms > late_after_ms(self.usual_near_ms))
     }
 

@@ -49,6 +49,27 @@ impl Series {
     }
 }
 
+/// The shortest delay of the last second or two. A shortage of CPU delays only some replies, and a slow link all of them.
+#[derive(Debug, Default)]
+pub(super) struct Minimum {
+    current_ms: u64,
+    previous_ms: u64,
+    second_began: Instant,
+}
+
+impl Minimum {
+    pub(super) fn record(&mut self, now: Instant, delay_ms: u64) {
+        if now.since_ms(self.second_began) >= 1_000 {
+            *self = Self { current_ms: delay_ms, previous_ms: self.current_ms, second_began: now };
+        }
+        self.current_ms = self.current_ms.min(delay_ms);
+    }
+
+    pub(super) fn ms(&self) -> u64 {
+        self.current_ms.min(self.previous_ms)
+    }
+}
+
 /// When the unanswered probes were sent.
 #[derive(Debug, Default)]
 pub(super) struct Probes(VecDeque<Instant>);

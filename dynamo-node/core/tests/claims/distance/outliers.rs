@@ -81,6 +81,21 @@ fn an_earlier_stall_of_the_healthy_nodes_does_not_hide_a_fault() {
 }
 
 #[test]
+fn recurring_stalls_of_the_healthy_nodes_do_not_hide_a_slow_link() {
+    let (mut fixture, key) = cluster(2);
+    for delay_ms in [0, 200] {
+        assert!(outliers(&mut fixture, 1).is_empty());
+        fixture.set_delay(delay_ms);
+        for _ in 0..10 {
+            fixture.now_ms += 200;
+            writes(&mut fixture, &key, 2);
+        }
+    }
+    assert_eq!(outliers(&mut fixture, 1), [2]);
+    assert_eq!(writes(&mut fixture, &key, 3).0, [false]);
+}
+
+#[test]
 fn a_put_that_needs_the_slow_node_does_not_hold_up_its_key() {
     let (mut fixture, key) = cluster(2);
     fixture.set_delay(2_000);
