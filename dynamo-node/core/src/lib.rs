@@ -77,6 +77,7 @@ mod replica;
 mod retire;
 pub mod ring;
 pub mod row;
+pub mod small;
 pub mod state;
 pub mod store;
 mod tally;

@@ -1,11 +1,10 @@
 //! Counts responses towards a quorum, which is reached, still possible or impossible.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shared::id::NodeId;
 use smallvec::SmallVec;
 
 use crate::ring::Nodes;
+use crate::small::{NodeMap, NodeSet};
 
 /// The state of a quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,13 +22,13 @@ pub(crate) enum Verdict {
 #[derive(Debug, Clone)]
 pub(crate) struct Tally {
     needed: u8,
-    awaited: BTreeSet<NodeId>,
-    counted: BTreeSet<NodeId>,
+    awaited: NodeSet,
+    counted: NodeSet,
 }
 
 impl Tally {
     pub(crate) fn new(needed: u8) -> Self {
-        Self { needed, awaited: BTreeSet::default(), counted: BTreeSet::default() }
+        Self { needed, awaited: NodeSet::default(), counted: NodeSet::default() }
     }
 
     /// Expects a response from a node, unless it has already counted.
@@ -93,14 +92,14 @@ impl Tally {
 struct OwnerTally {
     needed: u8,
     /// Maps each awaited node to the owner that it represents.
-    awaited: BTreeMap<NodeId, NodeId>,
+    awaited: NodeMap<NodeId>,
     /// Owners that have responded, directly or through a fallback.
-    counted: BTreeSet<NodeId>,
+    counted: NodeSet,
 }
 
 impl OwnerTally {
     fn new(needed: u8) -> Self {
-        Self { needed, awaited: BTreeMap::default(), counted: BTreeSet::default() }
+        Self { needed, awaited: NodeMap::default(), counted: NodeSet::default() }
     }
 
     fn await_node(&mut self, node: NodeId, owner: NodeId) {

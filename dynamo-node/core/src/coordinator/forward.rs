@@ -4,8 +4,6 @@
 //! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest,
 //! unless the put takes turns with updates (rule P19).
 
-use std::collections::BTreeSet;
-
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::client;
@@ -24,6 +22,7 @@ use crate::ids::OpId;
 use crate::message::{Body, Turn, transfer_ms};
 use crate::ring::preference::PreferenceList;
 use crate::row::Row;
+use crate::small::NodeSet;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -34,7 +33,7 @@ pub(super) struct Forward {
     request: Request,
     /// The untried coordinators, in reverse order of preference.
     candidates: Vec<NodeId>,
-    asked: BTreeSet<NodeId>,
+    asked: NodeSet,
     current: Option<NodeId>,
     /// Whether an earlier attempt may have taken effect.
     may_be_applied: bool,
@@ -94,7 +93,7 @@ impl Forward {
             caller: Some(caller),
             request: request.clone(),
             candidates,
-            asked: BTreeSet::new(),
+            asked: NodeSet::default(),
             current: None,
             may_be_applied: false,
             last_failure: None,

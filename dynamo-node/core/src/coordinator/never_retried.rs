@@ -3,9 +3,9 @@
 //! The client must confirm that it sent the put once and got the response, and this node must have
 //! coordinated it without forwarding. If either is unknown the id is kept, which is always safe.
 
-use std::collections::BTreeSet;
-
 use shared::id::RequestId;
+
+use crate::small::SmallSet;
 
 /// The table size per shard. A collision overwrites the older put.
 const SLOTS: usize = 1 << 16;
@@ -36,7 +36,7 @@ impl NeverRetried {
     }
 
     /// The given requests that meet both conditions.
-    pub(super) fn among(&self, requests: &BTreeSet<RequestId>) -> Vec<RequestId> {
+    pub(super) fn among(&self, requests: &SmallSet<RequestId, 1>) -> Vec<RequestId> {
         let is_never_retried = |request: &RequestId| {
             request.0 < SENT_ONCE && self.0.get(slot_of(*request)) == Some(&(request.0 | SENT_ONCE))
         };

@@ -1,8 +1,6 @@
 //! Tracks a write's targets, acknowledgements and quorum, over two replica lists while the partition moves
 //! (rule P14).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::frame::Traffic;
@@ -12,6 +10,7 @@ use super::settings::Settings;
 use crate::busy::Busy;
 use crate::context::Context;
 use crate::ring::preference::{PreferenceList, Target};
+use crate::small::{NodeMap, NodeSet};
 use crate::state::ClusterState;
 use crate::state::quorums::Quorums;
 use crate::tally::{Tallies, Verdict};
@@ -57,15 +56,15 @@ pub(super) struct Spread {
     pub(super) list: PreferenceList,
     tallies: Tallies,
     /// The nodes that were sent the record. A fallback maps to the owner that it covers.
-    asked: BTreeMap<NodeId, Option<NodeId>>,
+    asked: NodeMap<Option<NodeId>>,
     /// The nodes that have acknowledged, and the owner that each counts for.
-    confirmed: BTreeMap<NodeId, NodeId>,
+    confirmed: NodeMap<NodeId>,
     /// Owners that have the write or a hint for it.
-    covered: BTreeSet<NodeId>,
+    covered: NodeSet,
     /// Nodes to retry after a placement or epoch mismatch.
-    misplaced: BTreeSet<NodeId>,
+    misplaced: NodeSet,
     /// Nodes that rejected the write or became unreachable.
-    refused: BTreeSet<NodeId>,
+    refused: NodeSet,
     /// Owners behind a full link. They get a hint, and the record only if the quorum comes to need them.
     skipped: Vec<NodeId>,
 }
@@ -136,11 +135,11 @@ impl Spread {
             tallies,
             options,
             list,
-            asked: BTreeMap::default(),
-            confirmed: BTreeMap::default(),
-            covered: BTreeSet::default(),
-            misplaced: BTreeSet::default(),
-            refused: BTreeSet::default(),
+            asked: NodeMap::default(),
+            confirmed: NodeMap::default(),
+            covered: NodeSet::default(),
+            misplaced: NodeSet::default(),
+            refused: NodeSet::default(),
             skipped: Vec::new(),
         }
     }
@@ -254,7 +253,7 @@ impl Spread {
 
     /// The number of owners for which only a fallback has acknowledged.
     pub(super) fn fallbacks(&self) -> usize {
-        let mut owners = BTreeSet::default();
+        let mut owners = NodeSet::default();
         self.confirmed
             .values()
             .filter(|&&owner| !self.confirmed.contains_key(&owner) && owners.insert(owner))

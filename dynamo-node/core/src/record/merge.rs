@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
 
-use super::{Content, Record, Sibling};
+use super::{Content, Record, Sibling, Siblings};
 use crate::version::{Dot, VectorClock};
 
 /// Counts of what a write or merge discarded, for metrics.
@@ -118,6 +118,6 @@ impl Sibling {
 }
 
 /// Whether a local dot survives a merge with this clock and these siblings.
-fn survives(dot: Dot, clock: &VectorClock, siblings: &BTreeMap<Dot, Sibling>) -> bool {
+fn survives(dot: Dot, clock: &VectorClock, siblings: &Siblings) -> bool {
     siblings.contains_key(&dot) || !clock.contains(dot)
 }

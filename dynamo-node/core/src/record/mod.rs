@@ -16,7 +16,6 @@ mod summary;
 mod typed;
 mod votes;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -27,6 +26,7 @@ use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::DemandSince;
 
+use crate::small::SmallMap;
 use crate::time::Timestamp;
 use crate::version::context::CausalContext;
 use crate::version::{Actor, Dot, Stamp, VectorClock};
@@ -103,6 +103,8 @@ impl Sibling {
     }
 }
 
+pub type Siblings = SmallMap<Dot, Sibling, 1>;
+
 /// A replica's state for one key.
 ///
 /// Invariants: every sibling's dot is in the clock. At most one sibling was written under last-writer-wins.
@@ -112,7 +114,7 @@ pub struct Record {
     /// The writes that this record has seen.
     pub clock: VectorClock,
     /// The versions that no write seen here has replaced.
-    pub siblings: BTreeMap<Dot, Sibling>,
+    pub siblings: Siblings,
     /// The ids of replaced writes, for recognising their late duplicates.
     pub superseded: Superseded,
     /// The greatest last-writer-wins version that a write has seen and replaced. Versions at or below it are

@@ -73,7 +73,7 @@ impl Record {
 
     pub(super) fn remove_siblings(&mut self, is_removed: impl Fn(&Sibling) -> bool) {
         let generation = self.superseded.next_generation();
-        for (dot, sibling) in self.siblings.extract_if(.., |_, sibling| is_removed(sibling)) {
+        for (&dot, sibling) in self.siblings.iter().filter(|(_, sibling)| is_removed(sibling)) {
             // Only a plain write can have a duplicate under another dot (rule P3).
             if dot.actor != Actor::CONSENSUS {
                 self.superseded.insert(sibling.request, generation);
@@ -84,6 +84,7 @@ impl Record {
                 self.lww_floor = self.lww_floor.max(Some((sibling.stamp, dot)));
             }
         }
+        self.siblings.retain(|_, sibling| !is_removed(sibling));
         self.superseded.bound();
     }
 }

@@ -58,7 +58,7 @@ fn a_never_retried_write_can_be_replaced_by_request_id_alone() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
     record.mint(write(1, CausalContext::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let before = record.clone();
-    let past = CausalContext { requests: [RequestId(1)].into(), ..CausalContext::default() };
+    let past = CausalContext { requests: [RequestId(1)].into_iter().collect(), ..CausalContext::default() };
     let replacing = Write { never_retried: vec![RequestId(1)], ..write(2, past, "eggs") };
     record.mint(replacing, &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&before, &record)), ["\"eggs\""]);

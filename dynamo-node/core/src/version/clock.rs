@@ -2,11 +2,10 @@
 //!
 //! As in the paper, each entry has the time of its last write. That is used for pruning, never for causality.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::{Actor, Dot};
+use crate::small::SmallMap;
 use crate::time::Timestamp;
 
 /// The causal order of two clocks.
@@ -28,7 +27,7 @@ pub enum Order {
 /// Strictly this is a version vector, since it counts updates of one key and not events of a process. The
 /// name follows the paper.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct VectorClock(BTreeMap<Actor, Entry>);
+pub struct VectorClock(SmallMap<Actor, Entry, 2>);
 
 /// An actor's highest counter, and the time of that write. A dot has only one time, so entries order by their
 /// counters.

@@ -3,8 +3,6 @@
 //! A context is bound to its key by a MAC under a secret that only nodes have. A forged clock could otherwise
 //! drop live values.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 use shared::context::{Context, NotAContext};
 use shared::id::RequestId;
@@ -13,6 +11,7 @@ use shared::wire::protocol::{decode_plain, with_plain};
 
 use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};
+use crate::small::SmallSet;
 
 /// The MAC key for contexts: 256 random bits, generated at bootstrap.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,7 +40,7 @@ pub struct CausalContext {
     pub stamp: Option<Stamp>,
     /// The request ids of the siblings read. The next coordinator may not hold those siblings, but must still
     /// record their ids to drop late duplicates (rule P3).
-    pub requests: BTreeSet<RequestId>,
+    pub requests: SmallSet<RequestId, 1>,
     /// The ids of the writes that those siblings replaced, for the same reason.
     pub superseded: Superseded,
     /// The last-writer-wins version read, which is replaced by its stamp instead of by the clock.
@@ -70,9 +69,7 @@ pub enum InvalidContext {
 /// Encodes and signs a context for one key. Fails only if its clock is too large.
 pub fn seal(secret: &Secret, token: Token, mut past: CausalContext) -> Result<Context, NotAContext> {
     // Keep the greatest ids, as a record does (`Superseded::bound`).
-    while past.requests.len() > REQUESTS_MAX {
-        past.requests.pop_first();
-    }
+    past.requests.keep_last(REQUESTS_MAX);
     let sealed = Sealed { format: FORMAT, token, past };
     Context::new(with_plain(&sealed, |bytes| [bytes, &mac(secret, bytes)].concat()))
 }
@@ -116,7 +113,7 @@ mod tests {
         CausalContext {
             clock: [Dot { actor: Actor(5), counter: 3 }].into_iter().collect(),
             stamp: Some(Stamp::default()),
-            requests: [RequestId(4)].into(),
+            requests: [RequestId(4)].into_iter().collect(),
             superseded: Superseded::default(),
             lww: None,
         }

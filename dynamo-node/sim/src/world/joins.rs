@@ -14,6 +14,7 @@ use crate::event::Alarm;
 const SAMPLES: usize = 3;
 
 /// What a lane operation is about to do to a typed record.
+#[expect(clippy::large_enum_variant, reason = "boxing would slow the common variant")]
 pub(super) enum Pending {
     /// The store must end up with this join.
     Merge(Record),

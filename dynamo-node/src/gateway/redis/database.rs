@@ -226,9 +226,7 @@ impl Database {
         let mut past =
             before.and_then(|context| open(&metadata.secret, token, context).ok()).unwrap_or_default();
         // This gateway's request ids increase. The last few are enough for a lagging replica.
-        while past.requests.len() >= 16 {
-            past.requests.pop_first();
-        }
+        past.requests.keep_last(15);
         past.requests.insert(id);
         seal(&metadata.secret, token, past).ok()
     }
