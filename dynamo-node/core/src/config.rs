@@ -75,7 +75,8 @@ pub struct Config {
     /// Default 10.
     pub overload_after_ms: u64,
     /// How long a get waits before it queries all remaining replicas (hedged read). A get reads the local
-    /// store first, so that replicas with the same record need not send the value.
+    /// store first, so that replicas with the same record need not send the value. While all nodes are slow,
+    /// it waits up to five times as long.
     ///
     /// Default 10: keep it above the read latency of a healthy disk.
     pub hedge_after_ms: u64,
@@ -83,7 +84,7 @@ pub struct Config {
     /// queried if a response is late, differs or does not count towards the quorum, and for one get in
     /// sixteen.
     ///
-    /// Default 2,000: at lower rates, read repair on every get is worth more than the work saved.
+    /// Default 50: at lower rates, read repair on every get is worth more than the work saved.
     pub lean_from_gets_per_second: u64,
     /// Minimum percentage of time for background work on this node while requests miss the latency objective.
     /// The cluster's maximum still applies.
@@ -168,7 +169,7 @@ impl Default for Config {
             operations_max: 16_384,
             overload_after_ms: 10,
             hedge_after_ms: 10,
-            lean_from_gets_per_second: 2_000,
+            lean_from_gets_per_second: 50,
             background_percent_min: 1,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,

@@ -143,7 +143,7 @@ impl Setup {
             _ => Protocol::NEWEST,
         };
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
-        self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 2_000]);
+        self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 50]);
         self
     }
 

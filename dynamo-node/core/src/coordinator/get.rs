@@ -5,8 +5,8 @@ mod digests;
 mod for_update;
 mod hedge_targets;
 mod repair;
+mod responses;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::error::Failure;
@@ -16,21 +16,24 @@ use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use self::digests::Digests;
+use self::hedge_targets::hedge_after_ms;
+use self::responses::{ReadResponse, is_found};
 use super::reading::{Reader, get_response};
 use super::resend::ResendTimer;
 use super::settings::{Overrides, Settings};
 use super::stopwatch::Stopwatch;
-use super::trace::{TraceLog, TracedRead};
+use super::trace::TraceLog;
 use super::{Event, RequestParams, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
-use crate::message::{Body, Held, ReadValidity};
+use crate::message::{Body, Held};
 use crate::pending::Pending;
 use crate::record::{Record, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::store::{Found, Outcome, StoreFailure, StoreQuery};
+use crate::small::{NodeMap, NodeSet};
+use crate::store::{Found, Outcome, StoreQuery};
 use crate::tally::{Tally, Verdict};
 use crate::time::Instant;
 use crate::view::View;
@@ -63,11 +66,11 @@ pub(super) struct Get {
     /// How many responses did not count towards R (rule P7).
     uncompared: u8,
     /// The hash of each responding replica's record. `None`: not found.
-    answers: BTreeMap<NodeId, Option<RecordHash>>,
+    answers: NodeMap<Option<RecordHash>>,
     /// Owners that failed to read the row.
-    unreadable: BTreeSet<NodeId>,
+    unreadable: NodeSet,
     /// Owners without data loss that have responded, with or without a record.
-    intact_owners: BTreeSet<NodeId>,
+    intact_owners: NodeSet,
     /// The hash of the local record, once it is part of `merged`.
     known: Option<RecordHash>,
     /// Its Merkle leaf, if the record came from disk.
@@ -82,7 +85,7 @@ pub(super) struct Get {
     stopwatch: Stopwatch,
     log: TraceLog,
     /// The nodes that reported a placement mismatch, and when to retry them.
-    misplaced: BTreeSet<NodeId>,
+    misplaced: NodeSet,
     retry_at: Option<Instant>,
     /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
@@ -135,14 +138,14 @@ impl Get {
             settings,
             others: Targets::new(),
             hedge_targets: Targets::new(),
-            hedge_targets_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
+            hedge_targets_at: cx.now.monotonic.plus_ms(hedge_after_ms(cx, view)),
             is_hedged: false,
             fast_replica: None,
             tally,
             uncompared: 0,
-            answers: BTreeMap::default(),
-            unreadable: BTreeSet::default(),
-            intact_owners: BTreeSet::default(),
+            answers: NodeMap::default(),
+            unreadable: NodeSet::default(),
+            intact_owners: NodeSet::default(),
             known: None,
             known_leaf: None,
             digests: Digests::default(),
@@ -151,7 +154,7 @@ impl Get {
             newest_epoch: 0,
             stopwatch,
             log,
-            misplaced: BTreeSet::default(),
+            misplaced: NodeSet::default(),
             retry_at: None,
             hedge_at: None,
             resend: ResendTimer::new(deadline, 0),
@@ -196,7 +199,7 @@ impl Get {
         self.others.retain(|target| target.node != me);
         self.resend =
             ResendTimer::new(cx.now.monotonic, cx.config.forward_after_ms + self.measured_delay_ms(view));
-        self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
+        self.hedge_at = Some(cx.now.monotonic.plus_ms(hedge_after_ms(cx, view)));
         if let Some(own) = own {
             self.log.asked(cx.now, me, own.fallback_for);
             let query = StoreQuery::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
@@ -377,116 +380,6 @@ impl Get {
         if self.caller.is_some() { Step::Restart } else { Step::Done }
     }
 
-    /// A local read error is never treated as "not found" (invariant C4).
-    fn local_read_failed(&mut self, cx: &mut Context<'_>, failure: &StoreFailure) {
-        if matches!(failure, StoreFailure::Corrupt(_)) {
-            self.unreadable.insert(cx.me.node);
-        }
-        self.log.failed(cx.now, cx.me.node, failure);
-        self.tally.discount(cx.me.node);
-    }
-
-    /// Handles a replica's response. One that is more than one purge epoch behind another comes from a
-    /// restored store, and is ignored (rule P9).
-    ///
-    /// Returns true if this exposes a response that was already merged, so that the read must restart.
-    fn on_response(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        from: NodeId,
-        response: ReadResponse,
-    ) -> bool {
-        let ReadResponse { held, hash, validity, purge_epoch } = response;
-        if held == Held::Unreadable {
-            self.answered(cx, view, from, &held, hash, validity);
-            return false;
-        }
-        let least = self.purge_epoch.unwrap_or(purge_epoch);
-        self.newest_epoch = self.newest_epoch.max(purge_epoch);
-        if purge_epoch + 1 < self.newest_epoch {
-            cx.counters.outdated_records += 1;
-            self.tally.discount(from);
-            self.uncompared += 1;
-            let traced_read =
-                TracedRead { held: &held, validity, same: false, counts: false, is_outdated: true };
-            self.log.answered(cx.now, view, from, &traced_read);
-            return false;
-        }
-        self.purge_epoch = Some(least.min(purge_epoch));
-        self.answered(cx, view, from, &held, hash, validity);
-        least + 1 < self.newest_epoch
-    }
-
-    fn answered(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        from: NodeId,
-        held: &Held,
-        hash: Option<RecordHash>,
-        validity: ReadValidity,
-    ) {
-        let hash = match held {
-            Held::Record(record) => hash.or_else(|| Some(record.hash())),
-            Held::Same => self.known,
-            Held::Digest(hash) => Some(*hash),
-            Held::Nothing | Held::Unreadable => None,
-        };
-        if let Held::Record(record) = held {
-            self.merge(record);
-        }
-        let is_readable = *held != Held::Unreadable;
-        let counts = is_readable && self.may_count(is_found(held), validity);
-        if is_readable {
-            self.answers.insert(from, hash);
-        } else {
-            self.unreadable.insert(from);
-        }
-        if is_readable && matches!(validity, ReadValidity::CaughtUp | ReadValidity::CatchingUp) {
-            self.intact_owners.insert(from);
-        }
-        let same = is_readable && self.answers.get(&cx.me.node) == Some(&hash);
-        let traced_read = TracedRead { held, validity, same, counts, is_outdated: false };
-        self.log.answered(cx.now, view, from, &traced_read);
-        if counts {
-            // Rank the fastest remote replica even if R is 1.
-            let is_early = self.tally.reached() < self.tally.needed().max(2);
-            self.fast_replica =
-                Some(from).filter(|_| is_early && self.hedge_targets.is_empty() && from != cx.me.node);
-            self.tally.count(from);
-            self.stopwatch.counted(cx, from, self.tally.verdict());
-            return;
-        }
-        self.tally.discount(from);
-        if is_readable {
-            // A fallback's "not found" never counts, so it is not reported as catching up.
-            self.uncompared += u8::from(validity != ReadValidity::Fallback);
-            cx.counters.uncompared_answers += 1;
-        }
-    }
-
-    /// Whether a response counts towards R. "Not found" counts only from a replica that has caught up (rule
-    /// P7).
-    fn may_count(&self, found: bool, validity: ReadValidity) -> bool {
-        match validity {
-            ReadValidity::CaughtUp => true,
-            ReadValidity::CatchingUp => found,
-            ReadValidity::LostData => false,
-            ReadValidity::Fallback => found && !self.settings.strict,
-        }
-    }
-
-    fn merge(&mut self, record: &Arc<Record>) {
-        match &mut self.merged {
-            None => self.merged = Some(Arc::clone(record)),
-            Some(merged) if merged != record => {
-                Arc::make_mut(merged).merge(record);
-            }
-            Some(_) => {}
-        }
-    }
-
     /// Responds once the quorum is decided, then waits briefly for the remaining replicas and runs read
     /// repair.
     fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
@@ -587,18 +480,4 @@ fn read_targets(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets 
         asked.extend(targets.into_iter().filter(|target| target.fallback_for.is_some()));
     }
     asked
-}
-
-/// A record that holds only votes is a "not found".
-fn is_found(held: &Held) -> bool {
-    matches!(held, Held::Same | Held::Digest(_))
-        || matches!(held, Held::Record(record) if !record.clock.is_empty())
-}
-
-struct ReadResponse {
-    held: Held,
-    /// The record's hash, if already computed.
-    hash: Option<RecordHash>,
-    validity: ReadValidity,
-    purge_epoch: u64,
 }

@@ -11,8 +11,8 @@ use shared::id::NodeId;
 use crate::config::Config;
 use crate::time::Instant;
 
-/// The window over which the get rate is measured.
-const WINDOW_MS: u64 = 100;
+/// The window over which the get rate is measured. A short burst on a quiet cluster still reads all replicas.
+const WINDOW_MS: u64 = 1_000;
 
 /// Sampling is by time rather than by count, so that the reads sent to a hedge target share packets.
 const FULL_READ_EVERY_MS: u64 = 16;

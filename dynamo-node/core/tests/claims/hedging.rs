@@ -44,13 +44,13 @@ fn reads_are_hedged_only_under_load() {
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
     let mut asked_after = |gets: u32| {
-        fixture.run_for(100);
+        fixture.run_for(1_000);
         (0..gets).for_each(|_| _ = fixture.get(1, "cart"));
-        fixture.run_for(100);
+        fixture.run_for(1_000);
         advance_to_offset(&mut fixture, 1);
         get(&mut fixture).1.len()
     };
-    assert_eq!([10, 300, 10].map(&mut asked_after), [2, 1, 2]);
+    assert_eq!([20, 200, 20].map(&mut asked_after), [2, 1, 2]);
 }
 
 #[test]

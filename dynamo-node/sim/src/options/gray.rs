@@ -14,7 +14,7 @@ impl Options {
         let mut rng = Rng::new(seed ^ 0x06a7_fa11);
         let config = Config {
             shards: ShardCount::up_to(rng.pick(&[1, 1, 2, 8])),
-            lean_from_gets_per_second: rng.pick(&[0, 2_000, 2_000]),
+            lean_from_gets_per_second: rng.pick(&[0, 2_000, 50]),
             // A run waits 30 s for convergence.
             repair_interval_ms: 10_000,
             ..Config::default()

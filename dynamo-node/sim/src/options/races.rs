@@ -14,7 +14,7 @@ impl Options {
         let mut rng = Rng::new(seed ^ 0x004a_ce50);
         let config = Config {
             shards: ShardCount::up_to(rng.pick(&[1, 2, 8])),
-            lean_from_gets_per_second: rng.pick(&[0, 2_000]),
+            lean_from_gets_per_second: rng.pick(&[0, 50]),
             repair_interval_ms: 2_000,
             // The short timeouts of other runs would take a busy node for a failed one.
             ..Config::default()

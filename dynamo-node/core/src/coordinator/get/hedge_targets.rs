@@ -8,7 +8,13 @@ use super::super::hedging::Hedging;
 use super::Get;
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::ring::preference::Target;
 use crate::view::View;
+
+/// How long a get waits for a replica before it queries more. While all nodes are busy, an early hedge only adds to their load.
+pub(super) fn hedge_after_ms(cx: &Context<'_>, view: View<'_>) -> u64 {
+    cx.config.hedge_after_ms + view.members.responses.jitter_ms().min(4 * cx.config.hedge_after_ms)
+}
 
 impl Get {
     /// Holds back all but the nearest and fastest replicas. Applies only to an ordinary get that targets all
@@ -20,8 +26,12 @@ impl Get {
         let asked = usize::from(self.tally.needed()).saturating_sub(1).max(1);
         let is_ordinary = self.hedge_at.is_some() && !self.is_for_repair && !self.log.is_enabled();
         if is_whole && is_ordinary && asked < self.others.len() {
-            self.others.sort_by_key(|target| {
-                (view.members.is_far(target.node), Reverse(hedging.last_fast_at(target.node)))
+            self.others.sort_by_key(|&Target { node, .. }| {
+                (
+                    !view.members.is_prompt(node),
+                    view.members.is_far(node),
+                    Reverse(hedging.last_fast_at(node)),
+                )
             });
             (self.hedge_targets, self.is_hedged) = (self.others.drain(asked..).collect(), true);
             // A round trip and a quarter for jitter: a hedge is cheaper than waiting for a retransmission.

@@ -64,7 +64,7 @@ fn a_slow_local_read_is_hedged_with_digests() {
     // The tick comes before the store's response.
     fixture.enqueue(owner, Input::Tick);
     fixture.step();
-    fixture.now_ms += 20;
+    fixture.now_ms += 50;
     let (got, took_ms) = finish(fixture, call);
     assert_eq!(
         fixture.count_delivered(|body| matches!(body, Body::ReadReply { held: Held::Digest(_), .. })),
@@ -100,6 +100,8 @@ fn a_busy_node_asks_one_replica_and_a_near_one_if_there_is_one() {
             let reads = fixture.delivered.iter().filter(|message| matches!(message.body, Body::Read { .. }));
             reads.filter(|message| fixture.zone_of(message.to.0) != fixture.zone_of(1)).count()
         };
+        // The rate is that of the last whole second.
+        load(fixture);
         load(fixture);
         // One get in sixteen queries all owners.
         assert_eq!(load(fixture), 2_400 / 16 + if zones == 2 { 0 } else { 2_400 });
