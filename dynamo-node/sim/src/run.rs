@@ -10,23 +10,22 @@ mod idle;
 mod listing;
 mod overload;
 mod races;
+mod report;
 mod typed;
 mod zones;
-
-use std::fmt;
 
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::token::Token;
 
+pub use self::report::Report;
 use crate::administrators::Administrators;
 use crate::check::linearizable::Action;
 use crate::check::{Check, RunConditions, StoredWrite, Violation, check};
 use crate::client_workload::{ClientAction, Job};
 use crate::commands::Commands;
 use crate::conditional::Clients;
-use crate::coverage::Coverage;
 use crate::disk_checks::{differences, pending_purge, written};
 use crate::event::Alarm;
 use crate::fault::{Class, Fault, FaultScope, Schedule, heal};
@@ -52,57 +51,6 @@ const STORM_EVENTS: u64 = 100_000;
 
 /// How long a ring change may take after healing.
 const RING_CHANGE_TIMEOUT_US: u64 = 120_000_000;
-
-/// The result of a run.
-#[derive(Debug)]
-pub struct Report {
-    pub options: Options,
-    /// A hash of all events.
-    pub hash: u64,
-    pub events: u64,
-    /// The simulated duration.
-    pub world_us: u64,
-    pub coverage: Coverage,
-    /// The first violation of each check.
-    pub violations: Vec<Violation>,
-    /// Empty unless tracing was enabled.
-    pub trace: Trace,
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { options, hash, events, world_us, .. } = self;
-        write!(f, "seed {} hash {hash:016x} events {events} seconds {}", options.seed, world_us / 1_000_000)?;
-        if self.violations.is_empty() {
-            return Ok(());
-        }
-        self.violations.iter().try_for_each(|violation| write!(f, "\nVIOLATION {violation}"))?;
-        if let Some(profile) = &options.gray {
-            let setup = &options.setup;
-            let zones = if setup.zones == 0 { setup.nodes } else { setup.zones };
-            write!(
-                f,
-                "\nnodes {}, zones {zones}, shards {}, {profile}",
-                setup.nodes,
-                setup.config.shards.get()
-            )?;
-            return write!(f, "\nreplay: dynamo-sim --seed {} --gray --trace", options.seed);
-        }
-        let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
-        let rough = if options.is_rough { " --rough" } else { "" };
-        let focus = if options.is_focused { " --conditional" } else { "" };
-        let typed = if options.is_focused_on_types { " --typed" } else { "" };
-        let races = if options.races.is_some() { " --races" } else { "" };
-        let overload = if options.overload.is_some() { " --overload" } else { "" };
-        let zones = if options.setup.wan.is_some() && options.overload.is_none() { " --zones" } else { "" };
-        let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
-        write!(
-            f,
-            "\n{options:#?}\nreplay: dynamo-sim --seed {}{races}{overload}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
-            options.seed
-        )
-    }
-}
 
 /// Runs one simulation to completion.
 pub fn run(options: Options, trace: Trace) -> Report {
