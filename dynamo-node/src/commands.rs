@@ -42,10 +42,8 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
             return Ok(());
         };
         let daemon = started?;
-        daemon
-            .server
-            .start_check
-            .get_or_init(|| RestartCheck(Arc::new(move || preflight::check_restart(&config))));
+        let check = RestartCheck(Box::new(move |loaded| preflight::check_restart(&config, loaded)));
+        daemon.server.start_check.get_or_init(|| Arc::new(check.into()));
         // Created last, so that the file's presence means that the node is listening.
         let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;
         signals.run(daemon).await

@@ -10,8 +10,9 @@ use dynamo_transport::{Connection, Incoming, Responder};
 use shared::error::{ErrorCode, Failure};
 use shared::id::{Name, NodeId};
 use shared::wire::NotAMessage;
+use shared::wire::checkup::StartCheck;
 use shared::wire::node::ConfigurationReport;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
 use crate::audit::{Auditor, Caller, Refusal};
 use crate::clients::Clients;
@@ -23,9 +24,10 @@ use crate::observe::usage::UsageService;
 use crate::pauses::Pauses;
 use crate::tls_state::TlsState;
 
-/// Checks whether the process would start with its current files. It blocks.
-#[derive(Clone)]
-pub(crate) struct RestartCheck(pub(crate) Arc<dyn Fn() -> Result<(), String> + Send + Sync>);
+/// Checks whether the process would start with its current files, given the settings that it last read. It blocks.
+pub(crate) struct RestartCheck(pub(crate) Box<CheckFn>);
+
+type CheckFn = dyn Fn(&ConfigurationReport) -> StartCheck + Send;
 
 impl std::fmt::Debug for RestartCheck {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -55,7 +57,8 @@ pub(crate) struct ServerContext {
     pub(crate) clients: Arc<Clients>,
     pub(crate) backups: Backups,
     pub(crate) configuration: watch::Sender<ConfigurationReport>,
-    pub(crate) start_check: OnceLock<RestartCheck>,
+    /// Checks take turns: they bind the same ports, and a hung disk must not hold a thread for each.
+    pub(crate) start_check: OnceLock<Arc<Mutex<RestartCheck>>>,
     pub(crate) usage: Arc<UsageService>,
     pub(crate) failing: Arc<Failing>,
     pub(crate) tls: TlsState,

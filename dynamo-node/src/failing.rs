@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use shared::wire::node::FailingOperation;
 
 use crate::clocks::wall;
+use crate::warnings::HAS_FINDING;
 
 /// By operation, which completes "the node cannot ...".
 #[derive(Debug, Default)]
@@ -26,7 +27,7 @@ impl Failing {
     /// Logs the error, unless the last attempt had the same.
     pub(crate) fn failed(&self, operation: &str, error: &impl Display) {
         if self.record(operation, error, false) {
-            tracing::warn!(%error, "cannot {operation}");
+            tracing::warn!(name: HAS_FINDING, %error, "cannot {operation}");
         }
     }
 

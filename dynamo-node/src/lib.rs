@@ -24,7 +24,7 @@
 //! | `pauses` | drops client input that waited through a pause of the process |
 //! | `descriptors` | the share of the open file limit that sockets may use |
 //! | [`store`] | storage |
-//! | `failing` | operations whose last attempt failed |
+//! | `failing`, `warnings` | operations whose last attempt failed, and log messages that repeat |
 //! | `clocks`, `prometheus`, [`stderr`] | time, the metrics format and non-blocking output |
 
 mod audit;
@@ -68,6 +68,7 @@ pub mod stderr;
 pub mod store;
 mod systemd;
 mod tls_state;
+mod warnings;
 
 pub use config::{Config, ConfigError};
 pub use daemon::{Daemon, Fault, StartError};

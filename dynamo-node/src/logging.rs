@@ -15,6 +15,7 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 use crate::config::log_level::{InvalidLevel, filter};
 use crate::config::{Log, LogFormat};
 use crate::stderr::{self, StandardError};
+use crate::warnings;
 
 /// The environment variable for the log level. It overrides the configuration.
 pub(crate) const VARIABLE: &str = "DYNAMO_LOG";
@@ -29,7 +30,7 @@ pub(crate) fn start(requested: Option<&str>, configured: &Log) -> Result<(), Inv
     let text = requested.or(from_environment.as_deref()).unwrap_or(&configured.level);
     let (filter, handle) = reload::Layer::new(filter(text)?);
     let in_colour = has_colour(io::stderr().is_terminal(), |name| std::env::var(name).ok());
-    let filtered = tracing_subscriber::registry().with(filter);
+    let filtered = tracing_subscriber::registry().with(filter).with(warnings::LOGGED.clone());
     let lines = tracing_subscriber::fmt::layer().with_writer(|| StandardError);
     let installed = match configured.format {
         LogFormat::Text => filtered.with(lines.compact().with_ansi(in_colour)).try_init(),

@@ -18,6 +18,7 @@ use dynamo_core::time::LONG_PAUSE_MS;
 use tokio::sync::Notify;
 
 use crate::clocks::Clocks;
+use crate::warnings::HAS_FINDING;
 
 const HEARTBEAT_MS: u64 = 100;
 
@@ -81,6 +82,7 @@ impl Pauses {
                 self.count.fetch_add(1, SeqCst);
                 self.resumed.notify_waiters();
                 tracing::warn!(
+                    name: HAS_FINDING,
                     paused_ms,
                     "this node was paused, or its clock jumped; closing client connections without running \
                      their waiting requests"

@@ -6,9 +6,11 @@ use shared::wire::node::{ConfigurationReport, Reload};
 
 use crate::config::Config;
 use crate::context::ServerContext;
+use crate::fatal::{Exit, FatalError};
 use crate::gateway::Gateway;
 use crate::inbox::NodeEvent;
 use crate::logging;
+use crate::warnings::HAS_FINDING;
 
 /// The configuration of a running node.
 #[derive(Debug)]
@@ -50,7 +52,9 @@ impl LiveConfig {
 
     async fn read(&self) -> Result<Config, String> {
         let file = self.file.clone();
-        tokio::task::spawn_blocking(move || reread(&file)).await.map_err(|error| error.to_string())?
+        tokio::task::spawn_blocking(move || reread(&file).map_err(|error| error.cause))
+            .await
+            .map_err(|error| error.to_string())?
     }
 
     /// Adopts the reloadable settings and reports all changes. Returns the names of those adopted.
@@ -76,7 +80,7 @@ impl LiveConfig {
         tracing::info!("{}", text.join("; "));
         if !pending.is_empty() {
             let warning = format!("restart required to apply {}", pending.join(", "));
-            tracing::warn!("{warning}");
+            tracing::warn!(name: HAS_FINDING, "{warning}");
             text.push(warning);
         }
         self.server.auditor.note(text.join("; "));
@@ -98,11 +102,12 @@ pub(crate) fn is_rereadable(config: &Config) -> bool {
 }
 
 /// Reads the configuration's file again, with the same command line and environment. It blocks.
-pub(crate) fn reread(config: &Config) -> Result<Config, String> {
+pub(crate) fn reread(config: &Config) -> Result<Config, FatalError> {
     let Some(path) = &config.file else { return Ok(config.clone()) };
     if !is_rereadable(config) {
-        return Err(format!("{} is not a regular file", path.display()));
+        let cause = format!("{} is not a regular file", path.display());
+        return Err(FatalError::new(Exit::Configuration, "cannot reload", &cause, "restart the node"));
     }
     let advertise = config.advertise.clone().filter(|_| config.is_advertise_overridden);
-    Config::read_with(path, advertise, &config.environment).map_err(|error| error.to_string())
+    Ok(Config::read_with(path, advertise, &config.environment)?)
 }

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use crate::daemon::{Daemon, Fault};
 use crate::fatal::{Exit, FatalError};
 use crate::systemd;
+use crate::warnings::HAS_FINDING;
 
 /// How long startup may continue after a stop signal, so that the node can then shut down gracefully.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
@@ -104,7 +105,7 @@ async fn reload(daemon: &mut Daemon) -> Result<(), Failure> {
     let mut errors = Vec::new();
     if let Some(error) = daemon.config.reload(&daemon.gateway).await {
         let error = format!("configuration reload failed, so no setting was changed: {error}");
-        tracing::error!("{error}");
+        tracing::error!(name: HAS_FINDING, "{error}");
         daemon.server.auditor.note(error.clone());
         errors.push(error);
     }
@@ -123,7 +124,7 @@ async fn reload_certificates(daemon: &Daemon) -> Result<(), String> {
     daemon.certificate_files.rejected();
     let message = format!("certificate reload failed; keeping the current certificates: {error}");
     if daemon.server.failing.record(OPERATION, &error, true) {
-        tracing::error!("{message}");
+        tracing::error!(name: HAS_FINDING, "{message}");
         daemon.server.auditor.note(message.clone());
     }
     Err(message)

@@ -9,7 +9,7 @@
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -144,11 +144,7 @@ impl Files {
     fn chain_before(&self) -> io::Result<Chain> {
         let mut chain = Chain::default();
         if let Some(&last) = self.numbers()?.last() {
-            let mut file = File::open(self.rotated(last))?;
-            let length = file.metadata()?.len();
-            file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
-            let mut end = Vec::new();
-            file.read_to_end(&mut end)?;
+            let end = read_end(&self.rotated(last))?;
             // Any corruption in this file was reported while it was active.
             lines_of(&end).for_each(|line| drop(chain.follow(line)));
         }
@@ -167,6 +163,14 @@ impl Files {
     fn sync_dir(&self) -> io::Result<()> {
         File::open(&self.dir)?.sync_all()
     }
+}
+
+/// The end of a file, which may begin within a line.
+pub(super) fn read_end(path: &Path) -> io::Result<Vec<u8>> {
+    let (mut file, mut end) = (File::open(path)?, Vec::new());
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
+    file.read_to_end(&mut end)?;
+    Ok(end)
 }
 
 /// Splits `bytes` into non-empty lines, without newlines.

@@ -25,7 +25,7 @@ mod writer;
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Sender};
@@ -151,6 +151,11 @@ impl Audit {
     }
 }
 
+/// The file in `dir` that a starting node must be able to append to.
+pub(crate) fn active_file(dir: &Path) -> PathBuf {
+    Files::new(dir.to_owned(), files::FILE_BYTES_MAX).active()
+}
+
 fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
@@ -222,6 +227,11 @@ impl Auditor {
     /// the disk.
     pub(crate) fn read(&self, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
         pages::page(&self.files, after, limit)
+    }
+
+    /// The latest results and notes. Blocks on the disk.
+    pub(crate) fn tail(&self) -> io::Result<Vec<AuditLine>> {
+        pages::tail(&self.files)
     }
 
     /// Submits a job, and returns its entry's sequence number once that is synced.

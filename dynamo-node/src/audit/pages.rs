@@ -6,13 +6,37 @@ use std::path::{Path, PathBuf};
 
 use shared::wire::audit::{AuditLine, sequence_of};
 
-use super::files::{Files, lines_of};
+use super::files::{Files, lines_of, read_end};
 
 /// Caps the page size that a caller can request.
 const LINES_MAX: u32 = 1000;
 
 /// The size at which a page ends, well below the response size limit.
 const PAGE_BYTES: usize = 512 * 1024;
+
+/// The most lines in a [`tail`].
+const TAIL_LINES: usize = 200;
+
+/// The last results and notes, oldest first. Refusals are left out, since anyone can cause them.
+pub(super) fn tail(files: &Files) -> io::Result<Vec<AuditLine>> {
+    // The active file may just have been rotated.
+    let ends: Vec<_> =
+        files.in_order()?.iter().rev().take(2).map(|path| read_end(path)).collect::<io::Result<_>>()?;
+    let lines = ends.iter().flat_map(|end| lines_of(end).rev()).filter_map(|line| {
+        let text = str::from_utf8(line).ok()?;
+        let kind = text.split_once(r#","kind":""#)?.1.split('"').next()?;
+        let sequence = sequence_of(line).filter(|_| matches!(kind, "answered" | "note"))?;
+        Some(AuditLine { sequence, text: text.to_owned() })
+    });
+    let mut bytes = 0;
+    let fits = |line: &AuditLine| {
+        bytes += line.text.len();
+        bytes <= PAGE_BYTES
+    };
+    let mut tail: Vec<_> = lines.take(TAIL_LINES).take_while(fits).collect();
+    tail.reverse();
+    Ok(tail)
+}
 
 /// Reads up to `limit` lines after sequence number `after`.
 pub(super) fn page(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::gateway::GatewayTls;
+use crate::warnings::HAS_FINDING;
 
 /// A certificate with less time left triggers a warning. A short-lived one does so later.
 const EXPIRY_WARNING_MS: u64 = 14 * 86_400_000;
@@ -49,9 +50,11 @@ impl Expiring for GatewayTls {
         let Some(certificate) = &self.certificate else { return };
         match validity {
             Validity::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
-            Validity::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
+            Validity::ExpiresSoon => {
+                tracing::warn!(name: HAS_FINDING, %certificate, "the gateway certificate expires soon");
+            }
             Validity::Expired => {
-                tracing::error!(%certificate, "the gateway certificate has expired; replace its files");
+                tracing::error!(name: HAS_FINDING, %certificate, "the gateway certificate has expired; replace its files");
             }
         }
     }
@@ -66,8 +69,11 @@ impl Expiring for Identity {
         let (days, serial) = (self.not_after.saturating_sub(now) / 86_400, &self.serial);
         match validity {
             Validity::Valid => tracing::info!(days, serial, "the node certificate is valid"),
-            Validity::ExpiresSoon => tracing::warn!(days, serial, "the node certificate expires soon"),
+            Validity::ExpiresSoon => {
+                tracing::warn!(name: HAS_FINDING, days, serial, "the node certificate expires soon");
+            }
             Validity::Expired => tracing::error!(
+                name: HAS_FINDING,
                 serial,
                 "the node certificate has expired, so peers and clients reject this node; run \
                  `dynamo-ctl doctor` on the CA host for the commands that replace it"

@@ -1,20 +1,26 @@
 //! Serves the requests that do not reach the core. Slow work moves to another task or thread.
 
+use std::io;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
+use shared::wire::audit::AuditLine;
 use shared::wire::balance::LoadReport;
 use shared::wire::control::{Query, QueryResult, Report};
-use shared::wire::node::StartCheck;
 use tokio::task::spawn_blocking;
 
 use super::{PendingCommand, Turn};
-use crate::audit::Caller;
-use crate::context::{RestartCheck, ServerContext};
+use crate::audit::{Auditor, Caller};
+use crate::context::ServerContext;
 use crate::inbox::ReportTo;
 use crate::observe::archiver::Archiver;
 use crate::observe::process;
+use crate::warnings;
+
+/// How long a start-up check waits for those before it.
+const START_CHECK_WAIT: Duration = Duration::from_secs(5);
 
 /// Serves a query on the connection's task.
 pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
@@ -24,25 +30,36 @@ pub(super) fn read(server: &ServerContext, query: &Query, to: ReportTo) {
         Query::Renewal => to.send(
             server.tls.renewal_request().map(Report::Renewal).map_err(|reason| Failure::Refused { reason }),
         ),
-        Query::StartCheck => {
-            let Some(RestartCheck(check)) = server.start_check.get().cloned() else {
-                return to.send(Err(waiting(server)));
-            };
-            spawn_blocking(move || {
-                to.send(Ok(Report::StartCheck(StartCheck { error: check().err() })));
-            });
-        }
-        &Query::Audit { after, limit } => {
-            let auditor = server.auditor.clone();
-            spawn_blocking(move || {
-                to.send(auditor.read(after, limit).map(Report::Audit).map_err(|error| {
-                    tracing::error!(%error, "cannot read the audit log");
-                    Failure::Refused { reason: format!("cannot read the audit log: {error}") }
-                }));
-            });
-        }
+        Query::StartCheck => check_start(server, to),
+        Query::Warnings => to.send(Ok(Report::Warnings(warnings::LOGGED.repeated(Instant::now())))),
+        &Query::Audit { after, limit } => read_audit(server, to, move |auditor| auditor.read(after, limit)),
+        Query::AuditTail => read_audit(server, to, Auditor::tail),
         _ => to.send(Err(unsupported())),
     }
+}
+
+fn check_start(server: &ServerContext, to: ReportTo) {
+    let Some(check) = server.start_check.get().cloned() else { return to.send(Err(waiting(server))) };
+    let loaded = server.configuration.borrow().clone();
+    tokio::spawn(async move {
+        let Ok(check) = tokio::time::timeout(START_CHECK_WAIT, check.lock_owned()).await else {
+            let reason =
+                "an earlier start-up check has not finished; check the node's disk and DNS".to_owned();
+            return to.send(Err(Failure::Refused { reason }));
+        };
+        spawn_blocking(move || to.send(Ok(Report::StartCheck(warnings::muted(|| check.0(&loaded))))));
+    });
+}
+
+fn read_audit(
+    server: &ServerContext,
+    to: ReportTo,
+    read: impl FnOnce(&Auditor) -> io::Result<Vec<AuditLine>> + Send + 'static,
+) {
+    let auditor = server.auditor.clone();
+    // The error is not logged, or `doctor` would report the repeats that it caused.
+    let refused = |error| Failure::Refused { reason: format!("cannot read the audit log: {error}") };
+    spawn_blocking(move || to.send(read(&auditor).map(Report::Audit).map_err(refused)));
 }
 
 /// Adds an event that a tool reports to the audit log.

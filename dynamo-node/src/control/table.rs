@@ -68,7 +68,8 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::Background | Query::Conditional | Query::Load { .. } => (NotClient("status"), DaemonUntilLeft),
         Query::Node | Query::Configuration => (NotClient("status"), Daemon),
         Query::Telemetry(_) => (NotClient("telemetry"), Daemon),
-        Query::Audit { .. } => (AdminOrOperator("the audit log"), Connection),
+        Query::Warnings => (AdminOrOperator("the log"), Connection),
+        Query::Audit { .. } | Query::AuditTail => (AdminOrOperator("the audit log"), Connection),
         Query::BackupCompleted(_) => (AdminOrClient("recording a backup"), Audited),
         Query::DeletionStarting(_) => (AdminOrClient("deleting keys"), Audited),
         // This includes `Status`, and a plan with a replication factor.

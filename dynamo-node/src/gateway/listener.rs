@@ -28,6 +28,7 @@ use super::{GatewayTls, backlog, http, linger, redis};
 use crate::clients::ErrorKey;
 use crate::descriptors::Budget;
 use crate::pauses::Epoch;
+use crate::warnings::HAS_FINDING;
 
 const AUTH_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -180,7 +181,7 @@ impl Listener {
                 Ok((stream, from)) => self.dispatch(&mut connections, stream, from).await,
                 Err(error) => {
                     if connections.should_warn() {
-                        tracing::warn!(protocol = ?self.protocol, %error, "the gateway cannot accept connections");
+                        tracing::warn!(name: HAS_FINDING, protocol = ?self.protocol, %error, "the gateway cannot accept connections");
                     }
                     clients.accept_failed(self.protocol.port());
                     let is_exhausted =
@@ -231,6 +232,7 @@ impl Listener {
         );
         if connections.should_warn() {
             tracing::warn!(
+                name: HAS_FINDING,
                 protocol = ?self.protocol, limit, %from,
                 "the gateway is at its connection limit and rejects clients; look for a connection leak, or raise \
                  gateway.connections_max and the limit on open files"

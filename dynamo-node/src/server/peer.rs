@@ -10,6 +10,7 @@ use shared::id::{Name, NodeId};
 use crate::bundle;
 use crate::context::ServerContext;
 use crate::inbox::NodeEvent;
+use crate::warnings::HAS_FINDING;
 
 /// The initial capacity of a batch, about what one read yields under load.
 const BATCH_CAPACITY: usize = 16;
@@ -18,7 +19,11 @@ pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
     // The transport admits only node certificates to this plane, and each contains a node id.
     let Some(caller) = connection.identity().node else { return };
     if caller == server.node {
-        return disconnect(connection, server, "duplicate node id: two processes use the same certificate");
+        let reason = "duplicate node id: two processes use the same certificate";
+        server.refused(connection, "send a peer message", "cut-off", reason);
+        // Peers report a real clone. This also repeats if a seed is another address of this node.
+        tracing::warn!(name: HAS_FINDING, remote = %connection.remote_addr(), reason, "peer disconnected");
+        return connection.close(reason);
     }
     if server.dispatcher.control.send(NodeEvent::IncomingOpened(caller)).is_err() {
         return;

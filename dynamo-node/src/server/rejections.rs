@@ -8,6 +8,7 @@ use dynamo_transport::{Endpoint, TurnedAway};
 use tokio::time::Instant;
 
 use crate::audit::{Auditor, Caller, Refusal};
+use crate::warnings::EXTERNAL;
 
 /// The maximum number of log lines per [`WINDOW`].
 const LINES_MAX: u32 = 30;
@@ -102,11 +103,11 @@ fn refusal(rejection: &TurnedAway) -> Refusal {
 fn log(limiter: &mut LogLimiter, TurnedAway { remote_addr, identity, plane, reason }: TurnedAway) {
     let (may_write, left_out) = limiter.may_write(Instant::now());
     if left_out > 0 {
-        tracing::warn!(left_out, "suppressed log lines for rejected connections");
+        tracing::warn!(name: EXTERNAL, left_out, "suppressed log lines for rejected connections");
     }
     if may_write {
         let caller = identity.map_or_else(|| "unknown".to_owned(), |identity| identity.to_string());
-        tracing::warn!(remote = %remote_addr, caller, ?plane, reason, "connection rejected");
+        tracing::warn!(name: EXTERNAL, remote = %remote_addr, caller, ?plane, reason, "connection rejected");
     }
 }
 

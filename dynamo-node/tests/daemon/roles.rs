@@ -20,7 +20,7 @@ use shared::wire::{Plane, Protocol};
 use crate::fixture::{Fixture, name, node_subject};
 
 /// The permitted roles and the action, as a denial names them, with their queries.
-fn matrix() -> [(&'static str, &'static str, Vec<Query>); 7] {
+fn matrix() -> [(&'static str, &'static str, Vec<Query>); 8] {
     let plan = |replicas| Query::Plan(PlanQuery::new(Vec::new(), replicas));
     let open = vec![
         Query::Whoami,
@@ -60,7 +60,8 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 7] {
         ("admin, operator or node", "status", status),
         ("admin, operator or node", "telemetry", vec![Query::Telemetry(since)]),
         ("admin, operator or node", "listing tokens", vec![Query::Tokens]),
-        ("admin or operator", "the audit log", vec![Query::Audit { after: 0, limit: 1 }]),
+        ("admin or operator", "the audit log", vec![Query::Audit { after: 0, limit: 1 }, Query::AuditTail]),
+        ("admin or operator", "the log", vec![Query::Warnings]),
         ("admin or client", "recording a backup", vec![Query::BackupCompleted(BackupRecord::default())]),
         ("admin or client", "deleting keys", vec![Query::DeletionStarting(deletion)]),
     ]

@@ -28,7 +28,7 @@ async fn waiting_node_connects_to_seeds_when_they_start() {
     fixture.await_log(2, &["peer connection lost", &NodeId(1).to_string()]).await;
     let _one = fixture.start(1).await;
     fixture.await_log_times(2, &["peer connected", &NodeId(1).to_string()], 2).await;
-    assert!(!fixture.log(2).contains("protocol violation"), "it has dialled itself:\n{}", fixture.log(2));
+    assert!(!fixture.log(2).contains("peer disconnected"), "it has dialled itself:\n{}", fixture.log(2));
 }
 
 #[tokio::test(flavor = "multi_thread")]

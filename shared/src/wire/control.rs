@@ -11,12 +11,13 @@ use super::admin::{BucketExpects, Commit, Init, RevokedCertificate};
 use super::audit::{AuditLine, MassDeletion};
 use super::background::BackgroundStatus;
 use super::balance::LoadReport;
+use super::checkup::{RepeatedWarning, StartCheck};
 use super::clients::ClientsReport;
 use super::cluster::{ClusterView, RingView};
 use super::conditional::ConditionalReport;
 use super::conflict::{ConflictsAsked, ConflictsPage};
 use super::hint::HintsView;
-use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest, StartCheck};
+use super::node::{BackupRecord, ConfigurationReport, NodeReport, RenewalRequest};
 use super::operation::Transfer;
 use super::options::TokenOptions;
 use super::plan::{Change, Objective, Plan, Proposal};
@@ -158,6 +159,14 @@ pub enum Query {
     #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     StartCheck,
+    /// The warnings and errors that keep repeating in the node's log.
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<5>")]
+    Warnings,
+    /// The latest results and notes in the node's audit log. The response is a [`Report::Audit`].
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<5>")]
+    AuditTail,
 }
 
 /// The result of a [`Query`].
@@ -238,6 +247,9 @@ pub enum Report {
     /// The response to [`Query::StartCheck`].
     #[doc(hidden)]
     StartCheck(#[serde(with = "MessageSince::<5>")] StartCheck),
+    /// The response to [`Query::Warnings`].
+    #[doc(hidden)]
+    Warnings(#[serde(with = "MessageSince::<5>")] Vec<RepeatedWarning>),
 }
 
 /// The response to a [`Query`].
@@ -266,7 +278,7 @@ from_report! { |contents| contents;
     Clients: ClientsReport, SlowLog: SlowLogPage, Replication: ReplicationReport, Proposals: Vec<Proposal>,
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
-    Declarations: Declarations, StartCheck: StartCheck,
+    Declarations: Declarations, StartCheck: StartCheck, Warnings: Vec<RepeatedWarning>,
 }
 
 from_report! { |boxed| *boxed;

@@ -9,6 +9,8 @@ pub mod audit;
 pub mod background;
 #[doc(hidden)]
 pub mod balance;
+#[doc(hidden)]
+pub mod checkup;
 pub mod client;
 pub mod clients;
 pub mod cluster;

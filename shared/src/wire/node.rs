@@ -511,11 +511,3 @@ pub struct Reload {
     /// Why it failed. No setting was changed then.
     pub error: Option<String>,
 }
-
-/// Whether a running node would start again.
-#[doc(hidden)]
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StartCheck {
-    /// The error with which it would exit.
-    pub error: Option<String>,
-}

@@ -4,8 +4,9 @@ use std::fmt;
 
 use dynamo_client::ClientError;
 use futures_util::future::join_all;
+use shared::wire::checkup::StartCheck;
 use shared::wire::cluster::Status;
-use shared::wire::node::{NodeReport, StartCheck};
+use shared::wire::node::NodeReport;
 
 use crate::command::health::stop::{QuorumLoss, if_stopped};
 use crate::consent::announce;
@@ -304,8 +305,10 @@ pub(super) async fn start_failure(
     node: &NodeView,
     status: &NodeReport,
 ) -> Result<Option<String>, ClientError> {
-    if status.whoami.speaks.supports(Feature::StartCheck) {
-        return Ok(members.observer().fetch::<StartCheck>(node.address, &Query::StartCheck).await?.error);
+    if status.whoami.speaks.supports(Feature::Checkups) {
+        let StartCheck { error, hint, .. } =
+            members.observer().fetch(node.address, &Query::StartCheck).await?;
+        return Ok(error.into_iter().chain(hint).reduce(|error, hint| format!("{error}; {hint}")));
     }
     let failing = status.failing.iter().find(|failing| failing.prevents_start);
     Ok(failing.map(|failing| &failing.error).or(status.reload_error.as_ref()).cloned())

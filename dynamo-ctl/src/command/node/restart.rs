@@ -254,10 +254,11 @@ async fn check(
     let (statuses, mut own) = (members.statuses_of(app.timeout(), |_| true).await, None);
     for (member, (_, status)) in members.members().zip(statuses).filter(|(member, _)| !contains(down, member))
     {
-        let silent = |_| refused(format!("{} does not respond", member.name));
-        let status = status.map_err(silent)?;
+        let status = status.map_err(|_| refused(format!("{} does not respond", member.name)))?;
+        let unchecked =
+            |error| refused(format!("cannot check that {} would start again: {error}", member.name));
         if contains(rest, member)
-            && let Some(error) = start_failure(&members, member, &status).await.map_err(silent)?
+            && let Some(error) = start_failure(&members, member, &status).await.map_err(unchecked)?
         {
             return Err(refused(format!("{} would not start again: {error}", member.name)).into());
         }

@@ -18,6 +18,7 @@ use crate::store::engine::blocks::{self, Affected, Suspect};
 use crate::store::engine::{EngineError, EngineResult, Rows};
 use crate::store::format::layout::{self, Space};
 use crate::store::index::recount;
+use crate::warnings::HAS_FINDING;
 
 /// The polling interval while the writer drains. Repairs are too rare to justify a signal per batch.
 const WRITER_WAIT: Duration = Duration::from_millis(1);
@@ -287,7 +288,7 @@ impl StoreState {
         self.repair.repairs.fetch_add(1, Relaxed);
         for (block, _) in blocks {
             let (table, space) = (block.path(), space.name());
-            tracing::warn!(%table, space, "discarded a corrupt block: {refilled}");
+            tracing::warn!(name: HAS_FINDING, %table, space, "discarded a corrupt block: {refilled}");
         }
         Ok(())
     }
