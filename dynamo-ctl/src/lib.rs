@@ -6,7 +6,7 @@
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
 //! | [`app`] | the context of a command: settings, profile, connections |
 //! | [`members`], [`lookup`] | queries the cluster through any member; finds a node by name or id |
-//! | `survey` | collects the cluster state for health checks |
+//! | `survey`, `checkup` | collects the cluster state for health checks; what `doctor` tries beyond that |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; announces it, and asks for confirmation |
 //! | `compat` | reads the fields that released messages carry as text |
@@ -22,6 +22,7 @@
 
 pub mod app;
 mod change;
+mod checkup;
 pub mod cli;
 mod command;
 mod compat;

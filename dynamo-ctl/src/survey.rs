@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use dynamo_client::Answers;
 use dynamo_client::findings::deployment::Deployment;
-use dynamo_client::findings::{ClusterSnapshot, Criteria, Diagnosis, Severity, Step, Viewpoint, absence};
+use dynamo_client::findings::{
+    ClusterSnapshot, Criteria, Diagnosis, Observed, Severity, Step, Viewpoint, absence,
+};
 use dynamo_client::observe::Collector;
 use dynamo_client::shell::quoted;
 use dynamo_client::zones::Topology;
@@ -67,6 +69,12 @@ impl Survey {
         let replication = snapshot.replication.clone().unwrap_or_else(unchanged);
         let (findings, topology, isolated) = (snapshot.diagnose(), snapshot.topology(), snapshot.isolated());
         Self { map, nodes, statuses, snapshot, findings, topology, isolated, replication }
+    }
+
+    /// The members that responded, with their reports.
+    pub(crate) fn responding(&self) -> impl Iterator<Item = (&NodeView, &Observed)> {
+        let view = |id| self.nodes.iter().find(|node| node.node == id);
+        self.snapshot.responding().filter_map(move |(member, report)| Some((view(member.node)?, report)))
     }
 
     /// Whether a member responds to this tool, but not to most of its peers.

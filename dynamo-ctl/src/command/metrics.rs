@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use crate::checkup;
 use crate::prelude::*;
 use crate::survey::{STATUS_TIMEOUT, Survey};
 
@@ -61,7 +62,11 @@ impl Subcommand for Metrics {
 
 async fn collect_metrics(app: &mut App) -> Result<String, Stop> {
     let findings = match Members::find_within(app, app.global.timeout.unwrap_or(STATUS_TIMEOUT)).await {
-        Ok(members) => Survey::take(app, &members).await?.findings,
+        Ok(members) => {
+            let mut survey = Survey::take(app, &members).await?;
+            checkup::run(app, &members, &mut survey).await;
+            survey.findings
+        }
         Err(Stop::Problem(problem)) if ["no-node-reachable", "no-answer"].contains(&problem.code) => {
             vec![Diagnosis::new(Severity::Critical, Check::AllDown, "", "")]
         }

@@ -1,7 +1,6 @@
 //! `status`: shows node liveness, load and problems.
 
 mod from;
-mod profile;
 mod waiting;
 mod zones;
 
@@ -14,6 +13,7 @@ use shared::wire::cluster::{ClusterView, NodeView, Status as MemberStatus};
 use shared::wire::node::NodeReport;
 use shared::wire::operation::OperationState;
 
+use crate::checkup::profile;
 use crate::command::health::CUT_OFF;
 use crate::command::status::waiting::waiting;
 use crate::form::change::describe_staged;

@@ -348,7 +348,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="pending-restart",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed."
+          summary: "A node's configuration file has changes that are not in effect: they need a reload or a restart, or the reload failed."
           runbook: dynamo-ctl explain pending-restart
       - alert: DynamoMixedReplication
         expr: max by (cluster, node, severity) (dynamo_finding{code="mixed-replication",severity!="note",symptom="false"})
@@ -384,7 +384,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="failing",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "An operation of a node failed, and has not succeeded since."
+          summary: "An operation of a node failed, and has not succeeded since, or the node would not start with its current files."
           runbook: dynamo-ctl explain failing
       - alert: DynamoMixedServices
         expr: max by (cluster, node, severity) (dynamo_finding{code="mixed-services",severity!="note",symptom="false"})
@@ -398,3 +398,27 @@ groups:
         annotations:
           summary: "A set or map has reached 80% of a limit of its bucket. At the limit, additions are rejected."
           runbook: dynamo-ctl explain collection-limit
+      - alert: DynamoGateway
+        expr: max by (cluster, node, severity) (dynamo_finding{code="gateway",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "An HTTP or Redis port failed when this host tried it as an application would."
+          runbook: dynamo-ctl explain gateway
+      - alert: DynamoRepeatedWarning
+        expr: max by (cluster, node, severity) (dynamo_finding{code="repeated-warning",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node keeps logging a warning or error that no other finding covers."
+          runbook: dynamo-ctl explain repeated-warning
+      - alert: DynamoBackgroundWork
+        expr: max by (cluster, node, severity) (dynamo_finding{code="background-work",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Hinted handoff, a repair or other background work is in progress."
+          runbook: dynamo-ctl explain background-work
+      - alert: DynamoStaleProfile
+        expr: max by (cluster, node, severity) (dynamo_finding{code="stale-profile",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "The profile lists addresses that belong to no member."
+          runbook: dynamo-ctl explain stale-profile

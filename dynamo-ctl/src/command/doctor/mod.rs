@@ -7,6 +7,7 @@ mod thresholds;
 use dynamo_client::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
 
 use self::thresholds::Overrides;
+use crate::checkup;
 use crate::poll::Poller;
 use crate::prelude::*;
 use crate::survey::{STATUS_TIMEOUT, Survey};
@@ -14,9 +15,12 @@ use crate::survey::{STATUS_TIMEOUT, Survey};
 /// Diagnose problems and suggest commands to fix them.
 ///
 /// Checks every node and lists root causes by severity, each with its symptoms: critical (requests fail, or
-/// data has too few replicas), warning (needs attention soon) and note (informational or resolved). `status`,
-/// `health` and dynamo-top show the same findings in the same order. Each has a stable code for `explain
-/// CODE`. If a command's prompt has a host name, run it on that host.
+/// data has too few replicas), warning (needs attention soon) and note (informational or resolved). Each has a
+/// stable code for `explain CODE`. If a command's prompt has a host name, run it on that host.
+///
+/// Beyond the findings of `status`, `health` and dynamo-top, it tries each HTTP and Redis port, has each node
+/// check that it would start again, and reports warnings that keep repeating in the logs. A finding shows the
+/// changes and restarts just before it began, and any limit that delays its recovery. No data is written.
 ///
 /// --fix handles one cause at a time: it shows the commands and their risk, asks for confirmation, and waits
 /// for the finding to clear. Commands for a node's host are shown but never run.
@@ -123,7 +127,8 @@ impl Doctor {
         let members = Members::find_within(app, app.global.timeout.unwrap_or(STATUS_TIMEOUT)).await?;
         let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
         let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
-        let survey = Survey::with(app, &members, thresholds).await?;
+        let mut survey = Survey::with(app, &members, thresholds).await?;
+        checkup::run(app, &members, &mut survey).await;
         let (mut findings, mut is_cause_shown) = (Vec::new(), false);
         for finding in &survey.findings {
             let is_wanted = self.is_wanted(finding, &nodes);
@@ -138,6 +143,7 @@ impl Doctor {
                 findings.extend(finding.parts.iter().filter(|part| self.is_wanted(part, &nodes)).cloned());
             }
         }
+        checkup::add_changes(&members, &survey, &mut findings).await;
         Ok((survey, findings))
     }
 

@@ -16,6 +16,7 @@
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
 //! | `collections` | a set and a map reach their limits |
 //! | `self_reports` | operations fail, and one node lacks a port |
+//! | `checkup` | faults that only trying reveals |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
@@ -23,6 +24,7 @@ mod advice;
 mod calm;
 mod certificates;
 mod change;
+mod checkup;
 mod clients;
 mod collections;
 mod commands;
@@ -51,6 +53,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (calm::TRIGGERS, calm::FIXES),
     (certificates::TRIGGERS, certificates::FIXES),
     (change::TRIGGERS, change::FIXES),
+    (checkup::TRIGGERS, checkup::FIXES),
     (clients::TRIGGERS, clients::FIXES),
     (integrity::TRIGGERS, integrity::FIXES),
     (lost::TRIGGERS, lost::FIXES),

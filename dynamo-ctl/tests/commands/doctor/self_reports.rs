@@ -16,12 +16,10 @@ fn a_node_names_its_own_trouble_until_it_ends() {
     let [key, other] = [2, 3].map(|n| fixture.cluster.node(n).join("node.key"));
     let good = fs::read(&key).unwrap();
     fs::copy(other, &key).unwrap();
+    // The start-up check finds it first. Once the node has tried to load the key, there is still one finding.
+    fixture.until("doctor --only failing", r#"[.items[].what] == ["node-2 cannot load its certificates"]"#);
     let failing = fixture.find(Check::Failing, Some("node-2"), &[]);
-    assert!(
-        failing.what == "node-2 cannot load its certificates"
-            && failing.shows("does not match the certificate"),
-        "{failing:?}"
-    );
+    assert!(failing.shows("does not match the certificate"), "{failing:?}");
     assert!(fixture.ctl(&["node", "drain", "node-2", "--dry-run"]).stderr.contains("would not start again"));
     fs::write(&key, good).unwrap();
     fixture.await_cleared(Check::Failing, Some("node-2"), &[]);

@@ -10,6 +10,7 @@ use shared::wire::replication::ReplicationReport;
 use shared::wire::vitals::CertificateSummary;
 
 use super::findings::{Facts, Finding, Thresholds, frozen};
+use crate::findings::checkup::Checkup;
 pub use crate::findings::snapshot::PRESENT_SECONDS;
 use crate::findings::{ClusterSnapshot, Criteria, Diagnosis, Viewpoint};
 use crate::observe::Collector;
@@ -73,7 +74,7 @@ impl Evidence {
         if self.0.cluster.is_none() {
             return self.diagnose(now_ms, &thresholds.into(), viewpoint).map(frozen);
         }
-        Some(frozen(self.0.snapshot(now_ms, &thresholds.into(), viewpoint)?.run_rules()))
+        Some(frozen(self.0.snapshot(now_ms, &thresholds.into(), viewpoint)?.run_rules(&Checkup::default())))
     }
 
     /// Like [`Self::diagnose`], for a caller that already has the [`Self::facts`].

@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 pub use super::facts::Facts;
 use crate::acquaintances::LastSeen;
+use crate::findings::checkup::Checkup;
 use crate::findings::codes::{NotACode, find_code};
 use crate::findings::thresholds::Knob;
 use crate::findings::{
@@ -169,7 +170,7 @@ impl Finding {
 /// The findings that have a [`Code`]: the worst cause first, each followed by its symptoms, and resolved ones
 /// last. [`Evidence::diagnose`](crate::findings::Evidence::diagnose) reports all.
 pub fn findings(facts: &Facts) -> Vec<Finding> {
-    frozen(facts.snapshot().run_rules())
+    frozen(facts.snapshot().run_rules(&Checkup::default()))
 }
 
 /// Keeps the findings that have a [`Code`]. Filters before ordering, so that no symptom loses its cause.

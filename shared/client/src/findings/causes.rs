@@ -12,10 +12,10 @@ fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     use Check::{
         AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, CongestedLink, Connections, CutOff,
-        Descriptors, Disk, Down, EmptyMember, Failures, Hints, HotKey, HotRange, Late, LossyLink,
+        Descriptors, Disk, Down, EmptyMember, Failures, Gateway, Hints, HotKey, HotRange, Late, LossyLink,
         ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses,
-        RejectedRequests, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair,
-        StalledTransfer, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
+        RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled,
+        StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -24,19 +24,20 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     }
     match (cause.code, symptom.code) {
         // `since_ms` is set only if the certificate has already expired.
-        (CertificateEnds, Down | Unreachable | CutOff) => is_same_node && cause.since_ms.is_some(),
+        (CertificateEnds, Down | Unreachable | CutOff | Gateway) => is_same_node && cause.since_ms.is_some(),
         (
             Down | CutOff | EmptyMember | Refill | Refuses,
             NoQuorum | ShortQuorum | Stalled | Reaping | ComparisonOverdue,
         ) => is_named(),
         (Down | CutOff | Refuses, Hints | OldState | EmptyMember)
-        | (Refuses, Disk)
+        | (Refuses, Disk | RepeatedWarning)
         | (Late, SlowReplica)
-        | (Descriptors, Connections)
+        | (Descriptors, Connections | Gateway | RepeatedWarning)
         | (MtuBlackHole, Down) => is_same_node,
         (MtuBlackHole | CertificateEnds, ZoneDown | ZoneIsolated) => {
             symptom.parts.iter().any(|part| explains(cause, part))
         }
+        (Down | CutOff | Twin, RepeatedWarning) => mentions(symptom, cause),
         (MtuBlackHole, CutOff) => symptom.node.is_none() || mentions(cause, symptom),
 
         // `since_ms` is set only for a slow disk, which packet loss does not explain.

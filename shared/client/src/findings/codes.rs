@@ -272,7 +272,7 @@ checks! {
         "`dynamo-ctl cluster show` shows N.",
         "With at least three nodes, run `dynamo-ctl cluster set --replicas 3`, then `plan show` and `plan commit`. If fewer copies are intended, set the threshold `replicas-least` to 1.";
     PendingRestart "pending-restart":
-        "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed.",
+        "A node's configuration file has changes that are not in effect: they need a reload or a restart, or the reload failed.",
         "`dynamo-ctl node config NODE` shows the effective and pending values.",
         "Drain and restart the node. After a failed reload, correct the file and run `dynamo-ctl node reload NODE`.";
     MixedReplication "mixed-replication":
@@ -296,8 +296,8 @@ checks! {
         "`dynamo-ctl status` shows the queueing delay and loss between zones, and `node show NODE` per peer.",
         "Write less, add bandwidth, or remove the packet loss. `dynamo-ctl client list` shows who writes the most.";
     Failing "failing":
-        "An operation of a node failed, and has not succeeded since.",
-        "The finding has the operation and its last error. The node's log has the earlier ones.",
+        "An operation of a node failed, and has not succeeded since, or the node would not start with its current files.",
+        "The finding has the operation and its last error. The node's log has the earlier ones. On the node, `dynamo-node check` repeats the start-up checks.",
         "Fix the cause of the error. The finding clears when the node's next attempt succeeds.";
     MixedServices "mixed-services":
         "Nodes differ in what they serve, so an application gets different results from different nodes.",
@@ -307,6 +307,22 @@ checks! {
         "A set or map has reached 80% of a limit of its bucket. At the limit, additions are rejected.",
         "The finding names the fullest keys. `dynamo-ctl bucket show BUCKET` shows the limits.",
         "Remove entries, spread them over several keys, or raise the limit with `dynamo-ctl bucket set`.";
+    Gateway "gateway":
+        "An HTTP or Redis port failed when this host tried it as an application would.",
+        "The finding names the step that failed: name, connection, TLS or reply. `dynamo-ctl node config NODE` shows the addresses.",
+        "Correct the DNS record, firewall, proxy or certificate. A port that is closed to this host on every node is only a note.";
+    RepeatedWarning "repeated-warning":
+        "A node keeps logging a warning or error that no other finding covers.",
+        "The finding has the latest message, its count and its first time. The node's log has the others.",
+        "Fix the cause that the message names. Rejected connections are only a note: correct, stop or block their sender.";
+    BackgroundWork "background-work":
+        "Hinted handoff, a repair or other background work is in progress.",
+        "`dynamo-ctl status` shows its rate, its time remaining and what limits it.",
+        "No action is needed. If a transfer limit makes it too slow, run `dynamo-ctl transfer limit --rate-bytes none`.";
+    StaleProfile "stale-profile":
+        "The profile lists addresses that belong to no member.",
+        "Compare `dynamo-ctl profile show` with `node list`.",
+        "Run the finding's command, which replaces them. Check the addresses in applications and load balancers too.";
 }
 
 impl fmt::Display for Check {

@@ -10,6 +10,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `snapshot`, [`facts`], [`viewpoint`] | The input: node reports and the observer's local state |
+//! | `checkup` | More input, which only `doctor` collects |
 //! | [`thresholds`], [`units`] | Configurable thresholds |
 //! | `rules` | The rules, by topic |
 //! | [`codes`] | Finding codes and their explanations |
@@ -20,6 +21,8 @@
 
 pub mod background;
 pub(crate) mod causes;
+#[doc(hidden)]
+pub mod checkup;
 pub mod codes;
 #[doc(hidden)]
 pub mod deployment;

@@ -195,6 +195,14 @@ impl ClusterSnapshot {
         self.viewpoint.clock_time(at_ms, self.now_ms)
     }
 
+    /// Converts a time on a node's clock. A small difference is only the age of the report.
+    pub(super) fn local_ms(&self, report: &NodeReport, at_ms: u64) -> u64 {
+        if !report.is_measured() || self.now_ms.abs_diff(report.wall_ms) < 5_000 {
+            return at_ms;
+        }
+        at_ms.saturating_add(self.now_ms).saturating_sub(report.wall_ms)
+    }
+
     /// Formats ` since 18:13:43`, or an empty string for `None`.
     pub(super) fn since(&self, at_ms: Option<u64>) -> String {
         at_ms.map_or_else(String::new, |at_ms| format!(" since {}", self.clock_time(at_ms)))

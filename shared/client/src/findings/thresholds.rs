@@ -132,7 +132,7 @@ criteria! {
     errors_least "errors-least" Count 10,
         "client-errors, rejected-requests, rejected-tokens: recent errors that make a warning. Fewer are a note. Also the slow requests of one client for objective.";
     errors_quiet_ms "errors-quiet" Time 30 * SECOND_MS,
-        "client-errors, connections, rejected-requests, rejected-tokens: time without an error until they clear, at most a minute.";
+        "client-errors, connections, rejected-requests, rejected-tokens, repeated-warning: time without an error until they clear, at most a minute.";
     quota_permille "quota" Share 900,
         "quota: share of a bucket's quota in use.";
     backup_age_ms "backup-age" Time 0,

@@ -2,27 +2,31 @@
 
 pub mod absence;
 pub mod authorities;
+mod backups;
 mod capacity;
 mod certificates;
+pub(super) mod changes;
 pub(super) mod clock_skew;
 pub mod clocks;
 mod collection_limit;
 mod data;
+mod gateways;
 mod integrity;
 mod links;
 mod load;
-mod maintenance;
+mod logs;
 mod measured_link;
+mod next_start;
 mod nodes;
 mod outages;
 mod outliers;
 mod past;
 mod paths;
 mod quorums;
+mod recovery;
 mod releases;
 mod replication;
 mod requests;
-mod self_reports;
 mod sibling_limit;
 mod slow_clients;
 mod slow_replicas;
@@ -31,6 +35,7 @@ mod tests;
 mod work;
 pub(super) mod zones;
 
+use super::checkup::Checkup;
 use super::{ClusterSnapshot, Diagnosis, causes};
 
 /// Findings of equal severity keep this order. A rule can read and amend the findings of those before it.
@@ -53,8 +58,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     authorities::run_checks,
     releases::run_checks,
     replication::run_checks,
-    maintenance::run_checks,
-    self_reports::run_checks,
+    backups::run_checks,
     collection_limit::run_checks,
     past::run_checks,
     clock_skew::run_checks,
@@ -64,13 +68,21 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
 impl ClusterSnapshot {
     /// The findings: the most severe cause first, each followed by its symptoms, and resolved ones last.
     pub fn diagnose(&self) -> Vec<Diagnosis> {
-        causes::ordered(zones::merge(self, self.run_rules()))
+        self.diagnose_with(&Checkup::default())
+    }
+
+    /// Like [`Self::diagnose`], with what `doctor` has tried.
+    pub fn diagnose_with(&self, checkup: &Checkup) -> Vec<Diagnosis> {
+        causes::ordered(zones::merge(self, self.run_rules(checkup)))
     }
 
     /// The findings before they are merged by zone and grouped by cause.
-    pub(crate) fn run_rules(&self) -> Vec<Diagnosis> {
+    pub(crate) fn run_rules(&self, checkup: &Checkup) -> Vec<Diagnosis> {
         let mut findings = Vec::new();
         RULES.iter().for_each(|rule| rule(self, &mut findings));
+        for rule in [next_start::run_checks, logs::run_checks, gateways::run_checks, recovery::run_checks] {
+            rule(self, checkup, &mut findings);
+        }
         findings
     }
 }

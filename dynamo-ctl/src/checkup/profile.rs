@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use dynamo_client::address::resolve;
+use dynamo_client::findings::{Check, Diagnosis, Severity};
 use dynamo_client::shell::quoted;
 use dynamo_client::{Pair, Profile};
 use futures_util::future::join_all;
@@ -20,8 +21,18 @@ const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 /// Enough addresses to find the cluster even if some nodes are down.
 const ADDRESSES_MIN: usize = 3;
 
+const RISK: &str = "the cluster cannot be found if the remaining ones are down";
+
 /// A one-line warning about stale profile addresses; `None` if there are none.
-pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
+pub(crate) async fn outdated(app: &App, members: &Members) -> Option<String> {
+    let Diagnosis { what, command, .. } = check(app, members).await?;
+    let config = app.global.config.as_ref().filter(|_| app.origin("config") == Origin::Flag);
+    let config =
+        config.map_or_else(String::new, |file| format!(" --config {}", quoted(&file.to_string_lossy())));
+    Some(format!("{what}: {RISK}; fix with `dynamo-ctl{config} {command}`"))
+}
+
+pub(super) async fn check(app: &App, members: &Members) -> Option<Diagnosis> {
     let (name, profile) = app.profile().ok()?;
     let mut stale: Vec<(&String, Vec<SocketAddr>)> = Vec::new();
     let looked_up =
@@ -44,18 +55,13 @@ pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
         stale.retain(|(_, found)| !found.contains(address));
     }
     let stale: Vec<&String> = stale.into_iter().map(|(text, _)| text).collect();
-    let config = app.global.config.as_ref().filter(|_| app.origin("config") == Origin::Flag);
-    let program = config.map_or_else(
-        || "dynamo-ctl".to_owned(),
-        |config| format!("dynamo-ctl --config {}", quoted(&config.to_string_lossy())),
-    );
     (!stale.is_empty()).then(|| {
         let fixed = Profile { addresses: addresses(&profile, &stale, members.members()), ..profile.clone() };
-        format!(
-            "profile {name} has stale addresses ({}): the cluster cannot be found if the remaining ones are down; fix with `{program} {}`",
-            join_truncated(&stale, 8),
-            add_command(&name, &fixed)
-        )
+        let what = format!("profile {name} has stale addresses ({})", join_truncated(&stale, 8));
+        let mut finding =
+            Diagnosis::new(Severity::Note, Check::StaleProfile, what, add_command(&name, &fixed));
+        finding.evidence.push(RISK.to_owned());
+        finding
     })
 }
 

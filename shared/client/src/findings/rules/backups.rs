@@ -1,10 +1,8 @@
-//! Findings about stale backups and settings that are not in effect.
-
-use shared::wire::node::NodeReport;
+//! Findings about stale backups.
 
 use super::outages::longest_interval;
-use crate::findings::format::{abbreviate, time};
-use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
+use crate::findings::format::time;
+use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -16,7 +14,6 @@ const WEEKLY_MS: u64 = 8 * 24 * HOUR_MS;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     findings.extend(stale_backup(snapshot));
-    findings.extend(snapshot.measured().filter_map(|(node, report)| unapplied(node, report)));
 }
 
 fn stale_backup(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
@@ -49,27 +46,4 @@ fn stale_backup(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
         .since(last_ms.map(|at_ms| at_ms.saturating_add(limit_ms)))
         .with_evidence(format!("one is expected within {} (threshold backup-age)", time(limit_ms)));
     Some(finding.advise("check the backup job, and take a backup into your usual directory"))
-}
-
-fn unapplied(node: &Member, report: &NodeReport) -> Option<Diagnosis> {
-    let name = &node.name;
-    let finding =
-        |what, command| Diagnosis::new(Severity::Warning, Check::PendingRestart, what, command).of(name);
-    if let Some(error) = &report.reload_error {
-        let finding =
-            finding(format!("{name} failed to reload its configuration"), format!("node reload {name}"));
-        return Some(
-            finding
-                .with_evidence(error)
-                .advise("correct the file on the node and reload it; until then, a restart may fail too"),
-        );
-    }
-    (!report.pending_restart.is_empty()).then(|| {
-        finding(
-            format!("{name} needs a restart to apply {}", abbreviate(&report.pending_restart)),
-            format!("node config {name}"),
-        )
-        .with_evidence("the last reload found changes that cannot be applied live")
-        .advise("drain and restart it, or undo the change and reload")
-    })
 }

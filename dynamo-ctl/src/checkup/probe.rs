@@ -1,0 +1,134 @@
+//! Tries one gateway port, with a request that needs no credentials and touches no data.
+
+use std::io;
+
+use dynamo_client::findings::checkup::ProbeStep;
+use futures_util::future::select_ok;
+use shared::wire::clients::Port;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{Instant, timeout_at};
+
+use super::tls::{self, Expected, Trust};
+use crate::prelude::*;
+
+const REPLY_BYTES_MAX: u64 = 1024;
+
+/// The step that failed, with its error.
+type Failed = (ProbeStep, String);
+
+pub(super) struct Target {
+    pub(super) port: Port,
+    pub(super) host: String,
+    pub(super) number: u16,
+    /// Whether it is a loopback address of another machine. Here, that would be some other program.
+    pub(super) is_private: bool,
+    pub(super) expected: Expected,
+}
+
+impl Target {
+    pub(super) fn address(&self) -> String {
+        let Self { host, number, .. } = self;
+        if host.contains(':') { format!("[{host}]:{number}") } else { format!("{host}:{number}") }
+    }
+}
+
+pub(super) async fn probe(
+    target: &Target,
+    trust: &Trust,
+    connect: Duration,
+    reply: Duration,
+) -> Result<(), Failed> {
+    if target.is_private {
+        return Err((ProbeStep::Connection, "the node listens only on its loopback interface".to_owned()));
+    }
+    let (address, deadline) = (target.address(), Instant::now() + connect);
+    let found = step(ProbeStep::Name, deadline, lookup_host(&address)).await?;
+    let attempts: Vec<_> = found.map(|address| Box::pin(TcpStream::connect(address))).collect();
+    if attempts.is_empty() {
+        return Err((ProbeStep::Name, "the name has no address".to_owned()));
+    }
+    let (stream, _) = step(ProbeStep::Connection, deadline, select_ok(attempts)).await?;
+    let deadline = Instant::now() + reply;
+    let mut stream = step(ProbeStep::Tls, deadline, tls::connect(&target.host, stream)).await?;
+    let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+    target.expected.check_identity(&chain).map_err(|error| (ProbeStep::Tls, error))?;
+    let request = match target.port {
+        Port::Http => format!("GET /health/live HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n"),
+        // PING would count as a request without a token.
+        _ => "*1\r\n$4\r\nQUIT\r\n".to_owned(),
+    };
+    let mut reply = Vec::new();
+    let exchange = async {
+        stream.write_all(request.as_bytes()).await?;
+        stream.flush().await?;
+        (&mut stream).take(REPLY_BYTES_MAX).read_to_end(&mut reply).await
+    };
+    let ended = step(ProbeStep::Reply, deadline, exchange).await;
+    // After a reply, it does not matter how the connection ends.
+    if reply.is_empty() {
+        ended?;
+    }
+    check_reply(target.port, &reply).map_err(|error| (ProbeStep::Reply, error))?;
+    trust
+        .verify(&target.expected, &target.host, &chain)
+        .map_err(|error| (ProbeStep::Certificate, error.to_string()))
+}
+
+async fn step<T>(
+    step: ProbeStep,
+    deadline: Instant,
+    work: impl Future<Output = io::Result<T>>,
+) -> Result<T, Failed> {
+    let result = timeout_at(deadline, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+    result.map_err(|error| (step, error.to_string()))
+}
+
+fn check_reply(port: Port, reply: &[u8]) -> Result<(), String> {
+    let text = String::from_utf8_lossy(reply);
+    let first = text.lines().next().ok_or("it closed the connection without a reply")?;
+    if first.starts_with(if port == Port::Http { "HTTP/1.1 200" } else { "+OK" }) {
+        return Ok(());
+    }
+    let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body);
+    Err(format!("it replied {first:.100} {body:.100}").trim_end().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_failing_step_is_named() {
+        let failed = async |number| {
+            let expected = Expected { node: None, is_verified: true };
+            let target =
+                Target { port: Port::Redis, host: "127.0.0.1".into(), number, is_private: false, expected };
+            probe(&target, &Trust::new(None), Duration::from_mins(1), Duration::from_millis(50))
+                .await
+                .unwrap_err()
+                .0
+        };
+        let closed = TcpSocket::new_v4().unwrap();
+        closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        assert_eq!(failed(closed.local_addr().unwrap().port()).await, ProbeStep::Connection);
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        assert_eq!(failed(silent.local_addr().unwrap().port()).await, ProbeStep::Tls);
+        let stalled = check_reply(Port::Http, b"HTTP/1.1 503\r\na: b\r\n\r\nstalled\n");
+        assert_eq!(stalled.unwrap_err(), "it replied HTTP/1.1 503 stalled");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn any_other_reply_is_a_short_error(reply in prop::collection::vec(any::<u8>(), 0..1024)) {
+            prop_assert!(check_reply(Port::Http, &reply).unwrap_err().chars().count() < 220);
+            prop_assert!(check_reply(Port::Redis, &[&b"+OK\r\n"[..], &reply].concat()).is_ok());
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! What `doctor` tries and reads beyond the snapshot. It costs too much for tools that poll every second.
+
+use std::collections::BTreeMap;
+
+use shared::id::NodeId;
+use shared::wire::checkup::{RepeatedWarning, StartCheck};
+use shared::wire::clients::Port;
+
+use super::background::Activity;
+pub use super::rules::changes::{add_changes, wants_changes};
+
+/// The results for a cluster. A node is missing where it did not respond, or its release or the caller's role
+/// does not allow the query.
+#[derive(Debug, Clone, Default)]
+pub struct Checkup {
+    pub gateways: Vec<GatewayProbe>,
+    pub starts: BTreeMap<NodeId, StartCheck>,
+    pub warnings: BTreeMap<NodeId, Vec<RepeatedWarning>>,
+    pub activities: Vec<Activity>,
+    /// The transfer limit in bytes per second; zero if there is none.
+    pub transfer_limit: u64,
+}
+
+/// One attempt to use a gateway port.
+#[derive(Debug, Clone)]
+pub struct GatewayProbe {
+    pub node: NodeId,
+    pub port: Port,
+    /// The host and port that were tried.
+    pub address: String,
+    /// The step that failed, with its error.
+    pub failure: Option<(ProbeStep, String)>,
+}
+
+/// What an application does to use a gateway.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProbeStep {
+    Name,
+    Connection,
+    Tls,
+    /// The issuer and names of the certificate. Applications may have other CAs and names than this host.
+    Certificate,
+    Reply,
+}
+
+/// An entry in a node's audit log.
+#[derive(Debug, Clone)]
+pub struct AuditedChange {
+    pub node: NodeId,
+    /// By the node's clock.
+    pub at_ms: u64,
+    /// `None` for the node's own notes.
+    pub who: Option<String>,
+    pub what: String,
+}
