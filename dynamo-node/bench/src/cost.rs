@@ -1,13 +1,19 @@
 //! Reads the resource usage of processes from `/proc`.
 
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-/// How many times per turn duration the servers are polled for idleness.
-const POLLS_PER_TURN: u32 = 6;
+use crate::report::print_error;
 
-/// Between two polls, idle servers use at most 1/25 of a CPU and write at most `IDLE_BYTES_MAX`.
-const IDLE_CPU_DIVISOR: u32 = 25;
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(250);
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(3);
+
+/// A throttled compaction pauses, so one idle poll is not enough.
+const IDLE_POLLS: u32 = 2;
+
+/// Between two polls, idle servers use at most a fifth of a CPU and write at most `IDLE_BYTES_MAX`.
+const IDLE_CPU_DIVISOR: u32 = 5;
 const IDLE_BYTES_MAX: u64 = 256 * 1024;
 
 /// The combined resource usage of some processes since they started.
@@ -25,14 +31,18 @@ pub(crate) struct Cost {
 }
 
 impl Cost {
-    /// Sums the usage of these processes. One that has exited counts as zero.
+    /// Sums the usage of these processes and their children, such as Redis' log rewrite. Only the parents' memory counts, which
+    /// a fork shares. A process that has exited counts as zero.
     pub(crate) fn of(processes: &[u32]) -> Self {
         processes.iter().fold(Self::default(), |sum, pid| {
             let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
             let io = read("io");
+            let children: Vec<u32> =
+                read(&format!("task/{pid}/children")).split_whitespace().flat_map(str::parse).collect();
+            let children = Self::of(&children);
             Self {
-                cpu: sum.cpu + cpu(&read("stat")),
-                written_bytes: sum.written_bytes + number_after(&io, "write_bytes:"),
+                cpu: sum.cpu + children.cpu + cpu(&read("stat")),
+                written_bytes: sum.written_bytes + children.written_bytes + number_after(&io, "write_bytes:"),
                 reads: sum.reads + number_after(&io, "syscr:"),
                 read_bytes: sum.read_bytes + number_after(&io, "rchar:"),
                 memory_bytes: sum.memory_bytes + 1024 * number_after(&read("status"), "VmRSS:"),
@@ -51,15 +61,20 @@ impl Cost {
         }
     }
 
-    /// Waits up to three turns for the processes to become idle, and returns their usage. Flushes and
+    /// Waits for the processes to become idle, and returns their usage. Flushes and
     /// compactions that outlast a turn are part of its cost, and would slow the next system down.
     pub(crate) async fn when_idle(cost: impl Fn() -> Self, turn: Duration) -> Self {
-        let (poll_interval, mut last) = (turn / POLLS_PER_TURN, cost());
-        for _ in 0..3 * POLLS_PER_TURN {
+        let poll_interval = (turn / 6).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
+        let (began, mut last, mut idle_polls) = (Instant::now(), cost(), 0);
+        while idle_polls < IDLE_POLLS {
             tokio::time::sleep(poll_interval).await;
             let now = cost();
             let used = now.since(std::mem::replace(&mut last, now));
-            if used.cpu <= poll_interval / IDLE_CPU_DIVISOR && used.written_bytes <= IDLE_BYTES_MAX {
+            let is_idle =
+                used.cpu <= poll_interval / IDLE_CPU_DIVISOR && used.written_bytes <= IDLE_BYTES_MAX;
+            idle_polls = if is_idle { idle_polls + 1 } else { 0 };
+            if began.elapsed() > SETTLE_TIMEOUT {
+                print_error("the servers are still busy, so the next figures include their background work");
                 break;
             }
         }
@@ -72,15 +87,15 @@ pub(crate) fn peak_memory_bytes(pid: u32) -> std::io::Result<u64> {
     Ok(1024 * number_after(&fs::read_to_string(format!("/proc/{pid}/status"))?, "VmHWM:"))
 }
 
-/// Assumes 100 clock ticks per second, as on all common Linux platforms.
+/// Includes reaped children. Assumes 100 clock ticks per second, as on all common Linux platforms.
 fn cpu(stat: &str) -> Duration {
     // The process name may contain parentheses and spaces, so fields are counted from the last `)`.
     let after_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = after_name.split_whitespace().skip(11).take(2).flat_map(str::parse::<u64>);
+    let ticks = after_name.split_whitespace().skip(11).take(4).flat_map(str::parse::<u64>);
     Duration::from_millis(10 * ticks.sum::<u64>())
 }
 
-fn number_after(text: &str, name: &str) -> u64 {
+pub(crate) fn number_after(text: &str, name: &str) -> u64 {
     // `cancelled_write_bytes` ends like `write_bytes`.
     let line = text.lines().find_map(|line| line.strip_prefix(name));
     line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or_default()
@@ -106,9 +121,10 @@ mod tests {
             written_bytes: written_mib << 20,
             ..Cost::default()
         };
-        // A compaction uses CPU, then writes, then ends. Later usage belongs to the next turn.
-        let seen =
-            std::cell::RefCell::new([at(0, 0), at(30, 0), at(30, 8), at(30, 8), at(90, 9)].into_iter());
+        // A compaction uses CPU, pauses, writes and ends. Later usage belongs to the next turn.
+        let seen = std::cell::RefCell::new(
+            [at(0, 0), at(30, 0), at(30, 0), at(30, 8), at(30, 8), at(30, 8), at(90, 9)].into_iter(),
+        );
         let cost = || seen.borrow_mut().next().unwrap();
         assert_eq!(Cost::when_idle(cost, Duration::from_millis(6)).await, at(30, 8));
     }

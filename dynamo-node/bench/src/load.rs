@@ -1,27 +1,27 @@
 //! Generates closed-loop or fixed-rate load, and records latencies.
 //!
-//! In a closed loop, each worker starts an operation when its previous one ends. At a fixed rate, latency is
-//! measured from the scheduled start, to avoid coordinated omission.
+//! In a closed loop, each worker starts an operation when its previous one ends. At a fixed rate, the next free
+//! worker takes the next operation, and latency counts from when that was due, to avoid coordinated omission.
+//! An operation is measured if it begins in the window, however late it ends.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use tokio::sync::SetOnce;
+use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::BoxError;
 use crate::cost::Cost;
 use crate::data::Values;
-use crate::options::Options;
-use crate::report::Report;
 use crate::system::{System, WorkerSession};
 use crate::workload::{Cell, Operation, Worker};
 
 /// An operation that takes longer has failed.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The maximum number of operations in flight at a fixed rate.
-const OPEN_LOOP_WORKERS: u32 = 8_192;
+const WARM_UP_MAX: Duration = Duration::from_millis(500);
 
 /// The measurements of one system in one round.
 #[derive(Debug, Clone, Default)]
@@ -30,8 +30,7 @@ pub(crate) struct Turn {
     /// The measured successes of each worker.
     pub(crate) successes: Vec<usize>,
     pub(crate) took: Duration,
-    /// The usage of all servers from the first operation until they were idle. Memory is sampled when the
-    /// load ends.
+    /// The usage of all servers, including the warm-up.
     pub(crate) used: Cost,
 }
 
@@ -41,192 +40,135 @@ pub(crate) struct OperationStats {
     /// Successful operations, including the warm-up. `puts` counts the writes among them.
     pub(crate) operations: usize,
     pub(crate) puts: u64,
-    /// The latencies of successful operations after the warm-up.
+    /// The latencies after the warm-up, including those of failures. [`Self::add`] sorts them.
     pub(crate) latencies: Vec<Duration>,
     /// Failures after the warm-up.
-    pub(crate) failed: u64,
+    pub(crate) failed: usize,
     /// Compare-and-swap conflicts after the warm-up.
     pub(crate) conflicts: u64,
     /// The message of the first failure.
     pub(crate) first_error: Option<String>,
 }
 
-/// Runs the selected benchmarks, and prints each cell as it completes.
-pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
-    let directory = options.locations.scratch()?;
-    // Must be dropped before their directory.
-    let mut systems = System::start(options, directory.path()).await?;
-    let report = Report::begin(options, &systems);
-    let mut turn = 0;
-    for cell in options.cells() {
-        for system in systems.iter_mut().filter(|system| system.runs(cell.workload)) {
-            system.prepare(cell).await?;
-            Cost::when_idle(|| system.cost(), options.duration).await;
-        }
-        let closed = run_rounds(&mut systems, options, cell, &[], &mut turn).await?;
-        report.print_table(cell, &closed);
-        report.print_contention(&closed);
-        for &percent in &options.offers {
-            let gaps: Vec<Duration> = closed.iter().map(|turns| gap(turns) * 100 / percent).collect();
-            let turns = run_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
-            report.print_table(format_args!("the same, offered at {percent} % of that rate"), &turns);
-            report.warn_of_shortfall(&turns, &gaps);
-        }
-    }
-    for system in systems.iter().filter(|_| options.redis_benchmark) {
-        system.redis_benchmark().await?;
-    }
-    Ok(())
-}
-
-/// The mean time from one operation to the next.
-fn gap(turns: &[Turn]) -> Duration {
-    let operations: usize = turns.iter().map(|turn| turn.done.latencies.len()).sum();
-    turns.iter().map(|turn| turn.took).sum::<Duration>()
-        / u32::try_from(operations.max(1)).unwrap_or(u32::MAX)
-}
-
-/// Runs all rounds and returns each system's turns. `gaps` has each system's interval between operations, or
-/// is empty for a closed loop.
-async fn run_rounds(
-    systems: &mut [System],
-    options: &Options,
-    cell: Cell,
-    gaps: &[Duration],
-    turn: &mut u32,
-) -> Result<Vec<Vec<Turn>>, BoxError> {
-    let mut turns = vec![Vec::new(); systems.len()];
-    for round in 0..options.rounds {
-        *turn += 1;
-        let mut order: Vec<_> = systems.iter_mut().zip(&mut turns).enumerate().collect();
-        order.retain(|(_, (system, _))| system.runs(cell.workload));
-        if round % 2 == 1 {
-            // Alternate the order, so that no system always runs after the same one.
-            order.reverse();
-        }
-        for (at, (system, turns)) in order {
-            turns.push(run_turn(system, options, cell, *turn, gaps.get(at).copied()).await?);
-        }
-    }
-    Ok(turns)
-}
-
-/// The start of a worker's next operation and its interval. `None` in a closed loop.
-type Schedule = Option<(Instant, Duration)>;
-
-/// The measured part of a turn.
-#[derive(Debug, Clone, Copy)]
-struct Window {
+/// When the operations of a turn begin.
+struct Schedule {
+    start: Instant,
+    /// The end of the warm-up.
     from: Instant,
     to: Instant,
+    /// Operations per second, or `None` in a closed loop.
+    rate: Option<u32>,
+    taken: AtomicU64,
 }
 
-impl Window {
-    /// Starts after a warm-up of a quarter of `duration`.
-    fn after(start: Instant, duration: Duration) -> Self {
-        let from = start + duration / 4;
-        Self { from, to: from + duration }
+impl Schedule {
+    fn new(start: Instant, duration: Duration, rate: Option<u32>) -> Self {
+        let from = start + WARM_UP_MAX.min(duration / 4);
+        Self { start, from, to: from + duration, rate, taken: AtomicU64::new(0) }
+    }
+
+    fn next_due(&self) -> Option<Instant> {
+        let at_rate = |rate| self.start + Duration::from_secs(self.taken.fetch_add(1, Relaxed)) / rate;
+        Some(self.rate.map_or_else(Instant::now, at_rate)).filter(|due| *due < self.to)
     }
 }
 
-async fn run_turn(
+/// Runs until every operation has ended. `turn` seeds the keys.
+pub(crate) async fn run(
     system: &mut System,
-    options: &Options,
     cell: Cell,
     turn: u32,
-    gap: Option<Duration>,
+    duration: Duration,
+    rate: Option<u32>,
 ) -> Result<Turn, BoxError> {
-    let noise = Values::new(usize::try_from(cell.value_bytes)?);
-    let sessions =
-        system.take_sessions(if gap.is_some() { OPEN_LOOP_WORKERS } else { cell.in_flight }).await?;
-    let (duration, start) = (options.duration, Arc::new(SetOnce::new()));
+    let values = Values::new(usize::try_from(cell.value_bytes)?);
+    let sessions = system.take_sessions(cell.in_flight).await?;
+    let (before, schedule) = (system.cost(), Arc::new(Schedule::new(Instant::now(), duration, rate)));
     let workers = (0..).zip(sessions).map(|(number, session)| {
-        let (worker, noise, start) = (Worker::new(cell, turn, number), noise.clone(), Arc::clone(&start));
-        tokio::spawn(async move {
-            let start: Instant = *start.wait().await;
-            let schedule = gap.map(|gap| (start + gap * number, gap * OPEN_LOOP_WORKERS));
-            work(session, worker, noise, Window::after(start, duration), schedule).await
-        })
+        tokio::spawn(work(session, Worker::new(cell, turn, number), values.clone(), Arc::clone(&schedule)))
     });
-    let workers: Vec<_> = workers.collect();
-    // Start the clock only now: spawning thousands of workers is slow, and overdue operations would be sent
-    // in one burst.
-    let (before, now) = (system.cost(), Instant::now());
-    start.set(now)?;
-    let window = Window::after(now, duration);
-    sleep_until(window.from).await;
-    let began = Instant::now();
-    sleep_until(window.from + duration / 2).await;
-    let frozen = options.freeze.then(|| system.freeze_one());
-    sleep_until(window.to).await;
-    drop(frozen);
-    let (took, memory_bytes) = (began.elapsed(), system.cost().memory_bytes);
     let (mut done, mut sessions, mut successes) = (OperationStats::default(), Vec::new(), Vec::new());
-    for worker in workers {
-        let (session, stats) = worker.await?;
+    for (session, stats) in try_join_all(workers).await? {
         sessions.push(session);
-        successes.push(stats.latencies.len());
+        successes.push(stats.successes());
         done.add(stats);
     }
     system.return_sessions(sessions);
-    let used = Cost::when_idle(|| system.cost(), duration).await.since(before);
-    Ok(Turn { done, successes, took, used: Cost { memory_bytes, ..used } })
+    Ok(Turn { done, successes, took: duration, used: system.cost().since(before) })
 }
 
 async fn work(
     mut session: WorkerSession,
     mut worker: Worker,
-    noise: Values,
-    window: Window,
-    mut schedule: Schedule,
+    values: Values,
+    schedule: Arc<Schedule>,
 ) -> (WorkerSession, OperationStats) {
     let mut done = OperationStats::default();
-    loop {
-        let began = schedule.map_or_else(Instant::now, |(due, _)| due);
-        if began.max(Instant::now()) >= window.to {
-            return (session, done);
+    while let Some(due) = schedule.next_due() {
+        // Even an expired timer may wait for the next millisecond.
+        if due > Instant::now() {
+            sleep_until(due).await;
         }
-        if let Some((due, every)) = &mut schedule {
-            sleep_until(*due).await;
-            *due += *every;
-        }
-        let operation = worker.next();
-        let value = noise.get((window.to - began).subsec_nanos() as usize);
-        let (ended, now) = loop {
-            let ended = timeout(TIMEOUT, session.execute(&operation, &value)).await;
-            let now = Instant::now();
-            if !matches!(ended, Ok(Ok(false))) || now > window.to {
-                break (ended, now);
+        let (operation, is_measured) = (worker.next(), due >= schedule.from);
+        let value = values.get((schedule.to - due).subsec_nanos() as usize);
+        let error = loop {
+            if schedule.to.elapsed() > TIMEOUT {
+                break Some(format!("no client was free within {TIMEOUT:?}"));
             }
-            done.conflicts += u64::from(now >= window.from);
+            match timeout(TIMEOUT, session.execute(&operation, &value)).await {
+                Ok(Ok(true)) => break None,
+                // A retry after the window would meet less competition.
+                Ok(Ok(false)) if Instant::now() > schedule.to => return (session, done),
+                Ok(Ok(false)) => done.conflicts += u64::from(is_measured),
+                Ok(Err(error)) => break Some(error.to_string()),
+                Err(_) => break Some(format!("no answer within {TIMEOUT:?}")),
+            }
         };
-        if matches!(ended, Ok(Ok(true))) {
+        if error.is_none() {
             done.operations += 1;
             done.puts += u64::from(!matches!(operation, Operation::Get { .. }));
         }
-        if now < window.from || now > window.to {
-            continue;
-        }
-        match ended {
-            Ok(Ok(_)) => done.latencies.push(now - began),
-            Ok(Err(error)) => done.fail(error.to_string()),
-            Err(_) => done.fail(format!("no answer within {TIMEOUT:?}")),
+        if is_measured {
+            done.latencies.push(due.elapsed());
+            done.failed += usize::from(error.is_some());
+            done.first_error = done.first_error.or(error);
         }
     }
+    (session, done)
 }
 
 impl OperationStats {
-    fn fail(&mut self, message: String) {
-        self.failed += 1;
-        self.first_error.get_or_insert(message);
+    /// Successes after the warm-up.
+    pub(crate) fn successes(&self) -> usize {
+        self.latencies.len() - self.failed
+    }
+
+    /// The latency at this quantile, in milliseconds.
+    pub(crate) fn ms_at(&self, per_mille: usize) -> f64 {
+        let latency = self.latencies.get(self.latencies.len() * per_mille / 1000);
+        latency.map_or(f64::NAN, |latency| latency.as_secs_f64() * 1000.0)
     }
 
     pub(crate) fn add(&mut self, other: Self) {
         self.latencies.extend(other.latencies);
+        self.latencies.sort();
         self.operations += other.operations;
         self.puts += other.puts;
         self.failed += other.failed;
         self.conflicts += other.conflicts;
         self.first_error = self.first_error.take().or(other.first_error);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn workers_that_fall_behind_still_get_every_operation_with_its_due_time() {
+        let second = Duration::from_secs(1);
+        let schedule = Schedule::new(Instant::now() - 5 * second, 2 * second, Some(2));
+        let due = std::iter::from_fn(|| schedule.next_due()).map(|due| (due - schedule.start).as_millis());
+        assert_eq!(due.collect::<Vec<_>>(), [0, 500, 1000, 1500, 2000]);
     }
 }

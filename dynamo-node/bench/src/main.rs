@@ -1,4 +1,4 @@
-//! Measures the cost of puts and gets, and compares it with a minimal baseline, etcd, Redis or another build.
+//! Measures the cost of puts and gets, and compares it with etcd, Redis or another build.
 //!
 //! ```console
 //! $ cargo build --release -p dynamo-node -p dynamo-ctl -p dynamo-bench && target/release/dynamo-bench
@@ -10,44 +10,46 @@
 //! | `data` | generates values |
 //! | `workload` | generates operations and their keys |
 //! | `system/` | the three-node clusters under test, and their clients |
-//! | `baseline/` | a minimal replicated store |
 //! | `load` | closed-loop or fixed-rate load, and its latencies |
 //! | `cost` | CPU, memory and disk usage |
 //! | `report` | the result tables |
+//! | `rounds` | short turns of single workloads |
+//! | `ycsb/` | sustained mixed workloads on large stores |
 //! | `compare` | repeated runs of two builds |
-//! | `scenario/` | recovery, expiry, scaling, slow disks and impaired nodes |
+//! | `scenario/` | recovery, growth, slow disks and impaired nodes |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
 //! from the same run are comparable.
 
-mod baseline;
 mod compare;
 mod cost;
 mod data;
 mod load;
 mod options;
 mod report;
+mod rounds;
 mod scenario;
 mod system;
 mod wide_area;
 mod workload;
+mod ycsb;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::options::{BaselineNode, Options, WideArea};
-use crate::scenario::{anti_entropy, catch_up, cores, expiry, faults, growth, recovery, store};
+use crate::options::{Options, WideArea};
+use crate::scenario::{catch_up, faults, growth, recovery, store};
 
-// Baseline nodes use the same allocator as the store.
+// Clients share the processors with the servers, so they should cost little.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-/// Benchmark Dynamo against a minimal baseline, etcd and Redis.
+/// Benchmark Dynamo against etcd and Redis.
 ///
 /// Starts three nodes of each system on loopback, runs the same load on each in turn, and prints what an operation
 /// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
@@ -64,12 +66,14 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Measure YCSB's mixes A and B beside etcd and Redis, with values of 1 KiB and 64 independent clients. Needs cc.
+    ///
+    /// Prints throughput, CPU and disk writes including compaction, and latency at fixed rates.
+    Ycsb(ycsb::Options),
     /// Print the CPU per operation of one dynamo-node divided by that of another, over several runs.
     Compare(compare::Options),
     /// Measure recovery and bulk work on three nodes, with JSON values of about 1 KiB.
     Recovery(recovery::Options),
-    /// Measure records and disk space while new keys expire after 5 s. Needs cc.
-    Expiry(expiry::Options),
     /// Measure latency, traffic between zones, listings and backups on six nodes in three distant zones.
     ///
     /// All clients are in one zone.
@@ -80,8 +84,6 @@ enum Command {
     /// zone has every key and both its nodes have caught up. It is timed from the restart or the healing, and also from
     /// the first key, which leaves out the time to start and reconnect.
     CatchUp(catch_up::Options),
-    /// Measure one node's throughput on different numbers of processors. Needs redis-benchmark and taskset.
-    Cores(cores::Options),
     /// Measure crash recovery, reads and memory with cold files as one node grows. Needs cc.
     Growth(growth::Options),
     /// Measure the store with emulated processors and disk latency. Needs cc.
@@ -92,28 +94,20 @@ enum Command {
     /// the healthy nodes, and the Rust client chooses among all. Updates are DEL, INCR, HSET and SET NX, and count from 5 s
     /// into the fault. The Rust client is the one in this program, whatever --programs says.
     Faults(faults::Options),
-    /// Measure anti-entropy repair as two replicas grow.
-    AntiEntropy(anti_entropy::Options),
-    /// Run one node of the baseline.
-    #[command(hide = true)]
-    BaselineNode(BaselineNode),
 }
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
     let ended = match cli.command {
+        Some(Command::Ycsb(options)) => run(ycsb::measure(&options)),
         Some(Command::Compare(options)) => run(compare::measure(&options)),
         Some(Command::Recovery(options)) => run(recovery::measure(&options)),
-        Some(Command::Expiry(options)) => run(expiry::measure(&options)),
         Some(Command::WideArea(options)) => run(wide_area::measure(&options)),
         Some(Command::CatchUp(options)) => run(catch_up::measure(&options)),
-        Some(Command::Cores(options)) => run(cores::measure(&options)),
         Some(Command::Growth(options)) => run(growth::measure(&options)),
         Some(Command::Store(options)) => run(store::measure(&options)),
         Some(Command::Faults(options)) => run(faults::measure(&options)),
-        Some(Command::AntiEntropy(options)) => run(anti_entropy::measure(&options)),
-        Some(Command::BaselineNode(node)) => baseline::run(&node),
-        None => run(load::measure(&cli.options)),
+        None => run(rounds::measure(&cli.options)),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,

@@ -1,7 +1,6 @@
 //! Options that select systems, workloads and rounds, and those that subcommands share.
 
 use std::io;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -61,27 +60,9 @@ pub(crate) fn count() -> RangedI64ValueParser<u32> {
     clap::value_parser!(u32).range(1..=1_000_000_000)
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct BaselineNode {
-    /// The listen address.
-    #[arg(long)]
-    pub(crate) listen: SocketAddr,
-    /// The addresses of the other two nodes.
-    #[arg(long, value_delimiter = ',')]
-    pub(crate) others: Vec<SocketAddr>,
-    /// The data directory.
-    #[arg(long)]
-    pub(crate) data: PathBuf,
-    /// The directory with the shared certificate and key.
-    #[arg(long)]
-    pub(crate) identity: PathBuf,
-}
-
 /// A system under test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SystemKind {
-    /// A minimal replicated store that does only the network and disk work.
-    Baseline,
     /// This store.
     Dynamo,
     /// This store, with a client of its own for each operation in flight, like Redis connections.
@@ -101,13 +82,13 @@ pub(crate) struct Options {
         long = "system",
         value_name = "SYSTEM",
         value_delimiter = ',',
-        default_value = "baseline,dynamo,unshared,resp,etcd,redis"
+        default_value = "dynamo,unshared,resp,etcd,redis"
     )]
     pub(crate) systems: Vec<SystemKind>,
     /// A directory with another dynamo-node to measure and compare with.
     #[arg(long, value_name = "DIR")]
     pub(crate) before: Option<PathBuf>,
-    /// The workloads to run [default: all but those of YCSB].
+    /// The workloads to run [default: all].
     #[arg(long = "workload", value_name = "WORKLOAD", value_delimiter = ',')]
     workloads: Vec<Workload>,
     /// Value sizes, such as 16 or 1KiB.
@@ -116,25 +97,10 @@ pub(crate) struct Options {
     /// How many operations are in flight.
     #[arg(long = "in-flight", value_name = "COUNT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=65_536))]
     in_flights: Vec<u32>,
-    /// The number of keys in the YCSB workloads.
-    #[arg(long, value_name = "COUNT", default_value_t = 1_000_000, value_parser = count())]
-    keys: u32,
-    /// After each cell, offer this percentage of its throughput in an open loop: 200 is overload.
-    #[arg(long = "offer", value_name = "PERCENT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub(crate) offers: Vec<u32>,
-    /// Keep the servers on these processors, as taskset names them. Start the benchmark on the others, so that it can overload them.
-    #[arg(long, value_name = "LIST")]
-    pub(crate) server_cpus: Option<String>,
-    /// Freeze the last server of each system in the second half of each turn.
-    #[arg(long)]
-    pub(crate) freeze: bool,
-    /// At the end, run redis-benchmark against each system that speaks its protocol.
-    #[arg(long)]
-    pub(crate) redis_benchmark: bool,
     /// Number of turns for each system.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,
-    /// The measured length of a turn, after a warm-up of a quarter of it.
+    /// The measured length of a turn, after a warm-up of up to half a second.
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = turn)]
     pub(crate) duration: Duration,
     #[command(flatten)]
@@ -147,22 +113,16 @@ const IN_FLIGHT: u32 = 64;
 impl Options {
     /// The benchmarks to run, in order.
     pub(crate) fn cells(&self) -> Vec<Cell> {
-        let (defaults, keys) = (Workload::defaults(), self.keys);
         if self.workloads.is_empty() && self.value_sizes.is_empty() && self.in_flights.is_empty() {
-            return standard(keys);
+            return standard();
         }
-        let workloads = or_else(&self.workloads, &defaults);
+        let workloads = or_else(&self.workloads, Workload::value_variants());
         let (sizes, in_flights) =
             (or_else(&self.value_sizes, &[SIZE]), or_else(&self.in_flights, &[IN_FLIGHT]));
         let mut cells = Vec::new();
         for &value_bytes in sizes {
             for &in_flight in in_flights {
-                cells.extend(workloads.iter().map(|&workload| Cell {
-                    workload,
-                    value_bytes,
-                    in_flight,
-                    keys,
-                }));
+                cells.extend(workloads.iter().map(|&workload| Cell { workload, value_bytes, in_flight }));
             }
         }
         cells
@@ -170,18 +130,18 @@ impl Options {
 }
 
 /// Every workload at the default settings, then puts and gets with one parameter varied at a time.
-fn standard(keys: u32) -> Vec<Cell> {
-    let middle = Workload::defaults().into_iter();
-    let middle = middle.map(|workload| Cell { workload, value_bytes: SIZE, in_flight: IN_FLIGHT, keys });
+fn standard() -> Vec<Cell> {
+    let middle = Workload::value_variants().iter().copied();
+    let middle = middle.map(|workload| Cell { workload, value_bytes: SIZE, in_flight: IN_FLIGHT });
     let around = [(16, IN_FLIGHT), (64 * 1024, IN_FLIGHT), (SIZE, 1), (SIZE, 1024)];
     let around = around.into_iter().flat_map(|(value_bytes, in_flight)| {
-        [Workload::New, Workload::Get].map(|workload| Cell { workload, value_bytes, in_flight, keys })
+        [Workload::New, Workload::Get].map(|workload| Cell { workload, value_bytes, in_flight })
     });
     middle.chain(around).collect()
 }
 
 /// Linux counts the CPU of a process in hundredths of a second, so a shorter turn measures nothing.
-fn turn(text: &str) -> Result<Duration, String> {
+pub(crate) fn turn(text: &str) -> Result<Duration, String> {
     match quantity::duration(text) {
         Ok(turn) if turn < Duration::from_millis(10) => Err("a turn takes 10ms at least".to_owned()),
         parsed => parsed.map_err(|error| error.to_string()),
@@ -206,10 +166,10 @@ mod tests {
     #[test]
     fn flags_are_combined_with_defaults() {
         let named = cells(&["--workload", "new,get", "--in-flight", "1,64"]);
-        let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight, keys: 1_000_000 };
+        let cell = |workload, in_flight| Cell { workload, value_bytes: 1024, in_flight };
         let (new, get) = (Workload::New, Workload::Get);
         assert_eq!(named, [cell(new, 1), cell(get, 1), cell(new, 64), cell(get, 64)]);
-        assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::defaults().len());
+        assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::value_variants().len());
     }
 
     #[test]
@@ -221,7 +181,7 @@ mod tests {
     #[test]
     fn default_cells_cover_all_workloads_sizes_and_concurrency() {
         let cells = cells(&[]);
-        for workload in Workload::defaults() {
+        for &workload in Workload::value_variants() {
             assert!(cells.iter().any(|cell| cell.workload == workload));
         }
         for (value_bytes, in_flight) in [(16, 64), (65_536, 64), (1024, 1), (1024, 1024)] {

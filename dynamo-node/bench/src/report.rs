@@ -9,13 +9,11 @@ use crate::system::System;
 /// The row label of the build given by `--before`.
 pub(crate) const BEFORE: &str = "before";
 
-/// The row labels of the baseline and the build under test.
-pub(crate) const BASELINE: &str = "baseline";
+/// The row label of the build under test.
 pub(crate) const STORE: &str = "this store";
 
-const HEADINGS: [&str; 9] =
-    ["", "CPU each", "to baseline", "per second", "p50", "p99", "p99.9", "memory", "disk per put"];
-const WIDTHS: [usize; 9] = [19, 9, 12, 10, 8, 8, 8, 8, 13];
+const HEADINGS: [&str; 8] = ["", "CPU each", "per second", "p50", "p99", "p99.9", "memory", "disk per put"];
+const WIDTHS: [usize; 8] = [19, 16, 10, 8, 8, 8, 8, 13];
 
 pub(crate) struct Report {
     names: Vec<String>,
@@ -45,15 +43,7 @@ impl Report {
         let measured = self.names.iter().zip(turns).filter(|(_, turns)| !turns.is_empty());
         let sums: Vec<_> = measured.map(|(name, turns)| (name.as_str(), Summary::of(turns))).collect();
         print_line(&format!("\n**{cell}**\n\n{}", table(&sums)));
-        for (name, Summary { done, .. }) in &sums {
-            if let Some(first_error) = &done.first_error {
-                let all = done.latencies.len() as u64 + done.failed;
-                print_error(&format!(
-                    "{name}: {} of {all} operations failed, for example: {first_error}",
-                    done.failed
-                ));
-            }
-        }
+        sums.iter().for_each(|(name, sum)| warn_of_failures(name, &sum.done));
     }
 
     /// Where clients competed for a key, prints how evenly they succeeded.
@@ -64,28 +54,12 @@ impl Report {
             }
         }
     }
-
-    /// Warns if the load generator fell short of the offered rate, because latencies then reflect its own
-    /// backlog.
-    pub(crate) fn warn_of_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
-        for ((name, turns), gap) in self.names.iter().zip(turns).zip(gaps) {
-            let Summary { done, took, .. } = Summary::of(turns);
-            let ended = u128::from(done.latencies.len() as u64 + done.failed);
-            let percent = ended * gap.as_nanos() * 100 / took.as_nanos().max(1);
-            if percent < 95 && !turns.is_empty() {
-                print_error(&format!(
-                    "{name}: only {percent} % of what was due has ended; the load itself is behind"
-                ));
-            }
-        }
-    }
 }
 
 impl Summary {
     fn of(turns: &[Turn]) -> Self {
         let mut done = OperationStats::default();
         turns.iter().for_each(|turn| done.add(turn.done.clone()));
-        done.latencies.sort_unstable();
         let cpu_us = turns.iter().map(|turn| micros_per_operation(turn.used.cpu, turn.done.operations));
         Self {
             done,
@@ -103,18 +77,11 @@ impl Summary {
 
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
     fn per_second(&self) -> f64 {
-        self.done.latencies.len() as f64 / self.took.as_secs_f64().max(f64::MIN_POSITIVE)
+        self.done.successes() as f64 / self.took.as_secs_f64().max(f64::MIN_POSITIVE)
     }
 
-    /// The latency at this quantile, in milliseconds.
-    fn ms_at(&self, per_mille: usize) -> f64 {
-        let index = self.done.latencies.len() * per_mille / 1000;
-        let latency = self.done.latencies.get(index).or(self.done.latencies.last());
-        latency.copied().unwrap_or_default().as_secs_f64() * 1000.0
-    }
-
-    fn row(&self, name: &str, baseline: Option<&Self>) -> [String; 9] {
-        let ms = |per_mille| format!("{} ms", rounded(self.ms_at(per_mille)));
+    fn row(&self, name: &str) -> [String; 8] {
+        let ms = |per_mille| format!("{} ms", rounded(self.done.ms_at(per_mille)));
         let written = match self.done.puts {
             0 => String::new(),
             puts => format!("{} KiB", rounded(kib(self.written_bytes / puts))),
@@ -122,7 +89,6 @@ impl Summary {
         [
             name.to_owned(),
             format!("{} us", rounded(self.cpu_us())),
-            baseline.map_or_else(String::new, |baseline| rounded(self.cpu_us() / baseline.cpu_us())),
             format!("{:.0}", self.per_second()),
             ms(500),
             ms(990),
@@ -133,9 +99,9 @@ impl Summary {
     }
 
     /// A row of ratios to `before`. For CPU it shows the median and interquartile range over the rounds.
-    fn ratio_row(&self, before: &Self) -> [String; 9] {
+    fn ratio_row(&self, before: &Self) -> [String; 8] {
         let ratio = |now: f64, then: f64| rounded(now / then);
-        let ms = |per_mille| ratio(self.ms_at(per_mille), before.ms_at(per_mille));
+        let ms = |per_mille| ratio(self.done.ms_at(per_mille), before.done.ms_at(per_mille));
         let mut rounds: Vec<f64> =
             self.cpu_us.iter().zip(&before.cpu_us).map(|(now, then)| now / then).collect();
         rounds.sort_by(f64::total_cmp);
@@ -144,8 +110,7 @@ impl Summary {
         [
             format!("{STORE}/{BEFORE}"),
             // The median is robust against a round that other processes disturbed.
-            rounded(quarter(2)),
-            format!("({:.2}-{:.2})", quarter(1), quarter(3)),
+            format!("{} ({:.2}-{:.2})", rounded(quarter(2)), quarter(1), quarter(3)),
             ratio(self.per_second(), before.per_second()),
             ms(500),
             ms(990),
@@ -153,6 +118,13 @@ impl Summary {
             ratio(kib(self.memory_bytes), kib(before.memory_bytes)),
             if self.done.puts == 0 { String::new() } else { ratio(written(self), written(before)) },
         ]
+    }
+}
+
+pub(crate) fn warn_of_failures(name: &str, done: &OperationStats) {
+    if let Some(first_error) = &done.first_error {
+        let (failed, all) = (done.failed, done.latencies.len());
+        print_error(&format!("{name}: {failed} of {all} operations failed, for example: {first_error}"));
     }
 }
 
@@ -171,7 +143,7 @@ pub(crate) fn row(cells: &[impl AsRef<str>]) {
 /// Reads the CPU ratio of two builds back from a printed table.
 pub(crate) fn cpu_ratio(table: &str) -> Option<f64> {
     let (_, cells) = table.split_once(&format!("{STORE}/{BEFORE}"))?;
-    cells.split('|').nth(1)?.trim().parse().ok().filter(|ratio| *ratio > 0.0)
+    cells.split('|').nth(1)?.split_whitespace().next()?.parse().ok().filter(|ratio| *ratio > 0.0)
 }
 
 /// The number and model of the processors.
@@ -197,9 +169,9 @@ fn contention(turns: &[Turn]) -> Option<String> {
 fn table(sums: &[(&str, Summary)]) -> String {
     let named = |wanted: &str| sums.iter().find(|(name, _)| *name == wanted).map(|(_, sum)| sum);
     let mut rows = vec![HEADINGS.map(str::to_owned), WIDTHS.map(|width| "-".repeat(width))];
-    rows.extend(sums.iter().map(|(name, sum)| sum.row(name, named(BASELINE))));
+    rows.extend(sums.iter().map(|(name, sum)| sum.row(name)));
     rows.extend(named(STORE).zip(named(BEFORE)).map(|(now, before)| now.ratio_row(before)));
-    let line = |row: [String; 9]| {
+    let line = |row: [String; 8]| {
         let cells = row.iter().zip(WIDTHS).map(|(cell, width)| format!("{cell:<width$}"));
         format!("| {} |", cells.collect::<Vec<_>>().join(" | "))
     };
@@ -260,9 +232,9 @@ mod tests {
     }
 
     #[test]
-    fn row_shows_cost_per_operation_and_baseline_ratio() {
-        let row = sum(50).row(STORE, Some(&sum(10)));
-        let expected = [STORE, "500 us", "5.00", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
+    fn row_shows_cost_per_operation() {
+        let row = sum(50).row(STORE);
+        let expected = [STORE, "500 us", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
         assert_eq!(row, expected.map(str::to_owned));
     }
 

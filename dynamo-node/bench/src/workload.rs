@@ -38,10 +38,15 @@ pub(crate) enum Workload {
     /// The same with 4,000 members.
     #[value(name = "set-4000")]
     Set4000,
-    /// YCSB A: half gets and half puts, of keys with a Zipf distribution; the last writer wins.
-    YcsbA,
-    /// YCSB B: the same with 95% gets.
-    YcsbB,
+    /// Gets and puts of keys with a Zipf distribution; the last writer wins. Only `dynamo-bench ycsb` loads the keys.
+    #[value(skip)]
+    Ycsb(Mix),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Mix {
+    pub(crate) get_percent: u8,
+    pub(crate) keys: u32,
 }
 
 /// One benchmark: a workload with its value size and concurrency.
@@ -50,20 +55,9 @@ pub(crate) struct Cell {
     pub(crate) workload: Workload,
     pub(crate) value_bytes: u64,
     pub(crate) in_flight: u32,
-    /// The number of keys in a YCSB workload.
-    pub(crate) keys: u32,
 }
 
 impl Workload {
-    /// Those that run unless some are named. Loading the keys of the others takes minutes.
-    pub(crate) fn defaults() -> Vec<Self> {
-        Self::value_variants().iter().copied().filter(|workload| !workload.is_ycsb()).collect()
-    }
-
-    pub(crate) fn is_ycsb(self) -> bool {
-        matches!(self, Self::YcsbA | Self::YcsbB)
-    }
-
     pub(crate) fn is_conditional(self) -> bool {
         matches!(self, Self::CasNew | Self::CasOverwritten | Self::CasHot)
     }
@@ -99,8 +93,7 @@ impl Workload {
             Self::Set10 => "add and remove, sets of 10",
             Self::Set100 => "add and remove, sets of 100",
             Self::Set4000 => "add and remove, sets of 4,000",
-            Self::YcsbA => "50% gets, Zipf",
-            Self::YcsbB => "95% gets, Zipf",
+            Self::Ycsb(_) => "puts and gets, Zipf",
         }
     }
 }
@@ -114,8 +107,7 @@ impl fmt::Display for Cell {
             bytes if bytes >= 1024 && bytes % 1024 == 0 => format!("{} KiB", bytes / 1024),
             bytes => format!("{bytes} B"),
         };
-        let keys = if self.workload.is_ycsb() { format!(", {} keys", self.keys) } else { String::new() };
-        write!(f, "{}{keys}, {size}, {} in flight", self.workload.label(), self.in_flight)
+        write!(f, "{}, {size}, {} in flight", self.workload.label(), self.in_flight)
     }
 }
 
@@ -163,8 +155,8 @@ pub(crate) fn read_key(value_bytes: u64, number: u64) -> String {
     format!("read:{value_bytes}:{number}")
 }
 
-pub(crate) fn ycsb_key(value_bytes: u64, number: u32) -> String {
-    format!("user:{value_bytes}:{number:010}")
+pub(crate) fn ycsb_key(number: u32) -> String {
+    format!("user:{number:010}")
 }
 
 /// YCSB's Zipf exponent.
@@ -176,7 +168,7 @@ const SKEW: f64 = 0.99;
     clippy::cast_sign_loss,
     reason = "the rank is between 0 and `keys`"
 )]
-fn zipf(uniform: f64, keys: u32) -> u32 {
+pub(crate) fn zipf(uniform: f64, keys: u32) -> u32 {
     let integral = |rank: f64| rank.powf(1.0 - SKEW);
     let (low, high) = (integral(0.5), integral(f64::from(keys) + 0.5));
     let rank = (low + uniform * (high - low)).powf(1.0 / (1.0 - SKEW));
@@ -238,8 +230,7 @@ impl Worker {
                 Operation::Update { key: "counter:hot".into(), change: Change::Increment }
             }
             (Workload::Set10 | Workload::Set100 | Workload::Set4000, _) => self.toggle(),
-            (Workload::YcsbA, _) => self.ycsb(0.5),
-            (Workload::YcsbB, _) => self.ycsb(0.95),
+            (Workload::Ycsb(mix), _) => self.ycsb(mix),
         }
     }
 
@@ -262,10 +253,14 @@ impl Worker {
         (self.rng_state >> 32) as u32
     }
 
-    fn ycsb(&mut self, get_share: f64) -> Operation {
+    fn ycsb(&mut self, mix: Mix) -> Operation {
         let [choice, rank] = [(); 2].map(|()| f64::from(self.draw()) / (f64::from(u32::MAX) + 1.0));
-        let (key, usage) = (ycsb_key(self.cell.value_bytes, zipf(rank, self.cell.keys)), KeyUsage::Shared);
-        if choice < get_share { Operation::Get { key, usage } } else { Operation::Put { key, usage } }
+        let (key, usage) = (ycsb_key(zipf(rank, mix.keys)), KeyUsage::Shared);
+        if choice * 100.0 < f64::from(mix.get_percent) {
+            Operation::Get { key, usage }
+        } else {
+            Operation::Put { key, usage }
+        }
     }
 
     fn get(&mut self) -> Operation {
@@ -281,8 +276,7 @@ mod tests {
     use super::*;
 
     fn operations(workload: Workload, turn: u32, worker: u32) -> Vec<Operation> {
-        let mut worker =
-            Worker::new(Cell { workload, value_bytes: 1024, in_flight: 2, keys: 1_000 }, turn, worker);
+        let mut worker = Worker::new(Cell { workload, value_bytes: 1024, in_flight: 2 }, turn, worker);
         (0..100).map(|_| worker.next()).collect()
     }
 

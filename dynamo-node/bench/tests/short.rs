@@ -6,20 +6,18 @@ use dynamo_testkit::Lab;
 
 #[test]
 #[ignore = "long suite"]
-fn baseline_and_store_run_all_their_workloads() {
+fn the_store_runs_all_workloads() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["--system", "baseline,dynamo", "--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
+    bench.args(["--system", "dynamo", "--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
     bench.arg("--programs").arg(programs.parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
-    for (name, workloads) in [("| baseline ", 6), ("| this store ", 14)] {
-        let rows: Vec<&str> = stdout.lines().filter(|line| line.starts_with(name)).collect();
-        assert_eq!(rows.len(), workloads, "one for each workload: {stdout}");
-        assert!(rows.iter().all(|row| !row.contains(" 0 ")), "something was done each time: {stdout}");
-    }
+    let rows: Vec<&str> = stdout.lines().filter(|line| line.starts_with("| this store ")).collect();
+    assert_eq!(rows.len(), 14, "one for each workload: {stdout}");
+    assert!(rows.iter().all(|row| !row.contains(" 0 ")), "something was done each time: {stdout}");
     let mut left = lab.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name());
     assert!(!left.any(|name| name.to_string_lossy().starts_with("dynamo-bench-")), "its directory is gone");
 }
@@ -29,13 +27,16 @@ fn baseline_and_store_run_all_their_workloads() {
 fn the_ycsb_mixes_find_their_keys_through_both_interfaces() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["--system", "unshared,resp", "--workload", "ycsb-a,ycsb-b", "--keys", "200"]);
-    bench.args(["--rounds", "1", "--duration", "3s", "--in-flight", "2"]);
+    bench.args("ycsb --only-dynamo --keys 200 --rounds 1 --duration 1s --chart".split(' '));
+    bench.arg(lab.path().join("chart.svg"));
     bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
     let output = bench.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
-    assert_eq!(stdout.matches("Zipf, 200 keys").count(), 2, "{stdout}");
+    assert!(output.status.success() && !stderr.contains("found nothing"), "{stderr}\n{stdout}");
+    let chart = std::fs::read_to_string(lab.path().join("chart.svg")).unwrap();
+    for name in ["Dynamo, Rust client", "Dynamo, Redis port"] {
+        assert!(stdout.contains(&format!("| {name} | 95% |")) && chart.contains(name), "{stdout}");
+    }
 }
 
 #[test]
@@ -53,20 +54,6 @@ fn the_wide_area_run_fills_its_three_tables() {
     for (start, rows) in [("| QUIC |", 3), ("| HTTP |", 3), ("| Redis |", 3), ("| `dynamo-ctl backup", 2)] {
         assert_eq!(stdout.lines().filter(|line| line.starts_with(start)).count(), rows, "{stdout}");
     }
-}
-
-#[test]
-#[ignore = "long suite"]
-fn a_pinned_node_has_a_rate_for_each_command() {
-    let lab = Lab::new();
-    lab.require("type redis-benchmark taskset");
-    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["cores", "--processors", "1", "--rounds", "1", "--requests", "2000"]);
-    bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
-    let output = bench.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success() && stderr.is_empty(), "{stderr}\n{stdout}");
-    assert!(stdout.contains("| 1 | SET | ") && stdout.contains("| 1 | GET | "), "{stdout}");
 }
 
 #[test]

@@ -9,8 +9,8 @@ use dynamo_testkit::machine::Machine;
 use rustix::fs::{Advice, fadvise};
 use shared::quantity;
 
-use super::expiry::write_sessions;
 use super::rig::{CACHE_BYTES, Rig};
+use super::sessions::write_sessions;
 use super::traffic::{get, send_all, set};
 use crate::BoxError;
 use crate::data::Values;

@@ -1,15 +1,12 @@
-//! Benchmarks that drive a cluster with `dynamo-ctl` or through its Redis port. Each public module is a subcommand, and
-//! `shared/docs/performance.md` describes its method.
+//! Benchmarks that drive a cluster with `dynamo-ctl` or through its Redis port.
 
-pub(crate) mod anti_entropy;
 mod background;
 pub(crate) mod catch_up;
-pub(crate) mod cores;
-pub(crate) mod expiry;
 pub(crate) mod faults;
 pub(crate) mod growth;
 pub(crate) mod recovery;
-mod rig;
+pub(crate) mod rig;
+mod sessions;
 pub(crate) mod store;
 mod traffic;
 
@@ -26,15 +23,6 @@ async fn timed<T>(work: impl Future<Output = Result<T, BoxError>>) -> Result<Dur
     let began = Instant::now();
     work.await?;
     Ok(began.elapsed())
-}
-
-/// Pairs each total number of keys with its increase over the previous one.
-fn steps(totals: &[u32]) -> Result<Vec<(u32, u32)>, BoxError> {
-    if !totals.is_sorted_by(|earlier, later| earlier < later) {
-        return Err("each number in --keys must be larger than the previous one".into());
-    }
-    let previous = std::iter::once(&0).chain(totals);
-    Ok(totals.iter().zip(previous).map(|(&total, previous)| (total, total - previous)).collect())
 }
 
 /// The highest peak among the first three nodes.

@@ -16,8 +16,8 @@ use crate::report::print_error;
 use crate::system::dev::{DevCluster, JOB_TIMEOUT};
 
 /// Methods without a node's number concern the first node.
-pub(super) struct Rig {
-    pub(super) cluster: DevCluster,
+pub(crate) struct Rig {
+    pub(crate) cluster: DevCluster,
     pub(super) redis: SocketAddr,
     /// Environment variables for later starts. The last value of a name counts.
     pub(super) settings: Vec<(&'static str, u64)>,
@@ -29,9 +29,19 @@ pub(super) const CACHE_BYTES: &str = "DYNAMO_NODE_STORE_CACHE_BYTES";
 impl Rig {
     /// Creates a cluster and leaves it stopped.
     pub(super) async fn new(locations: &Locations, nodes: usize, partitions: u32) -> Result<Self, BoxError> {
+        Self::of_build(&locations.programs()?, locations, nodes, partitions).await
+    }
+
+    /// Like [`Self::new`], with the programs in this directory.
+    pub(crate) async fn of_build(
+        programs: &Path,
+        locations: &Locations,
+        nodes: usize,
+        partitions: u32,
+    ) -> Result<Self, BoxError> {
         let directory = locations.scratch()?;
         let arguments = ["--nodes", &nodes.to_string(), "--partitions", &partitions.to_string()];
-        let mut cluster = DevCluster::start(&locations.programs()?, directory.path(), &arguments).await?;
+        let mut cluster = DevCluster::start(programs, directory.path(), &arguments).await?;
         cluster.stop();
         // This file keeps the nodes small.
         fs::remove_file(cluster.path(1, "../dev.toml"))?;
@@ -48,7 +58,7 @@ impl Rig {
     }
 
     /// Starts or restarts a node. About a second later, it flushes what it has replayed.
-    pub(super) async fn start(&mut self, node: usize, machine: Machine) -> Result<(), BoxError> {
+    pub(crate) async fn start(&mut self, node: usize, machine: Machine) -> Result<(), BoxError> {
         self.cluster.stop_node(node);
         let mut environment = machine.environment(&self.cluster.home)?;
         environment.extend(self.settings.iter().map(|(name, value)| (*name, value.to_string())));
@@ -73,7 +83,7 @@ impl Rig {
         self.await_health().await
     }
 
-    pub(super) async fn await_health(&self) -> Result<(), BoxError> {
+    pub(crate) async fn await_health(&self) -> Result<(), BoxError> {
         self.cluster.await_status(Duration::from_millis(200), r#".health == "healthy""#).await
     }
 

@@ -71,21 +71,7 @@ impl DevCluster {
         self.spawn_as(node, self.command("dynamo-node", &run_line(node)))
     }
 
-    /// Starts a stopped node, and waits until it is ready.
-    pub(crate) async fn start_node(&mut self, node: usize) -> Result<&mut Process, BoxError> {
-        let process = self.spawn_node(node)?;
-        process.await_log(NODE_READY, JOB_TIMEOUT).await?;
-        Ok(process)
-    }
-
-    /// Like [`Self::start_node`], on these CPUs. Pinning it later would not change its number of shards.
-    pub(crate) async fn start_node_on(&mut self, node: usize, cpus: &str) -> Result<(), BoxError> {
-        let mut taskset = command(Path::new("taskset"), &self.home);
-        taskset.args(["-c", cpus]).arg(self.programs.join("dynamo-node")).args(run_line(node).split(' '));
-        self.spawn_as(node, taskset)?.await_log(NODE_READY, JOB_TIMEOUT).await
-    }
-
-    /// Like [`Self::start_node`], with extra environment variables.
+    /// Starts a stopped node with extra environment variables, and waits until it is ready.
     pub(crate) async fn start_node_with(
         &mut self,
         node: usize,
@@ -224,7 +210,7 @@ fn stdout(command: &str, output: Output, accepted_statuses: &[i32]) -> Result<St
 }
 
 /// Where a node of the cluster in `home` listens for `protocol`.
-pub(super) fn gateway(home: &Path, node: usize, protocol: &str) -> Result<SocketAddr, BoxError> {
+fn gateway(home: &Path, node: usize, protocol: &str) -> Result<SocketAddr, BoxError> {
     let config = fs::read_to_string(home.join(format!("nodes/node-{node}/node.toml")))?;
     let address = config.lines().find_map(|line| line.strip_prefix(&format!("{protocol}_listen = ")));
     let address = address.ok_or_else(|| format!("this dynamo-node has no {protocol} port"))?;

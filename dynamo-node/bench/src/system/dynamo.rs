@@ -1,28 +1,23 @@
 //! A three-node `dynamo-node dev` cluster, accessed through the Rust client.
 
 use std::collections::HashMap;
-use std::path::Path;
 
 use bytes::Bytes;
-use dynamo_client::{Administrator, Client, ConditionalOptions, GetOptions, Profile, PutOptions, Settings};
+use dynamo_client::{Administrator, BatchWrite, Client, ConditionalOptions, GetOptions, Profile, PutOptions};
 use shared::context::Context;
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
-use shared::wire::Plane;
 use shared::wire::admin::BucketExpects;
 use shared::wire::control::Command;
 use shared::wire::settings::BucketConfigPatch;
 use shared::wire::update::{Expiry, Operation, Version};
 
-use super::dev::DevCluster;
-use super::servers::Servers;
 use crate::BoxError;
-use crate::options::Options;
 use crate::workload::{Change, KeyUsage};
 
-/// A last-writer-wins bucket, which matches the semantics of etcd and Redis.
-const LWW_BUCKET: &str = "last-wins";
+/// A last-writer-wins bucket, which matches the semantics of etcd and Redis. The Redis port uses it too.
+const LWW_BUCKET: &str = "redis-0";
 
 #[derive(Clone)]
 pub(super) struct Connections {
@@ -39,17 +34,7 @@ pub(crate) struct WorkerSession {
     versions: HashMap<String, Version>,
 }
 
-pub(super) async fn start(
-    programs: &Path,
-    directory: &Path,
-    options: &Options,
-) -> Result<(Servers, Connections), BoxError> {
-    let cluster = DevCluster::start(programs, directory, &[]).await?;
-    let connections = connect(&cluster.profile, options).await?;
-    Ok((cluster.servers, connections))
-}
-
-async fn connect(profile: &Profile, options: &Options) -> Result<Connections, BoxError> {
+pub(super) async fn connect(profile: &Profile) -> Result<Connections, BoxError> {
     let (default_bucket, lww_bucket): (Name, Name) = ("default".parse()?, LWW_BUCKET.parse()?);
     let mut patch = BucketConfigPatch::default();
     patch.conflict_policy = Some(ConflictPolicy::Lww);
@@ -60,13 +45,7 @@ async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Bo
         patch: Box::new(patch),
     };
     administrator.command(administrator.addresses(), &command).await?;
-    let mut settings = Settings::default();
-    if !options.offers.is_empty() {
-        // At a fixed rate new requests keep arriving, so rejected ones are not retried.
-        settings.rounds_max = 1;
-    }
-    let client =
-        Client::connect_with(&profile.addresses, &profile.credentials(Plane::Client)?, settings).await?;
+    let client = Client::connect(profile).await?;
     Ok(Connections { client, profile: Box::new(profile.clone()), default_bucket, lww_bucket })
 }
 
@@ -101,6 +80,15 @@ impl WorkerSession {
             self.contexts.insert(key.to_owned(), context);
         }
         Ok(())
+    }
+
+    pub(super) async fn put_all(&self, pairs: &[(String, Bytes)]) -> Result<(), BoxError> {
+        let (Connections { client, lww_bucket, .. }, mut writes) = (&self.connections, Vec::new());
+        for (key, value) in pairs {
+            let (key, value) = (Key::new(key.clone())?, Some(Value(value.clone())));
+            writes.push(BatchWrite::new(lww_bucket.clone(), key, value, PutOptions::default()));
+        }
+        Ok(client.write_batch(writes).await.into_iter().try_for_each(|written| written.map(drop))?)
     }
 
     /// Replaces the version that it saw last. A conflict returns the current one.

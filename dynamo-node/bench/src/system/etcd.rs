@@ -1,14 +1,16 @@
-//! A three-member etcd cluster, accessed like its official clients do: gRPC, one connection per member and
-//! linearizable gets.
+//! A three-member etcd cluster, accessed like its official clients do: gRPC, with linearizable gets. Each client has
+//! its own connections, and sends plain requests to one member.
 //!
 //! Unary gRPC needs only a five-byte prefix and a status trailer, so the few requests are encoded without
 //! generated code. See <https://etcd.io/docs/v3.4/learning/api/>.
 
 use std::collections::HashMap;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use futures_util::future::try_join_all;
 use h2::client::SendRequest;
 use http::Request;
 use tokio::net::TcpStream;
@@ -31,7 +33,7 @@ const TARGET_MOD: u64 = 2;
 const KEYS_ONLY: u64 = 8;
 
 /// The leader's comes first, so that a single client has the shortest path.
-pub(super) struct Connections(Vec<SendRequest<Bytes>>);
+pub(super) struct Connections(Vec<SocketAddr>);
 
 /// One worker's connections, and the revisions that it has seen.
 pub(crate) struct WorkerSession {
@@ -42,7 +44,8 @@ pub(crate) struct WorkerSession {
 }
 
 pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), BoxError> {
-    let (clients, peers) = (servers::free_tcp::<3>()?, servers::free_tcp::<3>()?);
+    let [one, two, three, peers @ ..] = servers::free_tcp::<6>()?;
+    let clients = [one, two, three];
     let cluster = peers.map(|peer| format!("{}=http://{peer}", peer.port())).join(",");
     let mut children = Vec::new();
     for (client, peer) in clients.iter().zip(peers) {
@@ -60,12 +63,11 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
         let mut connections = Vec::new();
         for client in clients {
             loop {
-                if let Ok(sender) = connect(client).await
-                    && let session = Connections(vec![sender.clone()]).session(0)
+                if let Ok(session) = Connections(vec![client]).session(0).await
                     && session.put("ready", &Bytes::from_static(b"yes")).await.is_ok()
                     && let Ok(is_leader) = session.is_leader().await
                 {
-                    connections.insert(if is_leader { 0 } else { connections.len() }, sender);
+                    connections.insert(if is_leader { 0 } else { connections.len() }, client);
                     break;
                 }
                 tokio::time::sleep(POLL_INTERVAL).await;
@@ -78,7 +80,7 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
     Ok((servers, super::Connections::Etcd(Connections(connections))))
 }
 
-async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, BoxError> {
+async fn connect(member: SocketAddr) -> Result<SendRequest<Bytes>, BoxError> {
     let stream = TcpStream::connect(member).await?;
     stream.set_nodelay(true)?;
     let mut builder = h2::client::Builder::new();
@@ -89,12 +91,23 @@ async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, Box
 }
 
 impl Connections {
-    pub(super) fn session(&self, worker: usize) -> WorkerSession {
-        WorkerSession { members: self.0.clone(), worker, shared_swaps: 0, revisions: HashMap::new() }
+    pub(super) async fn session(&self, worker: usize) -> Result<WorkerSession, BoxError> {
+        let members = try_join_all(self.0.iter().copied().map(connect)).await?;
+        Ok(WorkerSession { members, worker, shared_swaps: 0, revisions: HashMap::new() })
     }
 }
 
 impl WorkerSession {
+    /// One transaction of up to 128 distinct keys.
+    pub(super) async fn put_all(&self, pairs: &[(String, Bytes)]) -> Result<(), BoxError> {
+        let mut transaction = BytesMut::new();
+        for (key, value) in pairs {
+            let put = message(&[(2, &message(&[(1, key.as_bytes()), (2, value)]))]);
+            transaction.put(message(&[(2, &put)]));
+        }
+        self.call(0, "/etcdserverpb.KV/Txn", &transaction).await.map(drop)
+    }
+
     pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         let put = message(&[(1, key.as_bytes()), (2, value)]);
         self.call(self.worker, "/etcdserverpb.KV/Put", &put).await.map(|_| ())

@@ -1,6 +1,5 @@
 //! The three-node clusters under test, and their clients.
 
-mod baseline;
 pub(crate) mod dev;
 mod dynamo;
 mod etcd;
@@ -14,16 +13,19 @@ use std::path::Path;
 
 use bytes::Bytes;
 
-use self::servers::{Frozen, Servers};
+use self::dev::DevCluster;
+use self::servers::Servers;
 use crate::BoxError;
 use crate::cost::Cost;
 use crate::data::Values;
-use crate::options::{Options, SystemKind};
+use crate::options::SystemKind;
 use crate::report;
 use crate::workload::{
     Cell, Change, KeyUsage, OVERWRITES, Operation, Workload, member, overwritten_key, read_key, read_keys,
-    set_key, ycsb_key,
+    set_key,
 };
+
+pub(crate) const ETCD: &str = "etcd";
 
 /// The number of concurrent workers that load the initial data.
 const PRELOAD_WORKERS: u32 = 64;
@@ -37,15 +39,14 @@ pub(crate) struct System {
     servers: Servers,
     connections: Connections,
     sessions: Vec<WorkerSession>,
-    /// The first key of each data set that is loaded.
-    filled: BTreeSet<String>,
+    /// The value sizes whose read keys are loaded.
+    filled: BTreeSet<u64>,
     /// The number of workers whose keys have had their initial overwrites.
     overwritten: u32,
 }
 
 /// Creates the workers' sessions.
 enum Connections {
-    Baseline(baseline::Connections),
     Dynamo(dynamo::Connections),
     Unshared(dynamo::Connections),
     Etcd(etcd::Connections),
@@ -54,66 +55,56 @@ enum Connections {
 
 /// One worker's connection and client state.
 pub(crate) enum WorkerSession {
-    Baseline(baseline::WorkerSession),
     Dynamo(dynamo::WorkerSession),
     Etcd(etcd::WorkerSession),
     Redis(redis::WorkerSession),
 }
 
 impl System {
-    /// Starts the selected systems. Skips those that are not installed, with a warning.
-    pub(crate) async fn start(options: &Options, directory: &Path) -> Result<Vec<Self>, BoxError> {
-        let mut systems = Vec::new();
-        let programs = options.locations.programs()?;
-        for choice in &options.systems {
-            match choice {
-                SystemKind::Baseline => {
-                    systems.push(Self::new(report::BASELINE, baseline::start(directory)?));
-                }
-                SystemKind::Dynamo => {
-                    let (servers, shared) =
-                        dynamo::start(&programs, &directory.join("dynamo"), options).await?;
-                    systems.push(Self::new(report::STORE, (servers, Connections::Dynamo(shared))));
-                    if let Some(before) = &options.before {
-                        let (servers, shared) =
-                            dynamo::start(before, &directory.join("before"), options).await?;
-                        systems.push(Self::new(report::BEFORE, (servers, Connections::Dynamo(shared))));
-                    }
-                }
-                SystemKind::Unshared => {
-                    let (servers, shared) =
-                        dynamo::start(&programs, &directory.join("unshared"), options).await?;
-                    systems.push(Self::new("separate clients", (servers, Connections::Unshared(shared))));
-                }
-                SystemKind::Resp => {
-                    let directory = directory.join("resp");
-                    let (servers, _) = dynamo::start(&programs, &directory, options).await?;
-                    let connections = redis::Connections {
-                        address: dev::gateway(&directory, 1, "redis")?,
-                        needs_wait: false,
-                    };
-                    systems.push(Self::new("this store, RESP", (servers, Connections::Redis(connections))));
-                }
-                SystemKind::Etcd if servers::is_installed("etcd") => {
-                    systems.push(Self::new("etcd", etcd::start(directory).await?));
-                }
-                SystemKind::Redis if servers::is_installed("redis-server") => {
-                    systems.push(Self::new("Redis", redis::start(directory).await?));
-                }
-                SystemKind::Etcd => {
-                    report::print_error("etcd is skipped: cannot find `etcd` (Debian: etcd-server)");
-                }
-                SystemKind::Redis => {
-                    report::print_error(
-                        "Redis is skipped: cannot find `redis-server` (Debian: redis-server)",
-                    );
-                }
+    /// Starts a system in its own part of `directory`. Skips one that is not installed, with a warning.
+    pub(crate) async fn start(
+        kind: SystemKind,
+        programs: &Path,
+        directory: &Path,
+    ) -> Result<Option<Self>, BoxError> {
+        let skip = |program, package| {
+            report::print_error(&format!("{program} is skipped: it is not installed (Debian: {package})"));
+            None
+        };
+        Ok(match kind {
+            SystemKind::Etcd if !servers::is_installed("etcd") => skip("etcd", "etcd-server"),
+            SystemKind::Redis if !servers::is_installed("redis-server") => {
+                skip("redis-server", "redis-server")
+            }
+            SystemKind::Etcd => Some(Self::new(ETCD, etcd::start(directory).await?)),
+            SystemKind::Redis => Some(Self::new("Redis", redis::start(directory).await?)),
+            SystemKind::Dynamo | SystemKind::Unshared | SystemKind::Resp => {
+                let cluster = DevCluster::start(programs, &directory.join(format!("{kind:?}")), &[]).await?;
+                let mut system = Self::attach(kind, &cluster).await?;
+                system.servers = cluster.servers;
+                Some(system)
+            }
+        })
+    }
+
+    /// One interface of a running cluster, which has to outlive it.
+    pub(crate) async fn attach(kind: SystemKind, cluster: &DevCluster) -> Result<Self, BoxError> {
+        let (mut servers, mut addresses) = (Servers::default(), Vec::new());
+        for node in 1..=cluster.profile.addresses.len() {
+            servers.processes.push(cluster.pid(node)?);
+            if kind == SystemKind::Resp {
+                addresses.push(cluster.gateways(node)?[1]);
             }
         }
-        if let Some(cpus) = &options.server_cpus {
-            systems.iter().try_for_each(|system| system.servers.pin(cpus))?;
-        }
-        Ok(systems)
+        let native = dynamo::connect(&cluster.profile).await?;
+        let (name, connections) = match kind {
+            SystemKind::Resp => {
+                ("this store, RESP", Connections::Redis(redis::Connections { addresses, needs_wait: false }))
+            }
+            SystemKind::Unshared => ("separate clients", Connections::Unshared(native)),
+            _ => (report::STORE, Connections::Dynamo(native)),
+        };
+        Ok(Self::new(name, (servers, connections)))
     }
 
     fn new(name: &str, (servers, connections): (Servers, Connections)) -> Self {
@@ -136,23 +127,8 @@ impl System {
         Cost::of(&self.servers.processes)
     }
 
-    /// Runs `redis-benchmark` and prints its output, if the system speaks RESP.
-    pub(crate) async fn redis_benchmark(&self) -> Result<(), BoxError> {
-        let Connections::Redis(connections) = &self.connections else { return Ok(()) };
-        for depth in [1, 16] {
-            let text = connections.benchmark(depth).await?;
-            report::print_line(&format!(
-                "\n**redis-benchmark, {}, pipeline of {depth}**\n\n{}",
-                self.name,
-                text.trim_end()
-            ));
-        }
-        Ok(())
-    }
-
-    /// Pauses the last server until the guard is dropped.
-    pub(crate) fn freeze_one(&self) -> Frozen {
-        Frozen::new(self.servers.processes.last().copied())
+    pub(crate) fn processes(&self) -> &[u32] {
+        &self.servers.processes
     }
 
     /// Loads the data that a cell needs.
@@ -164,7 +140,8 @@ impl System {
             | Workload::CasHot
             | Workload::Lww
             | Workload::Counter
-            | Workload::CounterHot => Ok(()),
+            | Workload::CounterHot
+            | Workload::Ycsb(_) => Ok(()),
             Workload::Set10 | Workload::Set100 | Workload::Set4000 => {
                 let members: Vec<_> = (0..cell.workload.members().unwrap_or_default()).map(member).collect();
                 let fill = |worker| {
@@ -175,14 +152,7 @@ impl System {
                 };
                 self.run_workers(cell.in_flight, 0, fill).await
             }
-            Workload::Get | Workload::Mixed => {
-                let keys = u32::try_from(read_keys(cell.value_bytes))?;
-                self.fill(cell, keys, |number| read_key(cell.value_bytes, number.into()), KeyUsage::New).await
-            }
-            Workload::YcsbA | Workload::YcsbB => {
-                self.fill(cell, cell.keys, |number| ycsb_key(cell.value_bytes, number), KeyUsage::Shared)
-                    .await
-            }
+            Workload::Get | Workload::Mixed => self.fill(cell.value_bytes).await,
             Workload::Overwritten => self.overwrite(cell.in_flight).await,
             Workload::Hot => {
                 self.run_workers(1, PLACEHOLDER_BYTES, |_| vec![put("hot".into(), KeyUsage::Shared)]).await
@@ -190,20 +160,15 @@ impl System {
         }
     }
 
-    async fn fill(
-        &mut self,
-        cell: Cell,
-        keys: u32,
-        key: impl Fn(u32) -> String,
-        usage: KeyUsage,
-    ) -> Result<(), BoxError> {
-        if !self.filled.insert(key(0)) {
+    async fn fill(&mut self, value_bytes: u64) -> Result<(), BoxError> {
+        if !self.filled.insert(value_bytes) {
             return Ok(());
         }
         let puts = |worker| {
-            (worker..keys).step_by(PRELOAD_WORKERS as usize).map(|number| put(key(number), usage)).collect()
+            let numbers = (u64::from(worker)..read_keys(value_bytes)).step_by(PRELOAD_WORKERS as usize);
+            numbers.map(|number| put(read_key(value_bytes, number), KeyUsage::New)).collect()
         };
-        self.run_workers(PRELOAD_WORKERS, usize::try_from(cell.value_bytes)?, puts).await
+        self.run_workers(PRELOAD_WORKERS, usize::try_from(value_bytes)?, puts).await
     }
 
     async fn overwrite(&mut self, workers: u32) -> Result<(), BoxError> {
@@ -260,18 +225,26 @@ impl System {
 impl Connections {
     async fn session(&self, worker: usize) -> Result<WorkerSession, BoxError> {
         match self {
-            Self::Baseline(connections) => connections.session(worker).map(WorkerSession::Baseline),
             Self::Dynamo(connections) => Ok(WorkerSession::Dynamo(connections.session())),
             Self::Unshared(connections) => {
                 connections.session_with_own_client().await.map(WorkerSession::Dynamo)
             }
-            Self::Etcd(connections) => Ok(WorkerSession::Etcd(connections.session(worker))),
-            Self::Redis(connections) => connections.session().await.map(WorkerSession::Redis),
+            Self::Etcd(connections) => connections.session(worker).await.map(WorkerSession::Etcd),
+            Self::Redis(connections) => connections.session(worker).await.map(WorkerSession::Redis),
         }
     }
 }
 
 impl WorkerSession {
+    /// Writes shared keys in one batch, transaction or pipeline.
+    pub(crate) async fn put_all(&mut self, pairs: &[(String, Bytes)]) -> Result<(), BoxError> {
+        match self {
+            Self::Dynamo(session) => session.put_all(pairs).await,
+            Self::Etcd(session) => session.put_all(pairs).await,
+            Self::Redis(session) => session.put_all(pairs).await,
+        }
+    }
+
     /// Runs one operation. A get that finds nothing fails, since all read keys are preloaded. Returns false
     /// if a swap found another version, which the next attempt then expects.
     pub(crate) async fn execute(&mut self, operation: &Operation, value: &Bytes) -> Result<bool, BoxError> {
@@ -290,9 +263,6 @@ impl WorkerSession {
                 return session.update(key, change).await.map(|()| true);
             }
             (Operation::Update { .. }, _) => return Err("counters and sets are not supported".into()),
-            (Operation::Put { key, .. }, Self::Baseline(session)) => {
-                return session.put(key, value).await.map(|()| true);
-            }
             (Operation::Put { key, usage }, Self::Dynamo(session)) => {
                 return session.put(key, value, *usage).await.map(|()| true);
             }
@@ -302,7 +272,6 @@ impl WorkerSession {
             (Operation::Put { key, .. }, Self::Redis(session)) => {
                 return session.put(key, value).await.map(|()| true);
             }
-            (Operation::Get { key, .. }, Self::Baseline(session)) => session.get(key).await?,
             (Operation::Get { key, usage }, Self::Dynamo(session)) => session.get(key, *usage).await?,
             (Operation::Get { key, .. }, Self::Etcd(session)) => session.get(key).await?,
             (Operation::Get { key, .. }, Self::Redis(session)) => session.get(key).await?,

@@ -15,7 +15,8 @@ use crate::BoxError;
 use crate::workload::Change;
 
 pub(super) struct Connections {
-    pub(super) address: SocketAddr,
+    /// Workers take these in turn.
+    pub(super) addresses: Vec<SocketAddr>,
     /// Whether a put needs `WAIT` to reach a replica before it counts.
     pub(super) needs_wait: bool,
 }
@@ -39,10 +40,10 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
         children.push(servers::spawn(&mut command, &directory.join(format!("redis-{}", address.port())))?);
     }
     let servers = Servers::new(children);
-    let connections = Connections { address: primary, needs_wait: true };
+    let connections = Connections { addresses: vec![primary], needs_wait: true };
     let replicated = async {
         loop {
-            if let Ok(mut session) = connections.session().await
+            if let Ok(mut session) = connections.session(0).await
                 && session.ask(&[b"SET", b"ready", b"yes"]).await.is_ok()
                 && matches!(session.ask(&[b"WAIT", b"2", b"100"]).await, Ok(Reply::Number(2)))
             {
@@ -57,12 +58,9 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
 }
 
 impl Connections {
-    pub(super) async fn session(&self) -> Result<WorkerSession, BoxError> {
-        Ok(WorkerSession { needs_wait: self.needs_wait, ..WorkerSession::connect(self.address).await? })
-    }
-
-    pub(super) async fn benchmark(&self, depth: u32) -> Result<String, BoxError> {
-        benchmark(self.address, &format!("-P {depth} -t set,get -d 1024 -c 64 -n 50000 -r 10000")).await
+    pub(super) async fn session(&self, worker: usize) -> Result<WorkerSession, BoxError> {
+        let address = *self.addresses.iter().cycle().nth(worker).ok_or("there is no Redis port")?;
+        Ok(WorkerSession { needs_wait: self.needs_wait, ..WorkerSession::connect(address).await? })
     }
 }
 
@@ -81,18 +79,6 @@ fn server(address: SocketAddr) -> Command {
     command.args(["--bind", "127.0.0.1", "--port", &address.port().to_string()]);
     command.args(["--repl-diskless-sync-delay", "0"]);
     command
-}
-
-/// Runs `redis-benchmark` against a loopback port, and returns its CSV.
-pub(crate) async fn benchmark(address: SocketAddr, arguments: &str) -> Result<String, BoxError> {
-    let mut command = tokio::process::Command::new("redis-benchmark");
-    command.args(["-p", &address.port().to_string(), "--csv"]).args(arguments.split(' '));
-    let output = command.kill_on_drop(true).output().await;
-    let output = output.map_err(|error| format!("redis-benchmark: {error} (Debian: redis-tools)"))?;
-    if !output.status.success() {
-        return Err(format!("redis-benchmark: {}", String::from_utf8_lossy(&output.stderr)).into());
-    }
-    Ok(String::from_utf8(output.stdout)?)
 }
 
 /// The reply types that the benchmark's commands can get.
@@ -140,6 +126,13 @@ impl WorkerSession {
 
     pub(crate) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), BoxError> {
         self.write(&[b"SET", key.as_bytes(), value]).await
+    }
+
+    pub(super) async fn put_all(&mut self, pairs: &[(String, Bytes)]) -> Result<(), BoxError> {
+        let sets = pairs.iter().map(|(key, value)| command(&[b"SET", key.as_bytes(), value]));
+        // A replica that falls far behind is disconnected.
+        let wait = self.needs_wait.then(|| command(&[b"WAIT", b"2", b"10000"]));
+        self.pipeline(&sets.chain(wait).collect::<Vec<_>>()).await
     }
 
     pub(super) async fn update(&mut self, key: &str, change: &Change) -> Result<(), BoxError> {

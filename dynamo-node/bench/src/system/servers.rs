@@ -1,7 +1,7 @@
 //! Starts and stops server processes, and finds free ports for them.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -28,22 +28,6 @@ impl Servers {
     pub(super) fn new(children: Vec<Process>) -> Self {
         let processes = children.iter().map(Process::id).collect();
         Self { children, processes }
-    }
-
-    /// Pins all server threads to these CPUs.
-    pub(super) fn pin(&self, cpus: &str) -> Result<(), BoxError> {
-        for process in &self.processes {
-            let output = Command::new("taskset").args(["-acp", cpus, &process.to_string()]).output();
-            let output = output.map_err(|error| format!("--server-cpus needs taskset: {error}"))?;
-            if !output.status.success() {
-                return Err(format!(
-                    "--server-cpus {cpus}: {}",
-                    String::from_utf8_lossy(&output.stderr).trim()
-                )
-                .into());
-            }
-        }
-        Ok(())
     }
 }
 
@@ -84,20 +68,9 @@ pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Process, 
 /// Finds unused loopback TCP addresses.
 pub(super) fn free_tcp<const N: usize>() -> Result<[SocketAddr; N], BoxError> {
     // All sockets stay open until the last is bound, so that the ports are distinct.
-    free(|address| TcpListener::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
-}
-
-/// Finds unused loopback UDP addresses.
-pub(super) fn free_udp<const N: usize>() -> Result<[SocketAddr; N], BoxError> {
-    free(|address| UdpSocket::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
-}
-
-fn free<const N: usize, T>(
-    bind: impl Fn(SocketAddr) -> std::io::Result<(SocketAddr, T)>,
-) -> Result<[SocketAddr; N], BoxError> {
-    let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let held: Vec<(SocketAddr, T)> = (0..N).map(|_| bind(any)).collect::<Result<_, _>>()?;
-    let addresses: Vec<SocketAddr> = held.iter().map(|(address, _)| *address).collect();
+    let held: Vec<_> =
+        (0..N).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<Result<_, _>>()?;
+    let addresses: Vec<_> = held.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?;
     addresses.try_into().map_err(|_| "no free ports".into())
 }
 

@@ -1,42 +1,20 @@
-//! `dynamo-bench expiry`: records and disk space under a stream of short-lived keys.
+//! Records and disk space under a stream of short-lived keys.
 
 use std::time::{Duration, Instant};
 
-use clap::Args;
 use dynamo_testkit::machine::Machine;
 
+use super::disk_usage;
 use super::rig::Rig;
 use super::traffic::Traffic;
-use super::{disk_usage, peak_memory};
 use crate::BoxError;
 use crate::data::Values;
-use crate::options::{Locations, count};
-use crate::report::{begin_table, machine, mib, print_line, row};
+use crate::report::{begin_table, machine, mib, row};
 use crate::system::redis::command;
 
 /// Fits several rounds of tombstone collection into a few minutes.
 const GRACE_PERIOD_MS: u64 = 20_000;
 const SAMPLE_INTERVAL_S: u64 = 60;
-
-#[derive(Debug, Args)]
-pub(crate) struct Options {
-    /// Number of keys to write.
-    #[arg(long, value_name = "COUNT", default_value_t = 200_000, value_parser = count())]
-    keys: u32,
-    /// Writes per second.
-    #[arg(long, value_name = "RATE", value_parser = count())]
-    load: u32,
-    #[command(flatten)]
-    locations: Locations,
-}
-
-pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
-    let mut rig = Rig::new(&options.locations, 3, 1024).await?;
-    let duration = Duration::from_secs(options.keys.div_ceil(options.load).into());
-    write_sessions(&mut rig, options.load, Duration::from_secs(5), duration).await?;
-    print_line(&format!("\n{}", peak_memory(&rig.cluster)?));
-    Ok(())
-}
 
 /// Restarts the nodes with a short grace period, writes new keys of 1 KiB that expire, and reports on the first node.
 pub(super) async fn write_sessions(

@@ -1,0 +1,116 @@
+//! The usage of a store's writer, flush and compaction threads, which are recognised by name.
+
+use std::collections::HashMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::cost::number_after;
+
+/// A flush has a thread of its own, whose counters vanish when it ends.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Writer,
+    Flush,
+    Compaction,
+}
+
+/// Totals of all nodes. They are zero for etcd and Redis.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct ThreadUsage {
+    pub(super) writer_cpu: Duration,
+    pub(super) writer_bytes: u64,
+    /// Of flushes and compactions.
+    pub(super) table_cpu: Duration,
+    pub(super) compacted_bytes: u64,
+    pub(super) flushes: u64,
+}
+
+impl ThreadUsage {
+    pub(super) fn add(&mut self, other: Self) {
+        self.writer_cpu += other.writer_cpu;
+        self.writer_bytes += other.writer_bytes;
+        self.table_cpu += other.table_cpu;
+        self.compacted_bytes += other.compacted_bytes;
+        self.flushes += other.flushes;
+    }
+}
+
+#[derive(Default)]
+struct Thread {
+    role: Option<Role>,
+    samples: u64,
+    cpu_ns: u64,
+    written_bytes: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Threads {
+    processes: Vec<u32>,
+    seen: HashMap<PathBuf, Thread>,
+    pub(super) total: ThreadUsage,
+}
+
+impl Threads {
+    pub(super) fn of(processes: &[u32]) -> Self {
+        Self { processes: processes.to_vec(), ..Self::default() }
+    }
+
+    /// Runs `work`, and returns what the threads used meanwhile.
+    pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> (T, ThreadUsage) {
+        self.sample(true);
+        let (mut work, mut used) = (Box::pin(work), ThreadUsage::default());
+        loop {
+            let ended = tokio::time::timeout(SAMPLE_INTERVAL, &mut work).await;
+            used.add(self.sample(ended.is_ok()));
+            if let Ok(result) = ended {
+                return (result, used);
+            }
+        }
+    }
+
+    /// The usage since the last sample. Under load only flushes are sampled, to leave the processors to the nodes.
+    fn sample(&mut self, is_complete: bool) -> ThreadUsage {
+        let mut used = ThreadUsage::default();
+        let tasks = self.processes.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
+        for task in tasks.flatten().flatten() {
+            let read = |file| fs::read_to_string(task.path().join(file)).unwrap_or_default();
+            let thread = self.seen.entry(task.path()).or_default();
+            thread.samples += 1;
+            // A new thread has its parent's name at first.
+            if thread.role.is_none() && thread.samples <= 3 {
+                thread.role = role(read("comm").trim());
+                used.flushes += u64::from(thread.role == Some(Role::Flush));
+            }
+            let Some(role) = thread.role.filter(|&role| is_complete || role == Role::Flush) else { continue };
+            let cpu = Duration::from_nanos(advance(&mut thread.cpu_ns, number_after(&read("schedstat"), "")));
+            let bytes = advance(&mut thread.written_bytes, number_after(&read("io"), "write_bytes:"));
+            let none = ThreadUsage::default();
+            used.add(match role {
+                Role::Writer => ThreadUsage { writer_cpu: cpu, writer_bytes: bytes, ..none },
+                Role::Flush => ThreadUsage { table_cpu: cpu, ..none },
+                Role::Compaction => ThreadUsage { table_cpu: cpu, compacted_bytes: bytes, ..none },
+            });
+        }
+        self.total.add(used);
+        used
+    }
+}
+
+fn role(name: &str) -> Option<Role> {
+    match name {
+        "store-writer" => Some(Role::Writer),
+        "store-flush" => Some(Role::Flush),
+        "store-compact" | "store-reclaim" | "fjall:worker" => Some(Role::Compaction),
+        _ => None,
+    }
+}
+
+/// Returns the increase. A thread that has just ended reads as zero.
+fn advance(counter: &mut u64, now: u64) -> u64 {
+    let increase = now.saturating_sub(*counter);
+    *counter += increase;
+    increase
+}
