@@ -12,6 +12,7 @@ use crate::store::StoreState;
 use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
 use crate::store::format::layout::Space;
+use crate::warnings::HAS_FINDING;
 
 /// How often free disk space is checked.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -203,6 +204,7 @@ impl StoreState {
             let is_full = free < self.config.disk_free_bytes_min;
             if self.counters.is_disk_full.swap(is_full, Relaxed) != is_full {
                 tracing::warn!(
+                    name: HAS_FINDING,
                     free_bytes = free,
                     refuses_writes = is_full,
                     "free disk space crossed the low-water mark"

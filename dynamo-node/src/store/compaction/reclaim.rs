@@ -13,7 +13,7 @@ use dynamo_core::record::RecordHash;
 
 use crate::store::StoreState;
 use crate::store::engine::contents::TableContents;
-use crate::store::engine::{EngineResult, LEVEL0_TABLES_MAX, MAJOR_BYTES_MAX};
+use crate::store::engine::{EngineResult, LEVEL0_TABLES, MAJOR_BYTES_MAX};
 use crate::store::format::layout::Space;
 use crate::store::format::sizes::RangeSize;
 
@@ -106,7 +106,8 @@ impl StoreState {
     /// their table would start a compaction: that rewrites the first two levels, however small the table is.
     pub(crate) fn schedule_replay_flush(&self) {
         let engine = &self.engine;
-        let would_compact = |space| engine.level0_tables(space) + 1 >= usize::from(LEVEL0_TABLES_MAX);
+        let would_compact =
+            |space| engine.level0_tables(space) + 1 >= engine.level0_limit(space, LEVEL0_TABLES);
         if engine.memtable_bytes() < BYTES_MIN
             && (would_compact(Space::Objects) || would_compact(Space::Index))
             && engine.unflushed_tombstones(Space::Hints) == 0

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use crate::store::StoreState;
 use crate::store::datadir::reserve::{self, free_bytes};
 use crate::store::engine::blocks::{self, Suspect};
-use crate::store::engine::{EngineError, EngineResult, LEVEL0_TABLES_MAX, Plan};
+use crate::store::engine::{EngineError, EngineResult, LEVEL0_TABLES, Plan};
 use crate::store::format::layout::Space;
 
 /// How often an idle thread polls for work.
@@ -125,21 +125,23 @@ impl StoreState {
 
     /// The level 0 threshold. It is lower on a full disk: a restart may add a table, which must not trigger
     /// the engine's workers.
-    fn level0_tables_max(&self) -> u8 {
-        LEVEL0_TABLES_MAX - u8::from(self.counters.is_disk_full.load(Relaxed))
+    fn level0_threshold(&self) -> u8 {
+        LEVEL0_TABLES - u8::from(self.counters.is_disk_full.load(Relaxed))
     }
 
     /// The share of time that compaction needs to keep up: 100% at six excess tables in level 0.
     pub(crate) fn compaction_need_percent(&self) -> u8 {
-        let tables = Space::ALL.map(|space| self.engine.level0_tables(space)).into_iter().max();
-        let too_many = tables.unwrap_or(0).saturating_sub(LEVEL0_TABLES_MAX.into());
+        let excess = |space| {
+            self.engine.level0_tables(space).saturating_sub(self.engine.level0_limit(space, LEVEL0_TABLES))
+        };
+        let too_many = Space::ALL.map(excess).into_iter().max().unwrap_or(0);
         u8::try_from((too_many * 100 / 6).min(100)).unwrap_or(100)
     }
 
     /// Whether another flush may start. After a flush the engine's workers look for compactions, and should
     /// find none that is not already running here. When space is tight they must find none at all.
     pub(crate) fn may_seal(&self) -> bool {
-        let max = self.level0_tables_max();
+        let max = self.level0_threshold();
         let needed_bytes = self.engine.disk_bytes().unwrap_or(u64::MAX).saturating_add(self.needed_bytes());
         let is_tight = free_bytes(&self.dir).unwrap_or_default() < needed_bytes;
         Space::ALL.into_iter().all(|space| {
@@ -147,7 +149,10 @@ impl StoreState {
             let is_due = || self.engine.due(space, max).is_some();
             // The compactions due after a pending flush are not known yet.
             let is_flushed = self.engine.is_flushed(space);
-            let is_calm = || self.engine.level0_tables(space) < usize::from(max) || (is_flushed && !is_due());
+            let is_calm = || {
+                self.engine.level0_tables(space) < self.engine.level0_limit(space, max)
+                    || (is_flushed && !is_due())
+            };
             if is_tight { !is_compacting && is_flushed && !is_due() } else { is_compacting || is_calm() }
         })
     }
@@ -165,7 +170,7 @@ impl StoreState {
         if is_taken || is_backing_off || self.is_stopped() {
             return false;
         }
-        let due = self.engine.due(space, self.level0_tables_max());
+        let due = self.engine.due(space, self.level0_threshold());
         let claim = due.as_ref().map(|due| self.claim_space(due.bytes));
         let is_alone = self.scheduler.claimed_bytes.load(Relaxed) == 0;
         out_of_space.store(matches!(claim, Some(None)) && is_alone, Relaxed);
@@ -180,7 +185,7 @@ impl StoreState {
             intact.clone_from(&due.tables);
             drop(intact);
             running.fetch_add(1, Relaxed);
-            let compacted = self.engine.compact(space, self.level0_tables_max());
+            let compacted = self.engine.compact(space, self.level0_threshold());
             running.fetch_sub(1, Relaxed);
             compacted.map(Some)
         };

@@ -7,21 +7,16 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
+use super::strategy::{TABLE_BYTES, level0_limit, strategy};
 use super::writeback::TableFiles;
 use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
-use lsm_tree::compaction::{Choice, CompactionStrategy, Leveled};
+use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AbstractTree, AnyTree, InternalValue, SeqNo, Table, TableId};
 use shared::wire::status::CompactionStatus;
 
-/// The engine's default table size.
-const TABLE_BYTES: u64 = 64 * 1024 * 1024;
-
 /// The size limit for a major compaction, which then takes a few seconds.
 pub(crate) const MAJOR_BYTES_MAX: u64 = 256 * 1024 * 1024;
-
-/// The level 0 threshold, one below that of the engine's workers.
-pub(crate) const LEVEL0_TABLES_MAX: u8 = 3;
 
 /// Statistics of the compactions run through this module.
 #[derive(Default)]
@@ -71,15 +66,20 @@ impl Engine {
         keyspace.l0_table_count() + keyspace.sealed_memtable_count()
     }
 
+    /// The number of tables in level 0 that starts a compaction at this threshold.
+    pub(crate) fn level0_limit(&self, space: Space, threshold: u8) -> usize {
+        level0_limit(&self.tree(space), space, threshold).into()
+    }
+
     /// The next compaction at this threshold. A trivial move has an empty plan.
-    pub(crate) fn due(&self, space: Space, level0_tables_max: u8) -> Option<Plan> {
-        let (tree, key) = (self.tree(space), (space, level0_tables_max));
+    pub(crate) fn due(&self, space: Space, threshold: u8) -> Option<Plan> {
+        let (tree, key) = (self.tree(space), (space, threshold));
         let version = tree.current_version().id();
         let choices = || self.compactions.choices.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, plan)) = choices().get(&key).filter(|(chosen_in, _)| *chosen_in == version) {
             return plan.clone();
         }
-        let plan = due(&tree, level0_tables_max);
+        let plan = due(&tree, space, threshold);
         choices().insert(key, (version, plan.clone()));
         plan
     }
@@ -88,10 +88,10 @@ impl Engine {
     ///
     /// Only the newest version of a key is kept. The store takes no snapshots, and a running scan holds on to
     /// its tables.
-    pub(crate) fn compact(&self, space: Space, level0_tables_max: u8) -> EngineResult<bool> {
-        let strategy = Arc::new(strategy(level0_tables_max));
-
-        self.run_compaction(space, |tree| tree.compact(strategy, SeqNo::MAX))
+    pub(crate) fn compact(&self, space: Space, threshold: u8) -> EngineResult<bool> {
+        self.run_compaction(space, |tree| {
+            tree.compact(Arc::new(strategy(tree, space, threshold)), SeqNo::MAX)
+        })
     }
 
     /// A major compaction, if the keyspace is small enough for one.
@@ -204,15 +204,10 @@ impl Engine {
     }
 }
 
-/// The engine's default strategy with another level 0 threshold.
-fn strategy(level0_tables_max: u8) -> Leveled {
-    Leveled::default().with_l0_threshold(level0_tables_max).with_table_target_size(TABLE_BYTES)
-}
-
-pub(super) fn due(tree: &AnyTree, level0_tables_max: u8) -> Option<Plan> {
+pub(super) fn due(tree: &AnyTree, space: Space, threshold: u8) -> Option<Plan> {
     let version = tree.current_version();
     #[expect(clippy::default_trait_access, reason = "the type is private to lsm-tree")]
-    let choice = strategy(level0_tables_max).choose(&version, tree.tree_config(), &Default::default());
+    let choice = strategy(tree, space, threshold).choose(&version, tree.tree_config(), &Default::default());
     match choice {
         Choice::DoNothing => None,
         Choice::Move(_) | Choice::Drop(_) => Some(Plan { tables: BTreeSet::new(), bytes: 0 }),

@@ -9,7 +9,7 @@ use lsm_tree::CompressionType;
 use lsm_tree::coding::Encode;
 
 use super::database::Database;
-use super::options;
+use super::options::{self, by_level};
 use crate::store::format::layout::Space;
 
 /// The index holds mostly hashes, which do not compress.
@@ -28,8 +28,8 @@ pub(super) fn is_enabled(database: &Database) -> bool {
 pub(super) fn rewrite_options(database: &Path, keyspace_ids: &[u64]) -> lsm_tree::Result<()> {
     let policies = |&id: &u64| {
         [
-            (id, "data_block_compression_policy", vec![CompressionType::Lz4.encode_into_vec()]),
-            (id, "data_block_size_policy", vec![BLOCK_BYTES.to_le_bytes().to_vec()]),
+            (id, "data_block_compression_policy", by_level(&[&CompressionType::Lz4.encode_into_vec()])),
+            (id, "data_block_size_policy", by_level(&[&BLOCK_BYTES.to_le_bytes()])),
         ]
     };
     options::set(database, keyspace_ids.iter().flat_map(policies))

@@ -4,10 +4,12 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::{Arc, OnceLock, RwLockReadGuard};
 
+use fjall::compaction::Leveled;
 use fjall::config::{CompressionPolicy, PartitioningPolicy};
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
 use super::EngineResult;
+use super::strategy::workers_threshold;
 use super::throttle::{Throttle, ThrottleFactory};
 use super::writeback::TableFiles;
 use crate::store::files;
@@ -40,14 +42,15 @@ impl Database {
             .worker_threads_unchecked(workers)
             .max_cached_files(Some(files::cached_max()))
             .open()?;
-        let options = || {
+        let options = |space| {
             KeyspaceCreateOptions::default()
                 .max_memtable_size(u64::MAX)
+                .compaction_strategy(Arc::new(Leveled::default().with_l0_threshold(workers_threshold(space))))
                 .index_block_partitioning_policy(PartitioningPolicy::all(true))
                 .filter_block_partitioning_policy(PartitioningPolicy::all(true))
                 .data_block_compression_policy(CompressionPolicy::disabled())
         };
-        let [objects, hints, index] = Space::ALL.map(|space| fjall.keyspace(space.name(), options));
+        let [objects, hints, index] = Space::ALL.map(|space| fjall.keyspace(space.name(), || options(space)));
         let keyspaces = [objects?, hints?, index?];
 
         for (factory, keyspace) in factories.iter().zip(&keyspaces) {

@@ -11,7 +11,8 @@
 //! |---|---|
 //! | this one | `Keyspace::{tree, id, rotate_memtable, sealed_memtable_count, table_count}`; `Database::{seqno, cache_capacity, journal_count}`; memtable contents, sizes and highest sequence numbers of a tree |
 //! | `database` | `worker_threads_unchecked`, `active_compactions`; dropping a database stops its workers |
-//! | `compaction` | `CompactionStrategy::choose`, `current_version`, `next_table_id`, `get_version_history_lock`, `version_free_list_len`, `l0_table_count`, `outstanding_flushes`; the workers' level 0 threshold of 4 |
+//! | `compaction` | `CompactionStrategy::choose`, `current_version`, `next_table_id`, `get_version_history_lock`, `version_free_list_len`, `l0_table_count`, `outstanding_flushes` |
+//! | `strategy` | level 1 has as many tables as the level 0 threshold; the default table size and level ratio |
 //! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
 //! | `throttle`, `writeback` | sleeping in a compaction filter; `table_id_counter`; the path `tables/<id>` |
 //! | `compression`, `options` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
@@ -46,6 +47,7 @@ pub(super) mod manifest;
 mod options;
 mod partitioning;
 mod prefetch;
+mod strategy;
 mod throttle;
 pub(super) mod verify;
 mod writeback;
@@ -65,8 +67,9 @@ use smallvec::SmallVec;
 use super::config::StoreConfig;
 use super::format::layout::Space;
 
-pub(crate) use compaction::{LEVEL0_TABLES_MAX, MAJOR_BYTES_MAX, Plan};
+pub(crate) use compaction::{MAJOR_BYTES_MAX, Plan};
 pub(crate) use error::{EngineError, EngineResult, catch_panic};
+pub(crate) use strategy::LEVEL0_TABLES;
 
 use crate::failing::Failing;
 use compaction::Compactions;
@@ -121,8 +124,8 @@ impl Engine {
         log_capture::listen();
         let throttle = Arc::<Throttle>::default();
         let cache_bytes = (config.cache_bytes - config.row_cache_bytes()).max(CACHE_BYTES_MIN);
-        if let Err(error) = catch_panic(|| partitioning::enable(path, cache_bytes)) {
-            tracing::warn!(%error, "cannot update the options for table indexes; will retry at the next start");
+        if let Err(error) = catch_panic(|| options::update(path, cache_bytes)) {
+            tracing::warn!(%error, "cannot update the storage engine's options; will retry at the next start");
         }
         let database = Database::open(path, cache_bytes, workers, &throttle)?;
         Ok(Self {

@@ -4,19 +4,44 @@ use std::path::Path;
 
 use lsm_tree::{AbstractTree, Config, SeqNo, SequenceNumberCounter};
 
-/// A keyspace id, the name of one of its policies, and the encoded value for each level. The last value also covers deeper levels.
-pub(super) type Policy = (u64, &'static str, Vec<Vec<u8>>);
+use super::strategy::workers_threshold;
+use super::{EngineResult, manifest, partitioning};
+use crate::store::format::layout::Space;
 
-/// Atomically stores the policies. It writes nothing if they are already set.
-pub(super) fn set(database: &Path, policies: impl IntoIterator<Item = Policy>) -> lsm_tree::Result<()> {
+/// A keyspace id, the name of one of its options, and the encoded value.
+pub(super) type Setting = (u64, &'static str, Vec<u8>);
+
+/// Encodes an option that has a value for each level. The last value also covers deeper levels.
+pub(super) fn by_level(levels: &[&[u8]]) -> Vec<u8> {
+    [vec![u8::try_from(levels.len()).expect("at most seven levels")], levels.concat()].concat()
+}
+
+/// Gives an existing database the options of a new one. All releases can open the result.
+pub(super) fn update(database: &Path, cache_bytes: u64) -> EngineResult<()> {
+    // Opening a directory without this file would create an empty keyspace.
+    let existing =
+        |id: u64| Some(database.join(format!("keyspaces/{id}"))).filter(|dir| dir.join("current").exists());
+    let Some(ids) = existing(0).and_then(|dir| manifest::read_keyspace_ids(&dir)) else { return Ok(()) };
+    let mut settings = Vec::new();
+    for space in Space::ALL {
+        if let Some(&id) = ids.get(space.name())
+            && let Some(dir) = existing(id)
+        {
+            settings.extend(partitioning::settings(id, &dir, cache_bytes)?);
+            settings.push((id, "leveled_l0_threshold", vec![workers_threshold(space)]));
+        }
+    }
+    Ok(set(database, settings)?)
+}
+
+/// Atomically stores the settings. It writes nothing if they are already set.
+pub(super) fn set(database: &Path, settings: impl IntoIterator<Item = Setting>) -> lsm_tree::Result<()> {
     let (next, visible) = (SequenceNumberCounter::default(), SequenceNumberCounter::default());
     let options = Config::new(database.join("keyspaces/0"), next.clone(), visible).open()?;
     next.set(options.get_highest_seqno().map_or(0, |highest| highest + 1));
     let mut has_changed = false;
-    for (id, name, levels) in policies {
+    for (id, name, value) in settings {
         let key = [b"c".as_slice(), &id.to_be_bytes(), name.as_bytes()].concat();
-        let value =
-            [vec![u8::try_from(levels.len()).expect("at most seven levels")], levels.concat()].concat();
         if options.get(&key, SeqNo::MAX)?.as_deref() != Some(value.as_slice()) {
             options.insert(key, value, next.next());
             has_changed = true;

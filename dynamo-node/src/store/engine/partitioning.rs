@@ -10,7 +10,8 @@ use std::sync::LazyLock;
 use lsm_tree::table::{Block, BlockHandle};
 use lsm_tree::{AbstractTree, CompressionType, Table};
 
-use super::{EngineResult, manifest, options};
+use super::options::{Setting, by_level};
+use super::{EngineResult, manifest};
 
 static CACHE_SHARDS: LazyLock<u64> = LazyLock::new(|| {
     (std::thread::available_parallelism().map_or(1, usize::from) as u64 * 4).next_power_of_two()
@@ -21,25 +22,17 @@ pub(super) fn is_cacheable(block: BlockHandle, cache_bytes: u64) -> bool {
     u64::from(block.size()) <= cache_bytes / *CACHE_SHARDS / 4
 }
 
-/// Makes a closed database write partitioned tables. Until compaction has replaced its other tables, their indexes and filters
+/// Makes a keyspace write partitioned tables. Until compaction has replaced its other tables, their indexes and filters
 /// are pinned in memory if the cache cannot hold them.
-pub(super) fn enable(database: &Path, cache_bytes: u64) -> EngineResult<()> {
-    // Opening a directory without this file would create an empty keyspace.
-    let existing =
-        |id: u64| Some(database.join(format!("keyspaces/{id}"))).filter(|dir| dir.join("current").exists());
-    let Some(ids) = existing(0).and_then(|dir| manifest::read_keyspace_ids(&dir)) else { return Ok(()) };
-    let mut policies = Vec::new();
-    for (id, dir) in ids.into_values().filter_map(|id| Some((id, existing(id)?))) {
-        let (yes, pins) = (vec![1], vec![u8::from(needs_pinning(&dir, cache_bytes)?)]);
-        policies.extend([
-            (id, "index_block_partitioning_policy", vec![yes.clone()]),
-            (id, "filter_block_partitioning_policy", vec![yes.clone()]),
-            // fjall pins the first levels by default.
-            (id, "index_block_pinning_policy", vec![yes.clone(), yes.clone(), pins.clone()]),
-            (id, "filter_block_pinning_policy", vec![yes, pins]),
-        ]);
-    }
-    Ok(options::set(database, policies)?)
+pub(super) fn settings(id: u64, keyspace: &Path, cache_bytes: u64) -> EngineResult<[Setting; 4]> {
+    let (yes, pins) = (&[1], &[u8::from(needs_pinning(keyspace, cache_bytes)?)]);
+    Ok([
+        (id, "index_block_partitioning_policy", by_level(&[yes])),
+        (id, "filter_block_partitioning_policy", by_level(&[yes])),
+        // fjall pins the first levels by default.
+        (id, "index_block_pinning_policy", by_level(&[yes, yes, pins])),
+        (id, "filter_block_pinning_policy", by_level(&[yes, pins])),
+    ])
 }
 
 /// Pinned blocks may take as much memory as the cache. They must be intact, or the keyspace would not open.

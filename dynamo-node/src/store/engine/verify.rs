@@ -6,7 +6,8 @@ use std::path::Path;
 use lsm_tree::{AbstractTree, AnyTree, Table};
 
 use super::blocks::{self, Suspect};
-use super::compaction::{LEVEL0_TABLES_MAX, due};
+use super::compaction::due;
+use super::strategy::LEVEL0_TABLES;
 use super::throttle::ThrottledWork;
 use super::{Engine, EngineResult, manifest};
 use crate::store::format::layout::{self, Space};
@@ -37,7 +38,7 @@ pub(crate) fn is_corrupt(keyspaces: &Path) -> EngineResult<bool> {
 
 /// The input of the first compaction, and the blocks that startup scans.
 fn read_at_open(tree: &AnyTree, space: Space) -> Suspect {
-    let mut tables = due(tree, LEVEL0_TABLES_MAX).map(|due| due.tables).unwrap_or_default();
+    let mut tables = due(tree, space, LEVEL0_TABLES).map(|due| due.tables).unwrap_or_default();
     match space {
         Space::Objects => Suspect::Tables(tables),
         Space::Hints => Suspect::Keys(Vec::new(), None),

@@ -21,7 +21,7 @@ use super::writing::persisted;
 use super::{Fixture, arc_of, await_condition, fresh_dir, open, open_in, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::engine::blocks::{Suspect, find_corrupt};
-use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
+use crate::store::engine::{Engine, LEVEL0_TABLES};
 use crate::store::format::layout::Space;
 
 const OBJECTS: &str = "1";
@@ -88,7 +88,7 @@ fn fill_and_compact(fixture: &mut Fixture, rows: &[Row]) {
     fill(fixture, rows);
     let engine = &fixture.store.state.engine;
     await_condition("everything is compacted", || {
-        Space::ALL.iter().all(|&space| engine.due(space, LEVEL0_TABLES_MAX).is_none())
+        Space::ALL.iter().all(|&space| engine.due(space, LEVEL0_TABLES).is_none())
     });
 }
 

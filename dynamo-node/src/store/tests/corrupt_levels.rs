@@ -12,7 +12,7 @@ use super::every_file::long_run_seeds;
 use super::script::Script;
 use super::{await_condition, fresh_dir, unlimited};
 use crate::store::engine::blocks::{self, Suspect};
-use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
+use crate::store::engine::{Engine, LEVEL0_TABLES};
 use crate::store::format::layout::Space;
 
 const KEYS: u64 = 400;
@@ -99,7 +99,7 @@ fn check(seed: u64) {
     if seed % 3 == 1 {
         layers.enable_compression();
     }
-    for _ in 0..LEVEL0_TABLES_MAX {
+    for _ in 0..LEVEL0_TABLES {
         let count = [1, 1, 3, 30, 200][usize::try_from(layers.script.draw() % 5).unwrap()];
         layers.write_table(count);
     }

@@ -13,7 +13,7 @@ use super::sweeping::{fill, table_bytes};
 use super::{Fixture, arc_of, await_condition, open, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::datadir::reserve::free_bytes;
-use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
+use crate::store::engine::{Engine, LEVEL0_TABLES};
 use crate::store::format::layout::Space;
 
 const MIB: u64 = 1024 * 1024;
@@ -56,7 +56,7 @@ fn fill_disk(disk: &Path, left_bytes: u64, fixture: &Fixture) {
         || !state.wants_seal.load(Relaxed) && engine.memtable_bytes() < config().memtable_bytes / 2;
     await_condition("the memtables are sealed", is_small);
     let is_calm = || {
-        let is_idle = |space| engine.is_flushed(space) && engine.due(space, LEVEL0_TABLES_MAX).is_none();
+        let is_idle = |space| engine.is_flushed(space) && engine.due(space, LEVEL0_TABLES).is_none();
         let compaction = engine.compaction();
         compaction.running == 0 && compaction.flushes_waiting == 0 && Space::ALL.into_iter().all(is_idle)
     };

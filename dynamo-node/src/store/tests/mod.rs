@@ -200,9 +200,9 @@ impl Fixture {
         let engine = &self.store.state.engine;
         assert!(engine.seal_memtables().unwrap());
         await_condition("a flush", || {
-            Space::ALL.iter().all(|&space| {
-                engine.is_flushed(space) && engine.due(space, engine::LEVEL0_TABLES_MAX).is_none()
-            })
+            Space::ALL
+                .iter()
+                .all(|&space| engine.is_flushed(space) && engine.due(space, engine::LEVEL0_TABLES).is_none())
         });
         engine.open_tables();
     }
