@@ -1,7 +1,7 @@
 //! Loads the blocks that a lookup needs into the block cache, with or without waiting for the disk.
 //!
-//! The engine has no lookup that gives up at a cache miss, so this follows its path through the tables. It only decides where the
-//! waiting happens: the result of a lookup always comes from the engine.
+//! The engine has no lookup that gives up at a cache miss, so this follows its path through the tables. Blocks are verified as the
+//! engine verifies them, and every error is left for its own lookup to report.
 
 use std::fs::File;
 use std::io::IoSliceMut;
@@ -13,17 +13,34 @@ use lsm_tree::table::block::decoder::ParsedItem;
 use lsm_tree::table::filter::block::FilterBlock;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockHandle, DataBlock, GlobalTableId, IndexBlock};
-use lsm_tree::{AbstractTree, AnyTree, CompressionType, SeqNo, Table};
+use lsm_tree::{AbstractTree, AnyTree, CompressionType, InternalValue, SeqNo, Table};
 use rustix::io::{ReadWriteFlags, preadv2};
 
 use super::partitioning::is_cacheable;
 use super::{Engine, EngineResult};
 use crate::store::format::layout::Space;
 
+/// A lookup needs a block that it cannot bring into the cache.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Cold;
+
 impl Engine {
-    /// Whether a lookup can do without the disk. Blocks that the page cache has are loaded on the way.
-    pub(crate) fn is_in_memory(&self, space: Space, key: &[u8]) -> bool {
-        Lookup { tree: &self.tree(space), key, may_wait: false }.run().is_some()
+    /// A lookup that does without the disk. Blocks that the page cache has are loaded on the way.
+    pub(crate) fn get_in_memory(&self, space: Space, key: &[u8]) -> Result<Option<ByteView>, Cold> {
+        #[cfg(test)]
+        self.lookups.count(space);
+        let tree = self.tree(space);
+        // Rows move from the active memtable to a sealed one, and then to a table. Looking in that order misses none.
+        let mut row = tree.active_memtable().get(key, SeqNo::MAX);
+        if row.is_none() {
+            let is_flushing = tree.sealed_memtable_count() > 0;
+            row = Lookup { tree: &tree, key, may_wait: false }.run()?;
+            if is_flushing {
+                // Only the engine can read sealed memtables.
+                return self.get(space, key).map_err(|_| Cold);
+            }
+        }
+        Ok(row.filter(|row| !row.is_tombstone()).map(|row| row.value.into()))
     }
 
     /// A lookup that leaves its blocks in the cache.
@@ -41,7 +58,7 @@ impl Engine {
     }
 }
 
-/// The methods return `None` at a block that they cannot bring into the cache.
+/// A search of the tables. Its steps return `None` at a block that they cannot bring into the cache.
 struct Lookup<'a> {
     tree: &'a AnyTree,
     key: &'a [u8],
@@ -50,17 +67,19 @@ struct Lookup<'a> {
 }
 
 impl Lookup<'_> {
-    fn run(&self) -> Option<()> {
+    /// The key's newest row, which may be a tombstone.
+    fn run(&self) -> Result<Option<InternalValue>, Cold> {
         let (version, hash) = (self.tree.current_version(), Filter::get_hash(self.key));
-        let is_in_memtable = || self.tree.active_memtable().get(self.key, SeqNo::MAX).is_some();
         for level in version.iter_levels() {
             for table in level.iter().filter_map(|run| run.get_for_key(self.key)) {
-                if self.passes_filter(table, hash)? && (is_in_memtable() || self.is_in(table)?) {
-                    return Some(());
+                if self.passes_filter(table, hash).ok_or(Cold)?
+                    && let Some(row) = self.data_block(table).ok_or(Cold)?.point_read(self.key, SeqNo::MAX)
+                {
+                    return Ok(Some(row));
                 }
             }
         }
-        Some(())
+        Ok(None)
     }
 
     fn passes_filter(&self, table: &Table, hash: u64) -> Option<bool> {
@@ -72,7 +91,7 @@ impl Lookup<'_> {
         FilterBlock::new(self.load(table, handle, BlockType::Filter)?).maybe_contains_hash(hash).ok()
     }
 
-    fn is_in(&self, table: &Table) -> Option<bool> {
+    fn data_block(&self, table: &Table) -> Option<DataBlock> {
         let mut handle = self.child(table, table.regions.tli)?;
         if table.regions.index.is_some() {
             handle = self.child(table, handle)?;
@@ -80,8 +99,7 @@ impl Lookup<'_> {
         if self.may_wait {
             return None;
         }
-        let rows = DataBlock::new(self.load(table, handle, BlockType::Data)?);
-        Some(rows.point_read(self.key, SeqNo::MAX).is_some())
+        self.load(table, handle, BlockType::Data).map(DataBlock::new)
     }
 
     /// The block that an index block names for the key.
@@ -135,6 +153,36 @@ mod tests {
     use crate::store::engine::inspect::bytes_read_by_thread;
 
     #[test]
+    fn a_lookup_in_memory_finds_the_newest_version_wherever_it_is() {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
+        let objects = engine.space(Space::Objects);
+        let check = || {
+            for key in 0..=u8::MAX {
+                let expected = engine.prefetch(Space::Objects, &[key]).unwrap();
+                // A prefetch loads no values for a key that a sealed memtable has.
+                let found = engine.get_in_memory(Space::Objects, &[key]);
+                assert!(
+                    found == Ok(expected) || (found.is_err() && !engine.is_flushed(Space::Objects)),
+                    "{key}"
+                );
+            }
+        };
+        for step in [2_u8, 3, 5, 7] {
+            let row =
+                |key: u8| ((Space::Objects, [key].into()), (key / step % 4 < 3).then(|| [step; 999].into()));
+            engine.commit((0..250).step_by(step.into()).map(row).collect(), Durability::Buffered).unwrap();
+            check();
+            let flushing = objects.tree.get_flush_lock();
+            objects.tree.rotate_memtable();
+            check();
+            objects.tree.flush(&flushing, 0).unwrap();
+            engine.open_tables();
+            check();
+        }
+    }
+
+    #[test]
     fn a_lookup_reads_no_file_after_its_prefetch() {
         let dir = tempfile::tempdir().unwrap();
         let engine = Engine::open(dir.path(), &StoreConfig::default()).unwrap();
@@ -147,11 +195,11 @@ mod tests {
         engine.open_tables();
         for number in (0..10_000_u32).step_by(37) {
             let key = number.to_be_bytes();
-            if number % 3 == 0 || !engine.is_in_memory(Space::Objects, &key) {
+            if number % 3 == 0 || engine.get_in_memory(Space::Objects, &key).is_err() {
                 engine.prefetch(Space::Objects, &key).unwrap();
             }
             let before = bytes_read_by_thread();
-            assert!(engine.is_in_memory(Space::Objects, &key));
+            assert!(engine.get_in_memory(Space::Objects, &key).is_ok());
             assert_eq!(
                 engine.get(Space::Objects, &key).unwrap().is_some(),
                 number % 2 == 0 || number % 7 == 0

@@ -28,16 +28,20 @@ pub(crate) enum Prefetch {
 type Limits = (usize, usize);
 
 impl StoreState {
-    /// Whether reading a row's object or hints would wait for the disk.
+    /// Whether reading a row's object or hints would wait for the disk. An object that is in memory enters the row cache, which
+    /// saves its operation a second lookup. The caller must block repairs.
     pub(crate) fn is_cold(&self, row: &Row) -> bool {
         #[cfg(test)]
         if let Some(disk) = self.slow_disk.get() {
             return (disk.is_cold)(row);
         }
-        let has_object = self.row_cache(row).get(row).is_ok()
-            || self.pending_object(row).is_some()
-            || self.engine.is_in_memory(Space::Objects, &layout::lookup_key(row));
-        !has_object || self.hint_keys(row).any(|key| !self.engine.is_in_memory(Space::Hints, &key))
+        let mut is_cold = false;
+        _ = self.load_object(row, true, |key| {
+            let found = self.engine.get_in_memory(Space::Objects, key);
+            is_cold = found.is_err();
+            Ok(found.unwrap_or_default())
+        });
+        is_cold || self.hint_keys(row).any(|key| self.engine.get_in_memory(Space::Hints, &key).is_err())
     }
 
     /// Waits for the disk. It is safe beside writes, and leaves errors for the operation to report.

@@ -27,6 +27,7 @@ use crate::store::engine::blocks::Suspect;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::index::usage::usage_of;
+use crate::warnings::HAS_FINDING;
 
 const RING: (Token, Token) = (Token(0), Token(u128::MAX));
 
@@ -174,7 +175,7 @@ impl StoreState {
         let text = format!("{what} {row:?}: {}", damaged.0);
         if !self.is_stopped() {
             self.counters.damaged.fetch_add(1, Relaxed);
-            tracing::warn!(reason = %text, "corrupt record");
+            tracing::warn!(name: HAS_FINDING, reason = %text, "corrupt record");
         }
         Corrupt(text)
     }

@@ -11,9 +11,11 @@ use super::corrupt_blocks::keys;
 use super::model::partitions;
 use super::script::Script;
 use super::sweeping::{fill, op};
-use super::{CLUSTER, Fixture, NODE, WAIT_MAX, arc_of, fresh_dir, one_by_one, open, unlimited};
+use super::{
+    CLUSTER, Fixture, NODE, WAIT_MAX, arc_of, await_condition, fresh_dir, one_by_one, open, unlimited,
+};
 use crate::store::engine::inspect::bytes_read_by_thread;
-use crate::store::format::layout::Space;
+use crate::store::format::layout::{self, Space};
 use crate::store::{Completion, Store};
 
 const OWNER: NodeId = NodeId(7);
@@ -61,6 +63,22 @@ fn a_cold_read_looks_its_object_up_once() {
         assert!(matches!(found, Ok(Found::Held { record: Some(_), .. })));
     }
     assert_eq!(fixture.store.state.engine.lookups.take(Space::Objects), 20);
+}
+
+#[test]
+fn an_overwrite_in_memory_looks_its_object_up_once() {
+    let (dir, rows) = (fresh_dir(), keys(0, 20));
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    let state = Arc::clone(&fixture.store.state);
+    fill(&mut fixture, &rows);
+    fixture.flush();
+    for row in &rows {
+        await_condition("the commit", || state.pending_object(row).is_none());
+        state.engine.prefetch(Space::Objects, &layout::lookup_key(row)).unwrap();
+    }
+    state.engine.lookups.take(Space::Objects);
+    fill(&mut fixture, &rows);
+    assert_eq!(state.engine.lookups.take(Space::Objects), 20);
 }
 
 #[test]
