@@ -9,7 +9,7 @@ const MIB: u64 = 1024 * 1024;
 #[serde(default, deny_unknown_fields)]
 pub struct StoreConfig {
     /// The number of store shards, from 1 to 8; larger values count as 8. Each has a thread for cached reads and
-    /// bulk writes. The journal writer applies all other writes itself.
+    /// for writes. With fewer than four processors, the journal writer applies some writes itself.
     ///
     /// Default: a quarter of the processors, and at least 2. The files on disk do not depend on it, so it may
     /// change between starts.
@@ -44,6 +44,11 @@ pub struct StoreConfig {
 }
 
 impl StoreConfig {
+    /// Whether the journal writer also applies writes. That saves wakeups, but limits a node that has processors to spare.
+    pub(super) fn applies_in_writer(&self) -> bool {
+        self.processors < 4
+    }
+
     /// The most lookups that wait for the disk at once. Their threads start on demand.
     pub(crate) fn reader_threads(&self) -> usize {
         (self.processors * 32).clamp(32, 256)

@@ -32,6 +32,7 @@ use super::recovery::repair::Repair;
 use super::usage::{self, UsageReader};
 use super::write::deferred::Deferred;
 use super::write::key_build;
+use super::write::pacing::Pacing;
 use super::write::queue::TaskQueue;
 use super::write::readers::{Pools, Readers};
 use super::write::shard::StoreShard;
@@ -92,6 +93,7 @@ impl Store {
             usage: (0..lanes).map(|_| Mutex::default()).collect(),
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
+            pacing: Pacing::default(),
             wants_seal: AtomicBool::new(false),
             poison: OnceLock::new(),
             missing: OnceLock::new(),
@@ -173,12 +175,13 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     let writer = Writer {
         state: Arc::clone(state),
         jobs,
-        queues: store.queues.clone(),
+        queues: if state.config.applies_in_writer() { store.queues.clone() } else { Vec::new() },
         maintenance: to_maintenance,
         sync_interval: Duration::from_millis(state.config.sync_interval_ms),
         unsynced_since: None,
         bytes_since_wakeup: 0,
         shared_sync: None,
+        last_sync: None,
     };
     store.threads.push(spawn(state, "store-writer".to_owned(), move || writer.work())?);
     let (to_reclaim, closing) = sync_channel(1);

@@ -106,7 +106,7 @@ fn run_seed(seed: u64, lanes: usize) {
     let mut covered = [false; 5];
     let dir = fresh_dir();
     for start in 1..=3 {
-        let config = StoreConfig { lanes, sync_interval_ms: 5, ..unlimited() };
+        let config = StoreConfig { lanes, processors: lanes, sync_interval_ms: 5, ..unlimited() };
         // Some seeds upgrade the format between two starts.
         let protocol = if start <= seed % 3 { Protocol::FIRST } else { Protocol::NEWEST };
         let mut fixture = open_in(protocol, dir.path(), config).unwrap();

@@ -1,8 +1,8 @@
 //! A shard's task queue, and the choice of thread to run it.
 //!
-//! Waking a thread costs as much as several writes, and the writer wakes for every write anyway. So it runs
-//! queued writes itself before it commits. The shard's thread takes reads, long tasks and bulk writes. It
-//! also takes client writes during a slow sync, so that the other replicas can form their quorum.
+//! Waking a thread costs as much as several writes, and the writer wakes for every write anyway. So on a small machine it
+//! runs queued writes itself before it commits. The shard's thread takes reads, long tasks and bulk writes. It also takes client
+//! writes during a slow sync, so that the other replicas can form their quorum. On a larger machine it takes everything.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -30,7 +30,7 @@ pub(crate) enum WriterTurn {
     Soon,
     /// After a commit.
     Later,
-    /// It has stopped.
+    /// It has stopped, or runs no tasks.
     Never,
 }
 
@@ -76,7 +76,10 @@ impl Waiting {
 
 impl TaskQueue {
     pub(crate) fn new(shard: StoreShard) -> Self {
-        Self { waiting: Mutex::default(), called: Condvar::new(), shard: Mutex::new(Some(shard)) }
+        let writer_turn =
+            if shard.state.config.applies_in_writer() { WriterTurn::Next } else { WriterTurn::Never };
+        let waiting = Mutex::new(Waiting { writer_turn, ..Waiting::default() });
+        Self { waiting, called: Condvar::new(), shard: Mutex::new(Some(shard)) }
     }
 
     /// Queues tasks. Returns whether the writer must be woken.
