@@ -1,18 +1,19 @@
 //! A child process runs a script until it is killed. The store must then hold a prefix of each partition's
-//! operations that includes every acknowledged one.
+//! operations, in the order in which they ran, that includes every acknowledged one.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::sync_channel;
 
 use dynamo_core::durable::Recovery;
-use dynamo_core::store::{StoreFailure, Ticket};
+use dynamo_core::store::{StoreFailure, StoreOp, Ticket};
 use shared::id::Boot;
 use shared::wire::Protocol;
 
-use super::model::partitions;
+use super::late_reads::erratic_disk;
+use super::model::{Model, partitions};
 use super::script::Script;
-use super::{CLUSTER, NODE, fresh_dir, one_by_one, open, unlimited};
+use super::{CLUSTER, Fixture, NODE, fresh_dir, one_by_one, open, unlimited};
 use crate::store::{Completion, Opened, Store, StoreConfig};
 
 const DIR: &str = "DYNAMO_STORE_CRASH_DIR";
@@ -22,12 +23,27 @@ const OPS: u64 = 100_000;
 /// How many operations are in flight at once.
 const WINDOW: usize = 48;
 
+/// From this seed on, cold reads finish late and other writes pass them.
+const LATE_SEEDS: u64 = 100;
+
+/// The child's operations, in the order of their tickets.
+fn operations(seed: u64) -> impl Iterator<Item = StoreOp> {
+    let mut script = Script::new(seed);
+    std::iter::repeat_with(move || {
+        let op = script.any_op();
+        _ = script.model.run(op.clone());
+        op
+    })
+    // These do not report when they ran.
+    .filter(move |op| seed < LATE_SEEDS || !matches!(op, StoreOp::DeleteQuarantined { .. }))
+}
+
 fn config() -> StoreConfig {
     // Small memtables, so that some kills interrupt a flush.
     StoreConfig { memtable_bytes: 128 * 1024, sync_interval_ms: 5, ..unlimited() }
 }
 
-/// Runs the script until it is killed, printing a line for each synced operation.
+/// Runs the script until it is killed, printing a line when an operation has run and when it is synced.
 #[test]
 #[ignore = "the crash test's child process"]
 fn child() {
@@ -35,40 +51,47 @@ fn child() {
         panic!("{DIR} and {SEED} are wanted");
     };
     let seed: u64 = seed.parse().unwrap();
-    let mut script = Script::new(seed);
     let (free, wait) = sync_channel(WINDOW);
+    let print = |what, Ticket(ticket)| writeln!(std::io::stdout().lock(), "\n{what} {ticket}.").unwrap();
     let complete = one_by_one(move |completion| match completion {
-        Completion::Applied(..) => {}
-        Completion::Synced(Ticket(ticket), _) => {
-            writeln!(std::io::stdout().lock(), "synced {ticket}").unwrap();
+        Completion::Applied(ticket, _) => print("ran", ticket),
+        Completion::Synced(ticket, _) => {
+            print("synced", ticket);
             free.send(()).unwrap();
         }
         Completion::Failed(
-            _,
+            ticket,
             StoreFailure::Outdated { .. } | StoreFailure::Behind { .. } | StoreFailure::RecordTooLarge { .. },
-        ) => free.send(()).unwrap(),
+        ) => {
+            print("ran", ticket);
+            free.send(()).unwrap();
+        }
         failed => panic!("{failed:?}"),
     });
-    let Opened { store, .. } = Store::open(dir.as_ref(), CLUSTER, NODE, config(), complete).unwrap();
+    let config = StoreConfig { processors: if seed == LATE_SEEDS { 8 } else { 2 }, ..config() };
+    let Opened { store, .. } = Store::open(dir.as_ref(), CLUSTER, NODE, config, complete).unwrap();
     // Odd seeds write format 4.
     if seed.is_multiple_of(2) {
         store.state.directory.raise_format(Protocol::NEWEST).unwrap();
     }
-    // The model runs the script in order. `late_reads` covers writes that pass a cold one.
-    store.state.assume_cold(false);
+    if seed < LATE_SEEDS {
+        store.state.assume_cold(false);
+    } else {
+        assert!(store.state.slow_disk.set(erratic_disk()).is_ok());
+    }
     store.throttle_compaction(50);
-    for ticket in 0..OPS {
+    for (ticket, op) in (0..OPS).zip(operations(seed)) {
         if ticket >= WINDOW as u64 {
             wait.recv().unwrap();
         }
-        let op = script.any_op();
-        _ = script.model.run(op.clone());
+        // Slow reads, so that some kills interrupt a commit delay.
+        store.record_read(ticket % 100 * 30);
         store.submit([(Ticket(ticket), op)]);
     }
 }
 
-/// Kills a child after `until` acknowledgements, and returns the acknowledged tickets.
-fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
+/// Kills a child after `until` acknowledgements. Returns the tickets that ran, and the acknowledged ones.
+fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> (Vec<usize>, Vec<usize>) {
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(["--ignored", "--exact", "--nocapture", concat!(module_path!(), "::child")].map(|argument| {
             // The harness names tests without the crate.
@@ -79,53 +102,65 @@ fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut acknowledged = Vec::new();
+    let (mut ran, mut acknowledged) = (Vec::new(), Vec::new());
     for line in BufReader::new(child.stdout.take().unwrap()).split(b'\n') {
         let line = String::from_utf8(line.unwrap()).unwrap();
-        let ticket: Option<u64> = line.strip_prefix("synced ").and_then(|ticket| ticket.parse().ok());
-        acknowledged.extend(ticket);
+        // A truncated line has no full stop.
+        let ticket = |what| line.strip_prefix(what)?.strip_suffix('.')?.parse::<usize>().ok();
+        ran.extend(ticket("ran "));
+        acknowledged.extend(ticket("synced "));
         if acknowledged.len() == until {
             child.kill().unwrap();
         }
     }
     child.wait().unwrap();
     assert!(acknowledged.len() >= until, "the child ended by itself");
-    // The last line may be truncated, and so name the wrong operation.
-    acknowledged.pop();
-    acknowledged
+    (ran, acknowledged)
+}
+
+/// Compares a reopened store with a model that runs the tickets in `order`. Returns whether any passed another of its partition.
+fn check_prefixes(fixture: &Fixture, seed: u64, order: &[usize], acknowledged: &[usize]) -> bool {
+    assert_eq!((fixture.durable.boot, fixture.durable.recovery), (Boot(2), Recovery::Intact), "seed {seed}");
+    fixture.check_derived();
+    let ops: Vec<_> = operations(seed).take(order.iter().max().unwrap() + 1).collect();
+    let (mut model, found, mut has_passed) = (Model::default(), fixture.rows(), false);
+    order.iter().for_each(|&ticket| _ = model.run(ops[ticket].clone()));
+    for partition in partitions().iter() {
+        let is_in_partition = |token| partitions().of(token) == partition;
+        let history = order.iter().zip(&model.history).filter(|(_, (token, _))| is_in_partition(*token));
+        let tickets: Vec<usize> = history.map(|(&ticket, _)| ticket).collect();
+        has_passed |= !tickets.is_sorted();
+        let counted =
+            tickets.iter().rposition(|ticket| acknowledged.contains(ticket)).map_or(0, |last| last + 1);
+        assert!(
+            model.states_after_crash(counted, is_in_partition).contains(&found.of_shard(is_in_partition)),
+            "partition {partition} of seed {seed} is no prefix with what was acknowledged"
+        );
+    }
+    has_passed
 }
 
 #[test]
 fn kill_9_leaves_a_prefix_with_all_acknowledged_writes() {
     for (seed, until) in [(11, 40), (13, 700), (12, 2_500)] {
         let dir = fresh_dir();
-        let acknowledged = run_child(dir.path(), seed, until);
+        let (ran, acknowledged) = run_child(dir.path(), seed, until);
         let fixture = open(dir.path(), config()).unwrap();
-        assert_eq!(fixture.durable.boot, Boot(2));
-        assert_eq!(fixture.durable.recovery, Recovery::Intact, "seed {seed}");
-        fixture.check_derived();
-
-        let mut script = Script::new(seed);
-        // Replay as far as the child can have got: its window, plus the output lost in the kill.
-        let last = acknowledged.iter().copied().max().map_or(0, |last| usize::try_from(last).unwrap());
-        for _ in 0..last + 3 * WINDOW {
-            let op = script.any_op();
-            _ = script.model.run(op);
-        }
+        // As far as the child can have got.
+        let order: Vec<usize> = (0..=ran.iter().max().unwrap() + WINDOW).collect();
+        check_prefixes(&fixture, seed, &order, &acknowledged);
         let found = fixture.rows();
         assert!(until < 700 || (!found.epochs.is_empty() && !found.quarantined.is_empty()), "seed {seed}");
-        for partition in partitions().iter() {
-            let is_in_partition = |token| partitions().of(token) == partition;
-            let in_partition =
-                |ticket: &u64| is_in_partition(script.model.history[usize::try_from(*ticket).unwrap()].0);
-            let last = acknowledged.iter().copied().filter(in_partition).max();
-            let counted = last.map_or(0, |last| (0..=last).filter(in_partition).count());
-            let possible = script.model.states_after_crash(counted, is_in_partition);
-            let found = found.of_shard(is_in_partition);
-            assert!(
-                possible.contains(&found),
-                "partition {partition} of seed {seed} is no prefix with what was acknowledged"
-            );
-        }
+    }
+}
+
+#[test]
+fn kill_9_loses_no_acknowledged_write_when_cold_reads_finish_late() {
+    for (seed, until) in [(LATE_SEEDS + 1, 200), (LATE_SEEDS, 600)] {
+        let dir = fresh_dir();
+        // A shard reports an operation before the writer gets it, so the journal has no others.
+        let (ran, acknowledged) = run_child(dir.path(), seed, until);
+        let fixture = open(dir.path(), config()).unwrap();
+        assert!(check_prefixes(&fixture, seed, &ran, &acknowledged), "no write passed another");
     }
 }

@@ -30,6 +30,15 @@ fn slow_down(fixture: &Fixture, disk: SlowDisk) {
     assert!(state.slow_disk.set(disk).is_ok());
 }
 
+/// Every third row is cold, and reads take different times.
+pub(super) fn erratic_disk() -> SlowDisk {
+    let (lookups, reads) = (AtomicU64::new(0), AtomicU64::new(0));
+    SlowDisk {
+        is_cold: Box::new(move |_| lookups.fetch_add(1, Relaxed).is_multiple_of(3)),
+        wait: Box::new(move || std::thread::sleep(Duration::from_millis(reads.fetch_add(3, Relaxed) % 5))),
+    }
+}
+
 fn held(row: &Row) -> StoreQuery {
     StoreQuery::Held { row: row.clone(), partition: arc_of(row).0 }
 }
@@ -133,11 +142,7 @@ fn the_store_matches_the_model_when_reads_finish_in_any_order() {
     for (seed, lanes) in [(11, 1), (12, 1), (13, 8)] {
         let (dir, mut script) = (fresh_dir(), Script::new(seed));
         let mut fixture = open(dir.path(), StoreConfig { lanes, ..unlimited() }).unwrap();
-        let (lookups, reads) = (AtomicU64::new(0), AtomicU64::new(0));
-        let is_cold = Box::new(move |_: &Row| lookups.fetch_add(1, Relaxed).is_multiple_of(3));
-        let wait =
-            Box::new(move || std::thread::sleep(Duration::from_millis(reads.fetch_add(3, Relaxed) % 5)));
-        slow_down(&fixture, SlowDisk { is_cold, wait });
+        slow_down(&fixture, erratic_disk());
         for _ in 0..25 {
             let mut batch = submit_batch(&mut fixture, &mut script);
             // A scan is ordered only after the writes of its own shard.
