@@ -5,6 +5,7 @@ use shared::id::NodeId;
 
 use crate::busy::Busy;
 use crate::context::Context;
+use crate::measure::{Kind, Measure};
 use crate::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
 use crate::pending::{Pending, VoteKind, VoteStep};
 use crate::record::{Encoded, Motion, Record};
@@ -116,6 +117,12 @@ fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVot
 
 /// Sends a vote, unless the ring changed or data was lost during the store operation.
 fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
+    cx.measure(Measure::Voted {
+        kind: if matches!(step.kind, VoteKind::Read) { Kind::Get } else { Kind::Put },
+        partition: view.partition_of(&step.row),
+        node: cx.me.node,
+        after_us: cx.disk_us.into(),
+    });
     let vote = refusal(cx, view, step).unwrap_or(vote);
     reply(cx, step, vote);
 }

@@ -170,6 +170,11 @@ impl Live {
         after_us: u64,
     ) {
         self.operation(kind).record_replica_response(rank, after_us);
+        self.record_served(kind, node, decided, after_us);
+    }
+
+    /// Adds a response to a replica's load.
+    pub(super) fn record_served(&mut self, kind: Kind, node: NodeId, decided: bool, after_us: u64) {
         let Some(peer) = self.peer(node) else {
             self.peers_left_out += 1;
             return;

@@ -76,6 +76,10 @@ impl Recorder {
             Measure::Conditional { decision, was_queued, retries, after_us } => {
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
+            Measure::Voted { kind, partition, node, after_us } => {
+                self.partitions.of(partition).responses += 1;
+                self.live.record_served(kind, node, false, after_us);
+            }
             Measure::Counted { kind, partition, node, rank, decided, after_us } => {
                 self.partitions.of(partition).responses += 1;
                 self.live.record_replica_response(kind, node, rank, decided, after_us);
@@ -183,6 +187,14 @@ pub(super) mod tests {
         let row = Row::new(BucketId(1), Key::new(key.to_owned()).unwrap());
         let (kind, ending, token) = (Kind::Put, Ending::Done, row.token());
         Measure::Answered { kind, ending, token, partition: PartitionId(0), row, bytes: 10, after_us }
+    }
+
+    #[test]
+    fn a_vote_is_load_but_no_quorum_response() {
+        let (mut recorder, node) = (Recorder::new(at_ms(0)), NodeId(7));
+        recorder.measure(&Measure::Voted { kind: Kind::Put, partition: PartitionId(0), node, after_us: 80 });
+        let sample = recorder.roll(at_ms(1_000)).unwrap().into_sample();
+        assert_eq!((sample.peers[0].puts.latencies.count(), sample.puts.ranks.len()), (1, 0));
     }
 
     #[test]
