@@ -203,7 +203,10 @@ impl Worker {
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
                     Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
                     Effect::Measure(measure) => {
-                        if let Measure::Counted { kind: Kind::Get, decided: true, after_us, .. } = measure {
+                        // Distance is no sign of load, and must not delay local syncs.
+                        if let Measure::Counted { kind: Kind::Get, decided: true, after_us, .. } = measure
+                            && !runtime.node.has_far_links()
+                        {
                             runtime.store.record_read(after_us);
                         }
                         self.recorder.measure(&measure);
