@@ -264,7 +264,8 @@ impl Forward {
     fn try_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         let now = cx.now.monotonic;
         if !self.asked.is_empty() && left_ms(cx, view, self.began, self.deadline) == 0 {
-            return self.give_up(cx, view);
+            // After a pause of this node, the response may already be waiting.
+            self.candidates.clear();
         }
         self.may_be_applied |= self.current.is_some();
         if let Some(bytes) = self.value_bytes() {
