@@ -93,10 +93,10 @@ impl Members {
         age_ms.map_or(0, |age_ms| age_ms.saturating_sub(self.schedule.overdue_ms(now)).max(1))
     }
 
-    /// Whether this node has recently been stopped or starved.
+    /// Whether this node has recently been stopped or starved. Only the part of a pause after the next timer is seen.
     pub(crate) fn is_pausing(&self, cx: &Context<'_>) -> bool {
         self.responses.peak_delay_ms(self.me).max(self.schedule.overdue_ms(cx.now.monotonic))
-            > cx.config.suspect_after_ms / 2
+            > cx.config.reroute_after_ms
     }
 
     /// Until an upgrade is finished, stores cannot be compared. A fixed limit applies, as in release 0.4.

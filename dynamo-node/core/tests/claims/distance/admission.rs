@@ -45,3 +45,15 @@ fn a_write_that_waited_through_a_long_pause_is_not_started() {
     assert!(matches!(finish(&mut fixture, CallId(9_999)).0, Err(Failure::Busy { .. })));
     assert!(fixture.object(1, KEY).is_none());
 }
+
+#[test]
+fn a_node_admits_less_after_a_pause_of_600_ms_at_any_point_between_its_timers() {
+    for offset_ms in [1, 80, 160, 240] {
+        let mut fixture = Fixture::spread(16, 3, 3, RTT_MS);
+        fixture.run_for_precisely(offset_ms);
+        fixture.now_ms += 600;
+        fixture.set_delay(2_000);
+        let second = submit_large(&mut fixture, 2).pop().unwrap();
+        assert!(matches!(finish(&mut fixture, second).0, Err(Failure::Busy { .. })), "{offset_ms}");
+    }
+}
