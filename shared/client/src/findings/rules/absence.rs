@@ -114,7 +114,7 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
         }
         Some(_) => "restart it, and check its log if that fails; if its disk is lost, use `node replace`",
         None => {
-            "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`"
+            "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`; if it stays down while running, check that firewalls and routes pass its UDP port"
         }
     };
     finding.advise(advice).with_host_command(snapshot, node, remedy::revive)

@@ -14,7 +14,8 @@ pub(super) fn missing_files(node: &Member, report: &Observed) -> Option<Diagnosi
         .with_evidence(format!("{path} was removed or replaced while the node was running"));
     Some(finding.advise(
         "take a backup now, because deleted files are readable only until the node stops; then move the \
-         files back if they still exist, and restart one node at a time, letting each copy its records",
+         files back if they still exist, or else rename the data directory, and restart one node at a time, \
+         letting each copy its records",
     ))
 }
 

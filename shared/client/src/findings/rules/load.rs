@@ -282,6 +282,10 @@ fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 
 fn slow_disk(snapshot: &ClusterSnapshot, node: &Member, report: &Observed) -> Option<Diagnosis> {
     let since_ms = Some(report.began_ms(EpisodeKind::SlowDisk)?);
+    // A store without its files has stopped syncing, whatever the disk does.
+    if node.measured().is_some_and(|report| report.integrity.missing_path.is_some()) {
+        return None;
+    }
     let sync_us = |report: &Observed| {
         Some(u32::try_from(report.vitals.as_ref()?.sync_us).unwrap_or(u32::MAX)).filter(|us| *us > 0)
     };

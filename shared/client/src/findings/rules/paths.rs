@@ -33,10 +33,14 @@ fn finding(check: Check, links: &[Link<'_>], what: impl Fn(String) -> String) ->
     };
     let shown =
         links.iter().filter(|link| pairs.iter().take(SHOWN_MAX).any(|pair| *pair == link.to_string()));
-    let finding =
-        Diagnosis::new(Severity::Warning, check, what(ends), format!("node show {}", first.from.name))
-            .involving(shown.flat_map(Link::ends))
-            .with_all_evidence((pairs.len() > 1).then(|| format!("links: {}", abbreviate(&pairs))));
+    let finding = Diagnosis::new(
+        Severity::Warning,
+        check,
+        what(ends),
+        format!("node show {}", common.unwrap_or(first.from).name),
+    )
+    .involving(shown.flat_map(Link::ends))
+    .with_all_evidence((pairs.len() > 1).then(|| format!("links: {}", abbreviate(&pairs))));
     Some(Diagnosis { node: common.map(|node| node.name.to_string()), ..finding })
 }
 
