@@ -13,13 +13,16 @@ use super::World;
 use crate::check::Check;
 use crate::event::Alarm;
 
+/// The most updates that share a proposal.
+const ROUND_WRITES_MAX: usize = 128;
+
 /// What was proposed and decided for one key.
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
     proposals: BTreeMap<Ballot, Round>,
     /// The versions of decided proposals, by counter.
     versions: BTreeMap<u64, RequestId>,
-    /// The highest counter of each decided proposal. Typed entries have a dot, but no request id.
+    /// The counters of the decided proposals. Typed entries have a dot, but no request id.
     counters: BTreeSet<u64>,
     /// A new chain may begin after this proposal, because a replica has purged it.
     purged: Option<Ballot>,
@@ -93,7 +96,9 @@ impl World {
         let rounds = self.consensus.entry(row.clone()).or_default();
         let Some(round) = rounds.proposals.get_mut(&ballot) else { return };
         round.is_decided = true;
-        rounds.counters.insert(round.counter);
+        // Each write of a round has its own counter, which its client's next put brings into a clock.
+        let previous = rounds.counters.range(..round.counter).next_back().copied().unwrap_or(0);
+        rounds.counters.extend((previous + 1..=round.counter).rev().take(ROUND_WRITES_MAX));
         if let Some((counter, request)) = version_of(&record_of(proposal))
             && *rounds.versions.entry(counter).or_insert(request) != request
         {

@@ -10,9 +10,10 @@ use dynamo_core::message::{Body, PurgeMessage, Question};
 use dynamo_core::record::Motion;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use shared::wire::plan::Change;
-use shared::wire::update::Operation;
+use shared::wire::update::{Expiry, Operation};
 
 use Kind::{Accept, Commit, Prepare, Purge, Repair, Transfer, Vote};
 
@@ -198,4 +199,24 @@ fn a_round_during_a_move_reaches_a_majority_of_the_new_owners() {
         rounds_among(t, [b, joiner]);
         [first, increment(t, b)]
     });
+}
+
+#[test]
+fn a_put_with_a_context_from_within_a_round_keeps_the_rest_of_that_round() {
+    let mut t = Cluster::with_setup(Setup { has_updates: true, ..Setup::of(3) });
+    let [a, b, c] = t.owners(KEY).try_into().unwrap();
+    allow(&mut t, |_, _, _| false);
+    let calls = ["1", "2", "3"].map(|value| {
+        let call = t.node(a).begin_update(KEY, Operation::Put(value.into(), Expiry::BucketDefault));
+        t.advance(20);
+        call
+    });
+    rounds_among(&mut t, [a, b]);
+    let [_, context, _] = calls.map(|call| t.updated(call).unwrap().context);
+    t.node(c).begin_write(KEY, Some("4"), RequestOptions { context, ..RequestOptions::default() });
+    t.advance(100);
+    allow(&mut t, |_, _, _| true);
+    t.advance(1_000);
+    assert_eq!(t.node(b).get(KEY), ["3", "4"]);
+    assert_eq!(t.world.pending_violations.pop(), None);
 }
