@@ -6,7 +6,6 @@ use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::{CallId, ShardId};
 use dynamo_core::input::Input;
-use dynamo_core::measure::{Kind, Measure};
 use dynamo_core::message::Envelope;
 use dynamo_core::node::Shard;
 use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
@@ -202,15 +201,7 @@ impl Worker {
                     Effect::Send(envelope) => runtime.peers.enqueue(&envelope, &mut self.outbox),
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
                     Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
-                    Effect::Measure(measure) => {
-                        // Distance is no sign of load, and must not delay local syncs.
-                        if let Measure::Counted { kind: Kind::Get, decided: true, after_us, .. } = measure
-                            && !runtime.node.has_far_links()
-                        {
-                            runtime.store.record_read(after_us);
-                        }
-                        self.recorder.measure(&measure);
-                    }
+                    Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
                     Effect::Reply(..) | Effect::SetAddress(..) => {
                         tracing::error!(?effect, "unexpected effect from a shard");

@@ -124,11 +124,6 @@ impl Store {
         self.state.query_cached(query)
     }
 
-    /// Reports how long a read took to reach its quorum. The slower reads are, the more writes share a sync.
-    pub(crate) fn record_read(&self, took_us: u64) {
-        self.state.pacing.record_read(took_us);
-    }
-
     /// A cheap summary from counters. Disk figures are up to a second old.
     pub fn status(&self) -> StoreStatus {
         let StoreState { counters, poison, .. } = &*self.state;

@@ -32,7 +32,6 @@ use super::recovery::repair::Repair;
 use super::usage::{self, UsageReader};
 use super::write::deferred::Deferred;
 use super::write::key_build;
-use super::write::pacing::Pacing;
 use super::write::queue::TaskQueue;
 use super::write::readers::{Pools, Readers};
 use super::write::shard::StoreShard;
@@ -93,7 +92,6 @@ impl Store {
             usage: (0..lanes).map(|_| Mutex::default()).collect(),
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
-            pacing: Pacing::default(),
             wants_seal: AtomicBool::new(false),
             poison: OnceLock::new(),
             missing: OnceLock::new(),
@@ -181,7 +179,6 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
         unsynced_since: None,
         bytes_since_wakeup: 0,
         shared_sync: None,
-        last_sync: None,
     };
     store.threads.push(spawn(state, "store-writer".to_owned(), move || writer.work())?);
     let (to_reclaim, closing) = sync_channel(1);

@@ -24,7 +24,6 @@ use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
 use super::recovery::corruption_log::CorruptionLog;
 use super::recovery::repair::Repair;
-use super::write::pacing::Pacing;
 
 /// Writes stall when the active memtables reach this multiple of their limit.
 const MEMTABLES_MAX: u64 = 2;
@@ -52,7 +51,6 @@ pub(super) struct StoreState {
     pub(super) usage: Vec<Mutex<ShardUsage>>,
     pub(super) repair: Repair,
     pub(super) scheduler: Scheduler,
-    pub(super) pacing: Pacing,
     /// Requests an early flush, so that deleted space can be reclaimed.
     pub(super) wants_seal: AtomicBool,
     /// Why the store has failed, if it has. Only a restart recovers from that.

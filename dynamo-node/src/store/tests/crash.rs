@@ -84,8 +84,6 @@ fn child() {
         if ticket >= WINDOW as u64 {
             wait.recv().unwrap();
         }
-        // Slow reads, so that some kills interrupt a commit delay.
-        store.record_read(ticket % 100 * 30);
         store.submit([(Ticket(ticket), op)]);
     }
 }

@@ -2,7 +2,6 @@
 
 pub(super) mod deferred;
 pub(super) mod key_build;
-pub(super) mod pacing;
 pub(super) mod queue;
 pub(super) mod readers;
 pub(super) mod shard;

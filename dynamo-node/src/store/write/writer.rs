@@ -42,7 +42,7 @@ const BATCH_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// the sync.
 const DELAYED_OPS: std::ops::Range<u64> = 6..64;
 
-/// The longest delay after a shared sync. On a slow disk, writes gather during the sync itself.
+/// The longest delay of a commit. On a slow disk, writes gather during the sync itself.
 const DELAY_MAX: Duration = Duration::from_millis(2);
 
 /// The polling interval during a write stall.
@@ -65,8 +65,6 @@ pub(crate) struct Writer {
     pub(crate) bytes_since_wakeup: u64,
     /// How long the last batch took, if several writes shared its sync.
     pub(crate) shared_sync: Option<Duration>,
-    /// When the last batch began, if it was small and synced.
-    pub(crate) last_sync: Option<Instant>,
 }
 
 /// One group commit.
@@ -105,7 +103,9 @@ impl Writer {
                 Err(RecvTimeoutError::Disconnected) => return self.sync(),
             };
             let shared_sync = self.shared_sync.take();
-            self.delay_commit(shared_sync);
+            if let Some(took) = shared_sync {
+                self.delay_commit(took);
+            }
             let is_quick = shared_sync.is_some_and(|took| took <= DELAY_MAX);
             self.run_shards(if is_quick { WriterTurn::Soon } else { WriterTurn::Later });
             self.collect(jobs, &mut batch);
@@ -131,15 +131,12 @@ impl Writer {
         }
     }
 
-    /// Under load, waits for more writes to share the next sync: as long as the last one took, or as pacing asks.
-    fn delay_commit(&mut self, shared_sync: Option<Duration>) {
-        let shared = shared_sync.map(|took| took.min(DELAY_MAX));
-        let paced = self.last_sync.take().and_then(|began| self.state.pacing.next_wait(began.elapsed()));
-        let Some(delay) = shared.max(paced) else { return };
-        // Apply queued writes first, so that they are replicated during the delay. In a longer one, so are those that arrive.
-        self.run_shards(if paced > shared { WriterTurn::Later } else { WriterTurn::Next });
+    /// Under load, waits for more writes to share the next sync, for as long as the last one took.
+    fn delay_commit(&self, shared_sync: Duration) {
+        // Apply queued writes first, so that they are replicated during the delay.
+        self.run_shards(WriterTurn::Next);
         if self.state.counters.unwritten.load(Relaxed) < DELAYED_OPS.end {
-            std::thread::sleep(delay);
+            std::thread::sleep(shared_sync.min(DELAY_MAX));
         }
     }
 
@@ -184,7 +181,6 @@ impl Writer {
                 let took_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(0);
                 self.state.counters.syncs_us.fetch_add(took_us, Relaxed);
                 self.state.counters.syncs.fetch_add(1, Relaxed);
-                self.last_sync = Some(began);
                 if jobs >= DELAYED_OPS.start {
                     self.shared_sync = Some(began.elapsed());
                 }
