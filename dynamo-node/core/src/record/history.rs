@@ -51,8 +51,9 @@ impl History {
 
     pub(crate) fn add_put(&mut self, request: RequestId, sent: Timestamp, now: Timestamp) {
         self.puts.push_back((request, sent));
+        // A put dated in the future counts as recent: forgetting it makes every put in flight too old to tell.
         while let Some(&(_, oldest)) = self.puts.front()
-            && self.puts.len() > if now.0.abs_diff(oldest.0) < RECENT_MS { PUTS_MAX } else { PUTS_MIN }
+            && self.puts.len() > if now.0.saturating_sub(oldest.0) < RECENT_MS { PUTS_MAX } else { PUTS_MIN }
         {
             self.puts.pop_front();
             // A client with a fast clock must not lock the others out.

@@ -127,3 +127,11 @@ fn history_never_reapplies_a_put_and_tolerates_a_fast_clock() {
     assert!((1..1_000).all(|ms| known(ms) != Some(false)));
     assert_eq!((known(1), known(900)), (None, Some(true)));
 }
+
+#[test]
+fn a_put_in_flight_is_still_new_after_the_clock_was_set_back() {
+    let mut history = History::default();
+    (0..20).for_each(|id| history.add_put(RequestId(id), Timestamp(30_000), Timestamp(30_000)));
+    history.add_put(RequestId(20), Timestamp(5_000), Timestamp(5_010));
+    assert_eq!(history.has_put(RequestId(21), Timestamp(5_005), Timestamp(5_020)), Some(false));
+}
