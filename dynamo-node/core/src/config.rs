@@ -84,7 +84,7 @@ pub struct Config {
     /// queried if a response is late, differs or does not count towards the quorum, and for one get in
     /// sixteen.
     ///
-    /// Default 50: at lower rates, read repair on every get is worth more than the work saved.
+    /// Default 200: at lower rates, read repair on every get is worth more than the work saved.
     pub lean_from_gets_per_second: u64,
     /// Minimum percentage of time for background work on this node while requests miss the latency objective.
     /// The cluster's maximum still applies.
@@ -169,7 +169,7 @@ impl Default for Config {
             operations_max: 16_384,
             overload_after_ms: 10,
             hedge_after_ms: 10,
-            lean_from_gets_per_second: 50,
+            lean_from_gets_per_second: 200,
             background_percent_min: 1,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,

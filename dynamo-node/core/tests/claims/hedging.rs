@@ -50,7 +50,7 @@ fn reads_are_hedged_only_under_load() {
         advance_to_offset(&mut fixture, 1);
         get(&mut fixture).1.len()
     };
-    assert_eq!([20, 200, 20].map(&mut asked_after), [2, 1, 2]);
+    assert_eq!([100, 400, 100].map(&mut asked_after), [2, 1, 2]);
 }
 
 #[test]
