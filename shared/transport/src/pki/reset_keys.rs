@@ -4,16 +4,21 @@
 //! Connection ids and reset tokens are keyed with secrets derived from the node's private key, so they
 //! survive a restart. If the key has changed, peers fall back to the idle timeout.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quinn::EndpointConfig;
 use quinn::crypto::{CryptoError, HmacKey};
-use quinn_proto::HashedConnectionIdGenerator;
+use quinn_proto::{ConnectionId, ConnectionIdGenerator, HashedConnectionIdGenerator, InvalidCid};
 
 /// Short enough to reset thousands of connections within a second. This allows no amplification: only ids
 /// generated with this key get a reset, which is smaller than the packet that caused it.
 const RESET_INTERVAL_MIN: Duration = Duration::from_micros(100);
+
+/// How long, and how many, new connection ids get no reset.
+const RECENT_FOR: Duration = Duration::from_secs(2);
+const RECENT_MAX: usize = 1_024;
 
 /// The secrets derived from one private key.
 #[derive(Clone)]
@@ -36,8 +41,46 @@ impl ResetSecrets {
         let mut config = EndpointConfig::new(Arc::new(ResetKey(self.token_key)));
         let ids = self.ids;
         config.min_reset_interval(RESET_INTERVAL_MIN);
-        config.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(ids)));
+        config.cid_generator(move || {
+            Box::new(ConnectionIds {
+                hashed: HashedConnectionIdGenerator::from_key(ids),
+                recent: VecDeque::new(),
+            })
+        });
         config
+    }
+}
+
+/// Generates connection ids, and decides which unknown ones get a reset.
+///
+/// A refused connection is forgotten within milliseconds. If a stalled client's late packet got a reset, quinn would report
+/// that instead of the reason for the refusal.
+struct ConnectionIds {
+    hashed: HashedConnectionIdGenerator,
+    /// The newest first.
+    recent: VecDeque<(ConnectionId, Instant)>,
+}
+
+impl ConnectionIdGenerator for ConnectionIds {
+    fn generate_cid(&mut self) -> ConnectionId {
+        let id = self.hashed.generate_cid();
+        self.recent.truncate(RECENT_MAX - 1);
+        self.recent.push_front((id, Instant::now()));
+        id
+    }
+
+    fn validate(&self, id: &ConnectionId) -> Result<(), InvalidCid> {
+        self.hashed.validate(id)?;
+        let is_recent = self.recent.iter().any(|(recent, at)| recent == id && at.elapsed() < RECENT_FOR);
+        if is_recent { Err(InvalidCid) } else { Ok(()) }
+    }
+
+    fn cid_len(&self) -> usize {
+        self.hashed.cid_len()
+    }
+
+    fn cid_lifetime(&self) -> Option<Duration> {
+        self.hashed.cid_lifetime()
     }
 }
 
@@ -61,9 +104,7 @@ impl HmacKey for ResetKey {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
-    use quinn_proto::{ConnectionIdGenerator, DatagramEvent};
+    use quinn_proto::DatagramEvent;
 
     use super::*;
 

@@ -55,6 +55,32 @@ async fn each_role_is_limited_to_its_planes() {
     eventually(|| (node.counters().refused_role, node.counters().accepted), (8, 8)).await;
 }
 
+/// The node forgets a refused connection within about 100 ms, and the client sends another packet after that.
+#[tokio::test]
+async fn a_stalled_client_learns_why_it_was_refused() {
+    let authority = authority(1);
+    let node = node(&authority);
+    let (addr, stall) = (node.local_addr(), || std::thread::sleep(Duration::from_millis(300)));
+    let dial = async move {
+        let tool = tool(&authority, Role::Operator);
+        let mut dial = std::pin::pin!(tool.dial(addr, Plane::Admin));
+        let mut polls = 0;
+        std::future::poll_fn(|cx| {
+            polls += 1;
+            // The handshake has just ended. Stall before the next packet is sent, and before the replies are read.
+            let stalls = polls == 2;
+            stalls.then(stall);
+            let dialled = dial.as_mut().poll(cx);
+            stalls.then(|| tokio::spawn(async move { stall() }));
+            dialled
+        })
+        .await
+    };
+    let run = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(dial);
+    let error = tokio::task::spawn_blocking(run).await.unwrap().unwrap_err();
+    assert!(matches!(error, LinkError::Refused { .. }), "{error}");
+}
+
 #[tokio::test]
 async fn both_sides_learn_the_peer_identity() {
     let authority = authority(1);
