@@ -210,6 +210,8 @@ pub struct ProbeReply {
     pub disk_ms: u64,
     /// The delay of the send queue to the receiver.
     pub queue_ms: u64,
+    /// The near peer that the sender's own probes find slowest, if that is an outlier.
+    pub outlier: Option<NodeId>,
 }
 
 /// A member's newest metadata version.

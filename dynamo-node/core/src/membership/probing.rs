@@ -163,6 +163,7 @@ impl Members {
             answered_us: cx.now.monotonic.0,
             disk_ms,
             queue_ms: self.queueing_ms(from),
+            outlier: self.responses.worst_outlier,
         };
         cx.send(from, Body::ProbeReply(reply));
     }
@@ -180,6 +181,7 @@ impl Members {
         };
         if let Some(reply) = reply {
             self.send_times.record(from, Instant(reply.sent_us), now, reply.answered_us);
+            self.responses.on_outlier_report(from, reply.outlier);
         }
         if self.responses.on_disk_delay(from, now, disk_ms) || is_notable {
             self.schedule.next_tick = Some(now);

@@ -130,6 +130,7 @@ impl Responses {
         }
         (self.usual_ms, self.usual_disk_ms) =
             (jitter_ms.min(cx.config.forward_after_ms / 2), all.disks.typical());
+        self.update_reports(me, now, subjects);
         (unresponsive, again)
     }
 

@@ -6,11 +6,12 @@
 //! | lagging | Also, writes wait only briefly for it, even if that breaks their order. |
 //! | unresponsive | Nothing waits for it unless a quorum needs it. |
 //!
-//! Verdicts are local, and quorums and consensus are safe whatever they are.
+//! Nodes may disagree, and quorums and consensus are safe whatever their verdicts.
 
 mod judge;
 mod lateness;
 mod probes;
+mod reports;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,8 @@ struct Record {
     last_delay_ms: u64,
     shortest: Minimum,
     lateness: Lateness,
+    /// The outlier that it last reported.
+    reports: Option<NodeId>,
     is_overdue: bool,
     /// Whether it has not answered since its connection closed.
     is_unconfirmed: bool,
@@ -48,11 +51,16 @@ pub(crate) struct Responses {
     usual_disk_ms: u64,
     /// Like `usual_ms`, without far peers.
     pub(super) usual_near_ms: u64,
+    /// What this node reports to its peers.
+    pub(super) worst_outlier: Option<NodeId>,
+    /// The outliers that several peers report.
+    reported: Vec<NodeId>,
 }
 
 impl Responses {
     pub(crate) fn is_outlier(&self, node: NodeId) -> bool {
         self.records.get(&node).is_some_and(|record| record.lateness.is_outlier())
+            || self.reported.contains(&node)
     }
 
     pub(crate) fn is_lagging(&self, node: NodeId) -> bool {

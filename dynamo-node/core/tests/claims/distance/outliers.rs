@@ -4,7 +4,11 @@ use super::*;
 
 /// Three near nodes, and a key whose first owner is node 2. With two zones, a delay affects only that node.
 fn cluster(zones: u64) -> (Fixture, String) {
-    let mut fixture = Fixture::spread(16, 3, zones, 0);
+    cluster_of(3, zones)
+}
+
+fn cluster_of(nodes: u64, zones: u64) -> (Fixture, String) {
+    let mut fixture = Fixture::spread(16, nodes, zones, 0);
     use_bucket(&mut fixture, ConflictPolicy::Lww, false);
     let key = (0..99).map(|number| format!("key-{number}")).find(|key| fixture.owners(key)[0] == 2).unwrap();
     fixture.enqueue(1, Input::RoundTrip(NodeId(2), 100));
@@ -42,6 +46,20 @@ fn a_node_that_is_slow_now_and_then_is_avoided_until_it_stays_fast() {
         fixture.set_delay(delay_ms);
         assert_eq!(writes(&mut fixture, &key, 60).0, [false]);
     }
+    fixture.set_delay(0);
+    assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
+}
+
+#[test]
+fn a_node_that_two_others_find_slow_is_avoided_by_all() {
+    let (mut fixture, key) = cluster_of(5, 1);
+    // Either end could be at fault.
+    fixture.delay_links(&[[2, 3]], 400);
+    assert_eq!(writes(&mut fixture, &key, 20).0, [true]);
+    fixture.delay_links(&[[2, 3], [2, 4], [2, 5]], 400);
+    writes(&mut fixture, &key, 10);
+    let (asked, slowest_ms) = writes(&mut fixture, &key, 20);
+    assert!(asked == [false] && slowest_ms < 300, "{asked:?} {slowest_ms}");
     fixture.set_delay(0);
     assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
 }
