@@ -211,7 +211,14 @@ pub struct ProbeReply {
     /// The delay of the send queue to the receiver.
     pub queue_ms: u64,
     /// The near peer that the sender's own probes find slowest, if that is an outlier.
-    pub outlier: Option<NodeId>,
+    pub outlier: Option<OutlierReport>,
+}
+
+/// One node's verdict on another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutlierReport {
+    pub node: NodeId,
+    pub is_lagging: bool,
 }
 
 /// A member's newest metadata version.

@@ -21,6 +21,7 @@ use shared::wire::node::Outlier;
 pub(super) use self::judge::Subject;
 use self::lateness::{Lateness, late_after_ms};
 use self::probes::{Minimum, Probes, Series};
+use crate::message::OutlierReport;
 use crate::time::Instant;
 
 /// The measurements of one node, and the verdicts on it.
@@ -35,7 +36,7 @@ struct Record {
     shortest: Minimum,
     lateness: Lateness,
     /// The outlier that it last reported.
-    reports: Option<NodeId>,
+    reports: Option<OutlierReport>,
     is_overdue: bool,
     /// Whether it has not answered since its connection closed.
     is_unconfirmed: bool,
@@ -52,19 +53,20 @@ pub(crate) struct Responses {
     /// Like `usual_ms`, without far peers.
     pub(super) usual_near_ms: u64,
     /// What this node reports to its peers.
-    pub(super) worst_outlier: Option<NodeId>,
+    pub(super) worst_outlier: Option<OutlierReport>,
     /// The outliers that several peers report.
-    reported: Vec<NodeId>,
+    reported: Vec<OutlierReport>,
 }
 
 impl Responses {
     pub(crate) fn is_outlier(&self, node: NodeId) -> bool {
         self.records.get(&node).is_some_and(|record| record.lateness.is_outlier())
-            || self.reported.contains(&node)
+            || self.reported.iter().any(|report| report.node == node)
     }
 
     pub(crate) fn is_lagging(&self, node: NodeId) -> bool {
         self.records.get(&node).is_some_and(|record| record.lateness.is_lagging())
+            || self.reported.contains(&OutlierReport { node, is_lagging: true })
     }
 
     pub(super) fn is_overdue(&self, node: NodeId) -> bool {

@@ -6,13 +6,14 @@
 use shared::id::NodeId;
 
 use super::{Responses, Subject};
+use crate::message::OutlierReport;
 use crate::time::Instant;
 
 /// A single reporter may be the impaired node itself.
 const REPORTERS_MIN: usize = 2;
 
 impl Responses {
-    pub(in crate::membership) fn on_outlier_report(&mut self, from: NodeId, outlier: Option<NodeId>) {
+    pub(in crate::membership) fn on_outlier_report(&mut self, from: NodeId, outlier: Option<OutlierReport>) {
         if let Some(record) = self.records.get_mut(&from) {
             record.reports = outlier;
         }
@@ -24,14 +25,17 @@ impl Responses {
             .iter()
             .filter(|subject| subject.node != me && subject.site.is_none() && subject.is_reachable)
             .filter_map(|subject| Some((subject.node, self.records.get(&subject.node)?)));
-        let outliers =
-            peers.clone().filter_map(|(node, record)| Some((record.lateness.report(now)?.late_ms, node)));
-        self.worst_outlier = outliers.max().map(|(_, node)| node);
+        self.worst_outlier = peers
+            .clone()
+            .filter(|(_, record)| record.lateness.is_outlier())
+            .max_by_key(|(_, record)| record.lateness.report(now).map(|outlier| outlier.late_ms))
+            .map(|(node, record)| OutlierReport { node, is_lagging: record.lateness.is_lagging() });
 
         let mut reports: Vec<_> =
-            peers.filter_map(|(_, record)| record.reports).filter(|&node| node != me).collect();
-        reports.sort_unstable();
-        let agreeing = reports.chunk_by(NodeId::eq).filter(|same| same.len() >= REPORTERS_MIN);
-        self.reported = agreeing.filter_map(<[_]>::first).copied().collect();
+            peers.filter_map(|(_, record)| record.reports).filter(|report| report.node != me).collect();
+        // With the worst first, each report has the support of those before it.
+        reports.sort_unstable_by_key(|report| (report.node, !report.is_lagging));
+        let by_node = reports.chunk_by(|one, other| one.node == other.node);
+        self.reported = by_node.filter_map(|reports| reports.get(REPORTERS_MIN - 1).copied()).collect();
     }
 }

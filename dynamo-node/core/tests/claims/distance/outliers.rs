@@ -65,6 +65,23 @@ fn a_node_that_two_others_find_slow_is_avoided_by_all() {
 }
 
 #[test]
+fn a_write_leaves_a_coordinator_that_two_others_find_lagging() {
+    let (mut fixture, _) = cluster_of(5, 1);
+    let is_remote = |owners: Vec<u64>| owners[0] == 2 && !owners.contains(&1);
+    let key =
+        (0..99).map(|number| format!("key-{number}")).find(|key| is_remote(fixture.owners(key))).unwrap();
+    // Nodes probe often only while they serve requests.
+    (1..=5).for_each(|node| _ = fixture.put(node, &key, "eggs"));
+    fixture.run_for_precisely(500);
+    fixture.delay_links(&[[2, 3], [2, 4], [2, 5]], 400);
+    // Otherwise node 1 would be its fallback.
+    let Verb::Put(mut strict) = put(&fixture, &key, "milk", 2) else { unreachable!() };
+    strict.strict = Some(true);
+    let (_, took_ms) = timed(&mut fixture, 1, Verb::Put(strict));
+    assert!(took_ms < 300, "{took_ms}");
+}
+
+#[test]
 fn nothing_moves_if_all_nodes_are_slow() {
     let (mut fixture, key) = cluster(3);
     fixture.set_delay(120);
