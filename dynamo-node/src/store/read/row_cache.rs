@@ -4,16 +4,14 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use dynamo_core::record::Sibling;
+use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::version::Dot;
 use foldhash::HashMap;
 
 use super::overlay::CachedObject;
 
-/// The estimated fixed memory cost of an entry. Most of it is the B-tree leaves of the record's siblings and
-/// vector clock, which have 11 slots each however few are used.
-const OVERHEAD_BYTES: u64 = 512 + 11 * (size_of::<(Dot, Sibling)>() + size_of::<(Dot, u64)>()) as u64;
+/// The estimated fixed memory cost of an entry, with its key and its slot in the map.
+const OVERHEAD_BYTES: u64 = 256 + size_of::<Record>() as u64;
 
 /// The estimated ratio of decoded to encoded size.
 const DECODED: u64 = 2;
@@ -132,7 +130,7 @@ impl RowCache {
 mod tests {
     use std::sync::Arc;
 
-    use dynamo_core::record::{Record, RecordHash};
+    use dynamo_core::record::RecordHash;
     use shared::id::BucketId;
     use shared::key::Key;
 
