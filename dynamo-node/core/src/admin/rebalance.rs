@@ -51,13 +51,16 @@ impl Rebalance {
         let version = view.version_of(from);
         // A late report may belong to an earlier admission. Recording its storage id would invalidate the
         // node's votes.
-        if version < view.state().version && view.state().storage_ids.contains_key(&from) {
-            let is_newest = self
-                .reports
-                .get(&from)
-                .is_some_and(|(known, last)| *known <= version && last.storage_id.is_some());
-            progress.storage_id =
-                progress.storage_id.filter(|_| is_newest || flaw!(cx.config, trusts_late_reports));
+        let recorded = view.state().storage_ids.get(&from).filter(|_| version < view.state().version);
+        let is_newest = self
+            .reports
+            .get(&from)
+            .is_some_and(|(known, last)| *known <= version && last.storage_id.is_some());
+        if let Some(&recorded) = recorded.filter(|_| !is_newest && !flaw!(cx.config, trusts_late_reports))
+            && progress.storage_id.take().is_some_and(|reported| reported != recorded)
+        {
+            // A handover must record the store that received the partition (rule P7).
+            progress.filled.clear();
         }
         let report = (version, progress);
         if self.reports.get(&from) != Some(&report) {

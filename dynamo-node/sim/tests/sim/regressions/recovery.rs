@@ -135,6 +135,37 @@ fn a_joiner_that_abstains_does_not_record_a_data_loss() {
     assert_eq!(results, [false, true]);
 }
 
+/// The metadata still has the storage id of its first admission, and a late report cannot replace that.
+#[test]
+fn a_readmitted_joiner_that_restarts_does_not_record_a_data_loss() {
+    let t = &mut Cluster::with_setup(with_spare());
+    t.node(1).put(KEY, "milk");
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Verified { .. })));
+    let operation = join(t);
+    assert!(t.until(|t| t.owners(KEY).contains(&JOINER)));
+    t.admin(1, Command::Cancel { operation }).unwrap();
+    release_all(t);
+    assert!(t.await_operation(operation));
+    t.advance(3_000);
+
+    t.hold(|from, _, body| from == JOINER && matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let operation = join(t);
+    t.advance(3_000);
+    t.lose_held();
+    t.advance(1_000);
+    t.hold(|from, to, _| from == JOINER || to == JOINER);
+    t.limit(1, 5);
+    t.advance(100);
+    t.hold(|_, to, _| to == JOINER);
+    t.advance(1_000);
+    t.node(JOINER).stop();
+    t.lose_held();
+    release_all(t);
+    t.node(JOINER).start();
+    assert!(t.await_operation(operation));
+    assert_eq!(t.world.pending_violations, []);
+}
+
 /// By its own metadata it is still an owner, and has missed two purges like a restored store.
 #[test]
 fn an_owner_that_was_dismissed_unknowingly_records_its_quarantine_and_recovers() {
