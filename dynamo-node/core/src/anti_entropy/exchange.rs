@@ -85,7 +85,7 @@ pub(super) struct Exchange {
     pub(super) streams: bool,
     /// Whether the rest of those spans may have local rows.
     may_hold_rows: bool,
-    /// Partitions whose result does not count: the local copy was quarantined meanwhile, or the peer's is
+    /// Partitions whose result does not count: the local copy was quarantined meanwhile, or either is
     /// incomplete.
     invalidated: BTreeSet<PartitionId>,
     /// Partitions in which the peer listed records that it did not send.
@@ -226,7 +226,7 @@ impl Exchange {
         }
     }
 
-    /// Invalidates the result for a partition whose local copy is being quarantined.
+    /// Invalidates the result for a partition whose local copy is being quarantined, or has missed a record.
     pub(super) fn forget(&mut self, partition: PartitionId) {
         self.invalidated.insert(partition);
     }

@@ -320,7 +320,7 @@ impl AntiEntropy {
     /// Handles a store failure: a local exchange is retried later, and a requesting peer gets an error.
     ///
     /// A corrupt local record does not block the exchange. It never reads as absent, and is repaired
-    /// separately.
+    /// separately. A new owner has to repeat the exchange, because its stale copy may become readable again.
     pub(crate) fn failed(
         &mut self,
         cx: &mut Context<'_>,
@@ -330,8 +330,12 @@ impl AntiEntropy {
     ) -> Vec<ExchangeResult> {
         match (step, failure) {
             (step @ ExchangeStep::Merge { .. }, StoreFailure::Corrupt(_)) => {
-                if let ExchangeStep::Merge { row, .. } = &step {
+                if let ExchangeStep::Merge { exchange, row } = &step {
                     cx.corrupt_rows.push(row.clone());
+                    let exchange = self.exchanges.get_mut(exchange);
+                    if let Some(fill) = exchange.filter(|exchange| exchange.purpose == Purpose::Fill) {
+                        fill.forget(view.partition_of(row));
+                    }
                 }
                 return self.synced(cx, view, &step, Durability::Synced).unwrap_or_default();
             }

@@ -388,6 +388,29 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
 }
 
+/// A read error can be transient. The new owner's stale copy would then count towards R.
+#[test]
+fn a_new_owner_does_not_skip_a_record_whose_own_copy_is_unreadable() {
+    for is_transient in [true, false] {
+        let mut fixture = Fixture::of(4);
+        let (owners, row) = (fixture.owners("cart"), fixture.row("cart"));
+        let successor = (1..=4).find(|node| !owners.contains(node)).unwrap();
+        owners.iter().for_each(|&owner| fixture.insert_record(owner, "cart", &record_of(2)));
+        fixture.insert_record(successor, "cart", &record_of(1));
+        fixture.store_mut(successor).damaged.insert(row);
+
+        let operation = fixture.change(successor, &[Change::Leave { node: name(owners[0]) }]);
+        fixture.time_until(|fixture| fixture.owners("cart").contains(&successor));
+        if is_transient {
+            fixture.store_mut(successor).damaged.clear();
+        }
+        let own = RequestOptions { r: Some(1), ..RequestOptions::default() };
+        let got = fixture.get_with(successor, "cart", &own).unwrap();
+        assert!(got.siblings.iter().any(|sibling| sibling.dot.actor == 2), "{got:?}");
+        assert_eq!(fixture.wait(successor, operation), OperationState::Done);
+    }
+}
+
 /// Until then the joiner abstains, so that restarting another owner would fail conditional writes.
 #[test]
 fn a_member_that_learns_late_of_a_joiner_checks_it_at_once() {

@@ -107,6 +107,16 @@ impl Get {
                 cx.send(owner, Body::Replicate(replicate));
             }
         }
+        // A new owner serves no reads yet, and its transfer waits for this.
+        if self.is_for_repair
+            && view.placed(&self.row).is_filling(me)
+            && !self.list.readers.contains(&me)
+            && self.has_all_writes(view)
+            && self.has_all_votes(view, &merged)
+        {
+            let repair = OpKind::Repair { record: Arc::clone(&merged), purge_epoch };
+            cx.lane(view.synced(self.row.clone(), repair), Pending::Ignored);
+        }
         if self.is_for_repair && self.has_all_hinted_writes(view) {
             let refill = OpKind::RepairHints { record: merged, purge_epoch };
             cx.lane(view.synced(self.row.clone(), refill), Pending::Ignored);
