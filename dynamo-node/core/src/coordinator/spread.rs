@@ -219,7 +219,9 @@ impl Spread {
     pub(super) fn awaits_only_slow_nodes(&self, view: View<'_>) -> bool {
         let has_write = |owner: &&NodeId| self.confirmed.contains_key(owner);
         2 * self.list.readers.iter().filter(has_write).count() > self.list.readers.len()
-            && self.unresponsive().all(|target| !view.members.is_prompt(target.node))
+            && !self
+                .targets()
+                .any(|Target { node, .. }| self.tallies.awaits(node) && view.members.is_prompt(node))
     }
 
     /// Marks an owner as needing no further hint.

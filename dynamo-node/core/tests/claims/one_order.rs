@@ -1,6 +1,7 @@
 //! Puts, updates and scripts take turns on a key (rule P19).
 
 use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
 use dynamo_core::message::Body;
 use dynamo_core::version::Actor;
 use shared::error::Failure;
@@ -282,4 +283,32 @@ fn a_late_plain_write_does_not_return_in_a_converted_bucket() {
     fixture.heal();
     fixture.run_for(30_000);
     assert_eq!(contents(&mut fixture, c), Contents::Absent);
+}
+
+/// As during a ring change. An update that passed it would outrank it, and be undone by its second round.
+#[test]
+fn a_put_keeps_its_turn_while_a_replica_fetches_newer_metadata() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    fixture.put(a, KEY, "1");
+    fixture.run_for(500);
+    let mut refusal = fixture
+        .delivered
+        .iter()
+        .rfind(|sent| (sent.from, sent.to) == (NodeId(c), NodeId(a)))
+        .unwrap()
+        .clone();
+    fixture.lose(a, c);
+    let put = fixture.put_of(KEY, Some("10"), &RequestOptions { w: Some(3), ..RequestOptions::default() });
+    let put = fixture.begin(4_000, a, None, Verb::Put(put));
+    let op = fixture.delivered.iter().rev().find_map(|sent| match sent.body {
+        Body::Stored { op, .. } if sent.from == NodeId(b) => Some(op),
+        _ => None,
+    });
+    fixture.heal();
+    refusal.body = Body::WrongPlacement { op: op.unwrap() };
+    fixture.enqueue(a, Input::Peer(refusal));
+
+    assert_eq!(execute(&mut fixture, a, INCR), Output::Integer(11));
+    fixture.await_reply(put).unwrap();
+    assert_eq!(execute(&mut fixture, a, INCR), Output::Integer(12));
 }
