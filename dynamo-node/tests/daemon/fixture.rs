@@ -3,7 +3,7 @@
 //! Nodes run in the test process, over real QUIC on a loopback address that no other test uses. Tests of exit
 //! codes and kill -9 run the real program.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -167,6 +167,15 @@ impl Fixture {
                 }
                 Err(error) => panic!("node {n} does not start: {error}"),
             }
+        }
+    }
+
+    /// A node in the test process keeps its port after it stops, until its last connection has drained.
+    pub(crate) async fn await_free_port(&self, n: u8) {
+        let deadline = Instant::now() + TIMEOUT;
+        while let Err(error) = UdpSocket::bind(self.address(n)) {
+            assert!(Instant::now() < deadline, "the port of node {n} is not released: {error}");
+            pause().await;
         }
     }
 

@@ -56,6 +56,7 @@ async fn member_finds_moved_peers_through_a_seed() {
     fixture.configure(2, &format!("listen = \"{}\"\n", fixture.address(3)));
     let _two = fixture.start(2).await;
     fixture.configure(1, &seeds(&[(&fixture, 3)]));
+    fixture.await_free_port(1).await;
     let _one = fixture.spawn(1);
     fixture.await_log(1, &["discovered a node at a seed", &NodeId(2).to_string()]).await;
     fixture.await_log(1, &["peer connected peer=node-2"]).await;
