@@ -187,7 +187,8 @@ impl NodeHandle<'_> {
         self.cluster.answer(call)
     }
 
-    fn begin(&mut self, id: Option<RequestId>, stamping: Stamping, verb: Verb) -> CallId {
+    /// Sends a request without waiting for its response.
+    pub fn begin(&mut self, id: Option<RequestId>, stamping: Stamping, verb: Verb) -> CallId {
         let world = &mut self.cluster.world;
         let id = id.unwrap_or(RequestId(world.rng.draw_u128()));
         let sent_ms = EPOCH_MS + world.now_us / 1_000;

@@ -101,11 +101,23 @@ impl UpdateBatch {
             #[cfg(feature = "flaws")]
             flaws: self.flaws,
         };
+        let superseded = self.has_unread_put(record).then(|| record.superseded.clone());
         let losses = self.write(Arc::make_mut(record), change, author);
+        if let Some(superseded) = superseded {
+            Arc::make_mut(record).superseded = superseded;
+        }
         if let Some((before, names)) = unexpired {
             Arc::make_mut(record).undo_expiry(&before, &names);
         }
         Applied { results, minted: Some(dot), losses }
+    }
+
+    /// Whether the value was put after the quorum read. That read may have missed a write that outranks both the put
+    /// and this batch, so the put must keep its second round (rule P5).
+    fn has_unread_put(&self, record: &Record) -> bool {
+        let is_read = |dot| self.read.as_ref().is_some_and(|(read, _)| read.clock.contains(dot));
+        !record.siblings.is_empty()
+            && record.siblings.iter().all(|(&dot, sibling)| sibling.is_under_lww() && !is_read(dot))
     }
 
     /// A plain string stays one when a plain write changes its TTL.

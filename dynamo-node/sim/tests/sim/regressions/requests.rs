@@ -13,6 +13,7 @@ use shared::wire::Protocol;
 use shared::wire::control;
 use shared::wire::rpc::{Answer, Stamping, Verb};
 use shared::wire::scan::Scan;
+use shared::wire::update::{Convergent, Operation, Update};
 
 use super::{KEY, is_replication, owners, release_all, sound_and_flawed};
 
@@ -54,6 +55,37 @@ fn a_write_that_no_reader_was_shown_gets_its_second_round() {
     };
     assert_eq!(script(None), ["new"]);
     assert_eq!(script(Some(Mutant::SupersedesUnshown)), ["old"]);
+}
+
+/// The first round arrives between the read and the write of an update, which so misses the put that outranks both.
+#[test]
+fn an_update_does_not_cancel_the_second_round_of_a_write_that_it_did_not_read() {
+    let t = &mut Cluster::with_setup(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) });
+    t.bucket = LWW;
+    let ([stale, current, _], now_us) = (owners(t), (EPOCH_MS + t.now_ms()) * 1_000);
+    let set = |t: &mut Cluster, node, value, id, stamping| {
+        let options = RequestOptions { id: Some(RequestId(id)), stamping, ..RequestOptions::default() };
+        let call = t.node(node).begin_write(KEY, Some(value), options);
+        t.answer(call).unwrap()
+    };
+    t.hold(move |_, to, body| {
+        to == stale && (is_replication(body) || matches!(body, Body::ReadReply { .. }))
+    });
+    let mut delete = Update::new(LWW, t.row(KEY).key().clone(), vec![Operation::Delete]);
+    (delete.convergent, delete.allows_resets) = (Some(Convergent::default()), true);
+    let delete = t.node(stale).begin(None, Stamping::default(), Verb::Update(delete));
+    t.advance(10);
+    set(t, current, "old", 1, Stamping::At(now_us + 500_000));
+    let Answer::Outranked(rank) = set(t, stale, "new", 2, Stamping::At(now_us)) else {
+        panic!("the first round is not outranked")
+    };
+    t.hold(move |_, to, body| to == stale && is_replication(body));
+    t.updated(delete).unwrap();
+
+    assert!(matches!(set(t, stale, "new", 2, Stamping::Above(rank)), Answer::Written(_)));
+    release_all(t);
+    t.settle();
+    assert_eq!(t.node(current).get(KEY), ["new"]);
 }
 
 /// The coordinator's copy is corrupted and repaired before the put has reached another owner.
