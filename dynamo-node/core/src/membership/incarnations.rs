@@ -32,6 +32,13 @@ impl Incarnations {
         self.of(node).map(|(boot, _)| boot).unwrap_or_default()
     }
 
+    /// What a peer compares its own incarnation with. `seen` is the highest boot number in any of its messages.
+    ///
+    /// If the id of that boot is unknown, the boot before is reported with no id. Only a restored store is still there.
+    pub(crate) fn report_for(&self, node: NodeId, seen: Boot) -> Option<(Boot, u64)> {
+        self.of(node).map(|known| if known.0 < seen { (Boot(seen.0 - 1), 0) } else { known })
+    }
+
     pub(crate) fn all(&self) -> &BTreeMap<NodeId, (Boot, u64)> {
         &self.0
     }

@@ -207,3 +207,21 @@ fn an_owner_that_was_dismissed_unknowingly_records_its_quarantine_and_recovers()
     assert_eq!(t.node(JOINER).holds(KEY), ["milk", "tea"]);
     assert_eq!(t.world.pending_violations, []);
 }
+
+/// The peers know the later incarnation only from its probes.
+#[test]
+fn a_rollback_is_detected_before_catch_up_ends() {
+    let t = &mut Cluster::of(3);
+    t.node(3).back_up();
+    t.hold(|_, _, body| matches!(body, Body::AskHints { .. }));
+    for _ in 0..2 {
+        t.node(3).stop();
+        t.node(3).start();
+        t.advance(1_000);
+    }
+    t.node(3).restore();
+    t.lose_held();
+    t.hold(|_, to, body| to == 3 && matches!(body, Body::Digest(_)));
+    t.node(3).start();
+    assert!(t.until(|t| t.world.machine(2).node.as_ref().unwrap().lacks_data()));
+}
