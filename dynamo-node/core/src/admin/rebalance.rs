@@ -102,7 +102,9 @@ impl Rebalance {
         // Every member stores each version whole, so under load fewer and larger steps are taken.
         let throttled_ms = state.pause_ms() * 100 / u64::from(cx.background_percent());
         self.step_ms = throttled_ms.min(POLL_MS_MAX).max(state.pause_ms());
-        for node in participants(state).into_iter().filter(|&node| node != cx.me.node) {
+        let mut participants = participants(state);
+        participants.extend(self.silent_joiners(view));
+        for node in participants.into_iter().filter(|&node| node != cx.me.node) {
             cx.send(node, Body::Transfer(Transfer::Ask));
         }
         self.reports.insert(cx.me.node, (state.version, own_progress()));
@@ -116,6 +118,20 @@ impl Rebalance {
         state.transition.as_ref()?;
         let backoff_ms = POLL_MS_MIN.saturating_mul(2_u64.saturating_pow(self.idle_polls)).min(POLL_MS_MAX);
         Some(self.polled?.plus_ms(backoff_ms.max(self.step_ms)))
+    }
+
+    /// The joiners that get no partition and have yet to report the storage id that they need to vote.
+    fn silent_joiners(&self, view: View<'_>) -> impl Iterator<Item = NodeId> {
+        let state = view.state();
+        let transition = state.transition.iter().filter(|transition| !transition.is_cancelled);
+        transition.flat_map(|transition| transition.target.keys().copied()).filter(move |node| {
+            let mut moves = state.transition.iter().flat_map(|transition| transition.moves.values());
+            state.is_joining(*node)
+                && view.members.is_not_down(*node)
+                && self.reports.get(node).is_none_or(|(_, progress)| progress.storage_id.is_none())
+                && !moves.any(|moving| moving.next.contains(node))
+                && state.held_by(*node).next().is_none()
+        })
     }
 
     fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
@@ -149,7 +165,9 @@ impl Rebalance {
             wall_ms: cx.now.wall.0,
         };
         let mut next = state.successor(view.base.hash);
-        if !next.advance(&participants) {
+        if !next.advance(&participants)
+            || (next.transition.is_none() && self.silent_joiners(view).next().is_some())
+        {
             return None;
         }
         for (&node, (_, progress)) in &self.reports {

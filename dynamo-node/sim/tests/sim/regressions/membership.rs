@@ -115,3 +115,18 @@ fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
     let operation = t.change(4, leave()).unwrap();
     assert!(t.await_operation(operation));
 }
+
+/// No transfer reports its storage id, and with a voter down it could not have that recorded by itself.
+#[test]
+fn a_joiner_that_receives_no_partition_can_vote() {
+    let t = &mut Cluster::with_setup(Setup { partitions: 8, ..with_spare() });
+    t.node(3).stop();
+    t.advance(7_000);
+    let mut changes =
+        ["n1", "n2", "n3"].map(|node| Change::Weight { node: name(node), weight: 100 }).to_vec();
+    changes.push(Change::Join { node: name("n4"), weight: 1, zone: None });
+    let operation = t.change_insisting(1, changes).unwrap();
+    assert!(t.await_operation(operation));
+    t.advance(1_000);
+    t.admin(1, Command::Pause { pause: true }).unwrap();
+}
