@@ -22,7 +22,9 @@ use crate::view::View;
 pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: Replicate) {
     let Replicate { op, row, epoch, record, fallback_for, durability, refills, purge_epoch } = request;
     cx.charge_received(op, record.value_bytes());
-    let is_holder = view.is_holder(&row, cx.me.node);
+    let placed = view.placed(&row);
+    // A sender with a newer placement knows better whether this node is still an owner.
+    let is_holder = placed.is_holder(cx.me.node) && (fallback_for.is_none() || epoch <= placed.epoch);
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || fallback_for.is_some()) {
         return cx.send(from, refusal);
     }

@@ -130,3 +130,26 @@ fn a_joiner_that_receives_no_partition_can_vote() {
     t.advance(1_000);
     t.admin(1, Command::Pause { pause: true }).unwrap();
 }
+
+/// By its own metadata it is still an owner. Without a hint, the absent owner would not wait for its copy.
+#[test]
+fn a_former_owner_with_stale_metadata_stores_a_hint() {
+    let t = &mut Cluster::with_setup(with_spare());
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    join(t);
+    let (state, world) = (t.world.current_state(), &t.world);
+    let (first, moves) = (t.first_voter(), &state.transition.as_ref().unwrap().moves);
+    let former = first % 3 + 1;
+    let is_given_up = |key: &String| {
+        let moving = moves.get(&state.partitions.of(t.row(key).token()));
+        moving.is_some_and(|moving| !moving.next.contains(&world.machine(former - 1).me.node))
+    };
+    let key = (0..100).map(|n| format!("key-{n}")).find(is_given_up).unwrap();
+    t.hold(move |_, to, body| to == former && matches!(body, Body::Delta(_) | Body::Consensus(_)));
+    assert!(t.until(has_moved_all));
+    t.node(JOINER).stop();
+    t.advance(7_000);
+    t.node(first).put(&key, "milk");
+    t.advance(100);
+    assert_eq!(t.node(former).hints(), 1);
+}
