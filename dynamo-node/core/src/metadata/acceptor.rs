@@ -7,8 +7,8 @@ use super::storage_id;
 use crate::context::Context;
 use crate::message::{Body, KnownVersion};
 use crate::pending::AfterSync;
-use crate::state::VersionId;
 use crate::state::consensus::{Answer, Ballot, Base, Consensus, Vote};
+use crate::state::{ClusterState, VersionId};
 
 /// Handles a prepare or accept. `base` is this node's current version.
 pub(crate) fn on_message(
@@ -60,6 +60,12 @@ pub(crate) fn on_message(
 pub(crate) fn promised(durable_state: &DurableState, base: Base) -> Option<Ballot> {
     let vote = durable_state.submitted()?.vote.as_ref()?;
     (vote.base == base).then_some(vote.promised)
+}
+
+/// The successor of this version that this node has accepted.
+pub(crate) fn accepted(durable_state: &DurableState, base: Base) -> Option<&ClusterState> {
+    let vote = durable_state.submitted()?.vote.as_ref().filter(|vote| vote.base == base)?;
+    vote.accepted.as_ref().map(|(_, state)| &**state)
 }
 
 /// The newest version that this node knows of, including one that is not yet synced.

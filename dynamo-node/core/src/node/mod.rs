@@ -482,7 +482,9 @@ impl Node {
         if self.proposals.is_idle() {
             let hints_stored = cx.counters.hints_kept;
             let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
-            if let Some(next) = self.rebalance.tick(&mut cx, view, own_progress) {
+            let accepted = acceptor::accepted(&self.durable_state, view.base);
+            let repeated = self.rebalance.repeat_last_step(now.monotonic, view, accepted);
+            if let Some(next) = self.rebalance.tick(&mut cx, view, own_progress).or(repeated) {
                 self.proposals.step(&mut cx, view, above, next, "the ring change is stalled");
             } else if let Some(next) = self.registration.tick(&mut cx, &mut self.durable_state, view) {
                 let warning = "this node lost its voting state with its data, and its votes on cluster metadata \
