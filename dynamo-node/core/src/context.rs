@@ -65,6 +65,9 @@ pub(crate) struct Context<'a> {
     pub(crate) version_id: Option<VersionId>,
     /// The round-trip time to the farthest member; zero on a LAN.
     pub(crate) farthest_ms: u64,
+    /// The same, without the members that local quorums leave out.
+    pub(crate) quorum_rtt_ms: u64,
+    pub(crate) has_local_quorums: bool,
     pub(crate) is_draining: bool,
     pub(crate) config: &'a Config,
     pub(crate) ids: &'a mut Ids,
@@ -199,7 +202,7 @@ impl Context<'_> {
         response.wall_ms = Some(self.cluster_time.0);
         (response.timing, self.timing.has_answered) = (self.timing.so_far, true);
         response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
-        response.is_draining = self.is_draining;
+        (response.is_draining, response.has_local_quorums) = (self.is_draining, self.has_local_quorums);
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         response.is_final = self.final_for.take() == Some(caller);
         match caller {

@@ -94,4 +94,20 @@ pub struct Flaws {
     pub restarts_timeouts: bool,
     /// Admission control does not count bytes.
     pub admits_any_size: bool,
+    /// A write counts the acknowledgements of other sites (rule P20).
+    pub counts_remote_acknowledgements: bool,
+    /// A restarted node catches up as if all owners were in one site (rule P20).
+    pub catches_up_globally: bool,
+    /// Catch-up counts exchanges with other sites in place of local ones (rule P20).
+    pub counts_remote_exchanges: bool,
+    /// A round needs a majority of all owners, in whichever sites (rule P20).
+    pub ignores_sites_in_rounds: bool,
+    /// A transfer needs only a majority of the old owners (rule P20).
+    pub fences_a_majority: bool,
+    /// Any W owners confirm a rerouted hint (rule P20).
+    pub reroutes_to_any_site: bool,
+    /// Each site purges tombstones by itself (rule P20).
+    pub purges_per_site: bool,
+    /// A full link to another site refuses writes (rule P20).
+    pub refuses_for_remote_backlog: bool,
 }

@@ -60,6 +60,7 @@ pub enum Measure {
     },
     /// A proposer answered a request.
     Conditional {
+        bucket: shared::id::BucketId,
         decision: Decision,
         /// Whether it waited for an earlier round.
         was_queued: bool,

@@ -210,7 +210,7 @@ impl Tallies {
     }
 
     fn of(&mut self, owner: NodeId) -> impl Iterator<Item = &mut OwnerTally> {
-        let everywhere = flaw!(self, counts_joiners);
+        let everywhere = flaw!(self, counts_joiners) || flaw!(self, counts_remote_acknowledgements);
         let of = self.lists.iter_mut().filter(move |(list, _)| everywhere || list.contains(&owner));
         of.map(|(_, tally)| tally)
     }

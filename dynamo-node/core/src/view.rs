@@ -9,6 +9,7 @@ use shared::wire::client::ClockEntry;
 
 use crate::membership::Members;
 use crate::message::ReadValidity;
+use crate::ring::Nodes;
 use crate::ring::phase::Placed;
 use crate::ring::preference::PreferenceList;
 use crate::row::Row;
@@ -43,8 +44,49 @@ impl<'a> View<'a> {
         self.state().placed(self.partition_of(row))
     }
 
-    /// The nodes to contact for a row, in order.
+    /// The owners in this node's site that serve reads of a partition, in preference order.
+    pub(crate) fn local_readers(&self, partition: PartitionId) -> &'a [NodeId] {
+        let readers = self.state().placed(partition).readers();
+        if self.members.has_remote() { self.state().in_site_of(self.members.me, readers) } else { readers }
+    }
+
+    pub(crate) fn local_readers_of(&self, row: &Row) -> &'a [NodeId] {
+        self.local_readers(self.partition_of(row))
+    }
+
+    /// The members in this node's site, including itself.
+    pub(crate) fn local_members(&self) -> impl Iterator<Item = NodeId> + use<'a> {
+        let members = self.members;
+        self.state().members.keys().copied().filter(move |&node| !members.is_remote(node))
+    }
+
+    /// The nodes to contact for a row, with the quorums of this node's site.
     pub(crate) fn preference_list(&self, row: &Row) -> PreferenceList {
+        let mut list = self.whole_list(row);
+        if self.members.has_remote() {
+            list.set_remote(|node| self.members.is_remote(node));
+        }
+        list
+    }
+
+    /// The nodes to contact for a row, with a quorum in every site.
+    pub(crate) fn list_of_every_site(&self, row: &Row) -> PreferenceList {
+        let mut list = self.whole_list(row);
+        if self.members.has_remote() {
+            list.lists =
+                list.lists.iter().flat_map(|list| self.state().by_site(list)).map(Into::into).collect();
+        }
+        list
+    }
+
+    /// The nodes that must have a record before its hint is dropped: those of this site, unless that is leaving.
+    pub(crate) fn handoff_list(&self, row: &Row) -> PreferenceList {
+        let list = self.preference_list(row);
+        if list.lists.iter().any(Nodes::is_empty) { self.list_of_every_site(row) } else { list }
+    }
+
+    /// The nodes to contact for a row, regardless of sites.
+    pub(crate) fn whole_list(&self, row: &Row) -> PreferenceList {
         let state = self.state();
         let partition = self.partition_of(row);
         PreferenceList::of(&state.placed(partition), partition, state.members.len())

@@ -273,7 +273,6 @@ impl Failure {
         matches!(
             self,
             Self::Waiting { .. }
-                | Self::QuorumNotMet { .. }
                 | Self::OutcomeUnknown { .. }
                 | Self::StoreFailed { .. }
                 | Self::Full { .. }
@@ -281,7 +280,7 @@ impl Failure {
                 | Self::Stopping { .. }
                 | Self::PartitionUnreachable { .. }
                 | Self::Left { .. }
-        )
+        ) || self.kind() == ErrorCode::QuorumNotMet
     }
 }
 

@@ -1,11 +1,14 @@
 //! Traces and statistics of per-key consensus, which decides updates and all requests in a linearizable bucket.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
+use super::protocol::InfoSince;
 use super::telemetry::Histogram;
 use super::update::Updated;
 use crate::error::Failure;
-use crate::id::NodeId;
+use crate::id::{BucketId, NodeId};
 
 /// The rounds of one update, as its proposer saw them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +109,9 @@ pub struct ConditionalReport {
     pub recent: ConditionalStats,
     /// The length of the recent window: 10 to 20 seconds, or less after a start.
     pub window_ms: u64,
+    /// The buckets that have had such requests since the node started.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub buckets: BTreeSet<BucketId>,
 }
 
 /// Outcomes, contention and latency. Each request has one of the five outcomes.

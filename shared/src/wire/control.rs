@@ -445,6 +445,8 @@ pub enum Command {
     /// Replaces the record of what cluster files have declared.
     #[doc(hidden)]
     Declare(#[serde(with = "MessageSince::<5>")] Declarations),
+    /// Like [`Command::Init`], with [`ClusterConfig::local_quorums`].
+    InitLocalQuorums(#[serde(with = "MessageSince::<5>")] Init),
 }
 
 impl Command {

@@ -111,6 +111,9 @@ pub struct NodeReport {
     #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub large_collections: Vec<LargeCollection>,
+    /// With local quorums: the node refuses data requests, because its site is being added or removed.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub is_site_incomplete: bool,
 }
 
 /// A set or map, and the limits of its bucket.
@@ -293,6 +296,12 @@ pub struct PeerLink {
     /// Set while this node lets others coordinate, because the peer responds much later than they do.
     #[serde(default, with = "InfoSince::<5>")]
     pub outlier: Option<Outlier>,
+    /// With local quorums, the peer's zone if it is not this node's.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub remote_site: Option<String>,
+    /// How long this node has held hints for the peer without a break, in milliseconds. A restart resets it.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub hinted_ms: u64,
 }
 
 /// How a peer compares with the others of its site. All times are in milliseconds.
@@ -339,6 +348,8 @@ impl PeerLink {
     /// A link without measurements.
     pub fn new(node: NodeId, name: String) -> Self {
         Self {
+            remote_site: None,
+            hinted_ms: 0,
             node,
             name,
             rtt_us: None,

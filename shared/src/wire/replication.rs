@@ -28,6 +28,9 @@ pub struct ReplicationReport {
     #[doc(hidden)]
     #[serde(default, with = "InfoSince::<4>")]
     pub reassignments: Vec<StagedReassignment>,
+    /// Whether N, R and W apply within each zone.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub local_quorums: bool,
 }
 
 impl ReplicationReport {
@@ -39,6 +42,7 @@ impl ReplicationReport {
             partitions: [(quorum, partitions)].into(),
             operations: BTreeMap::new(),
             reassignments: Vec::new(),
+            local_quorums: false,
         }
     }
 }
@@ -94,12 +98,16 @@ pub struct PlanQuery {
     #[doc(hidden)]
     #[serde(default, with = "DemandSince::<4>")]
     pub reassignments: Vec<Reassignment>,
+    /// Previews the plan as it would be with local quorums. Staging ignores it.
+    #[doc(hidden)]
+    #[serde(default, with = "DemandSince::<5>")]
+    pub assumes_local_quorums: bool,
 }
 
 impl PlanQuery {
     /// Creates a query.
     pub fn new(changes: Vec<Change>, replicas: Option<u8>) -> Self {
-        Self { changes, replicas, reassignments: Vec::new() }
+        Self { changes, replicas, ..Self::default() }
     }
 
     /// Creates a query for one change of partitions' owners.

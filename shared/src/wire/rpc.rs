@@ -171,6 +171,9 @@ pub struct Response {
     /// Whether the error will outlast a prompt retry on this node.
     #[serde(default, with = "InfoSince::<5>")]
     pub is_final: bool,
+    /// Whether N, R and W apply within each zone, so that a client must stay in one.
+    #[serde(default, with = "InfoSince::<5>")]
+    pub has_local_quorums: bool,
 }
 
 /// The base round-trip time from which a link is *far*, in microseconds. Routing and timeouts ignore shorter distances.
@@ -188,6 +191,7 @@ impl Response {
             timing: None,
             farthest_rtt_ms: 0,
             is_final: false,
+            has_local_quorums: false,
         }
     }
 }

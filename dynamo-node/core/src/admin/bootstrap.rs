@@ -13,6 +13,7 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, NodeId};
 use shared::map::Bucket;
+use shared::wire::Feature;
 use shared::wire::admin::{Done, Init, InitMember};
 use shared::wire::protocol::Protocol;
 
@@ -22,8 +23,9 @@ use crate::ids::{CallId, OpId};
 use crate::message::{Body, BootstrapMessage};
 use crate::metadata::durable_state::DurableState;
 use crate::pending::Origin;
-use crate::ring::placement::{Candidate, place};
-use crate::state::{ClusterMetadata, InitialState, Member, Status};
+use crate::ring::placement::Candidate;
+use crate::ring::sites::Sites;
+use crate::state::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
 
@@ -70,9 +72,10 @@ impl Bootstrap {
         durable_state: &mut DurableState,
         call: CallId,
         init: &Init,
+        local_quorums: bool,
         belongs_to: Option<&Name>,
     ) {
-        match self.begin(cx, call, init, belongs_to) {
+        match self.begin(cx, call, init, local_quorums, belongs_to) {
             Ok(attempt) => self.attempt = Some(attempt),
             Err(failure) => cx.reply(call, Reply::Command(Err(failure))),
         }
@@ -132,15 +135,7 @@ impl Bootstrap {
                 cx.me.name,
                 attempt.unresponsive(cx)
             );
-            let failure = Failure::Refused { reason };
-            // Release the promises, so that another attempt can start immediately.
-            for &node in &attempt.waiting {
-                cx.send(
-                    node,
-                    Body::Bootstrap(BootstrapMessage::Refused { op: attempt.op, failure: failure.clone() }),
-                );
-            }
-            return self.end(cx, Err(failure));
+            return self.abort(cx, reason);
         }
         if now >= attempt.expires_at {
             let unresponsive = attempt.unresponsive(cx);
@@ -167,6 +162,7 @@ impl Bootstrap {
         cx: &mut Context<'_>,
         call: CallId,
         init: &Init,
+        local_quorums: bool,
         belongs_to: Option<&Name>,
     ) -> Result<Attempt, Failure> {
         if let Some(name) = belongs_to {
@@ -178,7 +174,7 @@ impl Bootstrap {
                 reason: format!("{} is already bootstrapping a cluster", cx.me.name),
             });
         }
-        let metadata = Box::new(initial_metadata(cx, init)?);
+        let metadata = Box::new(initial_metadata(cx, init, local_quorums)?);
         let op = cx.ids.operation();
         self.promised = Some((op, cx.now.monotonic.plus_ms(BOOTSTRAP_TIMEOUT_MS)));
         let others: Vec<&InitMember> =
@@ -276,6 +272,10 @@ impl Bootstrap {
             let version = attempt.metadata.state.version;
             self.end(cx, Ok(Done::Initialised { version }));
         } else if attempt.waiting.len() == all && !attempt.is_storing() {
+            if attempt.metadata.state.local_quorums && !attempt.speaks.supports(Feature::LocalQuorums) {
+                let reason = "replicas per zone need release 0.5 on every node: no cluster was created; upgrade the older nodes";
+                return self.abort(cx, reason.to_owned());
+            }
             attempt.retry_at = cx.now.monotonic.plus_ms(RESEND_MS);
             attempt.waiting.insert(cx.me.node);
             attempt.metadata.state.protocol = attempt.speaks;
@@ -306,6 +306,16 @@ impl Bootstrap {
         }
     }
 
+    /// Fails before anything is stored. It releases the promises, so that another attempt can start immediately.
+    fn abort(&mut self, cx: &mut Context<'_>, reason: String) {
+        let Some(Attempt { op, waiting, .. }) = &self.attempt else { return };
+        let failure = Failure::Refused { reason };
+        for &node in waiting {
+            cx.send(node, Body::Bootstrap(BootstrapMessage::Refused { op: *op, failure: failure.clone() }));
+        }
+        self.end(cx, Err(failure));
+    }
+
     fn end(&mut self, cx: &mut Context<'_>, result: Result<Done, Failure>) {
         if let Some(attempt) = self.attempt.take() {
             cx.reply(attempt.call, Reply::Command(result));
@@ -333,7 +343,11 @@ impl Attempt {
 }
 
 /// Builds the first metadata version from the administrator's request.
-fn initial_metadata(cx: &mut Context<'_>, init: &Init) -> Result<ClusterMetadata, Failure> {
+fn initial_metadata(
+    cx: &mut Context<'_>,
+    init: &Init,
+    local_quorums: bool,
+) -> Result<ClusterMetadata, Failure> {
     check(cx, init)?;
     let member_of = |member: &InitMember| Member {
         name: member.name.clone(),
@@ -344,7 +358,8 @@ fn initial_metadata(cx: &mut Context<'_>, init: &Init) -> Result<ClusterMetadata
     };
     let candidates: Vec<Candidate> =
         init.members.iter().map(|member| member_of(member).candidate(member.node)).collect();
-    let ring = place(&candidates, init.partitions, init.quorum.n())
+    let ring = Sites::of(candidates, local_quorums)
+        .place(init.partitions, init.quorum.n())
         .map_err(|refused| Failure::Refused { reason: refused.to_string() })?;
     let state = InitialState {
         cluster: cx.me.cluster,
@@ -359,7 +374,10 @@ fn initial_metadata(cx: &mut Context<'_>, init: &Init) -> Result<ClusterMetadata
         value_bytes_max: init.value_bytes_max,
         buckets: buckets(cx, init),
     };
-    Ok(ClusterMetadata { state: state.into(), secret: Secret(cx.entropy.draw_block()) })
+    Ok(ClusterMetadata {
+        state: ClusterState { local_quorums, ..state.into() },
+        secret: Secret(cx.entropy.draw_block()),
+    })
 }
 
 fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {

@@ -22,6 +22,7 @@ pub(super) fn is_current(state: &ClusterState, config: &ClusterConfig) -> bool {
     let mut config = config.clone();
     config.no_primary_zones.get_or_insert_with(|| state.no_primary_zones.clone());
     config.background.get_or_insert(state.background());
+    config.local_quorums.get_or_insert(state.local_quorums);
     config == state.config()
 }
 
@@ -57,10 +58,29 @@ pub(super) fn set(
         background.validate().or_else(refuse)?;
         next.set_background(background);
     }
+    if let Some(is_on) = after.local_quorums.filter(|&is_on| is_on != next.local_quorums) {
+        set_local_quorums(next, is_on)?;
+    }
     if let Some(zones) = after.no_primary_zones.as_ref().filter(|zones| **zones != next.no_primary_zones) {
         set_no_primary_zones(next, zones, by)?;
     }
     Ok(Done::Set { version: next.version })
+}
+
+/// With one zone the quorums are the same either way, so no guarantee depends on who learns of it when.
+fn set_local_quorums(next: &mut ClusterState, is_on: bool) -> Result<(), Failure> {
+    if next.has_several_zones() {
+        let remedy =
+            if is_on { "move all members to one zone with `node zone`" } else { "remove the other sites" };
+        return refuse(format!(
+            "replicas per zone can be turned on or off only with one zone, so first {remedy}"
+        ));
+    }
+    if next.transition.is_some() {
+        return refuse("replicas per zone cannot be turned on or off during a ring change".to_owned());
+    }
+    next.local_quorums = is_on;
+    Ok(())
 }
 
 /// Reorders the replica lists at once. Their owners stay the same, so no guarantee depends on who learns of it when.
@@ -69,6 +89,9 @@ fn set_no_primary_zones(
     zones: &BTreeSet<Name>,
     (author, now): (&Author, Timestamp),
 ) -> Result<(), Failure> {
+    if next.has_sites() && !zones.is_empty() {
+        return refuse("with replicas per zone, every zone has primaries of its own".to_owned());
+    }
     let has_members = |zone: &Name| next.members.values().any(|member| member.zone == *zone);
     if let Some(zone) = zones.difference(&next.no_primary_zones).find(|zone| !has_members(zone)) {
         return refuse(format!("no member is in zone {zone}; see `node list` for the zones"));

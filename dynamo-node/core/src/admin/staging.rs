@@ -216,6 +216,7 @@ impl Observations {
             ring_version: state.ring_version,
             no_primary_zones: state.no_primary_zones.clone(),
             quorum: state.quorum,
+            local_quorums: state.local_quorums,
             replicas: state.replication.staged.as_ref().map(|staged| staged.replicas),
             reassignments: state.reassignments.iter().map(|staged| &staged.change).collect(),
             partition_load: &state.load,

@@ -16,7 +16,8 @@ impl AntiEntropy {
     pub(super) fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peers: &[NodeId]) {
         let caught_up = &view.members.caught_up;
         let is_behind = caught_up.is_waiting() || caught_up.voting.lacks_votes();
-        if !is_behind || caught_up.awaits_hints(view.members.liveness.up(), cx.now.monotonic) {
+        let hint_holders = view.members.liveness.up().filter(|&node| !view.members.is_remote(node));
+        if !is_behind || caught_up.awaits_hints(hint_holders, cx.now.monotonic) {
             return;
         }
         let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };

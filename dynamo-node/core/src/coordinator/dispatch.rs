@@ -6,7 +6,7 @@ use shared::wire::rpc::{Request, Verb};
 use super::deadline::{deadline_of, is_late};
 use super::forward::Forward;
 use super::operation::{self, Operation};
-use super::{Coordinator, Entry, Step, confirm, order, refuse, trace, update};
+use super::{Coordinator, Entry, Step, confirm, order, refuse, sites, trace, update};
 use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::input::Intake;
@@ -58,6 +58,11 @@ impl Coordinator {
             } else {
                 Busy::Late.failure(cx)
             };
+            return cx.answer(caller, view.state().version, Err(failure));
+        }
+        // A forwarded request may be a duplicate, which must not report that nothing was written.
+        if let (Caller::Client(_), Some(failure)) = (caller, sites::incomplete_site(view, &request.verb)) {
+            cx.final_for = Some(caller);
             return cx.answer(caller, view.state().version, Err(failure));
         }
         if let Some(row) = update::row_of(view, caller, &request.verb) {

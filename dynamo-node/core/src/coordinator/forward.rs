@@ -77,7 +77,7 @@ impl Forward {
         deadline: Instant,
     ) -> Option<Self> {
         let put = put_of(&request.verb)?;
-        let owners = reachable(view, view.placed(&Row::new(put.bucket, put.key.clone())).readers());
+        let owners = reachable(view, view.local_readers_of(&Row::new(put.bucket, put.key.clone())));
         (!owners.is_empty()).then(|| Self::new(cx, caller, request, owners, deadline))
     }
 
@@ -247,7 +247,7 @@ impl Forward {
     fn is_last_resort(&self, view: View<'_>) -> bool {
         let me = view.members.me;
         let owns =
-            |put: &client::Put| view.placed(&Row::new(put.bucket, put.key.clone())).readers().contains(&me);
+            |put: &client::Put| view.local_readers_of(&Row::new(put.bucket, put.key.clone())).contains(&me);
         self.candidates.is_empty()
             && !self.asked.contains(&me)
             && (view.members.is_draining(me) || view.members.responses.is_outlier(me))
@@ -304,7 +304,7 @@ impl Forward {
         let options = self.request.options;
         let has_waited = options.has_failed_over || matches!(options.stamping, Stamping::Above(_));
         let timeout_ms = if has_waited { POLL_MS } else { cx.config.reroute_after_ms / 2 };
-        self.check_at = now.plus_ms((timeout_ms + 2 * cx.farthest_ms).max(1)).min(self.next_at);
+        self.check_at = now.plus_ms((timeout_ms + 2 * cx.quorum_rtt_ms).max(1)).min(self.next_at);
         self.wait()
     }
 
@@ -313,12 +313,13 @@ impl Forward {
         let wait_ms = cx.config.forward_after_ms
             + view.members.responses.jitter_ms()
             + view.members.queueing_ms(coordinator);
-        if cx.farthest_ms == 0 {
+        // Consensus has three phases, and a plain request one. One more allows for a lost packet.
+        let needs_votes = cx.farthest_ms > 0 && row_of(view, Caller::Round, &self.request.verb).is_some();
+        let rounds_ms = if needs_votes { 4 * cx.farthest_ms } else { 2 * cx.quorum_rtt_ms };
+        if rounds_ms == 0 {
             return wait_ms;
         }
-        // Consensus has three phases, and a plain request one. One more allows for a lost packet.
-        let round_trips = if row_of(view, Caller::Round, &self.request.verb).is_some() { 4 } else { 2 };
-        let distance_ms = view.members.round_trip_ms(coordinator) + round_trips * cx.farthest_ms;
+        let distance_ms = view.members.round_trip_ms(coordinator) + rounds_ms;
         wait_ms + distance_ms + transfer_ms(self.value_bytes().unwrap_or(0) as u64)
     }
 
@@ -363,7 +364,7 @@ fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
 /// A node that owns no replica leaves a get to a near owner, which needs only digests from far ones. If those fail, it coordinates.
 fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
     let members = view.members;
-    let readers = view.placed(&Row::new(asked.bucket, asked.key.clone())).readers();
+    let readers = view.local_readers_of(&Row::new(asked.bucket, asked.key.clone()));
     if readers.contains(&members.me) || !readers.iter().any(|&owner| members.is_far(owner)) {
         return None;
     }
@@ -376,7 +377,9 @@ fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
 
 /// The first fallbacks that could coordinate a write while no owner responds.
 pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<NodeId> {
-    let can_mint = |node: &NodeId| view.members.is_up(*node) && view.state().may_mint_for_others(*node);
+    let can_mint = |node: &NodeId| {
+        view.members.is_up(*node) && !view.members.is_remote(*node) && view.state().may_mint_for_others(*node)
+    };
     list.fallbacks(&view.state().ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect()
 }
 
@@ -394,16 +397,16 @@ fn coordinators(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<O
     match &request.verb {
         Verb::Get(asked) if view.members.is_draining(me) => {
             let row = Row::new(asked.bucket, asked.key.clone());
-            Ok(drain_targets(view.placed(&row).readers()))
+            Ok(drain_targets(view.local_readers_of(&row)))
         }
-        Verb::Get(asked) | Verb::Trace(Traced::Get(asked)) if cx.farthest_ms > 0 => {
+        Verb::Get(asked) | Verb::Trace(Traced::Get(asked)) if cx.quorum_rtt_ms > 0 => {
             Ok(near_readers(view, asked))
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
             let overrides = Overrides { w: asked.w, strict: asked.strict, ..Overrides::default() };
             let settings = Settings::of(state, asked.bucket, overrides)?;
             let row = Row::new(asked.bucket, asked.key.clone());
-            let readers = view.placed(&row).readers();
+            let readers = view.local_readers_of(&row);
             if readers.contains(&me) {
                 return Ok(drain_targets(readers));
             }

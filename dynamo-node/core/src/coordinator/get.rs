@@ -126,7 +126,7 @@ impl Get {
         settings: Settings,
     ) -> Box<Self> {
         let RequestParams { caller, deadline, reader, log } = params;
-        let list = view.preference_list(&row);
+        let list = list_for(view, &row, caller == Caller::Internal);
         let tally = Tally::new(settings.quorums.for_list(view.state(), &list.readers).r());
         let stopwatch = Stopwatch::start(cx, Kind::Get, view.partition_of(&row));
         Box::new(Self {
@@ -220,7 +220,7 @@ impl Get {
         event: Event,
     ) -> (OpId, Step) {
         if matches!(event, Event::MetadataChanged) && self.caller.is_some() {
-            let list = view.preference_list(&self.row);
+            let list = list_for(view, &self.row, self.is_for_repair);
             if list.epoch != self.list.epoch {
                 self.list = list;
                 return self.restart(cx, view);
@@ -468,6 +468,11 @@ impl Get {
     }
 }
 
+/// The repair of a corrupt row reads every site, because it must recover the row's votes too.
+fn list_for(view: View<'_>, row: &Row, is_for_repair: bool) -> PreferenceList {
+    if is_for_repair { view.whole_list(row) } else { view.preference_list(row) }
+}
+
 /// The owners that are not down and, unless the request is strict, fallbacks for those that are not up.
 fn read_targets(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
     let may_answer = |node: &NodeId| view.members.is_not_down(*node);
@@ -475,7 +480,10 @@ fn read_targets(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets 
     let mut asked: Targets = owners.map(|node| Target { node, fallback_for: None }).collect();
     if !strict && !list.readers.iter().all(|&owner| view.members.is_up(owner)) {
         let ring = &view.state().ring;
-        let (is_up, rank) = (|node| view.members.is_up(node), |owner, node| view.fallback_rank(owner, node));
+        let is_up = |node| {
+            view.members.is_up(node) && (!view.members.is_remote(node) || list.readers.contains(&node))
+        };
+        let rank = |owner, node| view.fallback_rank(owner, node);
         let targets = list.sloppy_targets(&list.readers, ring, is_up, rank);
         asked.extend(targets.into_iter().filter(|target| target.fallback_for.is_some()));
     }

@@ -19,6 +19,7 @@ mod reading;
 mod resend;
 mod scan;
 mod settings;
+mod sites;
 mod spread;
 mod stopwatch;
 pub(crate) mod timing;
@@ -421,6 +422,9 @@ impl Coordinator {
     }
 
     fn deliver(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
+        // Writes that wait for other sites must leave space for new requests.
+        let is_crowded =
+            view.members.has_remote() && 2 * self.operations.len() > cx.config.shard_operations_max();
         // An answer to an earlier incarnation of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
@@ -430,11 +434,17 @@ impl Coordinator {
         entry.rounds.before(cx, view, &event);
         let distance_ms = match entry.operation {
             // The read and write of this round, plus those of the round that its requests queued behind.
-            Operation::Converge(_) => 4 * cx.farthest_ms,
+            Operation::Converge(_) => 4 * cx.quorum_rtt_ms,
             _ => entry.rounds.distance_ms(),
         };
         let waited = entry.operation.waiting();
-        let (next_op, step) = entry.operation.on(cx, view, op, event);
+        let (next_op, mut step) = entry.operation.on(cx, view, op, event);
+        if is_crowded
+            && let Operation::Put(put) = &mut entry.operation
+            && put.stop_awaiting_sites(cx, view)
+        {
+            step = Step::Done;
+        }
         entry.rounds.after(cx);
         self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {

@@ -113,7 +113,7 @@ impl Put {
         check_length(value_bytes, settings.value_bytes_max)?;
         let row = Row::new(request.bucket, request.key.clone());
         let list = view.preference_list(&row);
-        let mut write = write_of(cx, view, &row, &list.readers, identity, request, settings)?;
+        let mut write = write_of(cx, view, &row, view.placed(&row).readers(), identity, request, settings)?;
         // Release 0.1 does not age request ids on writes that leave no id, so its replicas would never
         // converge with ours.
         if state.protocol.supports(Feature::NeverRetriedWrites) {
@@ -143,7 +143,8 @@ impl Put {
         // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
         let (transfer_ms, delay_ms) =
             (transfer_ms(value_bytes as u64), view.members.measured_delay_ms(holders.clone()));
-        let hint_after_ms = cx.config.hint_after_ms + delay_ms + transfer_ms;
+        let hint_after_ms =
+            cx.config.hint_after_ms + view.members.measured_delay_ms(spread.list.all_holders()) + transfer_ms;
         // Over a far link it needs several round trips to open the congestion window.
         let is_far = view.members.allowance_ms(holders) > 0;
         let reroute_after_ms = cx.config.reroute_after_ms + delay_ms + if is_far { transfer_ms } else { 0 };
@@ -228,9 +229,22 @@ impl Put {
         is_affected
     }
 
+    /// Stores hints now if it only waits for other sites. Returns whether that has ended it.
+    pub(super) fn stop_awaiting_sites(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
+        let is_done =
+            self.caller.is_none() && self.spread.uncovered().all(|owner| view.members.is_remote(owner));
+        if is_done {
+            self.store_hints(cx, view);
+        }
+        is_done
+    }
+
     /// Sends the trace, if one was requested. Called when the put ends or its deadline passes.
     pub(super) fn send_trace(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.log.respond(cx, view, &self.spread.list.holders, self.spread.needed());
+        if self.log.is_enabled() {
+            let owners: Vec<NodeId> = self.spread.list.all_holders().collect();
+            self.log.respond(cx, view, &owners, self.spread.needed());
+        }
     }
 
     /// Has the local store create the new version.
@@ -256,6 +270,7 @@ impl Put {
     /// fallback. The store marks those in the same batch.
     fn prepare_store(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (Actor, bool, Vec<NodeId>) {
         self.log.absent(cx.now, view, &self.spread.list.holders);
+        self.log.absent(cx.now, view, &self.spread.list.remote);
         self.log.asked(cx.now, cx.me.node, self.spread.own_hinted_owner());
         let absent: Vec<NodeId> = if self.as_owner {
             let unseen = |&owner: &NodeId| {

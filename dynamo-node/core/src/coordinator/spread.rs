@@ -79,6 +79,11 @@ impl Spread {
         bytes: Option<usize>,
     ) -> Result<Self, Failure> {
         let (me, state) = (cx.me.node, view.state());
+        if flaw!(cx.config, refuses_for_remote_backlog)
+            && list.remote.iter().any(|&node| view.members.is_link_full(node, Traffic::Values, 0))
+        {
+            return Err(Busy::Link.failure(cx));
+        }
         let options = SpreadOptions {
             me,
             quorums: settings.quorums,
@@ -124,6 +129,9 @@ impl Spread {
         if spread.tallies.verdict() == Verdict::Lost {
             return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
         }
+        remote_targets(view, &spread.list, options)
+            .into_iter()
+            .for_each(|target| spread.await_target(target));
         Ok(spread)
     }
 
@@ -162,7 +170,8 @@ impl Spread {
             self.confirmed.insert(node, owner);
         }
         let restart: Vec<Target> = before.misplaced.iter().filter_map(|node| self.target_of(*node)).collect();
-        let new = targets(view, &self.list, self.options);
+        let mut new = targets(view, &self.list, self.options);
+        new.extend(remote_targets(view, &self.list, self.options));
         let new: Vec<Target> =
             new.into_iter().filter(|target| !self.asked.contains_key(&target.node)).collect();
         for target in &new {
@@ -202,6 +211,7 @@ impl Spread {
     /// Whether an owner was left out because of its link.
     pub(super) fn is_skipped(&self, owner: NodeId) -> bool {
         self.skipped.contains(&owner)
+            || (self.list.remote.contains(&owner) && !self.asked.contains_key(&owner))
     }
 
     /// Whether the quorum depends on a fallback, although a healthy owner may still acknowledge.
@@ -235,14 +245,14 @@ impl Spread {
 
     /// Owners that have neither the write nor a hint for it.
     pub(super) fn uncovered(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.list.holders.iter().copied().filter(|owner| !self.covered.contains(owner))
+        self.list.all_holders().filter(|owner| !self.covered.contains(owner))
     }
 
     /// Records an acknowledgement from an owner or fallback. Returns whether it counted.
     pub(super) fn confirm(&mut self, from: NodeId, fallback_for: Option<NodeId>) -> bool {
         let Some(&hinted_owner) = self.asked.get(&from) else { return false };
         self.misplaced.remove(&from);
-        let is_owner = self.list.holders.contains(&from);
+        let is_owner = self.list.all_holders().any(|owner| owner == from);
         let owner = if is_owner { Some(from) } else { fallback_for.or(hinted_owner) };
         let Some(owner) = owner else { return false };
         self.covered.insert(owner);
@@ -379,11 +389,24 @@ fn targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> Sma
     targets
 }
 
-/// Whether a node can accept the write: it is up, and is an owner or may store hints.
+/// The owners in other sites that can take the write now. The rest get a hint, and no fallback.
+fn remote_targets(view: View<'_>, list: &PreferenceList, options: SpreadOptions) -> SmallVec<[Target; 4]> {
+    let (members, bytes) = (view.members, options.bytes.unwrap_or(0));
+    let takes = |&node: &NodeId| {
+        members.is_up(node)
+            && members.is_responsive(node)
+            && !members.is_link_full(node, Traffic::Values, bytes)
+    };
+    list.remote.iter().copied().filter(takes).map(|node| Target { node, fallback_for: None }).collect()
+}
+
+/// Whether a node can accept the write: it is up in this site, and is an owner or may store hints.
 fn can_take(view: View<'_>, list: &PreferenceList, node: NodeId) -> bool {
     let keeps_hints =
         || !view.state().is_leaving(node) && (node != view.members.me || knows_purge_epoch(view, list));
-    view.members.is_up(node) && (list.holders.contains(&node) || keeps_hints())
+    view.members.is_up(node)
+        && !view.members.is_remote(node)
+        && (list.holders.contains(&node) || keeps_hints())
 }
 
 /// Whether this node knows the partition's purge epoch, which it needs to store hints.

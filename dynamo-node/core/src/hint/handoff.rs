@@ -13,6 +13,7 @@ use shared::wire::Feature;
 use smallvec::smallvec;
 
 use super::discard::Discard;
+use super::slow_start::SlowStart;
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::in_transit::InTransit;
@@ -47,6 +48,7 @@ struct Delivery {
     /// The fallbacks among the targets, and the owner that each covers.
     fallbacks: BTreeMap<NodeId, NodeId>,
     is_rerouted: bool,
+    sent_at: Instant,
 }
 
 /// Where to send a hint.
@@ -85,6 +87,8 @@ pub(super) struct Handoff {
     pub(super) bytes_sent: usize,
     records_in_transit: InTransit,
     bytes_in_transit: InTransit,
+    /// Set if the hints go to another site.
+    slow_start: Option<SlowStart>,
     /// This node's share of the transfer limit.
     rate_limit: TokenBucket,
     /// What was sent for each hint of the last page, on average.
@@ -119,6 +123,7 @@ impl Handoff {
             bytes_sent: 0,
             records_in_transit: InTransit::default(),
             bytes_in_transit: InTransit::default(),
+            slow_start: (view.members.is_remote(owner) && view.members.is_up(owner)).then(SlowStart::default),
             rate_limit: TokenBucket::default(),
             hint_bytes: None,
             deleting: BTreeSet::new(),
@@ -143,8 +148,11 @@ impl Handoff {
 
     pub(super) fn read_next_page(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.is_reading = true;
-        let (owner, after, mut limit) =
-            (self.owner, self.cursor.clone(), cx.page_records(cx.config.handoff_window));
+        let (owner, after, mut limit) = (
+            self.owner,
+            self.cursor.clone(),
+            cx.page_records(cx.config.handoff_window).min(self.slow_start_space()),
+        );
         if let rate @ 1.. = self.bytes_per_second(view) {
             // Half a second's worth. The first page shows how large hints are.
             let fitting = self.hint_bytes.map_or(1, |bytes| rate / 2 / bytes.max(1));
@@ -152,6 +160,10 @@ impl Handoff {
         }
         let query = StoreQuery::Hints { owner, after, limit, partitions: self.partitions };
         cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
+    }
+
+    fn slow_start_space(&self) -> usize {
+        self.slow_start.as_ref().map_or(usize::MAX, |window| window.space(self.sent.len()))
     }
 
     /// Whether no read, acknowledgement or deletion is outstanding.
@@ -167,6 +179,7 @@ impl Handoff {
         let (local, max) = (before_page(PAGES_IN_FLIGHT), before_page(PAGES_IN_FLIGHT_MAX));
         !self.is_reading
             && !self.is_at_end
+            && self.slow_start_space() > 0
             && self.bytes_sent < self.bytes_in_transit.window(now, BYTES_IN_FLIGHT, BYTES_IN_FLIGHT_MAX)
             && in_flight <= self.records_in_transit.window(now, local, max)
             && self.rate_limit.may_request(now, bytes_per_second)
@@ -202,7 +215,18 @@ impl Handoff {
             let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
             let hash = encoded.hash();
             page_bytes += encoded.bytes().len() as u64;
-            self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, fallbacks, is_rerouted });
+            self.sent.insert(
+                op,
+                Delivery {
+                    row: row.clone(),
+                    hash,
+                    bytes,
+                    tallies,
+                    fallbacks,
+                    is_rerouted,
+                    sent_at: cx.now.monotonic,
+                },
+            );
             // This saves the owner from encoding and hashing the record. Release 0.1 does not accept
             // pre-encoded records.
             if !is_rerouted
@@ -260,13 +284,21 @@ impl Handoff {
             Route::Owner => (Tallies::new(&[smallvec![self.owner]], |_| 1), vec![as_owner(self.owner)]),
             Route::CurrentOwners if flaw!(cx.config, forgets_hints_of_leavers) => return Disposition::Delete,
             Route::CurrentOwners => {
-                let (state, list) = (view.state(), view.preference_list(row));
+                let state = view.state();
+                let list = if flaw!(cx.config, reroutes_to_any_site) {
+                    view.whole_list(row)
+                } else {
+                    view.handoff_list(row)
+                };
                 let needed = |list: &[NodeId]| state.handoff_quorum(list, row.bucket());
-                let targets = if leaves {
+                let mut targets = if leaves {
                     leaver_targets(view, &list, cx.me.node)
                 } else {
                     list.holders.iter().copied().map(as_owner).collect()
                 };
+                targets.extend(
+                    list.remote.iter().copied().filter(|&node| view.members.is_up(node)).map(as_owner),
+                );
                 (Tallies::new(&list.lists, needed), targets)
             }
         };
@@ -318,7 +350,10 @@ impl Handoff {
         if delivery.tallies.verdict() != Verdict::Reached {
             return;
         }
-        if let Some(Delivery { row, hash, bytes, is_rerouted, .. }) = self.take_sent(op) {
+        if let Some(Delivery { row, hash, bytes, is_rerouted, sent_at, .. }) = self.take_sent(op) {
+            if let Some(window) = &mut self.slow_start {
+                window.acknowledged(cx.now.monotonic.since_ms(sent_at), self.sent.len());
+            }
             let round_trip_ms = view.members.round_trip_ms(from);
             self.records_in_transit.completed(self.last_progress_at, round_trip_ms, 1);
             self.bytes_in_transit.completed(self.last_progress_at, round_trip_ms, bytes);
@@ -375,7 +410,8 @@ fn leaver_targets(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Targ
     let takes = |node: NodeId| {
         let is_owner = list.holders.contains(&node);
         members.is_not_down(node)
-            && (is_owner || node != me && members.is_up(node) && !state.is_leaving(node))
+            && (is_owner
+                || node != me && members.is_up(node) && !members.is_remote(node) && !state.is_leaving(node))
     };
     list.sloppy_targets(&list.holders, &state.ring, takes, |owner, node| view.fallback_rank(owner, node))
 }

@@ -6,6 +6,7 @@
 
 mod discard;
 mod handoff;
+mod slow_start;
 mod task;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -57,6 +57,11 @@ impl Hints {
         HintsView { kept: kept.collect(), drops }
     }
 
+    /// How long there have been hints for an owner without a break.
+    pub(crate) fn kept_ms(&self, now: Instant, owner: NodeId) -> u64 {
+        self.kept_since.get(&owner).map_or(0, |&(since, _)| now.since_ms(since))
+    }
+
     /// Updates the age of each owner's hints. Those in the first count predate this node's start.
     pub(super) fn update_ages(&mut self, now: Instant) {
         let is_first = !std::mem::replace(&mut self.has_counted, true);

@@ -61,6 +61,12 @@ pub(crate) struct CaughtUp {
     lost: BTreeSet<PartitionId>,
     /// Partitions that have finished rebuilding, until the node collects them.
     newly_rebuilt: Vec<PartitionId>,
+    /// Partitions in which a local owner has lost data too, so that only other sites may have some writes.
+    lost_in_site: BTreeSet<PartitionId>,
+    /// `None` before the node has metadata.
+    me: Option<NodeId>,
+    #[cfg(feature = "flaws")]
+    pub(crate) flaws: crate::flaws::Flaws,
     /// Partitions that were repaired from an intact owner since their last loss.
     restored: BTreeSet<PartitionId>,
     /// Owned partitions that have not caught up, with their completed exchanges.
@@ -83,7 +89,7 @@ pub(crate) struct CaughtUp {
 impl CaughtUp {
     /// Starts catch-up for every owned partition.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
-        self.lost_data = lost_data;
+        (self.lost_data, self.me) = (lost_data, Some(me));
         self.voting.begin(state, me, lost_data);
         self.served = state.served_by(me).collect();
         self.waiting = self.served.iter().map(|&partition| (partition, Exchanges::new())).collect();
@@ -180,8 +186,10 @@ impl CaughtUp {
         for (&partition, exchanges) in &mut self.waiting {
             // An exchange with a former owner proves nothing, because it has stopped receiving writes.
             let readers = state.placed(partition).readers();
-            // Nor does one before a change of N, when the peer may not have completed its own repair.
-            let is_resized = before.factor_of(before.placed(partition).readers()) != state.factor_of(readers);
+            // Nor does one before a change of N or of sites, when the peer may not have completed its own repair.
+            let earlier = before.placed(partition).readers();
+            let is_resized = before.factor_of(earlier) != state.factor_of(readers)
+                || before.sites_in(earlier).ne(state.sites_in(readers));
             exchanges.retain(|peer, _| readers.contains(peer) && !is_resized);
         }
         for partition in gained(&self.served, served.iter().copied()) {
@@ -261,13 +269,14 @@ impl CaughtUp {
         now: Instant,
     ) -> impl Iterator<Item = PartitionId> + 'a {
         let wants = move |(partition, exchanges): &(&PartitionId, &Exchanges)| {
-            let readers = state.placed(**partition).readers();
             let is_due = match exchanges.get(&peer) {
                 None => true,
                 Some(&Coverage::Gaps { retry_at }) => now >= retry_at,
                 Some(Coverage::Complete) => false,
             };
-            readers.contains(&peer) && is_due && !self.is_enough(state, **partition, exchanges)
+            self.sources(state, **partition).contains(&peer)
+                && is_due
+                && !self.is_enough(state, **partition, exchanges)
         };
         let for_votes = self.voting.needing_exchange(state, (peer, version)).filter(|partition| {
             !self.waiting.contains_key(partition) && self.served.binary_search(partition).is_ok()
@@ -289,6 +298,11 @@ impl CaughtUp {
     /// Records a completed exchange with an intact owner.
     pub(crate) fn restored(&mut self, partition: PartitionId) {
         self.restored.insert(partition);
+    }
+
+    /// Records a completed exchange with a local owner that has lost data.
+    pub(crate) fn shares_loss(&mut self, partition: PartitionId) {
+        self.lost_in_site.extend(self.waiting.contains_key(&partition).then_some(partition));
     }
 
     /// Those of the rebuilt partitions that had no intact source.
@@ -371,6 +385,7 @@ impl CaughtUp {
                 .is_some_and(|exchanges| self.is_enough(state, partition, exchanges))
             {
                 self.waiting.remove(&partition);
+                self.lost_in_site.remove(&partition);
                 self.voting.caught_up(partition);
                 // After a restart it is unknown which partitions were quarantined, so all count as rebuilt.
                 if self.lost.remove(&partition) || self.lost_data {
@@ -392,9 +407,37 @@ impl CaughtUp {
     /// One with gaps does not count, unless every other owner has sent what it can read. Waiting longer would
     /// deadlock, because a corrupt record is repaired only from intact owners.
     fn is_enough(&self, state: &ClusterState, partition: PartitionId, exchanges: &Exchanges) -> bool {
-        let owners = state.placed(partition).readers().len();
-        let complete = exchanges.values().filter(|coverage| **coverage == Coverage::Complete).count();
-        complete >= self.needed(state, partition, owners) || exchanges.len() + 1 >= owners
+        let sources = self.sources(state, partition);
+        if self.needs_all_sites(state, partition) {
+            return sources
+                .iter()
+                .all(|&node| Some(node) == self.me || state.is_lost(node) || exchanges.contains_key(&node));
+        }
+        let owners =
+            if flaw!(self, counts_remote_exchanges) { state.quorum.n().into() } else { sources.len() };
+        let done = || sources.iter().filter_map(|node| exchanges.get(node));
+        let complete = done().filter(|coverage| **coverage == Coverage::Complete).count();
+        complete >= self.needed(state, partition, owners) || done().count() + 1 >= owners
+    }
+
+    /// The owners that count for catch-up. A site's own writes are all that its reads must see (rule P20).
+    fn sources<'a>(&self, state: &'a ClusterState, partition: PartitionId) -> &'a [NodeId] {
+        let readers = state.placed(partition).readers();
+        let is_flawed = flaw!(self, catches_up_globally) || flaw!(self, counts_remote_exchanges);
+        match self.me {
+            Some(me) if !is_flawed && !self.needs_all_sites(state, partition) => {
+                state.in_site_of(me, readers)
+            }
+            _ => readers,
+        }
+    }
+
+    /// Whether this site may have lost every copy of a write.
+    fn needs_all_sites(&self, state: &ClusterState, partition: PartitionId) -> bool {
+        state.local_quorums
+            && self.validity(partition) == ReadValidity::LostData
+            && (self.lost_in_site.contains(&partition) || state.quorum.n() == 1)
+            && state.has_sites()
     }
 
     /// The number of other owners from which a partition must be repaired.

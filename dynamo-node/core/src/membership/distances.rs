@@ -14,6 +14,7 @@ pub(crate) struct Distances {
     /// A node may be measured before it becomes a member.
     far_ms: BTreeMap<NodeId, u64>,
     farthest_ms: u64,
+    quorum_rtt_ms: u64,
     /// The nodes that were measured as near since they started.
     near: BTreeSet<NodeId>,
     /// Measurements that have not been applied.
@@ -49,8 +50,19 @@ impl Distances {
         moved
     }
 
-    pub(super) fn find_farthest(&mut self, members: impl Iterator<Item = NodeId>) {
-        self.farthest_ms = members.map(|node| self.round_trip_ms(node)).max().unwrap_or(0);
+    pub(super) fn find_farthest(&mut self, members: impl Iterator<Item = NodeId>, remote: &BTreeSet<NodeId>) {
+        (self.farthest_ms, self.quorum_rtt_ms) = (0, 0);
+        for node in members {
+            let ms = self.round_trip_ms(node);
+            self.farthest_ms = self.farthest_ms.max(ms);
+            if !remote.contains(&node) {
+                self.quorum_rtt_ms = self.quorum_rtt_ms.max(ms);
+            }
+        }
+    }
+
+    pub(super) fn quorum_rtt_ms(&self) -> u64 {
+        self.quorum_rtt_ms
     }
 
     pub(super) fn round_trip_ms(&self, node: NodeId) -> u64 {

@@ -104,7 +104,7 @@ impl LivenessTable {
     }
 
     /// Whether a node's messages arrive, even if it flaps.
-    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+    pub(crate) fn is_reachable(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.liveness == Liveness::Up || peer.stable_since.is_some())
     }
 

@@ -31,7 +31,7 @@ pub(crate) use send_times::SendTimes;
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
@@ -50,6 +50,10 @@ const QUEUEING_MAX_MS: u64 = 2_000;
 #[derive(Debug)]
 pub(crate) struct Members {
     pub(crate) me: NodeId,
+    /// The members of other sites (rule P20).
+    pub(crate) remote: BTreeSet<NodeId>,
+    /// Caches [`ClusterState::is_site_incomplete`].
+    pub(crate) is_site_incomplete: bool,
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
     pub(crate) backlogs: Backlogs,
@@ -146,7 +150,7 @@ impl Members {
         for node in self.distances.apply(|node| self.responses.is_outlier(node)) {
             self.responses.forget(node);
         }
-        self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node));
+        self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node), &self.remote);
     }
 
     /// Gives a peer that has restarted a fresh start.
@@ -158,6 +162,9 @@ impl Members {
 
     /// Must be called after every membership change.
     pub(crate) fn on_members_changed(&mut self, state: &ClusterState) {
+        let site = state.site_of(self.me);
+        self.remote = state.members.keys().copied().filter(|&node| state.site_of(node) != site).collect();
+        self.is_site_incomplete = state.is_site_incomplete(self.me);
         self.responses.retain(|node| state.members.contains_key(&node));
         self.apply_distances();
     }
@@ -167,9 +174,23 @@ impl Members {
         self.distances.round_trip_ms(node)
     }
 
-    /// Whether a node is at another site.
+    /// Whether a node is at another site, by its distance or by its zone.
     pub(crate) fn is_far(&self, node: NodeId) -> bool {
-        self.round_trip_ms(node) > 0
+        self.round_trip_ms(node) > 0 || self.is_remote(node)
+    }
+
+    /// Whether local quorums leave a node out. Only the zone decides, since sites can be close together.
+    pub(crate) fn is_remote(&self, node: NodeId) -> bool {
+        self.remote.contains(&node)
+    }
+
+    pub(crate) fn has_remote(&self) -> bool {
+        !self.remote.is_empty()
+    }
+
+    /// Like [`Self::farthest_ms`], for the members that a plain request may wait for.
+    pub(crate) fn quorum_rtt_ms(&self) -> u64 {
+        self.distances.quorum_rtt_ms()
     }
 
     /// The round-trip time to the farthest member; zero on a LAN.

@@ -69,6 +69,7 @@ impl Members {
         let subjects = state.members.iter().map(|(&node, member)| Subject {
             node,
             site: self.is_far(node).then_some(&member.zone),
+            is_remote: self.is_remote(node),
             round_trip_ms: self.round_trip_ms(node),
             is_reachable: node == self.me || self.liveness.is_reachable(node),
         });

@@ -89,6 +89,9 @@ impl Node {
             if equal.is_peer_intact && !has_gaps {
                 self.members.caught_up.restored(partition);
             }
+            if !equal.is_peer_intact && !self.members.is_remote(peer) {
+                self.members.caught_up.shares_loss(partition);
+            }
             self.members.caught_up.voting.repaired(equal);
             if flaw!(self.config, votes_after_one_peer) {
                 self.members.caught_up.voting.resume(partition);
@@ -140,8 +143,8 @@ impl Node {
 
     pub(super) fn complete_catch_up(&mut self, now: Now, effects: &mut Effects) {
         let Some(metadata) = &self.metadata else { return };
-        let Members { liveness, caught_up, .. } = &mut self.members;
-        let is_last = caught_up.settle(&metadata.state, liveness.up());
+        let Members { liveness, caught_up, remote, .. } = &mut self.members;
+        let is_last = caught_up.settle(&metadata.state, liveness.up().filter(|node| !remote.contains(node)));
         caught_up.settle_votes(&metadata.state, self.me.node);
         let refilled = caught_up.take_rebuilt();
         let unrecovered = caught_up.unrecovered(&refilled);

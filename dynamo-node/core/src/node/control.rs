@@ -50,10 +50,11 @@ impl Node {
     ) {
         let mut cx = cx!(self, now, effects);
         let reply = |result: Result<(), Failure>| Reply::Command(result.map(|()| Done::Begun));
+        let local_quorums = matches!(command, Command::InitLocalQuorums(_));
         match (command, view!(self)) {
-            (Command::Init(init), _) => {
+            (Command::Init(init) | Command::InitLocalQuorums(init), _) => {
                 let belongs_to = self.metadata.as_ref().map(|metadata| &metadata.state.name);
-                self.bootstrap.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
+                self.bootstrap.init(&mut cx, &mut self.durable_state, call, &init, local_quorums, belongs_to);
             }
             (_, None) if self.metadata.is_none() => {
                 cx.reply(call, reply(Err(Failure::Waiting { node: cx.name() })));

@@ -111,6 +111,8 @@ impl Node {
         let others = state.members.keys().copied().filter(|&node| node != me);
         self.members.liveness.watch(others, now.monotonic);
         self.members.on_members_changed(&metadata.state);
+        #[cfg(feature = "flaws")]
+        self.members.caught_up.flaws.clone_from(&self.config.flaws);
         let belongs = |node| state.members.contains_key(&node) || state.left.contains_key(&node);
         self.members.waiting.retain(|node| !belongs(node));
         self.members.loads.retain(|node, _| state.members.contains_key(node));

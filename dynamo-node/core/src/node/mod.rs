@@ -115,6 +115,8 @@ macro_rules! cx {
             boot: $node.boot,
             version_id: $node.base.map(|base| base.version_id),
             farthest_ms: $node.members.farthest_ms(),
+            quorum_rtt_ms: $node.members.quorum_rtt_ms(),
+            has_local_quorums: $node.metadata.as_ref().is_some_and(|metadata| metadata.state.local_quorums),
             is_draining: $node.members.draining_since.is_some(),
             config: &$node.config,
             ids: &mut $node.ids,
@@ -165,6 +167,8 @@ impl Node {
         durable.actors.iter().for_each(|&actor| actors.learn(me.node, actor));
         let members = Members {
             me: me.node,
+            remote: BTreeSet::new(),
+            is_site_incomplete: false,
             liveness: LivenessTable::default(),
             distances: Distances::default(),
             backlogs: Backlogs::default(),
@@ -262,6 +266,11 @@ impl Node {
         self.members.farthest_ms()
     }
 
+    /// Whether it refuses data requests, because its site is being added or removed (rule P20).
+    pub fn is_site_incomplete(&self) -> bool {
+        self.members.is_site_incomplete
+    }
+
     /// Whether this node has been permanently removed from the cluster.
     pub fn has_left(&self) -> bool {
         self.has_left
@@ -296,7 +305,7 @@ impl Node {
 
     /// Whether any member is far, in which case reads are forwarded to a near owner.
     pub fn has_far_links(&self) -> bool {
-        self.members.farthest_ms() > 0
+        self.members.quorum_rtt_ms() > 0
     }
 
     /// When the node needs its next [`Input::Tick`]. Always later than the last tick.

@@ -131,6 +131,8 @@ impl ShardScope<'_> {
             boot: node.boot,
             version_id: node.base.map(|base| base.version_id),
             farthest_ms: node.members.farthest_ms(),
+            quorum_rtt_ms: node.members.quorum_rtt_ms(),
+            has_local_quorums: node.metadata.as_ref().is_some_and(|metadata| metadata.state.local_quorums),
             is_draining: node.members.draining_since.is_some(),
             config: &node.config,
             ids,

@@ -285,6 +285,9 @@ impl Lead {
                 state.placed(self.partition).readers().iter().copied().collect()
             }
         };
+        if flaw!(cx.config, purges_per_site) {
+            self.awaited.retain(|&node| !view.members.is_remote(node));
+        }
         self.op = cx.ids.operation();
         self.attempts = 0;
         self.sent_at = cx.now.monotonic;

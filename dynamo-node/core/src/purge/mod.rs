@@ -259,7 +259,7 @@ impl Purger {
             self.held_up.insert(None, (None, reason));
         }
         for &node in state.members.keys() {
-            if node != me && !view.members.is_up(node) {
+            if node != me && !view.members.is_up(node) && !flaw!(cx.config, purges_per_site) {
                 self.hold_up(view, node, Obstacle::Unreachable);
             }
         }

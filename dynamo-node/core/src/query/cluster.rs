@@ -10,7 +10,8 @@ use shared::wire::operation::Operation;
 use crate::admin::rebalance::Rebalance;
 use crate::context::Context;
 use crate::membership::liveness::PeerSnapshot;
-use crate::ring::placement::{self, Candidate};
+use crate::ring::placement::Candidate;
+use crate::ring::sites::Sites;
 use crate::state::{ClusterState, Member, Status};
 use crate::view::View;
 
@@ -87,7 +88,7 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
         view.members.liveness.iter().map(|peer| (peer.node, peer)).collect();
     let mut held: BTreeMap<NodeId, (u32, u32)> = BTreeMap::new();
     for (_, placed) in state.all_placed() {
-        for (place, &node) in placed.readers().iter().enumerate() {
+        for (place, &node) in state.by_site(placed.readers()).flat_map(|owners| owners.iter().enumerate()) {
             let (all, first) = held.entry(node).or_default();
             *all += 1;
             *first += u32::from(place == 0);
@@ -96,8 +97,8 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     let candidates: Vec<Candidate> =
         state.members.iter().map(|(&node, member)| member.candidate(node)).collect();
     // If these members cannot form a valid ring, all ideal shares are zero.
-    let ideals = placement::ideal_millireplicas(&state.ring, &candidates, state.quorum.n());
-    let ideals = ideals.unwrap_or_default();
+    let ideals =
+        Sites::of(candidates, state.local_quorums).ideal_millireplicas(&state.ring, state.quorum.n());
     let member = |(&node, member): (&NodeId, &Member)| {
         let (replicas, first_replicas) = held.get(&node).copied().unwrap_or_default();
         let peer = peers.get(&node);

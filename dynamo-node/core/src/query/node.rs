@@ -25,13 +25,21 @@ pub(super) fn status(
         link.machines = members.addresses.machines_of(peer.node, now);
         link.purge_blocker = sources.purger.blocker(peer.node);
         link.outlier = members.responses.outlier(peer.node, now);
+        link.hinted_ms = if link.hints > 0 { sources.hints.kept_ms(now, peer.node) } else { 0 };
+        link.remote_site =
+            view.state().site_of(peer.node).filter(|_| members.is_remote(peer.node)).map(ToString::to_string);
         report.peers.push(link);
     }
     report.drain = members.draining_since.map(|since| DrainStatus {
         since_ms: now.since_ms(since),
         coordinating: sources.coordinating as u64,
-        hints: hints.iter().filter(|(owner, _)| members.is_up(*owner)).map(|(_, count)| count).sum(),
+        hints: hints
+            .iter()
+            .filter(|(owner, _)| members.is_up(*owner) && !members.is_remote(*owner))
+            .map(|(_, count)| count)
+            .sum(),
     });
+    report.is_site_incomplete = members.is_site_incomplete;
     report.whoami = whoami(cx, Some(view));
     report.uptime_ms = now.since_ms(sources.started);
     report.partitions_owned = members.caught_up.owned();

@@ -7,6 +7,7 @@ pub mod phase;
 pub mod placement;
 pub mod preference;
 mod primaries;
+pub mod sites;
 
 mod places;
 

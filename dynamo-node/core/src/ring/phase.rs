@@ -24,12 +24,12 @@ pub struct Placed<'a> {
     /// The placement version: the metadata version in which this last changed. Requests with an older one are
     /// rejected.
     pub epoch: u64,
-    /// Whether the two lists have different replication factors.
+    /// Whether the two lists have different replication factors or sites.
     pub resizes: bool,
 }
 
 impl<'a> Placed<'a> {
-    /// The owners that serve reads and may coordinate, in preference order.
+    /// The owners of all sites that serve reads and may coordinate, in preference order.
     pub fn readers(&self) -> &'a [NodeId] {
         match (self.phase, self.next) {
             (Phase::Handover, Some(next)) => next,

@@ -30,6 +30,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::{Name, NodeId};
+use shared::quorum::Quorum;
 use shared::token::Partitions;
 
 use super::Ring;
@@ -53,6 +54,10 @@ pub enum NoPlacement {
     /// Fewer nodes than replicas.
     #[error("replication factor {n} needs {n} distinct nodes, found {nodes}")]
     TooFewNodes { n: u8, nodes: usize },
+    #[error("{n} replicas per zone need {n} nodes in each zone, and zone {zone} would have {nodes}")]
+    SmallSite { zone: Name, n: u8, nodes: usize },
+    #[error("{sites} zones with {n} replicas each exceed the limit of {} replicas", Quorum::N_MAX)]
+    TooManySites { n: u8, sites: usize },
     /// A member that would hold nothing.
     #[error("node {0} has weight 0: must be at least 1")]
     NoWeight(NodeId),

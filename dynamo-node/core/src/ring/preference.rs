@@ -19,6 +19,8 @@ pub struct PreferenceList {
     pub holders: Nodes,
     /// The lists that must each give a write W acknowledgements: two while the partition moves (rule P14).
     pub lists: SmallVec<[Nodes; 1]>,
+    /// The owners in other sites, which the fields above leave out. They receive writes, but never count (rule P20).
+    pub remote: Nodes,
     /// The placement version.
     pub epoch: u64,
     pub(crate) partition: PartitionId,
@@ -41,13 +43,27 @@ impl PreferenceList {
             readers: placed.readers().into(),
             holders: placed.holders(),
             lists: placed.lists().map(Nodes::from).collect(),
+            remote: Nodes::new(),
             epoch: placed.epoch,
             partition,
             nodes,
         }
     }
 
-    /// The non-owners in fallback order, which is clockwise.
+    /// Restricts the quorums to one site.
+    pub(crate) fn set_remote(&mut self, is_remote: impl Fn(NodeId) -> bool) {
+        self.remote = self.holders.iter().copied().filter(|&node| is_remote(node)).collect();
+        for list in self.lists.iter_mut().chain([&mut self.readers, &mut self.holders]) {
+            list.retain(|node| !self.remote.contains(node));
+        }
+    }
+
+    /// The owners of all sites that receive writes.
+    pub(crate) fn all_holders(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.holders.iter().chain(&self.remote).copied()
+    }
+
+    /// The other nodes in fallback order, which is clockwise. The caller must skip those of other sites.
     pub fn fallbacks<'a>(&'a self, ring: &'a Ring) -> impl Iterator<Item = NodeId> + 'a {
         ring.clockwise(self.partition).take(self.nodes).filter(|node| !self.holders.contains(node))
     }

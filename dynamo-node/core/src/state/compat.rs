@@ -27,6 +27,7 @@ impl ClusterState {
         (config.value_bytes_max, config.siblings_max) = (self.value_bytes_max, self.siblings_max);
         config.background = Some(self.background());
         config.no_primary_zones = Some(self.no_primary_zones.clone());
+        config.local_quorums = Some(self.local_quorums);
         config
     }
 

@@ -9,6 +9,7 @@ pub mod consensus;
 pub mod packed;
 pub mod quorums;
 pub mod replication;
+mod sites;
 pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,6 +165,9 @@ pub struct ClusterState {
     /// Kept for `dynamo-ctl apply`. Nodes do not act on it.
     #[serde(with = "DemandSince::<5>")]
     pub declarations: Declarations,
+    /// Whether N, R and W apply within each zone (rule P20).
+    #[serde(with = "DemandSince::<5>")]
+    pub local_quorums: bool,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -240,6 +244,7 @@ impl From<InitialState> for ClusterState {
             load: Vec::new(),
             no_primary_zones: BTreeSet::new(),
             declarations: Declarations::default(),
+            local_quorums: false,
             collection_limits: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),

@@ -34,9 +34,11 @@ impl ClusterState {
         std::iter::once(self.quorum.n()).chain(self.replication.other_factors.iter().copied())
     }
 
-    /// Whether a move changes the replication factor. Owners that stay may then lack writes that the new quorums must find.
+    /// Whether a move changes the replication factor or the sites. Owners that stay may then lack writes that the new
+    /// quorums must find.
     pub fn is_resize(&self, current: &[NodeId], next: &[NodeId]) -> bool {
         self.factor_of(current) != self.factor_of(next)
+            || (self.local_quorums && self.sites_in(current).ne(self.sites_in(next)))
     }
 
     /// The replication factor as operators see it.
@@ -45,6 +47,7 @@ impl ClusterState {
         report.staged.clone_from(&self.replication.staged);
         report.operations.clone_from(&self.replication.operations);
         report.reassignments.clone_from(&self.reassignments);
+        report.local_quorums = self.local_quorums;
         report.partitions.clear();
         for (_, placed) in self.all_placed() {
             *report.partitions.entry(self.quorum_of(placed.readers())).or_default() += 1;

@@ -12,7 +12,7 @@ use shared::wire::operation::TransferStage;
 
 use crate::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
 use crate::message::ReadValidity;
-use crate::ring::phase::Placed;
+use crate::ring::phase::{Placed, majority_of};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -97,7 +97,7 @@ impl Fill {
             self.set_stage(TransferStage::Paused, now);
             return None;
         }
-        if !state.is_fenced(placed, |node| view.version_of(node)) {
+        if !state.is_fenced(placed, |node| view.version_of(node)) && !flaw!(options, fences_a_majority) {
             self.set_stage(TransferStage::Fencing, now);
             return None;
         }
@@ -121,7 +121,11 @@ impl Fill {
             && !caught_up.voting.lacks_votes_in(partition);
         let own = usize::from(stays && is_intact);
         let counted = self.compared.intersection(&self.fenced).count() + own;
-        let enough = state.required_sources(placed);
+        let enough = if flaw!(options, fences_a_majority) {
+            majority_of(placed.current.len())
+        } else {
+            state.required_sources(placed)
+        };
         if (lacking.is_empty() && counted >= enough)
             || flaw!(options, fills_nothing)
             || (stays && flaw!(options, stayers_skip_filling))

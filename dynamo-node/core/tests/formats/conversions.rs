@@ -46,7 +46,9 @@ fn an_older_node_gets_the_whole_command_or_nothing() {
         // Pacing and zones that do not change need not be sent.
         if let Command::SetCluster { before, after, .. } = &mut command {
             after.background.take_if(|after| *after == before.background.unwrap_or_default());
-            (before.background, before.no_primary_zones) = (None, None);
+            (before.background, before.no_primary_zones, before.local_quorums) = (None, None, None);
+            // A cluster with an older node cannot have had it on.
+            after.local_quorums.take_if(|is_on| !*is_on);
         }
         Some(command)
     };
@@ -99,7 +101,8 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.certificate, node.gateway_certificate) = (None, None);
         node.peers = vec![any(seed)];
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
-        node.peers[0].outlier = None;
+        (node.peers[0].outlier, node.peers[0].remote_site, node.peers[0].hinted_ms) = (None, None, 0);
+        (node.is_site_incomplete, config.local_quorums) = (false, None);
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, node.large_collections) = Default::default();

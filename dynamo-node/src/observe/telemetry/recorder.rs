@@ -73,7 +73,7 @@ impl Recorder {
     /// Records a measurement in the current second.
     pub fn measure(&mut self, measure: &Measure) {
         match *measure {
-            Measure::Conditional { decision, was_queued, retries, after_us } => {
+            Measure::Conditional { decision, was_queued, retries, after_us, .. } => {
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
             Measure::Voted { kind, partition, node, after_us } => {

@@ -10,9 +10,10 @@ use shared::wire::balance::Assignment;
 use super::draft::{Draft, Step};
 use super::input::PlannerInput;
 use super::rejection::Rejection;
-use super::survey;
+use super::{sites, survey};
 use crate::ring::Ring;
 use crate::ring::placement::{Candidate, ListRule, NoPlacement, Placement, ideal_millireplicas, rearrange};
+use crate::state::Member;
 
 /// The node serves no requests while it plans, so the search gets some tens of milliseconds.
 const EFFORT: u64 = 400_000;
@@ -22,18 +23,46 @@ pub(super) fn arrange(
     input: &PlannerInput<'_>,
     draft: &Draft<'_>,
 ) -> Result<(Ring, BTreeMap<NodeId, u64>), NoPlacement> {
-    let (candidates, before) = (draft.candidates(), draft.ring_with_replacements());
+    let (sites, before) = (draft.sites(), draft.ring_with_replacements());
+    sites.check(draft.quorum.n())?;
+    let (mut ring, mut ideals) = (Ring::default(), BTreeMap::new());
+    for site in sites.iter() {
+        let (lists, shares) = if sites::are_involved(input, draft) {
+            let is_here = |member: &Member| site.iter().any(|candidate| candidate.zone == member.zone);
+            let [old, new] =
+                [input.members, &draft.members].map(|all| all.iter().filter(|(_, member)| is_here(member)));
+            let is_untouched = !draft.steps.is_empty() && old.clone().eq(new.clone());
+            let before = before.restricted_to(&old.chain(new).map(|(&node, _)| node).collect());
+            arrange_site(input, draft, site, before, is_untouched)?
+        } else {
+            arrange_site(input, draft, site, before.clone(), false)?
+        };
+        ring = ring.concat(&lists);
+        ideals.extend(shares);
+    }
+    Ok((ring, ideals))
+}
+
+/// `is_untouched`: the plan changes only other sites.
+fn arrange_site(
+    input: &PlannerInput<'_>,
+    draft: &Draft<'_>,
+    candidates: &[Candidate],
+    before: Ring,
+    is_untouched: bool,
+) -> Result<(Ring, BTreeMap<NodeId, u64>), NoPlacement> {
     let n = survey::replicas(draft.quorum, candidates.len());
     // Replica counts that are uneven on purpose stay so, as long as the shares do.
     let is_deliberate = !input.partition_load.is_empty() || !input.reassignments.is_empty();
-    if is_deliberate && draft.steps.iter().all(|step| matches!(step, Step::Replace { .. })) {
-        let rule = ListRule::new(&candidates, n)?;
+    if is_untouched || (is_deliberate && draft.steps.iter().all(|step| matches!(step, Step::Replace { .. })))
+    {
+        let rule = ListRule::new(candidates, n)?;
         if before.lists().iter().all(|list| rule.allows(list)) {
-            let ideals = ideal_millireplicas(&before, &candidates, n)?;
+            let ideals = ideal_millireplicas(&before, candidates, n)?;
             return Ok((before, ideals));
         }
     }
-    let mut placement = rearrange(&before, &candidates, n)?;
+    let mut placement = rearrange(&before, candidates, n)?;
     if !input.no_primary_zones.is_empty() {
         // Placement has given the excluded nodes their share of primaries, only for them to be taken away again.
         let is_same = |old: &[NodeId], new: &[NodeId]| {
@@ -44,7 +73,7 @@ pub(super) fn arrange(
             Ring::new(lists.map(|(old, new)| if is_same(old, new) { old } else { new }.clone()).collect());
         placement.ring = ring.without_primaries(|node| is_excluded(input, draft, node));
     }
-    let ring = by_load(input, &before, &candidates, &placement).unwrap_or(placement.ring);
+    let ring = by_load(input, &before, candidates, &placement).unwrap_or(placement.ring);
     Ok((ring, placement.ideal_millireplicas))
 }
 
@@ -99,7 +128,7 @@ pub(super) fn assigned_lists(
         let what = format!("the measured load does not cover the ring's {partitions} partitions");
         return Err(Rejection::refused(what, "run `rebalance` to measure it again"));
     }
-    let rule = ListRule::new(&draft.candidates(), n);
+    let rules: Vec<_> = draft.sites().iter().map(|site| ListRule::new(site, n)).collect();
     let ids: BTreeMap<&Name, NodeId> =
         draft.members.iter().map(|(&node, member)| (&member.name, node)).collect();
     let resolve = |Assignment { partition, owners, .. }: &Assignment| {
@@ -114,11 +143,20 @@ pub(super) fn assigned_lists(
             return Err(refuse(format!("the ring has only {partitions} partitions")));
         }
         let id = |name| ids.get(name).copied().ok_or_else(|| refuse(format!("{name} would not be a member")));
-        let list: Vec<NodeId> = owners.iter().map(id).collect::<Result<_, _>>()?;
-        if !rule.as_ref().is_ok_and(|rule| rule.allows(&list)) {
-            return Err(refuse(format!(
-                "it needs {n} distinct owners, spread over the zones as far as possible"
-            )));
+        let mut list: Vec<NodeId> = owners.iter().map(id).collect::<Result<_, _>>()?;
+        if input.local_quorums {
+            list.sort_by_key(|node| draft.members.get(node).map(|member| &member.zone));
+        }
+        let mut parts = list.chunks(n.into()).zip(&rules);
+        if list.len() != usize::from(n) * rules.len()
+            || !parts.all(|(owners, rule)| rule.as_ref().is_ok_and(|rule| rule.allows(owners)))
+        {
+            let spread = if input.local_quorums {
+                " in each zone"
+            } else {
+                ", spread over the zones as far as possible"
+            };
+            return Err(refuse(format!("it needs {n} distinct owners{spread}")));
         }
         Ok((*partition, list))
     };

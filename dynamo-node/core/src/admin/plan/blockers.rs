@@ -99,8 +99,10 @@ fn unreachable(
 ) -> Option<Blocker> {
     let tally = movement.of(node);
     let joins = draft.joining.contains(&node);
-    let refills =
-        || movement.moves.iter().any(|moved| draft.resizes(&moved.before) && moved.after.contains(&node));
+    let refills = || {
+        super::sites::are_changed(input, draft)
+            || movement.moves.iter().any(|moved| draft.resizes(&moved.before) && moved.after.contains(&node))
+    };
     let participates =
         joins || draft.leaving.contains(&node) || tally.replicas_in + tally.replicas_out > 0 || refills();
     if draft.lost.contains(&node) || !participates {

@@ -13,6 +13,7 @@ use super::rejection::{REMOVAL_HELP, Rejection};
 use crate::admin::replicas::incompatible_bucket;
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
+use crate::ring::sites::Sites;
 use crate::state::{Member, Status};
 
 /// Allows shares that differ by a thousandth, and keeps sums small.
@@ -78,6 +79,7 @@ impl<'a> Draft<'a> {
 
     /// Rejects results that an operator cannot force.
     pub(super) fn validated(self) -> Result<Self, Rejection> {
+        super::sites::check(self.input, &self)?;
         self.with_valid_replicas()?.with_enough_members()
     }
 
@@ -130,8 +132,8 @@ impl<'a> Draft<'a> {
         ))
     }
 
-    pub(super) fn candidates(&self) -> Vec<Candidate> {
-        candidates(&self.members)
+    pub(super) fn sites(&self) -> Sites {
+        Sites::of(candidates(&self.members), self.input.local_quorums)
     }
 
     /// The current ring with each replaced member substituted by its replacement.

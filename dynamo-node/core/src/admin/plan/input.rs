@@ -21,6 +21,7 @@ pub(crate) struct PlannerInput<'a> {
     /// The version in which the ring last changed.
     pub(crate) ring_version: u64,
     pub(crate) quorum: Quorum,
+    pub(crate) local_quorums: bool,
     /// The staged replication factor.
     pub(crate) replicas: Option<u8>,
     /// The staged changes of partitions' owners. A later one overrides an earlier one.

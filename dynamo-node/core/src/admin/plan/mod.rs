@@ -12,6 +12,7 @@ mod estimate;
 mod input;
 mod propose;
 mod rejection;
+mod sites;
 mod survey;
 mod warnings;
 mod weights;
@@ -81,6 +82,7 @@ pub(crate) fn preview<'a>(
     mut staged: Vec<Change>,
     new: &'a PlanQuery,
 ) -> Result<Plan, Failure> {
+    input.local_quorums |= new.assumes_local_quorums;
     if *new != PlanQuery::default() {
         check_with(&mut input, &staged, new)?;
         staged.extend_from_slice(&new.changes);

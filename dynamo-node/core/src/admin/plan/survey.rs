@@ -9,7 +9,7 @@ use shared::token::PartitionId;
 use super::draft::{Draft, candidates};
 use super::input::PlannerInput;
 use crate::ring::Ring;
-use crate::ring::placement::ideal_millireplicas;
+use crate::ring::sites::Sites;
 use crate::state::Member;
 
 /// The maximum number of partitions listed as examples.
@@ -69,7 +69,7 @@ pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, 
 pub(super) fn ideals_before(input: &PlannerInput<'_>) -> BTreeMap<NodeId, u64> {
     let candidates = candidates(input.members);
     let n = replicas(input.quorum, candidates.len());
-    ideal_millireplicas(input.ring, &candidates, n).unwrap_or_default()
+    Sites::of(candidates, input.local_quorums).ideal_millireplicas(input.ring, n)
 }
 
 /// N, capped at the number of nodes.

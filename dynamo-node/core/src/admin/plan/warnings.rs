@@ -8,7 +8,7 @@ use super::draft::{Draft, Step};
 use super::estimate::Movement;
 use super::input::PlannerInput;
 use super::survey::{median_weight, zone_count};
-use super::zone_loss;
+use super::{sites, zone_loss};
 use crate::ring::Ring;
 
 /// A joiner whose weight is this many times below the median is probably a mistake.
@@ -33,6 +33,7 @@ pub(super) fn warnings(
     let whole = replicas
         .into_iter()
         .flatten()
+        .chain(sites::warnings(input, draft))
         .chain(zone_loss::warnings(draft, after))
         .chain(rest.into_iter().flatten());
     let replacements =
@@ -64,7 +65,7 @@ fn few_replicas(draft: &Draft<'_>) -> Option<String> {
 fn few_zones(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<String> {
     let (n, before, zones) = (draft.quorum.n(), zone_count(input.members), zone_count(&draft.members));
     let fewer = if zones < before { format!("{zones}, down from {before}") } else { zones.to_string() };
-    (zones < usize::from(n) && draft.members.len() >= usize::from(n))
+    (!input.local_quorums && zones < usize::from(n) && draft.members.len() >= usize::from(n))
         .then(|| format!("too few zones ({fewer}) for replication factor {n}: replicas will share a zone"))
 }
 
@@ -110,7 +111,7 @@ fn other_zone(input: &PlannerInput<'_>, lost: NodeId, replacement: NodeId) -> Op
 
 fn new_zones(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<String> {
     let known: BTreeSet<&Name> = input.members.values().map(|member| &member.zone).collect();
-    let new = draft.members.values().filter(|member| !known.contains(&member.zone));
+    let new = draft.members.values().filter(|member| !input.local_quorums && !known.contains(&member.zone));
     new.map(|member| format!("{} adds a new zone, {}", member.name, member.zone)).collect()
 }
 

@@ -53,7 +53,7 @@ impl Get {
     pub(super) fn choose_source(&mut self, cx: &Context<'_>, view: View<'_>) {
         let (me, members) = (cx.me.node, view.members);
         let has_local = self.known.is_some() || self.intact_owners.contains(&me);
-        if cx.farthest_ms == 0 || has_local || self.is_for_repair || self.log.is_enabled() {
+        if cx.quorum_rtt_ms == 0 || has_local || self.is_for_repair || self.log.is_enabled() {
             return;
         }
         let is_asked = |owner: &NodeId| {

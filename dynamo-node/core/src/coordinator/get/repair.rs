@@ -22,9 +22,11 @@ impl Get {
     }
 
     /// Like [`Self::has_all_writes`], for a corrupt hint. Its recipient may be among the owners read, so one
-    /// more is needed.
+    /// more is needed. Its write may not have left this site.
     fn has_all_hinted_writes(&self, view: View<'_>) -> bool {
-        self.intact_owners.len() > self.owners_without_a_write(view) + 1
+        let counts =
+            |owner: &&NodeId| !view.members.is_remote(**owner) || view.local_readers_of(&self.row).is_empty();
+        self.intact_owners.iter().filter(counts).count() > self.owners_without_a_write(view) + 1
     }
 
     /// Whether the merge also restores this node's votes (rule P17). Any owner may be counting one, so all must have been read
@@ -36,7 +38,8 @@ impl Get {
                 && view.version_of(*owner) >= self.list.epoch
         };
         let owners = || self.list.readers.iter().filter(|&&owner| !state.is_lost(owner));
-        let needed = usize::from(state.factor_of(&self.list.readers).div_ceil(2));
+        let needed =
+            usize::from(state.factor_of(&self.list.readers)).max(self.list.readers.len()).div_ceil(2);
         self.is_for_repair
             && owners().all(is_read)
             && (merged.votes.is_none() || self.intact_owners.len() >= needed)

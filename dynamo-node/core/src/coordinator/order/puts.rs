@@ -16,13 +16,13 @@ use crate::message::{Body, Turn};
 use crate::row::Row;
 use crate::view::View;
 
-/// The row of a put that takes turns with updates. Across sites that would cost a round trip, and without a majority its
+/// The row of a put that takes turns with updates. With far owners that would cost a round trip, and without a majority its
 /// availability. A restored version ranks below concurrent writes anyway.
 pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, request: &Request) -> Option<Row> {
     let put = put_of(&request.verb).filter(|put| view.state().is_ordered(put.bucket))?;
     let row = Row::new(put.bucket, put.key.clone());
     let is_exempt = matches!(request.options.stamping, Stamping::Backdated(_))
-        || view.placed(&row).readers().iter().any(|&owner| view.members.is_far(owner))
+        || view.local_readers_of(&row).iter().any(|&owner| view.members.is_far(owner))
         || flaw!(cx.config, puts_skip_queue);
     (!is_exempt && has_majority(cx, view, &row)).then_some(row)
 }
@@ -83,9 +83,7 @@ impl Coordinator {
             Ending::Outranked(_) | Ending::Failed => {}
             Ending::Written { is_second_round } => {
                 if !key.complete(id) && is_second_round {
-                    for &node in
-                        view.state().members.keys().filter(|&&node| view.members.liveness.is_up(node))
-                    {
+                    for node in view.local_members().filter(|&node| view.members.liveness.is_up(node)) {
                         cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: id }));
                     }
                 }

@@ -55,7 +55,7 @@ pub(in crate::coordinator) fn route(
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
 fn candidates(view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
-    let (members, readers, convergent) = (view.members, view.placed(row).readers(), convergent(view, verb));
+    let (members, readers, convergent) = (view.members, view.local_readers_of(row), convergent(view, verb));
     let is_sloppy = |quorums: Convergent| {
         Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
     };
@@ -92,6 +92,6 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
 }
 
 pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-    let (partition, owners) = (view.partition_of(row), view.placed(row).readers());
+    let (partition, owners) = (view.partition_of(row), view.local_readers_of(row));
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
 }

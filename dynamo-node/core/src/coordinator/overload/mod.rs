@@ -68,8 +68,8 @@ impl Limits {
 
     fn is_saturated(&self, cx: &Context<'_>, verb: &Verb) -> bool {
         match verb {
-            Verb::Get(_) => !self.gets.admits(cx.farthest_ms, cx.config),
-            Verb::Put(_) => !self.puts.admits(cx.farthest_ms, cx.config),
+            Verb::Get(_) => !self.gets.admits(cx.quorum_rtt_ms, cx.config),
+            Verb::Put(_) => !self.puts.admits(cx.quorum_rtt_ms, cx.config),
             _ => false,
         }
     }

@@ -30,7 +30,7 @@ impl Window {
     /// One write is admitted whatever its size.
     pub(super) fn admits(&mut self, cx: &Context<'_>, view: View<'_>, bytes: u64) -> bool {
         let min =
-            if cx.farthest_ms > 0 { FAR_BYTES_MIN } else { NEAR_BYTES_MIN } / cx.config.shards.get() as u64;
+            if cx.quorum_rtt_ms > 0 { FAR_BYTES_MIN } else { NEAR_BYTES_MIN } / cx.config.shards.get() as u64;
         let wanted = self.in_flight + bytes;
         if self.in_flight == 0 || wanted <= min / PAUSING_DIVISOR || flaw!(cx.config, admits_any_size) {
             return true;
@@ -46,7 +46,7 @@ impl Window {
     pub(super) fn ended(&mut self, cx: &Context<'_>, bytes: u64, is_written: bool) {
         let now = cx.now.monotonic;
         self.in_flight -= bytes;
-        if now.since_ms(self.period_began) >= PERIOD_MS + 2 * cx.farthest_ms {
+        if now.since_ms(self.period_began) >= PERIOD_MS + 2 * cx.quorum_rtt_ms {
             (self.period_began, self.completed) = (now, 0);
         }
         if is_written {

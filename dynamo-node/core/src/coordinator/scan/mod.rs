@@ -108,7 +108,7 @@ impl Scan {
         }
         let is_local = page.kind == RequestKind::Keys && matches!(caller, Caller::Node(..));
         // Hints may date from a time of more members or fewer replicas.
-        let has_fallbacks = state.members.len() > usize::from(state.quorum.n())
+        let has_fallbacks = view.local_members().count() > usize::from(state.quorum.n())
             || !state.left.is_empty()
             || !state.replication.operations.is_empty();
         let mut scan = Box::new(Self {
@@ -185,7 +185,7 @@ impl Scan {
             for &partition in self.page.remaining.iter().take(self.window) {
                 self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
                 // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
-                let readers = view.state().placed(partition).readers();
+                let readers = view.local_readers(partition);
                 let mut owners = readers.iter().filter(|&&node| view.members.is_not_down(node));
                 if owners.clone().count() < usize::from(self.r(view, readers))
                     || owners.any(|&node| compat::is_needed(cx, view, node))
@@ -231,7 +231,7 @@ impl Scan {
         if is_round_over && self.round.window.is_empty() {
             self.take_hints(view);
         } else if is_round_over && let Err((partition, failure)) = self.take_objects(cx, view) {
-            let owners = view.state().placed(partition).readers();
+            let owners = view.local_readers(partition);
             if !self.unresponsive(view).any(|node| owners.contains(&node)) {
                 return self.end(cx, view, failure);
             }
@@ -309,7 +309,7 @@ impl Scan {
             if range.first > range.last {
                 return Ok(());
             }
-            let owners = view.state().placed(partition).readers();
+            let owners = view.local_readers(partition);
             let merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
             let needed =
                 self.quorum(view, &merged, partition, owners).map_err(|failure| (partition, failure))?;
@@ -378,7 +378,7 @@ impl Scan {
     fn find_disputed(&self, view: View<'_>, until: Token) -> Vec<Token> {
         let mut disputed = Vec::new();
         for &(partition, _) in &self.round.window {
-            let (owners, rest) = (view.state().placed(partition).readers(), self.page.range_of(partition));
+            let (owners, rest) = (view.local_readers(partition), self.page.range_of(partition));
             let range = TokenRange { last: rest.last.min(until), ..rest };
             let merged = Merged::of(&self.round, &self.hints, false, owners, (partition, range));
             let rows = merged.rows(self.reader.wall).filter(|(_, versions)| versions.is_disputed());
@@ -428,7 +428,7 @@ impl Scan {
     fn timed_out(&self, view: View<'_>) -> Failure {
         let count = |nodes: usize| u8::try_from(nodes).unwrap_or(u8::MAX);
         if let Some(&partition) = self.page.remaining.front().filter(|_| !self.round.window.is_empty()) {
-            let (owners, range) = (view.state().placed(partition).readers(), self.page.range_of(partition));
+            let (owners, range) = (view.local_readers(partition), self.page.range_of(partition));
             let Merged { counted, uncompared, .. } =
                 Merged::of(&self.round, &self.hints, false, owners, (partition, range));
             let needed = self.r(view, owners);
@@ -459,7 +459,11 @@ impl Scan {
 }
 
 fn first_window(view: View<'_>, page: &Page) -> usize {
-    if view.members.farthest_ms() > 0 { FAR_WINDOW_PER_KEY * page.rest.limit as usize } else { WINDOW_FIRST }
+    if view.members.quorum_rtt_ms() > 0 {
+        FAR_WINDOW_PER_KEY * page.rest.limit as usize
+    } else {
+        WINDOW_FIRST
+    }
 }
 
 fn store_failed(view: View<'_>, node: NodeId, reason: String) -> Failure {

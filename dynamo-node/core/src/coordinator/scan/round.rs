@@ -67,9 +67,9 @@ impl Round {
         }
     }
 
-    /// Plans to ask every member for its hints. Members before protocol 3 cannot list theirs.
+    /// Plans to ask every local member for its hints. Members before protocol 3 cannot list theirs.
     pub(super) fn want_hints(&mut self, cx: &Context<'_>, view: View<'_>) {
-        for &node in view.state().members.keys().filter(|&&node| !compat::is_needed(cx, view, node)) {
+        for node in view.local_members().filter(|&node| !compat::is_needed(cx, view, node)) {
             self.awaited.insert(node, Awaited { source: ScanSource::Hints, legacy: None });
         }
     }
@@ -78,7 +78,9 @@ impl Round {
     pub(super) fn want_objects(&mut self, view: View<'_>, partition: PartitionId, only: Option<NodeId>) {
         let placed = view.state().placed(partition);
         self.window.push((partition, placed.epoch));
-        for &node in placed.readers().iter().filter(|&&node| only.is_none_or(|only| only == node)) {
+        for &node in
+            view.local_readers(partition).iter().filter(|&&node| only.is_none_or(|only| only == node))
+        {
             let empty = Awaited { source: ScanSource::Objects(Vec::new()), legacy: None };
             if let ScanSource::Objects(owned) = &mut self.awaited.entry(node).or_insert(empty).source {
                 owned.push((partition, placed.epoch));
@@ -89,7 +91,7 @@ impl Round {
     /// Plans to get the values of each partition from one owner: this node, or else the nearest.
     pub(super) fn want_values_once(&mut self, view: View<'_>, me: NodeId) {
         for &(partition, _) in &self.window {
-            let owners = view.state().placed(partition).readers().iter().copied();
+            let owners = view.local_readers(partition).iter().copied();
             let cost = |&node: &NodeId| {
                 (
                     node != me,

@@ -178,7 +178,7 @@ impl Converge {
         let is_likely = self.lack_of_owners(view).is_none();
         let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
         let wait_ms =
-            if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.farthest_ms) };
+            if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.quorum_rtt_ms) };
         let (op, deadline) = (cx.ids.operation(), cx.now.monotonic.plus_ms(wait_ms.max(1)));
         let (get, step) =
             Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());
@@ -187,7 +187,7 @@ impl Converge {
 
     /// The failure to report if fewer than R owners are up.
     fn lack_of_owners(&self, view: View<'_>) -> Option<Failure> {
-        let owners = view.placed(&self.row).readers();
+        let owners = view.local_readers_of(&self.row);
         let needed = self.settings.quorums.for_list(view.state(), owners).r();
         let reached = owners.iter().map(|&owner| u8::from(view.members.is_up(owner))).sum();
         (reached < needed).then_some(Failure::QuorumNotMet { needed, reached, uncompared: 0 })
@@ -315,7 +315,7 @@ impl Converge {
             self.queue.drain(..).partition(|waiter| waiter.deadline <= now);
         self.queue = queue;
         late.extend(self.batch.extract_if(.., |waiter| waiter.deadline <= now));
-        let needed = self.settings.quorums.for_list(view.state(), view.placed(&self.row).readers()).w();
+        let needed = self.settings.quorums.for_list(view.state(), view.local_readers_of(&self.row)).w();
         let failure = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
         late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure));
         let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);

@@ -33,7 +33,7 @@ use super::deadline::{deadline_of, is_late};
 use super::forward::{Forward, put_of};
 use super::operation::Operation;
 use super::order::{Route, route};
-use super::{Coordinator, Entry, Event, Step, refuse};
+use super::{Coordinator, Entry, Event, Step, refuse, sites};
 use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -124,8 +124,10 @@ fn needs_full_link(view: View<'_>, row: &Row, verb: &Verb) -> bool {
     }
     let (owners, bytes) = (view.placed(row).readers(), value_bytes(verb));
     let is_full = |&owner: &NodeId| view.members.is_link_full(owner, traffic_by_size(bytes), bytes);
-    let usable = owners.iter().filter(|owner| view.members.is_responsive(**owner) && !is_full(owner));
-    owners.iter().any(is_full) && usable.count() < majority_of(owners.len())
+    view.state().by_site(owners).any(|owners| {
+        let usable = owners.iter().filter(|owner| view.members.is_responsive(**owner) && !is_full(owner));
+        owners.iter().any(is_full) && usable.count() < majority_of(owners.len())
+    })
 }
 
 /// Whether a key's queue is so long that new requests are refused. At its full timeout, every round would start with
@@ -166,6 +168,13 @@ impl Coordinator {
         }
         if is_late(&request) {
             return refuse(cx, view, caller, Busy::Late);
+        }
+        if matches!(caller, Caller::Client(_))
+            && convergent(view, &request.verb).is_none()
+            && let Some(failure) = sites::unresponsive_site(cx, view, &row)
+        {
+            cx.final_for = sites::unreachable_site(cx, view, &row).map(|_| caller);
+            return cx.answer(caller, view.state().version, Err(failure));
         }
         match route(cx, view, caller, (&row, &request), intake) {
             Route::Here if needs_full_link(view, &row, &request.verb) => {

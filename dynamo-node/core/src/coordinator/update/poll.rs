@@ -69,17 +69,24 @@ pub(super) struct Poll {
     /// Acceptors that get the commit without its proposal.
     pub(super) have_proposal: Nodes,
     pub(super) found: Findings,
-    /// The replica lists, each of which must give a majority.
+    /// The replica lists of every site, each of which must give a majority.
     lists: SmallVec<[Nodes; 1]>,
+    /// How many of them have the old owners. These come first.
+    old_lists: usize,
     voters: SmallVec<[(NodeId, Status); 4]>,
 }
 
 impl Poll {
     pub(super) fn new(cx: &Context<'_>, view: View<'_>, request: VoteRequest) -> Self {
-        let list = view.preference_list(&request.row);
+        let list = if flaw!(cx.config, ignores_sites_in_rounds) {
+            view.whole_list(&request.row)
+        } else {
+            view.list_of_every_site(&request.row)
+        };
+        let old_lists = view.state().by_site(view.placed(&request.row).current).count();
         let (mut lists, mut holders) = (list.lists.clone(), list.holders.clone());
         if flaw!(cx.config, old_list_quorum) {
-            lists.truncate(1);
+            lists.truncate(old_lists);
             holders.retain(|node| *node == cx.me.node || lists.iter().any(|list| list.contains(node)));
         }
         if flaw!(cx.config, fallback_votes) {
@@ -104,7 +111,7 @@ impl Poll {
             Question::Probe | Question::Read => false,
         };
         let (began, have_proposal, found) = (cx.now.monotonic, Nodes::new(), Findings::default());
-        Self { request, began, is_released, have_proposal, found, lists, voters }
+        Self { request, began, is_released, have_proposal, found, lists, old_lists, voters }
     }
 
     pub(super) fn phase(&self) -> RoundPhase {
@@ -119,15 +126,18 @@ impl Poll {
     /// Sends the request to the acceptors that are next in order, and resends it to unresponsive ones.
     pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, batch: &mut [Waiter]) {
         let (me, now, phase) = (cx.me.node, cx.now.monotonic, self.phase());
-        let Some(old) = self.lists.first() else { return };
-        let asks_all =
-            phase == RoundPhase::Commit || self.is_majority(old, |status| status == Status::Granted);
+        let old = self.lists.iter().take(self.old_lists);
+        let asks_all = phase == RoundPhase::Commit
+            || old.clone().all(|list| self.is_majority(list, |status| status == Status::Granted));
         let bytes = if let Question::Vote(motion) = &self.request.question { motion.bytes() } else { 0 };
         let wait_ms =
             cx.config.forward_after_ms.max(1) + transfer_ms(bytes as u64) + now.since_ms(self.began);
         for (node, status) in &mut self.voters {
             let is_due = match *status {
-                Status::Unasked => *node == me || (self.is_released && (asks_all || old.contains(node))),
+                Status::Unasked => {
+                    *node == me
+                        || (self.is_released && (asks_all || old.clone().any(|list| list.contains(node))))
+                }
                 Status::Asked(retry_at) => now >= retry_at,
                 _ => false,
             };

@@ -15,7 +15,7 @@ use super::waiter::{Evaluated, Waiter};
 use super::{BATCH_MAX, is_queue_full, needed, trace, unavailable};
 use crate::busy::Busy;
 use crate::context::Context;
-use crate::coordinator::{Event, Step};
+use crate::coordinator::{Event, Step, sites};
 use crate::ids::OpId;
 use crate::message::{KeyVote, Question, VoteReply, VoteRequest};
 use crate::pending::{HandoffStep, Pending};
@@ -167,6 +167,7 @@ impl Proposer {
                 }
                 State::Idle | State::Paused(_) => self.begin(cx, view),
                 State::Polling(poll) if poll.is_won(cx) => self.won(cx, view, *poll),
+                State::Polling(_) if sites::unreachable_site(cx, view, &self.row).is_some() => State::Idle,
                 State::Polling(poll) if poll.is_lost() => self.stall(cx, view, &poll, &poll.failure(view)),
                 State::Polling(mut poll) => {
                     poll.ask(cx, view, &mut self.batch);
@@ -193,6 +194,8 @@ impl Proposer {
         self.basis = self.basis_in(view);
         let failure = if view.is_retired(&self.row) {
             Failure::UnknownBucket
+        } else if let Some(failure) = sites::unreachable_site(cx, view, &self.row) {
+            failure
         } else if view.may_propose(&self.row) {
             return State::Polling(self.poll(cx, view, Question::Read));
         } else {

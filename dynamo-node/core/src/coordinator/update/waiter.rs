@@ -239,6 +239,7 @@ impl Waiter {
         }
         let after_us = cx.now.monotonic.0.saturating_sub(self.stopwatch.began.0);
         cx.measure(Measure::Conditional {
+            bucket: row.bucket(),
             decision,
             was_queued: self.was_queued,
             retries: self.retries,

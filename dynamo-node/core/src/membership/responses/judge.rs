@@ -23,6 +23,8 @@ pub(in crate::membership) struct Subject<'a> {
     pub(in crate::membership) node: NodeId,
     /// The zone of a far member. All near ones form one site.
     pub(in crate::membership) site: Option<&'a Name>,
+    /// Whether local quorums leave it out, so that its delays stretch no timeout.
+    pub(in crate::membership) is_remote: bool,
     pub(in crate::membership) round_trip_ms: u64,
     pub(in crate::membership) is_reachable: bool,
 }
@@ -113,7 +115,9 @@ impl Responses {
             // A far link has delays of its own, which say nothing about the node.
             let usual_ms =
                 usual(|group| &group.replies, peak_ms).filter(|_| subject.site.is_none()).unwrap_or(peak_ms);
-            jitter_ms = jitter_ms.max(peak_ms.min(usual_ms));
+            if !subject.is_remote {
+                jitter_ms = jitter_ms.max(peak_ms.min(usual_ms));
+            }
             if subject.site.is_none() {
                 self.usual_near_ms = self.usual_near_ms.max(peak_ms.min(usual_ms));
             }

@@ -117,6 +117,7 @@ impl Fixture {
             replicas: self.replicas,
             reassignments: self.reassignments.iter().collect(),
             partition_load: &self.load,
+            local_quorums: false,
             no_primary_zones: std::collections::BTreeSet::new(),
             lists: self.ring.lists().iter().map(|list| (list.len(), rules)).collect(),
             buckets: &self.buckets,

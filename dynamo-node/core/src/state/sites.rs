@@ -1,0 +1,49 @@
+//! The sites of a cluster with local quorums (rule P20).
+//!
+//! Each zone is a site. A replica list has N owners from every site, grouped in the order of the zones' names. Without
+//! local quorums, the whole cluster is one site.
+
+use shared::id::{Name, NodeId};
+
+use super::ClusterState;
+
+impl ClusterState {
+    /// A member's zone. `None` without local quorums.
+    pub fn site_of(&self, node: NodeId) -> Option<&Name> {
+        self.local_quorums.then(|| self.members.get(&node)).flatten().map(|member| &member.zone)
+    }
+
+    /// Whether there is more than one site.
+    pub fn has_sites(&self) -> bool {
+        self.local_quorums && self.has_several_zones()
+    }
+
+    pub(crate) fn has_several_zones(&self) -> bool {
+        !self.members.values().is_sorted_by(|one, other| one.zone == other.zone)
+    }
+
+    /// Splits a replica list into the owners of each site.
+    pub fn by_site<'a>(&self, list: &'a [NodeId]) -> impl Iterator<Item = &'a [NodeId]> {
+        list.chunk_by(|&one, &other| self.site_of(one) == self.site_of(other))
+    }
+
+    /// The sites of a replica list.
+    pub(crate) fn sites_in(&self, list: &[NodeId]) -> impl Iterator<Item = &Name> {
+        self.by_site(list).filter_map(|owners| self.site_of(*owners.first()?))
+    }
+
+    /// The owners on a list that are in a member's site.
+    pub fn in_site_of<'a>(&self, node: NodeId, list: &'a [NodeId]) -> &'a [NodeId] {
+        let Some(site) = self.site_of(node) else { return list };
+        let is_local =
+            |owners: &&[NodeId]| owners.first().and_then(|&first| self.site_of(first)) == Some(site);
+        self.by_site(list).find(is_local).unwrap_or_default()
+    }
+
+    /// Whether a member's site lacks a partition, or is about to lose one. It then refuses data requests.
+    pub fn is_site_incomplete(&self, node: NodeId) -> bool {
+        let moves = self.transition.iter().flat_map(|transition| transition.moves.values());
+        let mut lists = self.ring.lists().iter().chain(moves.map(|moving| &moving.next));
+        self.has_sites() && lists.any(|list| self.in_site_of(node, list).is_empty())
+    }
+}
