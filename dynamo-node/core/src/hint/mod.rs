@@ -28,6 +28,10 @@ use crate::view::View;
 use discard::Discard;
 use handoff::Handoff;
 
+/// From this many hints, their owner in another site is told to wait for them. A few that are stuck must not stop its
+/// anti-entropy.
+const BACKLOG_MIN: u64 = 8;
+
 /// The hinted handoff state of a node.
 #[derive(Debug, Default)]
 pub(crate) struct Hints {
@@ -58,6 +62,8 @@ pub(crate) struct Hints {
     /// The last finished `hint drop` for each owner.
     finished_drops: BTreeMap<NodeId, Discard>,
     has_counted: bool,
+    /// Until when another site is known to hold a backlog of hints for this node.
+    backlog_until: Instant,
 }
 
 impl Hints {
@@ -228,6 +234,18 @@ impl Hints {
         self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
+    /// Records how many hints a node of another site holds for this one. It reports once per `retry_after_ms`.
+    pub(crate) fn on_remote_count(&mut self, cx: &Context<'_>, count: u64) {
+        if count >= BACKLOG_MIN {
+            self.backlog_until = cx.now.monotonic.plus_ms(3 * cx.config.retry_after_ms);
+        }
+    }
+
+    /// Whether anti-entropy with other sites should wait. It would fill their link with the same records.
+    pub(crate) fn awaits_backlog(&self, now: Instant) -> bool {
+        now < self.backlog_until
+    }
+
     /// Aborts stalled handoffs, refreshes the counts, and starts the handoffs that can proceed.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
@@ -288,6 +306,10 @@ impl Hints {
         self.update_ages(cx.now.monotonic);
         self.count = (!self.is_count_stale).then(|| owners.iter().map(|&(_, count)| count).sum());
         self.is_count_stale = false;
+        let is_behind = |&&(owner, count): &&(NodeId, u64)| {
+            count >= BACKLOG_MIN && view.members.is_remote(owner) && view.members.is_up(owner)
+        };
+        self.asked.extend(owners.iter().filter(is_behind).map(|&(owner, _)| owner));
         let asked: Vec<NodeId> = self.asked.iter().copied().collect();
         for member in asked {
             let count = owners.iter().find(|(owner, _)| *owner == member).map_or(0, |&(_, count)| count);

@@ -188,6 +188,9 @@ impl Node {
             Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
             Body::HintsHeld { count, your_incarnation } => {
                 let version = view.version_of(from);
+                if view.members.is_remote(from) {
+                    self.hints.on_remote_count(&cx, count);
+                }
                 if let Some((boot, incarnation)) = your_incarnation {
                     let is_reused = boot == self.boot && incarnation != self.ids.incarnation();
                     self.check_boot_number(now, if is_reused { boot.next() } else { boot }, effects);
