@@ -5,6 +5,7 @@
 
 pub(crate) mod rebalance;
 mod replication;
+mod sites;
 
 use std::collections::VecDeque;
 
@@ -353,7 +354,7 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
     {
         return [AdminAction::Chore(Chore::FinishUpgrade)].into();
     }
-    if let Some(deeds) = replication::choose_next(world) {
+    if let Some(deeds) = replication::choose_next(world).or_else(|| sites::choose_next(world)) {
         return deeds;
     }
     if world.rng.chance(200) {
@@ -387,7 +388,8 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
             queue.extend([plan, commit]);
         }
         _ => {
-            let changes = changes(world);
+            let changes =
+                if world.setup.has_local_quorums() { sites::changes(world) } else { changes(world) };
             if !changes.is_empty() {
                 queue.push_back(AdminAction::Stage(changes));
             }

@@ -351,8 +351,9 @@ fn key_of(number: u64) -> Key {
     Key::new(format!("command-{number}")).expect("a short key")
 }
 
+/// With local quorums, a member of site 0.
 pub(crate) fn any_member(world: &mut World) -> usize {
-    let members = world.members();
+    let members = world.members_in(0);
     world.rng.pick(&members)
 }
 

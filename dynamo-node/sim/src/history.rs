@@ -51,6 +51,8 @@ pub enum WriteOutcome {
 
 #[derive(Debug, Clone)]
 pub struct WriteEntry {
+    /// Only reads in this site must see it at once.
+    pub site: usize,
     pub at_us: u64,
     /// An index into `History::test_keys`.
     pub test_key: usize,
@@ -82,6 +84,7 @@ pub struct SeenSibling {
 pub struct Read {
     pub at_us: u64,
     pub client: usize,
+    pub site: usize,
     /// An index into `History::test_keys`.
     pub test_key: usize,
     /// The normalised R.

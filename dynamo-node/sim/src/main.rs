@@ -52,6 +52,9 @@ struct Cli {
     /// Impair one node in each seed, and check that 99.9% of requests take at most 300 ms.
     #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events", "races", "overload"])]
     gray: bool,
+    /// Give each seed local quorums, with one to three sites.
+    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "races", "overload", "gray"])]
+    sites: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -117,7 +120,7 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     )?;
     let mut missing = coverage.missing();
     missing.retain(|what| if REQUIRED_IN_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
-    if is_batch && !cli.overload && !cli.gray && cli.mutant.is_none() && !missing.is_empty() {
+    if is_batch && !cli.overload && !cli.gray && !cli.sites && cli.mutant.is_none() && !missing.is_empty() {
         writeln!(out, "never happened in this batch: {}", missing.join(", "))?;
         return Ok(ExitCode::FAILURE);
     }
@@ -127,6 +130,7 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
 fn run_one(cli: &Cli, seed: u64) -> Report {
     let mut options = match cli.mutant {
         Some(mutant) => Options::for_mutant(seed, mutant),
+        None if cli.sites => Options::with_sites(seed),
         None if cli.gray => Options::with_gray_failure(seed),
         None if cli.races => Options::with_races(seed),
         None if cli.overload => Options::with_overload(seed, None),

@@ -4,6 +4,7 @@ mod gray;
 mod overload;
 mod races;
 mod replication;
+mod sites;
 mod zones;
 
 use dynamo_core::ids::ShardCount;

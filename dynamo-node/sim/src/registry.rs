@@ -21,6 +21,7 @@ pub(crate) struct Version {
 #[derive(Debug, Clone)]
 pub(crate) struct Acknowledged {
     pub(crate) row: Row,
+    pub(crate) site: usize,
     /// The dots assigned to its request. Any of them identifies the write.
     pub(crate) dots: Vec<Dot>,
     /// The simulated time of the acknowledgement.

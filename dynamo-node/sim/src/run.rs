@@ -11,6 +11,7 @@ mod listing;
 mod overload;
 mod races;
 mod report;
+mod sites;
 mod typed;
 mod zones;
 
@@ -144,7 +145,7 @@ impl Run {
         }
         self.finish_typed(&Command::Get)?;
         if self.options.is_thorough {
-            if !self.zone_absence()? {
+            if !self.site_isolation()? && !self.zone_absence()? {
                 self.absence()?;
             }
             self.finish_typed(&Command::Put { value: None, ttl_ms: None, read: None })?;
@@ -158,6 +159,10 @@ impl Run {
         self.update_all(None, &[])?;
         self.commands.read_all(&mut self.world);
         self.check_final_reads()?;
+        if self.options.setup.has_local_quorums() {
+            // The last writes have yet to reach the disks of the other sites.
+            self.converge()?;
+        }
         self.world.collect_counters();
         self.check_histories();
         Ok(())

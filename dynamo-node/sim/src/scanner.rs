@@ -12,6 +12,7 @@ use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::scan::{RecordPage, RecordScan, Scan, ScanPage};
 
 use crate::clock::EPOCH_MS;
+use crate::commands::any_member;
 use crate::event::Alarm;
 use crate::history::{ClientEvent, History, Listing};
 use crate::setup::{LWW, SIBLINGS};
@@ -62,7 +63,11 @@ impl Scanner {
         let wants_records = !world.setup.predates_consensus() && id.0.is_multiple_of(2);
         let verb = if wants_records { Verb::Records(with_records(&scan)) } else { Verb::Scan(scan) };
         let request = Request::new(id, EPOCH_MS + world.now_us / 1_000, TIMEOUT_MS, verb);
-        let machine = world.rng.index(world.machines.len());
+        let machine = if world.setup.has_local_quorums() {
+            any_member(world)
+        } else {
+            world.rng.index(world.machines.len())
+        };
         self.call = Some(world.ask(machine, |call| Input::Client(call, request)));
         self.wake_in(world, u64::from(TIMEOUT_MS) + 10);
     }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use dynamo_core::config::Config;
 use dynamo_core::durable::NodeIdentity;
-use dynamo_core::ring::placement::{Candidate, place};
+use dynamo_core::ring::placement::Candidate;
+use dynamo_core::ring::sites::Sites;
 use dynamo_core::state::{ClusterMetadata, ClusterState, InitialState, Member, Status};
 use dynamo_core::version::context::Secret;
 use shared::id::{BucketId, ClusterId};
@@ -58,6 +59,8 @@ pub struct Setup {
     pub handle_us: u64,
     /// The number of zones. 0 puts each machine in its own.
     pub zones: usize,
+    /// Each machine's site. Empty without local quorums.
+    pub sites: Vec<usize>,
     /// The links between the zones. `None` if all machines are on one LAN.
     pub wan: Option<Wan>,
     /// The latency multiplier of all disks.
@@ -92,6 +95,7 @@ impl Setup {
             record_us: 0,
             handle_us: 0,
             zones: 0,
+            sites: Vec::new(),
             wan: None,
             disk_slowness: 1,
             config: fast_config(),
@@ -169,7 +173,35 @@ impl Setup {
 
     /// The zone that the machine at a position is physically in, counted from zero.
     pub fn zone_of(&self, position: usize) -> usize {
-        position.checked_rem(self.zones).unwrap_or(position)
+        self.sites.get(position).copied().or(position.checked_rem(self.zones)).unwrap_or(position)
+    }
+
+    /// Gives it local quorums, with this many members and spares in each site. Members come first, site by site.
+    #[must_use]
+    pub fn in_sites(self, members: &[usize], spares: &[usize]) -> Self {
+        let counts = members.iter().enumerate().chain(spares.iter().enumerate());
+        Self {
+            nodes: members.iter().sum(),
+            spares: spares.iter().sum(),
+            zones: members.len().max(spares.len()),
+            sites: counts.flat_map(|(site, &count)| std::iter::repeat_n(site, count)).collect(),
+            protocol: Protocol::NEWEST,
+            ..self
+        }
+    }
+
+    pub(crate) fn has_local_quorums(&self) -> bool {
+        !self.sites.is_empty()
+    }
+
+    /// A machine's site. Without local quorums, all are in site 0.
+    pub(crate) fn site_of(&self, position: usize) -> usize {
+        self.sites.get(position).copied().unwrap_or(0)
+    }
+
+    /// The site whose nodes a client uses.
+    pub(crate) fn site_of_client(&self, client: usize) -> usize {
+        if self.has_local_quorums() { client % self.zones } else { 0 }
     }
 
     /// The machines in a zone.
@@ -191,8 +223,11 @@ impl Setup {
     ) -> ClusterMetadata {
         let candidate = |me: &NodeIdentity| Candidate { node: me.node, zone: me.zone.clone(), weight: 1 };
         let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
+        let local_quorums = self.has_local_quorums();
         let partitions = Partitions::new(self.partitions).expect("a power of two, and enough of them");
-        let ring = place(&candidates, partitions, self.quorum.n()).expect("at least N nodes");
+        let ring = Sites::of(candidates, local_quorums)
+            .place(partitions, self.quorum.n())
+            .expect("at least N nodes");
         let lww = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain(name("lww")) };
         // Blind writes would exceed the default sibling limit, which is not under test here.
         let siblings = Bucket { siblings_max: Some(u32::MAX), ..Bucket::plain(name("default")) };
@@ -223,7 +258,7 @@ impl Setup {
             value_bytes_max: 1 << 20,
             buckets: buckets.into_iter().collect(),
         };
-        let mut state = ClusterState { protocol: self.protocol, ..state.into() };
+        let mut state = ClusterState { protocol: self.protocol, local_quorums, ..state.into() };
         if has_linearizable && let Some(mut bucket) = state.bucket_config(LINEARIZABLE) {
             bucket.linearizable = true;
             state.set_bucket(LINEARIZABLE, bucket);

@@ -168,6 +168,7 @@ impl Workload {
             ClientAction::Read { is_final } => {
                 let owners_only = job.strict == Some(true) || world.machines.len() == 3;
                 let read = self.history.begin_read(Read {
+                    site: world.setup.site_of_client(client),
                     at_us: world.now_us,
                     client,
                     test_key: job.test_key,
@@ -184,6 +185,7 @@ impl Workload {
                 // Clocks show whole milliseconds.
                 let expires_us = ttl_ms.map(|ttl_ms| (world.now_us / 1_000 + ttl_ms) * 1_000);
                 let write = self.history.begin_write(WriteEntry {
+                    site: world.setup.site_of_client(client),
                     at_us: world.now_us,
                     test_key: job.test_key,
                     request: id,
@@ -254,12 +256,14 @@ impl Workload {
     fn attempt(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
-        let zone = world.setup.zone_of(client);
+        let setup = &world.setup;
+        let zone =
+            if setup.has_local_quorums() { setup.site_of_client(client) } else { setup.zone_of(client) };
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
         let nearest = if prefers_zone { world.nearest(zone, operation.asked.token) } else { None };
-        operation.at = nearest.unwrap_or_else(|| pick_machine(world, operation.at));
+        operation.at = nearest.unwrap_or_else(|| pick_machine(world, zone, operation.at));
         while operation.call != CallId(0) && self.unreachable.contains(&operation.at) {
-            operation.at = pick_machine(world, operation.at);
+            operation.at = pick_machine(world, zone, operation.at);
         }
         let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
         let mut request = operation.request.clone();
@@ -375,7 +379,7 @@ impl Workload {
                 {
                     let row = Row::new(test_key.bucket, test_key.key.clone());
                     let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
-                    world.acknowledged(row, dots, owners);
+                    world.acknowledged(operation.at, row, dots, owners);
                 }
                 self.history.end_write(world.now_us, write, asked.outcome(world, &written));
                 if let Some(context) = written.context.filter(|_| self.profile.chains) {
@@ -455,7 +459,11 @@ impl Workload {
 /// Picks a machine other than `last` if possible. It may be down.
 ///
 /// In runs with ring changes, it is usually a current member.
-fn pick_machine(world: &mut World, last: usize) -> usize {
+fn pick_machine(world: &mut World, zone: usize, last: usize) -> usize {
+    if world.setup.has_local_quorums() {
+        let others: Vec<usize> = world.members_in(zone).into_iter().filter(|&at| at != last).collect();
+        return world.rng.pick(&if others.is_empty() { world.setup.machines_in(zone) } else { others });
+    }
     if world.setup.spares > 0 && world.rng.chance(900) {
         let members = world.members();
         let others: Vec<usize> =

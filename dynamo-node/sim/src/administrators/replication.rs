@@ -97,13 +97,22 @@ pub(super) fn choose_next(world: &mut World) -> Option<VecDeque<AdminAction>> {
         return Some(commit.into());
     }
     let stage = stage(world).filter(|_| world.rng.chance(700))?;
+    Some(interrupted(world, stage, commit))
+}
+
+/// The steps of an operation that may be cancelled at some point.
+pub(super) fn interrupted(
+    world: &mut World,
+    stage: AdminAction,
+    commit: [AdminAction; 2],
+) -> VecDeque<AdminAction> {
     let points =
         [Point::Phase(Phase::Joint), Point::Phase(Phase::Handover), Point::Settled, Point::FormerOwnerDown];
     let point = points.get(world.rng.index(2 * points.len())).copied();
     // A few partitions at a time leave some in every phase.
     let limit =
         point.filter(|_| world.rng.chance(500)).map(|_| AdminAction::Limit(0, world.rng.pick(&[2, 4])));
-    Some(limit.into_iter().chain([stage]).chain(commit).chain(point.map(AdminAction::Interrupt)).collect())
+    limit.into_iter().chain([stage]).chain(commit).chain(point.map(AdminAction::Interrupt)).collect()
 }
 
 /// Stages a different N with the joins that it needs, and sometimes other membership changes.

@@ -36,9 +36,9 @@ pub(super) struct Checker<'a> {
     pasts: CausalPasts,
     gone: Removals,
     sessions: Sessions,
-    /// Acknowledged writes, by key index and number of acknowledging owners. The count is one higher for
+    /// Acknowledged writes, by site, key index and number of acknowledging owners. The count is one higher for
     /// writes that predate a restored backup.
-    acknowledged: BTreeMap<(usize, u8), Acknowledged>,
+    acknowledged: BTreeMap<(usize, usize, u8), Acknowledged>,
     /// Acknowledged writes that must survive the run's disk losses, by key index.
     durable_writes: BTreeMap<usize, Acknowledged>,
     /// The writes that each read in flight must see.
@@ -120,7 +120,7 @@ impl<'a> Checker<'a> {
             // A restore loses no write that predates the backup, so such a write needs no extra owner.
             let spared = if at_us < backup_us { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);
-            add(self.acknowledged.entry((write_entry.test_key, worth)).or_default());
+            add(self.acknowledged.entry((write_entry.site, write_entry.test_key, worth)).or_default());
         }
         if owners > wiped || replicas > disks_wiped {
             add(self.durable_writes.entry(write_entry.test_key).or_default());
@@ -131,20 +131,20 @@ impl<'a> Checker<'a> {
     /// them.
     fn required(&self, read: &Read) -> Acknowledged {
         if read.owners_only {
-            self.required_by_quorum(read.test_key, read.r)
+            self.required_by_quorum(read.site, read.test_key, read.r)
         } else {
             Acknowledged::default()
         }
     }
 
-    fn required_by_quorum(&self, test_key: usize, r: u8) -> Acknowledged {
+    fn required_by_quorum(&self, site: usize, test_key: usize, r: u8) -> Acknowledged {
         let mut required = Acknowledged::default();
         let RunConditions { n, quorum_min, restored, .. } = self.conditions;
         if r < quorum_min {
             return required;
         }
         for owners in (n + 1 + restored).saturating_sub(r).max(quorum_min)..=n {
-            if let Some(acknowledged) = self.acknowledged.get(&(test_key, owners)) {
+            if let Some(acknowledged) = self.acknowledged.get(&(site, test_key, owners)) {
                 required.union_with(acknowledged);
             }
         }

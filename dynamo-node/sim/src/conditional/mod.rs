@@ -121,7 +121,10 @@ impl Clients {
 
     fn client(&mut self, world: &mut World, key: usize, form: Form, action: Action) -> Option<Client> {
         let history = self.keys.get_mut(key)?;
-        let (entry, machine) = (history.entries.len(), any_member(world));
+        // Consensus holds across sites.
+        let is_local = form == Form::Plain && history.bucket != BucketKind::Linearizable;
+        let members = if is_local { world.members_in(0) } else { world.members() };
+        let (entry, machine) = (history.entries.len(), world.rng.pick(&members));
         let verb = history.begin(world, history.bucket_id(world)?, form, action);
         let mut request =
             Request::new(RequestId(world.rng.draw_u128()), skewed_time(world, machine), 0, verb);

@@ -169,7 +169,7 @@ impl Clients {
             Some(_) => choice::command(entries, *shape, self.has_true_time, &mut world.rng),
             None => Command::Get,
         };
-        let mut machines = world.members();
+        let mut machines = world.members_in(0);
         machines.retain(|&at| Some(at) != self.closed && serves(world, at));
         let machine = world.rng.pick(&machines);
         // The model must know when a TTL starts.

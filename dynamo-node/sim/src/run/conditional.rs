@@ -154,7 +154,7 @@ impl Run {
 
     fn is_updated(&mut self, key: usize, action: Option<Action>, away: &[usize]) -> Result<bool, Violation> {
         let members: Vec<usize> =
-            self.world.members().into_iter().filter(|member| !away.contains(member)).collect();
+            self.world.members_in(0).into_iter().filter(|member| !away.contains(member)).collect();
         for _ in 0..PROBES_MAX {
             self.await_clients()?;
             let member = self.world.rng.pick(&members);

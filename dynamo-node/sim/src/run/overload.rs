@@ -34,6 +34,9 @@ const OVERLOAD_US: Range<u64> = 8 * SECOND_US..20 * SECOND_US;
 const RECOVERY_US: u64 = 10 * SECOND_US;
 const DETECTION_US: u64 = 5 * SECOND_US;
 
+/// What a request may take within a site, whatever the link to other sites does.
+const LOCAL_US: u64 = 30_000;
+
 const VALUE_BYTES: usize = 10_000;
 
 /// What a link between zones carries of such values.
@@ -159,6 +162,9 @@ impl Run {
         self.world.coverage.count("recovered from a burst");
         let is_refused = |sent: &Sent| matches!(sent.result, Some((..SECOND_US, Some(Failure::Busy { .. }))));
         let is_wrong = |sent: &&Sent| match sent.kind {
+            Kind::Put | Kind::SmallGet if self.options.setup.has_local_quorums() => {
+                !is_served(sent, LOCAL_US)
+            }
             Kind::Put => !is_served(sent, 3 * SECOND_US) && !is_refused(sent),
             Kind::SmallGet => !is_served(sent, 3 * round_trip_us + 20_000),
             Kind::Lock => !is_served(sent, normal_us),

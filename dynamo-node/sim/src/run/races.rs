@@ -78,7 +78,7 @@ impl Run {
                 self.change_ring(&PlanQuery::new(vec![join], None))?;
                 "raced through a join"
             }
-            (Maintenance::Decommission, _) if state.members.len() > usize::from(state.quorum.n()) => {
+            (Maintenance::Decommission, _) if world.members_in(0).len() > usize::from(state.quorum.n()) => {
                 let leave = Change::Leave { node: world.machine(target).me.name.clone() };
                 self.change_ring(&PlanQuery::new(vec![leave], None))?;
                 "raced through a decommission"

@@ -44,6 +44,13 @@ impl fmt::Display for Report {
         }
         let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
         let rough = if options.is_rough { " --rough" } else { "" };
+        if options.setup.has_local_quorums() {
+            return write!(
+                f,
+                "\n{options:#?}\nreplay: dynamo-sim --seed {} --sites{rough} --trace",
+                options.seed
+            );
+        }
         let focus = if options.is_focused { " --conditional" } else { "" };
         let typed = if options.is_focused_on_types { " --typed" } else { "" };
         let races = if options.races.is_some() { " --races" } else { "" };

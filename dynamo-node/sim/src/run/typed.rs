@@ -57,7 +57,7 @@ impl Run {
             return Ok(());
         }
         let members: Vec<usize> =
-            self.world.members().into_iter().filter(|member| !away.contains(member)).collect();
+            self.world.members_in(0).into_iter().filter(|member| !away.contains(member)).collect();
         for _ in 0..PROBES_MAX {
             let member = self.world.rng.pick(&members);
             let key = self.typed.probe(&mut self.world, member, PROBE_TIMEOUT_US);

@@ -57,7 +57,7 @@ impl Run {
     /// Cuts a zone off: the others must serve every kind of request. Returns whether the layout allowed it.
     pub(super) fn zone_absence(&mut self) -> Result<bool, Violation> {
         let world = &mut self.world;
-        if world.setup.wan.is_none() || world.rng.chance(400) {
+        if world.setup.wan.is_none() || world.setup.has_local_quorums() || world.rng.chance(400) {
             return Ok(false);
         }
         // The client that checks is in the first zone.

@@ -78,7 +78,12 @@ impl Cluster {
                 {
                     acknowledged += 1;
                     let dots = self.world.observer.dots.get(&id).cloned().unwrap_or_default();
-                    self.world.acknowledged(row, dots, written.replicas.saturating_sub(written.fallbacks));
+                    self.world.acknowledged(
+                        number - 1,
+                        row,
+                        dots,
+                        written.replicas.saturating_sub(written.fallbacks),
+                    );
                 }
             }
         }

@@ -67,14 +67,21 @@ impl World {
                 .iter()
                 .filter(|(_, held)| self.holds_all_of(position, partition, held));
             let sources: Vec<NodeId> = held.map(|(other, _)| self.machine(*other).me.node).collect();
-            let owners = |nodes| Owners { nodes, w: quorum_of(state, nodes).w().into() };
+            let lists = [
+                machine.ring_at_start.as_ref().unwrap_or(&state.ring).owners(partition),
+                state.ring.owners(partition),
+                state.placed(partition).readers(),
+            ]
+            .map(|list| self.responsible_for(self.setup.site_of(position), list).concat());
+            let [at_start, in_ring, readers] =
+                lists.each_ref().map(|nodes| Owners { nodes, w: quorum_of(state, nodes).w().into() });
             let claim = Claim {
                 node: machine.me.node,
                 lost_data: machine.lacks_data,
                 sources: &sources,
-                at_start: owners(machine.ring_at_start.as_ref().unwrap_or(&state.ring).owners(partition)),
-                in_ring: owners(state.ring.owners(partition)),
-                readers: owners(state.placed(partition).readers()),
+                at_start,
+                in_ring,
+                readers,
             };
             !claim.is_true()
         });

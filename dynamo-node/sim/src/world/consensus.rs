@@ -112,16 +112,18 @@ impl World {
         self.count_decision(row);
     }
 
-    /// Where N changes, acceptors must be a majority of each of the key's lists in some version.
+    /// Where N or the sites change, acceptors must be a majority of each of the key's lists in some version.
     fn is_majority(&self, row: &Row, acceptors: &BTreeSet<usize>) -> bool {
-        if !self.setup.changes_replicas() {
+        if !self.setup.changes_replicas() && !self.setup.has_local_quorums() {
             return acceptors.len() > usize::from(self.setup.quorum.n() / 2);
         }
         let has_accepted =
             |node: &&NodeId| self.position_of(**node).is_some_and(|at| acceptors.contains(&at));
         self.registry.states.iter().rev().any(|metadata| {
-            let mut lists = metadata.state.placed(metadata.state.partitions.of(row.token())).lists();
-            lists.all(|list| list.iter().filter(has_accepted).count() > list.len() / 2)
+            let lists = metadata.state.placed(metadata.state.partitions.of(row.token())).lists();
+            lists
+                .flat_map(|list| self.by_site(list))
+                .all(|list| list.iter().filter(has_accepted).count() > list.len() / 2)
         })
     }
 

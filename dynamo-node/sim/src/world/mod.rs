@@ -19,6 +19,7 @@ mod lifecycle;
 mod quorums;
 mod replication;
 mod ring_checks;
+mod sites;
 mod status_checks;
 mod storage;
 mod streams;
@@ -162,8 +163,8 @@ impl World {
         let mut machines = Vec::new();
         for position in 0..setup.nodes + setup.spares {
             let mut me = identity_at(position, cluster, NodeId(rng.draw()));
-            if let Some(zone) = position.checked_rem(setup.zones) {
-                me.zone = name(&format!("z{}", zone + 1));
+            if setup.zones > 0 {
+                me.zone = name(&format!("z{}", setup.zone_of(position) + 1));
             }
             let clock = Clock {
                 monotonic_offset_us: rng.below(1 << 40),

@@ -34,6 +34,9 @@ impl Access {
 
 /// The N, R and W of a replica list.
 pub(crate) fn quorum_of(state: &ClusterState, list: &[NodeId]) -> Quorum {
+    if state.local_quorums {
+        return state.quorum;
+    }
     let n = u8::try_from(list.len()).unwrap_or(u8::MAX);
     state.quorum.resized(n).unwrap_or(state.quorum)
 }

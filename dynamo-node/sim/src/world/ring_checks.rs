@@ -45,9 +45,9 @@ impl World {
     }
 
     /// Checks and records a synced write that this normalised number of owners has acknowledged.
-    pub(crate) fn acknowledged(&mut self, row: Row, dots: Vec<Dot>, owners: u8) {
+    pub(crate) fn acknowledged(&mut self, at: usize, row: Row, dots: Vec<Dot>, owners: u8) {
         if owners >= self.scale().w() {
-            let write = Acknowledged { row, dots, at_us: self.now_us };
+            let write = Acknowledged { row, site: self.setup.site_of(at), dots, at_us: self.now_us };
             if let Some(message) = self.missed_by_read_quorum(&write) {
                 self.report_violation(Check::NewOwnersWhole, message);
             }
@@ -77,7 +77,9 @@ impl World {
     /// Whether some R of these owners all lack the write.
     fn is_missed_by(&self, state: &ClusterState, owners: &[NodeId], write: &Acknowledged) -> bool {
         let has_it = |node: &&NodeId| self.position_of(**node).is_some_and(|at| self.has(at, write));
-        owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r()) <= owners.len()
+        self.responsible_for(write.site, owners).iter().any(|owners| {
+            owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r()) <= owners.len()
+        })
     }
 
     pub(super) fn report_violation(&mut self, check: Check, message: String) {
@@ -159,7 +161,7 @@ impl World {
         if let Some(operation) = operation {
             self.registry.begun.entry(operation).or_insert(self.now_us);
         }
-        if self.setup.changes_replicas() {
+        if self.setup.changes_replicas() || self.setup.has_local_quorums() {
             self.registry.states.push(Arc::clone(metadata));
         }
         self.check_replica_lists(state);
@@ -207,7 +209,12 @@ impl World {
         let is_wrong = |list: &[NodeId]| {
             let distinct: BTreeSet<&NodeId> = list.iter().collect();
             let are_members = list.iter().all(|node| state.members.contains_key(node));
-            distinct.len() != list.len() || !is_whole(list.len()) || !are_members
+            let sites = self.by_site(list);
+            distinct.len() != list.len()
+                || !sites.iter().all(|site| is_whole(site.len()))
+                || sites.concat() != list
+                || sites.is_empty()
+                || !are_members
         };
         let wrong = state.partitions.iter().find(|&partition| state.placed(partition).lists().any(is_wrong));
         if let Some(partition) = wrong {
@@ -270,6 +277,14 @@ impl World {
                 "change after a rebalance done"
             });
         }
+        if state.local_quorums {
+            let change = state.history.iter().find(|change| change.operation == Some(ended.id));
+            if let Some((partition, before)) = change.and_then(|change| change.before.first()) {
+                let after = state.ring.owners(*partition);
+                self.coverage.add("site added", (after.len() > before.len()).into());
+                self.coverage.add("site removed", (after.len() < before.len()).into());
+            }
+        }
         for change in &ended.changes {
             self.coverage.count(match change {
                 Change::Join { .. } => "join done",
@@ -294,6 +309,8 @@ impl World {
                 marked_down_us < before_us && self.registry.down_pairs.iter().all(|(_, down)| down != node)
             };
             let stayed = |node: &NodeId| before.len() == owners.len() && before.contains(node);
+            // An old copy need not have the writes of other sites.
+            let is_compared = is_compared && !state.has_sites();
             let concerned =
                 owners.iter().copied().filter(|node| !stayed(node) || (is_compared && was_there(node)));
             let concerned: Vec<NodeId> = concerned.collect();

@@ -213,6 +213,8 @@ impl World {
             let keepers = stand_in.flat_map(|&owner| self.other_hint_holders(at, owner, row, &record));
             list.iter().filter_map(has).chain(keepers).collect::<BTreeSet<usize>>().len() >= w
         };
+        let enough =
+            |list| self.responsible_for(self.setup.site_of(at), list).iter().all(|owners| enough(owners));
         // Writes that the old owners accepted before they learned of a move are transferred after the fence.
         let fills = placed.phase == Phase::Joint && enough(placed.current);
         if state.ring_version > 1 && (fills || placed.lists().all(enough)) {

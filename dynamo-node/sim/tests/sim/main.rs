@@ -10,5 +10,6 @@ mod regressions;
 mod replication;
 mod ring;
 mod seeds;
+mod sites;
 mod stories;
 mod typed;

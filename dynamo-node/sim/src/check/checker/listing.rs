@@ -8,7 +8,7 @@ impl Checker<'_> {
     pub(super) fn listing_began(&mut self, number: usize) {
         let Some(listing) = self.history.listings.get(number) else { return };
         self.required_by_listing = (0..self.history.test_keys.len())
-            .map(|test_key| self.required_by_quorum(test_key, listing.r))
+            .map(|test_key| self.required_by_quorum(0, test_key, listing.r))
             .collect();
     }
 

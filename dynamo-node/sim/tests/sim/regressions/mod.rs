@@ -21,7 +21,11 @@ const KEY: &str = "cart";
 const JOINER: usize = 4;
 
 /// The results of a script without and with a flaw.
-fn sound_and_flawed<T>(setup: Setup, enable: fn(&mut Flaws), script: impl Fn(&mut Cluster) -> T) -> [T; 2] {
+pub(crate) fn sound_and_flawed<T>(
+    setup: Setup,
+    enable: fn(&mut Flaws),
+    script: impl Fn(&mut Cluster) -> T,
+) -> [T; 2] {
     let mut flawed = setup.clone();
     enable(&mut flawed.config.flaws);
     [setup, flawed].map(|setup| script(&mut Cluster::with_setup(setup)))
@@ -40,7 +44,7 @@ fn owners(t: &Cluster) -> [usize; 3] {
     t.owners(KEY).try_into().unwrap()
 }
 
-fn is_replication(body: &Body) -> bool {
+pub(crate) fn is_replication(body: &Body) -> bool {
     matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::AntiEntropy(_))
 }
 
