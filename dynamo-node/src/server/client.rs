@@ -1,6 +1,7 @@
 //! The client plane: get, put, delete, keys, map.
 //!
-//! Only a reader's permission and the size of a batch are checked here: other limits, quorums and contexts are the core's.
+//! Only a reader's permission, the client's protocol and the size of a batch are checked here.
+//! Other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
@@ -79,8 +80,19 @@ fn decode(
         verb if is_reader && !only_reads(verb) => Err(Failure::NotAuthorised {
             reason: "the certificate's role is reader, which may not write".to_owned(),
         }),
+        verb if may_change_site(server, protocol) && !matches!(verb, Verb::Map { .. }) => Err(Failure::Refused {
+            reason: "this cluster has several sites with local quorums, and the client is too old to stay in one; \
+                     nothing was read or written: upgrade the client to release 0.5"
+                .to_owned(),
+        }),
         _ => Ok(request),
     }
+}
+
+/// An older client would spread its requests over the sites, and miss its own writes (rule P20).
+fn may_change_site(server: &ServerContext, protocol: Protocol) -> bool {
+    !protocol.supports(Feature::LocalQuorums)
+        && server.metadata.borrow().as_ref().is_some_and(|metadata| metadata.state.has_sites())
 }
 
 fn only_reads(verb: &Verb) -> bool {
