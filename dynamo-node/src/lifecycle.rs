@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::state::{ClusterState, Status};
+use dynamo_core::state::{ClusterState, Member, Status};
 use shared::id::NodeId;
 use shared::wire::node::NodeReport;
 use tokio::sync::watch;
@@ -27,6 +27,8 @@ pub(crate) enum Unready {
     Left,
     #[error("its data files are missing, so its cluster metadata is outdated")]
     Outdated,
+    #[error("its site is being added or removed")]
+    SiteIncomplete,
     #[error("draining")]
     Draining,
     #[error("cannot reach a quorum for {without} of {total} partitions")]
@@ -47,12 +49,12 @@ pub(crate) struct Standing {
     pub(crate) is_relieved: bool,
 }
 
-/// The members that a node reaches, including itself.
+/// The members that a node reaches, including itself. With local quorums, only its own site counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reach {
     Majority,
     Only(usize),
-    /// It has not joined, or has left.
+    /// It has not joined, or has left, or its whole site is doing so.
     NotMember,
 }
 
@@ -74,6 +76,8 @@ struct State {
     is_leaving: bool,
     /// Peers that the failure detector reports as down. A mere suspicion would make readiness flap.
     down: BTreeSet<NodeId>,
+    /// How many of them are in this node's site.
+    down_in_site: usize,
     /// A membership or quorum problem, if any.
     cluster: Option<Unready>,
     /// A problem with the local replica, if any.
@@ -88,6 +92,7 @@ impl Lifecycle {
             is_draining: false,
             is_leaving: false,
             down: BTreeSet::new(),
+            down_in_site: 0,
             cluster: Some(Unready::Waiting),
             replica: Some(Unready::Starting),
         };
@@ -157,7 +162,7 @@ impl Lifecycle {
     pub(crate) fn cut_off_from(&self) -> Option<usize> {
         let is_minority = matches!(self.standing().reach, Reach::Only(_));
         let state = self.state();
-        (is_minority || matches!(state.cluster, Some(Unready::NoQuorum { .. }))).then_some(state.down.len())
+        (is_minority || matches!(state.cluster, Some(Unready::NoQuorum { .. }))).then_some(state.down_in_site)
     }
 
     pub(crate) fn set_relieved(&self, is_relieved: bool) {
@@ -200,29 +205,34 @@ impl Lifecycle {
     pub(crate) fn set_cluster(&self, node: NodeId, cluster: Option<&ClusterState>, has_left: bool) {
         let mut state = self.state();
         state.down.retain(|peer| cluster.is_some_and(|cluster| cluster.members.contains_key(peer)));
+        let site = || cluster.into_iter().flat_map(|cluster| site_members(cluster, node));
+        let down = site().filter(|(member, _)| state.down.contains(member)).count();
+        let reached = site().count() - down;
+        state.down_in_site = down;
         state.cluster = match cluster {
             _ if has_left => Some(Unready::Left),
             None => Some(Unready::Waiting),
-            Some(_) if state.down.is_empty() => None,
+            Some(cluster) if cluster.is_site_incomplete(node) => Some(Unready::SiteIncomplete),
+            Some(_) if down == 0 => None,
             Some(cluster) => {
                 let needed = |owners: &[NodeId]| {
                     let quorum = cluster.quorum_of(owners);
                     let (r, w) = (usize::from(quorum.r()), usize::from(quorum.w()));
                     // Any member can take a sloppy write, so W limits the owners only if too few members are left.
-                    let has_fallbacks = !cluster.strict && cluster.members.len() - state.down.len() >= w;
+                    let has_fallbacks = !cluster.strict && reached >= w;
                     if has_fallbacks { r } else { r.max(w) }
                 };
                 let lists = cluster.partitions.iter().map(|partition| cluster.placed(partition).readers());
-                missing_quorum(lists, &state.down, needed)
+                missing_quorum(lists.map(|list| cluster.in_site_of(node, list)), &state.down, needed)
             }
         };
         let members = cluster.filter(|_| !has_left).map(|cluster| &cluster.members);
         state.is_leaving =
             members.and_then(|members| members.get(&node)).is_some_and(|own| own.status == Status::Leaving);
-        let reach = match members {
-            None => Reach::NotMember,
-            Some(members) if state.down.len() * 2 < members.len() => Reach::Majority,
-            Some(members) => Reach::Only(members.len() - state.down.len()),
+        let reach = match state.cluster {
+            Some(Unready::Waiting | Unready::Left | Unready::SiteIncomplete) => Reach::NotMember,
+            _ if down < reached => Reach::Majority,
+            _ => Reach::Only(reached),
         };
         self.standing.send_if_modified(|standing| replace(&mut standing.reach, reach) != reach);
     }
@@ -237,6 +247,12 @@ impl Lifecycle {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The members of a node's site, including itself. Without local quorums, that is all members.
+pub(crate) fn site_members(cluster: &ClusterState, node: NodeId) -> impl Iterator<Item = (&NodeId, &Member)> {
+    let site = cluster.site_of(node);
+    cluster.members.iter().filter(move |(_, member)| site.is_none_or(|site| member.zone == *site))
 }
 
 /// Fails only if most partitions lack a quorum. A few unavailable partitions are unavailable through every node, and taking all nodes out

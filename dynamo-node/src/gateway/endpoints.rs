@@ -13,6 +13,7 @@ use shared::wire::status::Liveness;
 use tokio::sync::Mutex;
 
 use crate::context::ServerContext;
+use crate::lifecycle::site_members;
 
 /// Below the second after which clients commonly give up on a Sentinel.
 const PEER_TIMEOUT: Duration = Duration::from_millis(400);
@@ -41,7 +42,7 @@ impl Endpoints {
         endpoint(server.node, address, &server.configuration.borrow(), is_ready)
     }
 
-    /// The other members that have a Redis port. One that does not respond keeps its last address, and is not ready.
+    /// The peers in this site that have a Redis port. One that does not respond keeps its last address, and is not ready.
     pub(super) async fn peers(&self, server: &ServerContext) -> Vec<Endpoint> {
         let (asked, known) = &mut *self.0.lock().await;
         if asked.is_none_or(|asked| asked.elapsed() >= MAX_AGE)
@@ -67,7 +68,7 @@ impl Endpoints {
                     None => known.get(&node).map(|last| Endpoint { is_ready: false, ..last.clone() }),
                 }
             };
-            let others = metadata.state.members.iter().filter(|(node, _)| **node != server.node);
+            let others = site_members(&metadata.state, server.node).filter(|(node, _)| **node != server.node);
             let found = join_all(others.map(|(&node, member)| ask(node, member))).await;
             (*asked, *known) =
                 (Some(Instant::now()), found.into_iter().flatten().map(|peer| (peer.node, peer)).collect());
@@ -77,9 +78,11 @@ impl Endpoints {
 }
 
 fn is_ready(server: &ServerContext, status: &NodeReport) -> bool {
-    let down = status.peers.iter().filter(|peer| peer.liveness == Liveness::Down).count();
+    let peers = || status.peers.iter().filter(|peer| peer.remote_site.is_none());
+    let down = peers().filter(|peer| peer.liveness == Liveness::Down).count();
     // Nodes that have lost the same peers must not send their clients to each other.
-    down * 2 <= status.peers.len()
+    down * 2 <= peers().count()
+        && !status.is_site_incomplete
         && server.lifecycle.cut_off_from().is_none_or(|own| down < own)
         && status.drain.is_none()
         && status.store.refuses_writes.is_none()

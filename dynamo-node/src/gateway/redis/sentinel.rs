@@ -7,6 +7,7 @@ use super::database::Database;
 use super::decoder::Request;
 use super::failover::best_node;
 use crate::gateway::endpoints::Endpoint;
+use crate::lifecycle::site_members;
 
 pub(super) async fn sentinel(database: &Database, args: &[Bytes]) -> Outcome {
     let backend = &database.backend;
@@ -56,7 +57,9 @@ pub(super) fn excuse_subscription(request: &mut Request) {
 }
 
 async fn describe_master(database: &Database, cluster: &str) -> Outcome {
-    let others = database.backend.metadata()?.state.members.len().saturating_sub(1).to_string();
+    let backend = &database.backend;
+    let others =
+        site_members(&backend.metadata()?.state, backend.server.node).count().saturating_sub(1).to_string();
     let more =
         [("role-reported", "master"), ("num-slaves", "0"), ("num-other-sentinels", &others), ("quorum", "1")];
     Ok(describe(cluster, &master(database).await?, "master", &more))

@@ -65,7 +65,11 @@ impl Sources {
             |&node: &NodeId| (qualities.get(&node).copied().unwrap_or_default(), node != self.me, node);
         let mut shares = BTreeMap::<_, Vec<_>>::new();
         for partition in state.partitions.iter() {
-            let best = state.placed(partition).readers().iter().map(rank).min();
+            // Another site may lag, so it counts only for the partitions that this one lacks.
+            let all = state.placed(partition).readers();
+            let local = state.in_site_of(self.me, all);
+            let owners = if local.is_empty() { all } else { local };
+            let best = owners.iter().map(rank).min();
             if let Some((Quality::Exact | Quality::Estimate, _, node)) = best {
                 shares.entry(node).or_default().push(partition);
             }
