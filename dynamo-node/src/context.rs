@@ -46,7 +46,7 @@ pub(crate) struct ServerContext {
     pub(crate) metadata: watch::Sender<Option<Arc<ClusterMetadata>>>,
     /// Cluster time minus this machine's wall clock, in milliseconds.
     pub(crate) clock_correction_ms: AtomicI64,
-    /// The round-trip time to the farthest member; zero on a LAN.
+    /// The round-trip time to the farthest member; zero if quorums stay on a LAN.
     pub(crate) farthest_rtt_ms: AtomicU64,
     /// Requests that were refused before the core saw them.
     pub(crate) refused_requests: AtomicU64,

@@ -156,7 +156,7 @@ impl Backend {
         &self.server.clients
     }
 
-    /// Whether some member is at another site.
+    /// Whether a quorum may need a distant member.
     pub(super) fn has_far_members(&self) -> bool {
         self.server.farthest_rtt_ms.load(Relaxed) > 0
     }

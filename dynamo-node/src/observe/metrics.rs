@@ -1,5 +1,6 @@
 //! Renders reports as metrics.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use shared::wire::background::{BackgroundStatus, Job};
@@ -46,6 +47,7 @@ pub(super) fn node(page: &mut Page, report: &NodeReport) {
     });
     let help = "When the last backup completed.";
     page.series("dynamo_backup_last_success_timestamp_seconds", help, "scope", times);
+    sites(page, &report.peers);
     let mut peers = ByPeer(page, report.peers.iter().collect());
     peers.1.sort_by_key(|peer| &peer.name);
     peers.add("rtt_seconds", "Smoothed round-trip time.", |peer| peer.rtt_us.map(seconds));
@@ -66,6 +68,24 @@ pub(super) fn node(page: &mut Page, report: &NodeReport) {
     });
     peers.add("outages_total", "Outages that ended without a restart.", |peer| Some(peer.outages_total));
     peers.add("crashes_total", "Restarts without an orderly shutdown.", |peer| Some(peer.crashes_total));
+}
+
+/// How far each other site is behind this node. The label is `site`, because targets often have a `zone` of their own.
+fn sites(page: &mut Page, peers: &[PeerLink]) {
+    let mut sites = BTreeMap::<&str, (u64, u64)>::new();
+    for peer in peers {
+        if let Some(site) = &peer.remote_site {
+            let (hints, age_ms) = sites.entry(site).or_default();
+            (*hints, *age_ms) = (*hints + peer.hints, peer.hinted_ms.max(*age_ms));
+        }
+    }
+    if !sites.is_empty() {
+        let hints = sites.iter().map(|(site, (hints, _))| (site, Some(hints)));
+        page.series("dynamo_site_hints", "Hints awaiting handoff, by target site.", "site", hints);
+        let ages = sites.iter().map(|(site, (_, ms))| (site, Some(seconds(ms.saturating_mul(1_000)))));
+        let help = "The longest that a node of the site has had hints waiting without a break.";
+        page.series("dynamo_site_hints_age_seconds", help, "site", ages);
+    }
 }
 
 struct ByPeer<'a>(&'a mut Page, Vec<&'a PeerLink>);
@@ -114,4 +134,28 @@ pub(super) fn buckets(page: &mut Page, report: &UsageReport) {
     gauge("dynamo_bucket_quota_keys", "Soft limit on keys.", |of| of.options.quota.keys);
     gauge("dynamo_bucket_quota_bytes", "Soft limit on bytes.", |of| of.options.quota.bytes);
     gauge("dynamo_bucket_over_quota", "Whether the quota is exceeded.", |of| Some(of.is_over_quota().into()));
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::id::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn a_remote_site_has_the_sum_of_its_hints_and_their_greatest_age() {
+        let peers =
+            [(None, 9, 9_000), (Some("b"), 2, 1_500), (Some("b"), 3, 200)].map(|(site, hints, ms)| {
+                let mut peer = PeerLink::new(NodeId(hints), String::new());
+                (peer.remote_site, peer.hints, peer.hinted_ms) = (site.map(str::to_owned), hints, ms);
+                peer
+            });
+        let mut page = Page::default();
+        sites(&mut page, &peers);
+        let values: Vec<_> = page.0.lines().filter(|line| !line.starts_with('#')).collect();
+        assert_eq!(
+            values,
+            [r#"dynamo_site_hints{site="b"} 5"#, r#"dynamo_site_hints_age_seconds{site="b"} 1.5"#]
+        );
+    }
 }

@@ -180,7 +180,8 @@ impl Runtime {
         for (node, round_trip_us) in changed {
             self.node.handle(now, Input::RoundTrip(node, round_trip_us), &mut self.effects);
         }
-        self.server.farthest_rtt_ms.store(self.node.farthest_rtt_ms(), Relaxed);
+        let farthest_ms = if self.node.has_far_links() { self.node.farthest_rtt_ms() } else { 0 };
+        self.server.farthest_rtt_ms.store(farthest_ms, Relaxed);
     }
 
     /// Tells the core about changed send queues, if a reading is due.
@@ -211,6 +212,7 @@ impl Runtime {
             self.archiver.run(move |state| {
                 state.partitions.add(ring_version, std::mem::take(&mut second.partitions));
                 state.conditional.add(&second.conditional);
+                state.conditional.report.buckets.append(&mut second.conditional_buckets);
                 state.archive.add(second);
             });
             self.server.lifecycle.heartbeat();

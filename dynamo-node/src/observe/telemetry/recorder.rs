@@ -16,10 +16,12 @@
 //! | ending a second, in the archive thread | 550 us |
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use dynamo_core::measure::Measure;
 use dynamo_core::state::ClusterState;
 use dynamo_core::time::{Instant, Now};
+use shared::id::BucketId;
 use shared::token::Token;
 use shared::wire::conditional::ConditionalStats;
 use shared::wire::rpc::Verb;
@@ -38,6 +40,7 @@ pub struct Recorder {
     live: Live,
     hottest: HotKeys,
     conditional: Counts,
+    conditional_buckets: BTreeSet<BucketId>,
     partitions: ByPartition,
     /// The index of the current second, starting at 0.
     second: u64,
@@ -54,6 +57,7 @@ pub struct Second {
     /// The sample's timing and hot keys. The measurements are still in `live`.
     sample: Sample,
     pub(crate) conditional: ConditionalStats,
+    pub(crate) conditional_buckets: BTreeSet<BucketId>,
     pub(crate) partitions: Active,
 }
 
@@ -63,6 +67,7 @@ impl Recorder {
             live: Live::new(),
             hottest: HotKeys::new(),
             conditional: Counts::default(),
+            conditional_buckets: BTreeSet::new(),
             partitions: ByPartition::default(),
             second: second_of(now.monotonic),
             began_ms: began_ms(now),
@@ -73,7 +78,8 @@ impl Recorder {
     /// Records a measurement in the current second.
     pub fn measure(&mut self, measure: &Measure) {
         match *measure {
-            Measure::Conditional { decision, was_queued, retries, after_us, .. } => {
+            Measure::Conditional { bucket, decision, was_queued, retries, after_us } => {
+                self.conditional_buckets.insert(bucket);
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
             Measure::Voted { kind, partition, node, after_us } => {
@@ -127,7 +133,8 @@ impl Recorder {
         self.gap_seconds = second - self.second - 1;
         (self.second, self.began_ms) = (second, began_ms(now));
         let conditional = std::mem::take(&mut self.conditional).into_stats();
-        Some(Second { live, sample, conditional, partitions: self.partitions.take() })
+        let conditional_buckets = std::mem::take(&mut self.conditional_buckets);
+        Some(Second { live, sample, conditional, conditional_buckets, partitions: self.partitions.take() })
     }
 
     /// When the current second ends.
@@ -141,6 +148,7 @@ impl Second {
     pub(crate) fn add(&mut self, other: Self) {
         self.live.add(other.live);
         self.conditional.absorb(&other.conditional);
+        self.conditional_buckets.extend(other.conditional_buckets);
         self.partitions.extend(other.partitions);
         let hottest = &mut self.sample.hottest;
         hottest.extend(other.sample.hottest);
