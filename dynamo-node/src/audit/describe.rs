@@ -16,11 +16,15 @@ type Description = (String, Value);
 #[expect(clippy::too_many_lines, reason = "one arm per command")]
 pub(super) fn command(command: &Command, state: Option<&ClusterState>) -> Description {
     match command {
-        Command::Init(init) => {
+        Command::Init(init) | Command::InitLocalQuorums(init) => {
+            let is_local = matches!(command, Command::InitLocalQuorums(_));
+            let scope = if is_local { " in each zone" } else { "" };
             let members = list(init.members.iter().map(|member| &member.name));
             let (name, quorum, partitions) = (&init.name, init.quorum, init.partitions.count());
-            let text = format!("create cluster {name} with {members}: {quorum}, {partitions} partitions");
-            (text, json!({ "init": init_json(init) }))
+            let text =
+                format!("create cluster {name} with {members}: {quorum}{scope}, {partitions} partitions");
+            let fields = with(init_json(init), "local_quorums", is_local.then_some(Value::Bool(true)));
+            (text, json!({ "init": fields }))
         }
         Command::Stage(PlanQuery { changes, replicas, reassignments, .. }) => {
             let all =
@@ -168,9 +172,13 @@ fn configure_bucket(name: &Name, expects: BucketExpects, patch: &BucketConfigPat
 fn set_cluster(before: &ClusterConfig, version: Option<u64>, after: &ClusterConfig) -> Description {
     let changes_pacing = after.background.is_some() && after.background != before.background;
     let changes_zones = after.no_primary_zones.is_some() && after.no_primary_zones != before.no_primary_zones;
+    let changes_quorums = after.local_quorums.is_some() && after.local_quorums != before.local_quorums;
     let [before, after] = [before, after].map(|config| {
         let mut all = json!(config).as_object().cloned().unwrap_or_default();
         all.remove("background");
+        if !changes_quorums {
+            all.remove("local_quorums");
+        }
         if !changes_zones {
             all.remove("no_primary_zones");
         }
