@@ -12,9 +12,10 @@ use super::zones::{ZONES_MAX, parse_bandwidth, parse_latency, parse_loss};
 use crate::help::TEMPLATE;
 
 /// Flags that conflict with `--join`, because they configure the whole cluster, which already exists.
-const CLUSTER_FLAGS: [&str; 9] = [
+const CLUSTER_FLAGS: [&str; 10] = [
     "nodes",
     "replicas",
+    "replicas_per_zone",
     "partitions",
     "zones",
     "latency_ms",
@@ -34,6 +35,12 @@ pub struct DevArgs {
     /// Initial replication factor [default: 3, or the number of nodes if lower]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
     pub replicas: Option<u8>,
+
+    /// Use local quorums, with this many replicas in each zone
+    ///
+    /// Each zone then serves plain reads and writes by itself. Without --nodes, each zone gets N nodes.
+    #[arg(long, value_name = "N", conflicts_with = "replicas", value_parser = clap::value_parser!(u8).range(1..=16))]
+    pub replicas_per_zone: Option<u8>,
 
     /// Number of ring partitions, a power of two [default: 1024]
     #[arg(long, value_name = "Q", value_parser = partitions)]

@@ -96,7 +96,12 @@ async fn initialise(manifest: &Manifest, profile: &Profile, members: Vec<Whoami>
         buckets: Vec::new(),
         members: members.into_iter().map(member).collect(),
     };
-    administrator.init(first, init).await.map(drop).map_err(|error| not_initialised(&error))
+    let created = if manifest.local_quorums {
+        administrator.init_local_quorums(first, init).await
+    } else {
+        administrator.init(first, init).await
+    };
+    created.map(drop).map_err(|error| not_initialised(&error))
 }
 
 fn member(whoami: Whoami) -> InitMember {

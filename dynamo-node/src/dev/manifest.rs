@@ -32,6 +32,9 @@ pub(super) struct Manifest {
     pub(super) profile: Name,
     /// The replication factor (N) at creation.
     pub(super) replicas: u8,
+    /// Whether N applies within each zone, at creation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) local_quorums: bool,
     /// The number of partitions (Q).
     pub(super) partitions: u32,
     /// One UDP port per initial node.
@@ -137,8 +140,9 @@ impl Manifest {
 
     /// Builds an unsaved manifest for a new cluster.
     pub(super) fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
-        let nodes = args.nodes.unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
-        let replicas = args.replicas.unwrap_or_else(|| nodes.min(REPLICAS));
+        let nodes =
+            nodes_of_sites(args)?.or(args.nodes).unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
+        let replicas = args.replicas.or(args.replicas_per_zone).unwrap_or_else(|| nodes.min(REPLICAS));
         if let Some(flag) = link_flag(args).filter(|_| args.zones.is_none()) {
             return Err(DevError::Usage(format!("{flag} applies between zones; add --zones 3")));
         }
@@ -154,6 +158,7 @@ impl Manifest {
         Ok(Self {
             profile: layout.profile.clone(),
             replicas,
+            local_quorums: args.replicas_per_zone.is_some(),
             partitions: args.partitions.unwrap_or(Partitions::DEFAULT).count(),
             ports,
             zones: args.zones,
@@ -197,9 +202,16 @@ impl Manifest {
         let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
         // `--base-port 0` accepts any ports, including the saved ones.
         let requested_base_port = args.base_port.filter(|port| *port != 0);
+        let replicas_if =
+            |applies: bool| if applies { self.replicas.to_string() } else { "unset".to_owned() };
         let flags = [
             ("--nodes", self.nodes().to_string(), args.nodes.map(|nodes| nodes.to_string())),
-            ("--replicas", self.replicas.to_string(), args.replicas.map(|n| n.to_string())),
+            (
+                "--replicas-per-zone",
+                replicas_if(self.local_quorums),
+                args.replicas_per_zone.map(|n| n.to_string()),
+            ),
+            ("--replicas", replicas_if(!self.local_quorums), args.replicas.map(|n| n.to_string())),
             ("--partitions", self.partitions.to_string(), args.partitions.map(|q| q.count().to_string())),
             ("--zones", zones, args.zones.map(|zones| zones.to_string())),
             ("--base-port", base_port, requested_base_port.map(|port| port.to_string())),
@@ -210,6 +222,18 @@ impl Manifest {
             Some(DevError::FlagConflict { directory: layout.directory.clone(), flag, saved, requested })
         })
     }
+}
+
+/// The number of nodes of a new cluster, if it has local quorums.
+fn nodes_of_sites(args: &DevArgs) -> Result<Option<u8>, DevError> {
+    let Some(replicas) = args.replicas_per_zone else { return Ok(None) };
+    let needed = replicas.saturating_mul(args.zones.unwrap_or(1));
+    let problem = match args.nodes.unwrap_or(needed) {
+        _ if needed > Quorum::N_MAX => format!("exceeds {} replicas in all zones together", Quorum::N_MAX),
+        nodes if nodes < needed => format!("needs at least {needed} nodes; raise --nodes, or omit it"),
+        nodes => return Ok(Some(nodes)),
+    };
+    Err(DevError::Usage(format!("--replicas-per-zone {replicas} {problem}")))
 }
 
 /// Whether the UDP address can be bound.
@@ -318,6 +342,7 @@ mod tests {
         for (requested, flag) in [
             (DevArgs { nodes: Some(4), ..args() }, "--nodes 4"),
             (DevArgs { replicas: Some(2), ..args() }, "--replicas 2"),
+            (DevArgs { replicas_per_zone: Some(3), ..args() }, "--replicas-per-zone 3"),
             (DevArgs { partitions: Some(Partitions::new(8).unwrap()), ..args() }, "--partitions 8"),
             (DevArgs { base_port: Some(9), ..args() }, "--base-port 9"),
         ] {
@@ -374,6 +399,7 @@ mod tests {
         let manifest = Manifest {
             profile: "dev".parse().unwrap(),
             replicas: 1,
+            local_quorums: false,
             partitions: 16,
             ports: ports.clone(),
             zones: None,

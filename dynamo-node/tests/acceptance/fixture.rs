@@ -32,7 +32,7 @@ pub(crate) struct Fixture {
     pub(crate) administrator: Administrator,
     pub(crate) observer: Observer,
     profile: Profile,
-    credentials: Credentials,
+    pub(crate) credentials: Credentials,
     lab: Lab,
 }
 

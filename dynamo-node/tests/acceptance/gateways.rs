@@ -28,8 +28,21 @@ impl Gateway {
 
     /// Sends a request about a key of the default bucket, and returns the body of a successful response.
     pub(crate) fn http(self, method: &str, key: &str, body: &str) -> Outcome<String> {
+        self.http_with(method, key, "", body)
+    }
+
+    /// Like [`Self::http`], with more header lines.
+    pub(crate) fn http_with(self, method: &str, key: &str, headers: &str, body: &str) -> Outcome<String> {
+        self.request(method, &format!("/v1/buckets/default/keys/{key}"), headers, body)
+    }
+
+    pub(crate) fn ready(self) -> Outcome<String> {
+        self.request("GET", "/health/ready", "", "")
+    }
+
+    fn request(self, method: &str, path: &str, headers: &str, body: &str) -> Outcome<String> {
         let (host, length) = (self.http, body.len());
-        let head = format!("{method} /v1/buckets/default/keys/{key} HTTP/1.0\r\nHost: {host}");
+        let head = format!("{method} {path} HTTP/1.0\r\n{headers}Host: {host}");
         let mut response = String::new();
         send(host, &format!("{head}\r\nContent-Length: {length}\r\n\r\n{body}"))?
             .read_to_string(&mut response)?;
@@ -39,6 +52,11 @@ impl Gateway {
             }
             _ => Err(response.into()),
         }
+    }
+
+    /// Sends inline commands on one connection, and returns the raw replies.
+    pub(crate) fn session(self, commands: &[&str]) -> Outcome<String> {
+        Ok(std::io::read_to_string(send(self.redis, &format!("{}\r\nQUIT\r\n", commands.join("\r\n")))?)?)
     }
 
     /// Sends an inline command, and returns its status or value.

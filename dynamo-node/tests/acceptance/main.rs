@@ -11,6 +11,7 @@
 //! | [`replicas`] | the replication factor changes under load |
 //! | [`zone`] | one of three zones is killed |
 //! | [`zone_cut`] | one of three distant zones is cut off, with clients in all of them |
+//! | [`sites`] | two sites with local quorums are cut apart |
 //! | [`agreement`] | ring changes race, or lack a majority |
 //! | [`departed`] | former members restart with their old data |
 //! | [`deletes`] | keys are deleted while nodes crash, pause, stay down or are restored |
@@ -64,6 +65,7 @@ mod replicas;
 mod restart;
 mod ring;
 mod shoppers;
+mod sites;
 mod timeline;
 mod types;
 mod under_load;
