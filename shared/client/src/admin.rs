@@ -56,7 +56,16 @@ impl Administrator {
     /// Bootstraps a cluster and returns its metadata version. The node at the address must be one of the
     /// members, and all members must have empty stores.
     pub async fn init(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
-        match self.command(&[address], &Command::Init(init)).await? {
+        self.bootstrap(address, &Command::Init(init)).await
+    }
+
+    /// Like [`Self::init`], but N, R and W apply within each zone. Every member needs release 0.5.
+    pub async fn init_local_quorums(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
+        self.bootstrap(address, &Command::InitLocalQuorums(init)).await
+    }
+
+    async fn bootstrap(&self, address: SocketAddr, command: &Command) -> Result<u64, ClientError> {
+        match self.command(&[address], command).await? {
             Done::Initialised { version } => Ok(version),
             _ => Err(ChannelError::mismatched_response(address).into_error(true)),
         }

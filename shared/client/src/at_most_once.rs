@@ -14,7 +14,7 @@ use shared::wire::rpc::Verb;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::{Client, call, can_fail_over};
-use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::error::{Attempt, Attempts, ClientError, Trouble, is_site_unavailable};
 use crate::request::call::{Call, Completed, PROBE, deadline_after, final_error};
 use crate::request::route::Candidate;
 
@@ -53,7 +53,7 @@ impl Client {
             // As for other requests, retries under overload continue until the deadline.
             let counted = if failover.is_overloaded() { 1 } else { round };
             let next_at = deadline_after(settings.pause_before(round + 1));
-            if counted >= settings.rounds_max || next_at >= retry_until || failover.nodes.is_empty() {
+            if counted >= settings.rounds_max || next_at >= retry_until || failover.is_hopeless() {
                 break;
             }
             sleep_until(next_at).await;
@@ -122,6 +122,16 @@ impl Failover<'_> {
             if self.failures.is_empty() { Duration::MAX } else { dispatcher.timeouts(Duration::MAX).total };
         let deadline = self.retry_until.min(deadline_after(timeout));
         Ok(self.client.ask_any(nodes.to_vec(), PROBE, deadline).await?.from)
+    }
+
+    /// A site that every responding node finds unavailable is unlikely to return within a pause.
+    fn is_hopeless(&self) -> bool {
+        let mut failures = self.failures.iter().filter_map(|attempt| match &attempt.trouble {
+            Trouble::Failure(failure) => Some(failure),
+            _ => None,
+        });
+        self.nodes.is_empty()
+            || failures.next().is_some_and(is_site_unavailable) && failures.all(is_site_unavailable)
     }
 
     fn is_overloaded(&self) -> bool {

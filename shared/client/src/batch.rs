@@ -120,7 +120,7 @@ impl Client {
             }));
             gets.push(get);
         }
-        let map = self.map();
+        let map = self.local_map();
         let batch = &Batch { options: accepted, ..Batch::new(self, &map, options.timeout) };
         let attempts = batch.attempt(items).await;
         join_all(gets.into_iter().zip(attempts).map(|(get, attempted)| async move {
@@ -151,7 +151,7 @@ impl Client {
             }));
             puts.push(put);
         }
-        let map = self.map();
+        let map = self.local_map();
         let batch = &Batch::new(self, &map, timeout);
         let attempts = batch.attempt(items).await;
         join_all(puts.into_iter().zip(attempts).map(|(put, attempted)| async move {

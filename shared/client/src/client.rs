@@ -2,8 +2,8 @@
 //! current.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use dynamo_transport::{Credentials, Endpoint, Pool};
@@ -26,6 +26,7 @@ use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
 use crate::request::distance::Ranks;
 use crate::request::route::{self, Candidate};
+use crate::request::site::{self, Routing};
 use crate::request::throttle::Slot;
 use crate::settings::Settings;
 
@@ -35,6 +36,9 @@ const SEED_DIAL_DELAY: Duration = Duration::from_millis(40);
 /// How long a request without retries queues under overload. If it failed immediately, a caller that retries
 /// in a loop would keep its thread from reading responses.
 const NO_RETRY_QUEUE_TIMEOUT: Duration = Duration::from_millis(2);
+
+/// The pause between checks of whether a failing site still exists.
+const SITE_CHECK_PAUSE: Duration = Duration::from_secs(1);
 
 /// A client for one cluster. Clones are cheap and share connections and the cluster map.
 #[derive(Debug, Clone)]
@@ -47,7 +51,8 @@ struct Inner {
     dispatcher: Dispatcher,
     /// The seed addresses, used again if no member in the map is reachable.
     seeds: Vec<SocketAddr>,
-    map: RwLock<Arc<ClusterMap>>,
+    routing: RwLock<Routing>,
+    is_checking_site: AtomicBool,
     /// The newest cluster metadata version seen in any response.
     newest_version: AtomicU64,
     refreshing: tokio::sync::Mutex<()>,
@@ -77,22 +82,41 @@ impl Client {
         let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
         dispatcher.settings = settings;
-        let map = map.ok_or_else(|| ClientError::Strange {
+        let FetchedMap { map, has_local_quorums, from } = map.ok_or_else(|| ClientError::Strange {
             address: seeds.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
             reason: "the node did not return the cluster map".to_owned(),
         })?;
         let connections = seeds.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
         let seed_rtt = connections.map(|connection| connection.path().min_rtt).min();
         dispatcher.distances.set_seed(seed_rtt.unwrap_or_default());
-        dispatcher.distances.find_nearest(dispatcher.pool.endpoint(), &map).await;
+        let preferred = zone_from_environment().map_err(failed)?;
+        let site = if !has_local_quorums {
+            dispatcher.distances.find_nearest(dispatcher.pool.endpoint(), &map).await;
+            None
+        } else if preferred.as_ref().is_some_and(|zone| site::has_zone(&map, zone)) {
+            preferred.clone()
+        } else {
+            site::of_seeds(&dispatcher, &map, &seeds, from).await
+        };
         let newest_version = AtomicU64::new(map.version);
-        let map = RwLock::new(map);
-        let refreshing = tokio::sync::Mutex::default();
-        let client = Self { inner: Arc::new(Inner { dispatcher, seeds, map, newest_version, refreshing }) };
-        if let Some(zone) = zone_from_environment().map_err(failed)?
+        let routing = RwLock::new(Routing::new(map, site));
+        let (is_checking_site, refreshing) = Default::default();
+        let client = Self {
+            inner: Arc::new(Inner {
+                dispatcher,
+                seeds,
+                routing,
+                is_checking_site,
+                newest_version,
+                refreshing,
+            }),
+        };
+        if let Some(zone) = preferred
             && !client.prefer_zone(&zone)
         {
-            tracing::warn!(%zone, "no member is in the preferred zone; using the nearest zone");
+            let used =
+                client.site().map_or_else(|| "the nearest zone".to_owned(), |site| format!("zone {site}"));
+            tracing::warn!(%zone, "no member is in the preferred zone; using {used}");
         }
         Ok(client)
     }
@@ -103,9 +127,25 @@ impl Client {
     /// traffic between zones that are closer than that.
     ///
     /// Returns whether any member is in the zone. If none is, the preference has no effect until one joins.
+    ///
+    /// With local quorums, the zone becomes the client's [site](Self::site) if it has a member now. Call this before the
+    /// first request, because the new site may lack earlier writes.
     pub fn prefer_zone(&self, zone: &Name) -> bool {
         self.dispatcher().distances.prefer(zone.clone());
-        self.map().members.values().any(|member| member.zone == *zone)
+        let mut routing = self.inner.routing.write().unwrap_or_else(PoisonError::into_inner);
+        let exists = site::has_zone(&routing.map, zone);
+        if exists && routing.site.as_ref().is_some_and(|site| site != zone) {
+            *routing = Routing::new(Arc::clone(&routing.map), Some(zone.clone()));
+        }
+        exists
+    }
+
+    /// The zone that serves all of this client's reads, writes and listings. `None` without local quorums.
+    ///
+    /// It is the [preferred zone](Self::prefer_zone), or else that of the first seed address that responds. The client
+    /// stays there even if the site is down, and chooses another only once the site has been removed from the cluster.
+    pub fn site(&self) -> Option<Name> {
+        self.inner.routing().site.clone()
     }
 
     /// The longest round-trip time between nodes, as they last reported it. It is zero on a LAN.
@@ -115,7 +155,12 @@ impl Client {
 
     /// The cached cluster map.
     pub fn map(&self) -> Arc<ClusterMap> {
-        Arc::clone(&self.inner.map.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.inner.routing().map)
+    }
+
+    /// The map for routing requests, which has only the nodes of this client's site.
+    pub(crate) fn local_map(&self) -> Arc<ClusterMap> {
+        Arc::clone(&self.inner.routing().local)
     }
 
     /// Closes all connections, waiting at most `limit` to notify the nodes.
@@ -291,12 +336,13 @@ impl Client {
 
     /// Resolves a bucket name. Refreshes the map on a miss, because the bucket may be new.
     pub(crate) async fn bucket(&self, name: &Name) -> Result<(BucketId, Arc<ClusterMap>), ClientError> {
-        let map = self.map();
+        let map = self.local_map();
         if let Some((id, _)) = map.bucket_named(name) {
             return Ok((id, map));
         }
         // A node with stale metadata must not make an existing bucket look absent.
-        let map = self.confirmed_map().await?;
+        self.confirmed_map().await?;
+        let map = self.local_map();
         if let Some((id, _)) = map.bucket_named(name) {
             return Ok((id, map));
         }
@@ -380,9 +426,24 @@ impl Client {
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
         let call = Call { map_version: self.inner.version(), ..call };
-        let completed = self.inner.dispatcher.run(&call, candidates, deadline).await?;
+        let completed = self.inner.dispatcher.run(&call, candidates, deadline).await;
+        let completed = completed.inspect_err(|_| self.check_site())?;
         self.refresh_if_stale(&completed);
         Ok(completed)
+    }
+
+    /// Refreshes the map in the background after a failure, since a removed site sends no response that would.
+    fn check_site(&self) {
+        if self.inner.routing().site.is_some() && !self.inner.is_checking_site.swap(true, Relaxed) {
+            let inner = Arc::clone(&self.inner);
+            tokio::spawn(async move {
+                if let Err(error) = inner.refresh(None, Options::default()).await {
+                    tracing::debug!(%error, "cannot refresh the cluster map");
+                }
+                tokio::time::sleep(SITE_CHECK_PAUSE).await;
+                inner.is_checking_site.store(false, Relaxed);
+            });
+        }
     }
 
     /// Refreshes the map in the background if a response shows that it is outdated.
@@ -407,32 +468,46 @@ impl Inner {
     }
 
     fn version(&self) -> u64 {
-        self.map.read().unwrap_or_else(PoisonError::into_inner).version
+        self.routing().map.version
     }
 
-    /// Fetches a newer map, if there is one. Tries `first`, then the members, then the seeds.
+    fn routing(&self) -> RwLockReadGuard<'_, Routing> {
+        self.routing.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Fetches a newer map, if there is one. Tries `first`, then the site, then other sites, then the seeds.
     async fn refresh(&self, first: Option<Candidate>, options: Options) -> Result<(), ClientError> {
         let _only_one = self.refreshing.lock().await;
-        let map = Arc::clone(&self.map.read().unwrap_or_else(PoisonError::into_inner));
+        let map = Arc::clone(&self.routing().map);
+        let local = Arc::clone(&self.routing().local);
         let seeds = self.seeds.iter().copied().map(Candidate::unnamed);
-        let mut members = route::members(&map);
-        self.ranks(&map).sort(&mut members);
+        let mut members = route::members(&local);
+        self.ranks(&local).sort(&mut members);
         let mut candidates: Vec<Candidate> = first.into_iter().chain(members).collect();
-        for seed in seeds {
-            if candidates.iter().all(|candidate| candidate.address != seed.address) {
-                candidates.push(seed);
+        for other in route::members(&map).into_iter().chain(seeds) {
+            if candidates.iter().all(|candidate| candidate.address != other.address) {
+                candidates.push(other);
             }
         }
         let deadline = deadline_after(self.dispatcher.settings.timeout);
         if let Some(newer) = fetch_map(&self.dispatcher, map.version, options, candidates, deadline).await? {
-            let mut map = self.map.write().unwrap_or_else(PoisonError::into_inner);
-            if newer.version > map.version {
-                self.newest_version.fetch_max(newer.version, Relaxed);
-                *map = newer;
+            let FetchedMap { map, has_local_quorums, .. } = newer;
+            let preferred = self.dispatcher.distances.preferred();
+            let mut routing = self.routing.write().unwrap_or_else(PoisonError::into_inner);
+            if map.version > routing.map.version {
+                self.newest_version.fetch_max(map.version, Relaxed);
+                let site = has_local_quorums.then(|| routing.site_in(&map, preferred.as_ref(), &self.seeds));
+                *routing = Routing::new(map, site.flatten());
             }
         }
         Ok(())
     }
+}
+
+struct FetchedMap {
+    map: Arc<ClusterMap>,
+    has_local_quorums: bool,
+    from: SocketAddr,
 }
 
 async fn fetch_map(
@@ -441,10 +516,12 @@ async fn fetch_map(
     options: Options,
     candidates: Vec<Candidate>,
     deadline: Instant,
-) -> Result<Option<Arc<ClusterMap>>, ClientError> {
+) -> Result<Option<FetchedMap>, ClientError> {
     let call = Call { options, ..call(Verb::Map { known_version })? };
     match dispatcher.run(&call, candidates, deadline).await? {
-        Completed { answer: Answer::Map(map), .. } => Ok(map),
+        Completed { answer: Answer::Map(map), has_local_quorums, from, .. } => {
+            Ok(map.map(|map| FetchedMap { map, has_local_quorums, from: from.address }))
+        }
         other => Err(unexpected_response(&other)),
     }
 }

@@ -189,7 +189,7 @@ impl Client {
         deadline: Instant,
     ) -> Result<Updated, ClientError> {
         let token = Token::of(update.bucket, &update.key);
-        match self.send_at_most_once(&self.map(), token, Verb::Update(update), deadline).await? {
+        match self.send_at_most_once(&self.local_map(), token, Verb::Update(update), deadline).await? {
             Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
             other => Err(outcome_unknown(unexpected_response(&other))),
         }
@@ -201,7 +201,7 @@ impl Client {
         deadline: Instant,
     ) -> Result<UpdateTrace, ClientError> {
         let token = Token::of(update.bucket, &update.key);
-        match self.send_at_most_once(&self.map(), token, Verb::TraceUpdate(update), deadline).await? {
+        match self.send_at_most_once(&self.local_map(), token, Verb::TraceUpdate(update), deadline).await? {
             Completed { answer: Answer::UpdateTraced(mut trace), .. } => {
                 if let Err(failure) = &mut trace.result {
                     failure.remove_cause();

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{By, Distrust, LinkError};
-use shared::error::{Failure, Outcome};
+use shared::error::{ErrorCode, Failure, Outcome};
 use shared::id::Name;
 
 use crate::host_port::is_written_well;
@@ -244,6 +244,11 @@ fn with_cause<'a>(failure: &'a Failure, attempts: &'a Attempts) -> &'a Failure {
     sent.unwrap_or(failure)
 }
 
+/// Whether a node refused because a whole site is unreachable or incomplete (rule P20).
+pub(crate) fn is_site_unavailable(failure: &Failure) -> bool {
+    matches!(failure, Failure::Refused { .. }) && failure.kind() == ErrorCode::QuorumNotMet
+}
+
 fn hint_for(failure: &Failure) -> Option<&'static str> {
     Some(match failure {
         Failure::NotAuthorised { .. } => {
@@ -267,6 +272,7 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
         Failure::PartitionUnreachable { .. } => {
             "run `dynamo-ctl status` to see which nodes are down or catching up"
         }
+        _ if is_site_unavailable(failure) => "run `dynamo-ctl status` to see the state of each zone",
         _ => return None,
     })
 }

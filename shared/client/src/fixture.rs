@@ -1,6 +1,6 @@
 //! Mock nodes with scripted responses, over real loopback connections.
 
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -52,6 +52,7 @@ pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
     /// Reported in every response.
     pub(crate) farthest_rtt_ms: AtomicU32,
+    pub(crate) has_local_quorums: AtomicBool,
     /// The node that does not respond to probes.
     pub(crate) ignores_probes: Mutex<Option<usize>>,
     scripts: Mutex<Vec<Script>>,
@@ -115,6 +116,7 @@ impl Fixture {
             map: Mutex::new(sample::map(&ports)),
             scripts: Mutex::new((0..count).map(refuse).collect()),
             farthest_rtt_ms: AtomicU32::new(0),
+            has_local_quorums: AtomicBool::new(false),
             received: Mutex::default(),
             ignores_probes: Mutex::default(),
             held: Mutex::default(),
@@ -280,6 +282,7 @@ impl Shared {
         let state_version = self.map.lock().unwrap().version;
         let mut response = Response::new(state_version, result);
         response.farthest_rtt_ms = self.farthest_rtt_ms.load(Relaxed);
+        response.has_local_quorums = self.has_local_quorums.load(Relaxed);
         self.send(Some(response), responder);
     }
 

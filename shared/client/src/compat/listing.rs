@@ -62,7 +62,7 @@ impl Client {
         partition: PartitionId,
         deadline: Instant,
     ) -> Result<Covered, ClientError> {
-        let map = self.map();
+        let map = self.local_map();
         let needed = scan.r.or_else(|| map.buckets.get(&scan.bucket)?.r).unwrap_or(map.quorum.r());
         let owners = self.skip_timed_out(route::owners(&map, partition), partition)?.into_iter();
         let mut tasks: JoinSet<_> =

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use shared::error::Failure;
+use shared::error::{ErrorCode, Failure};
 use shared::token::{PartitionId, Token};
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Scan, ScanPage};
@@ -80,7 +80,7 @@ impl Client {
 
     /// The candidate coordinators for a page that starts at `first`.
     pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
-        let map = self.map();
+        let map = self.local_map();
         let partition = map.partitions.of(first);
         let mut nodes = self.skip_timed_out(self.candidates(&map, partition), partition)?;
         // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
@@ -123,5 +123,5 @@ pub(crate) fn is_transient(error: &ClientError) -> bool {
 /// Whether a node was too old for the request, which is the only reason for refusing a scan.
 pub(super) fn hit_old_node(error: &ClientError) -> bool {
     let ClientError::Failed { attempts, .. } = error else { return false };
-    attempts.0.iter().any(|attempt| matches!(attempt.trouble, Trouble::Failure(Failure::Refused { .. })))
+    attempts.0.iter().any(|attempt| matches!(&attempt.trouble, Trouble::Failure(failure) if failure.kind() == ErrorCode::Refused))
 }

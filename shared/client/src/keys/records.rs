@@ -77,7 +77,7 @@ impl RecordCursor {
         if !self.scan.majority {
             return self.scan.r;
         }
-        let map = self.client.map();
+        let map = self.client.local_map();
         let r = self.scan.r.or_else(|| map.buckets.get(&bucket)?.r).unwrap_or(map.quorum.r());
         Some(r.max(map.quorum.n() / 2 + 1))
     }
@@ -90,7 +90,7 @@ impl RecordCursor {
             strict: self.options.strict,
         };
         let deadline = self.client.deadline(self.options.timeout);
-        self.client.send_get(&self.client.map(), get, any_type(), deadline).await
+        self.client.send_get(&self.client.local_map(), get, any_type(), deadline).await
     }
 
     async fn fetch(&self) -> Result<RecordPage, ClientError> {

@@ -26,7 +26,7 @@ use shared::wire::trace::Traced;
 use tokio::time::{Instant, sleep_until};
 
 use crate::clock::{StampClock, now_ms};
-use crate::error::{Attempt, Attempts, ClientError, Trouble, without_cause};
+use crate::error::{Attempt, Attempts, ClientError, Trouble, is_site_unavailable, without_cause};
 use crate::request::attempt::{AttemptResult, InFlight, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
@@ -98,6 +98,7 @@ impl Call {
 pub(crate) struct Completed {
     pub(crate) answer: Answer,
     pub(crate) state_version: u64,
+    pub(crate) has_local_quorums: bool,
     pub(crate) from: Candidate,
     /// Whether another attempt may have taken effect too.
     pub(crate) maybe_applied_elsewhere: bool,
@@ -419,7 +420,14 @@ impl<'a> CallState<'a> {
             self.dispatcher.distances.reported(response.farthest_rtt_ms);
         }
         match result {
-            Ok(Response { state_version, is_draining, result: Ok(answer), wall_ms, .. }) => {
+            Ok(Response {
+                state_version,
+                is_draining,
+                result: Ok(answer),
+                wall_ms,
+                has_local_quorums,
+                ..
+            }) => {
                 if let Some(wall_ms) = wall_ms {
                     self.dispatcher.clock.observe(now_ms(), wall_ms);
                 }
@@ -436,6 +444,7 @@ impl<'a> CallState<'a> {
                 return Some(Ok(Completed {
                     answer,
                     state_version,
+                    has_local_quorums,
                     from: candidate,
                     maybe_applied_elsewhere,
                 }));
@@ -459,6 +468,8 @@ impl<'a> CallState<'a> {
                 self.maybe_applied |= failure.outcome() == Outcome::Unknown;
                 if is_final && matches!(self.call.verb, Verb::Get(_)) {
                     self.rule_out(candidate.address);
+                } else if is_final && is_site_unavailable(&failure) {
+                    self.candidates.retain(|next| next.address != candidate.address);
                 }
                 let is_permanent = !failure.is_worth_retrying();
                 self.failed_attempts

@@ -108,6 +108,10 @@ impl Distances {
         self.has_preferred.store(true, Relaxed);
     }
 
+    pub(crate) fn preferred(&self) -> Option<Name> {
+        self.lock().preferred.clone()
+    }
+
     /// The current order. Starts a measurement in the background if one is due.
     pub(crate) fn ranks<'a>(self: &Arc<Self>, endpoint: &Endpoint, map: &'a ClusterMap) -> Ranks<'a> {
         let is_wide = !self.farthest().is_zero();

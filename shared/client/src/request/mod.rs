@@ -7,4 +7,5 @@ mod failure_detector;
 mod latency;
 pub(crate) mod route;
 mod scan_cache;
+pub(crate) mod site;
 pub(crate) mod throttle;

@@ -39,7 +39,8 @@ const SEARCHED_MAX: u32 = 16;
 /// the likely fallbacks.
 pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
     let mut nodes: Vec<NodeId> = map.owners(partition).to_vec();
-    let wanted = (nodes.len() * 2).min(map.members.len());
+    // A site that is being added or removed may have no owner. Its nodes explain that.
+    let wanted = (nodes.len().max(1) * 2).min(map.members.len());
     let count = map.partitions.count();
     let clockwise = (1..count.min(SEARCHED_MAX)).map(|step| PartitionId((partition.0 + step) % count));
     for node in clockwise.flat_map(|next| map.owners(next)).chain(map.members.keys()) {

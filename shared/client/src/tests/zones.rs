@@ -126,3 +126,44 @@ async fn another_zone_takes_over_when_the_preferred_one_fails() {
     let [(first, one), (second, other)] = &fixture.received()[..] else { panic!("{:?}", fixture.received()) };
     assert!(zone(*first) == zone(1) && zone(*second) != zone(1) && one.id == other.id);
 }
+
+#[tokio::test]
+async fn with_local_quorums_a_client_leaves_its_site_only_once_that_is_removed() {
+    let fixture = three_zones(0);
+    assert_eq!(connect(&fixture).await.site(), None);
+    fixture.shared.has_local_quorums.store(true, Relaxed);
+    let client = connect(&fixture).await;
+    assert_eq!(client.site(), Some(zone(2)));
+    assert_served_by(&fixture, &client, &zone(2)).await;
+
+    for node in [2, 5] {
+        fixture.script(node, |_| Reply::Fail(Failure::Stopping { node: "n".into() }));
+    }
+    put(&client, "cart").await.unwrap_err();
+    get(&client, "cart").await.unwrap_err();
+    assert!(fixture.received().iter().all(|(node, _)| zone(*node) == zone(2)));
+
+    {
+        let mut map = fixture.shared.map.lock().unwrap();
+        map.members.retain(|_, member| member.zone != zone(2));
+        map.version += 1;
+    }
+    let moved = async { while put(&client, "cart").await.is_err() {} };
+    tokio::time::timeout(Duration::from_mins(1), moved).await.unwrap();
+    assert_eq!(client.site(), Some(zone(0)));
+}
+
+#[tokio::test]
+async fn a_client_stays_in_its_zone_when_sites_are_added() {
+    let fixture = three_zones(0);
+    let mut later = fixture.shared.map.lock().unwrap().clone();
+    later.version += 1;
+    fixture.shared.map.lock().unwrap().members.retain(|_, member| member.zone == zone(2));
+    let client = connect(&fixture).await;
+    assert!(!client.prefer_zone(&zone(1)));
+
+    *fixture.shared.map.lock().unwrap() = later;
+    fixture.shared.has_local_quorums.store(true, Relaxed);
+    client.refresh().await.unwrap();
+    assert_served_by(&fixture, &client, &zone(2)).await;
+}
