@@ -10,6 +10,9 @@ use dynamo_testkit::{Cluster, Lab};
 
 use super::examples::{README, TUTORIAL, run_in_order};
 
+/// The last section of the tutorial, which starts a cluster of its own.
+const TWO_SITES: &str = "## Two sites";
+
 #[test]
 fn the_commands_of_the_readme_work_in_order() {
     let lab = Lab::new();
@@ -41,7 +44,19 @@ fn the_commands_of_the_tutorial_work_in_order() {
     let lab = Lab::new();
     lab.require("type jq");
     let _cluster = with_pending_node(&lab);
-    let failures = run_in_order(lab, &steps(TUTORIAL));
+    let failures = run_in_order(lab, &steps(TUTORIAL.split_once(TWO_SITES).unwrap().0));
+    assert!(failures.is_empty(), "{failures}");
+}
+
+#[test]
+fn the_tutorial_resolves_a_conflict_between_two_sites() {
+    let lab = Lab::new();
+    lab.require("type jq");
+    let section = TUTORIAL.split_once(TWO_SITES).unwrap().1;
+    let flags = section.split('`').find_map(|code| code.strip_prefix("dynamo-node dev --clean ")).unwrap();
+    let _cluster = lab.dev(&flags.split(' ').chain(["--partitions", "16"]).collect::<Vec<_>>());
+    // `examples.txt` skips lines that start with `dynamo-node dev`, and these have to run.
+    let failures = run_in_order(lab, &steps(&section.replace("$ dynamo-node", "$ command dynamo-node")));
     assert!(failures.is_empty(), "{failures}");
 }
 
