@@ -3,6 +3,9 @@
 //! A read needs R replicas; a fallback's "not found" never counts. A write needs W, including fallbacks under
 //! a sloppy quorum. While a partition moves, a write needs W in both the old and the new preference list.
 
+#[doc(hidden)]
+pub mod sites;
+
 use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;

@@ -422,3 +422,9 @@ groups:
         annotations:
           summary: "The profile lists addresses that belong to no member."
           runbook: dynamo-ctl explain stale-profile
+      - alert: DynamoSiteLag
+        expr: max by (cluster, node, severity) (dynamo_finding{code="site-lag",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "With replicas per zone, writes have been waiting for a site for a long time. While it is unreachable, hints and tombstones fill the other sites' disks."
+          runbook: dynamo-ctl explain site-lag

@@ -14,8 +14,8 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, CongestedLink, Connections, CutOff,
         Descriptors, Disk, Down, EmptyMember, Failures, Gateway, Hints, HotKey, HotRange, Late, LossyLink,
         ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses,
-        RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled,
-        StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
+        RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SiteLag, SlowReplica,
+        Stalled, StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -50,6 +50,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
             StalledTransfer | StalledRepair | Failures | Objective,
         )
         | (ZoneDown | ZoneIsolated, Stalled)
+        | (ZoneDown | ZoneIsolated | CongestedLink, SiteLag)
         | (AllDown, Down | NoQuorum)
         | (SiblingLimit, ManySiblings | Failures)
         | (Paused | Stalled, StalledTransfer)

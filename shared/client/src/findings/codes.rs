@@ -323,6 +323,10 @@ checks! {
         "The profile lists addresses that belong to no member.",
         "Compare `dynamo-ctl profile show` with `node list`.",
         "Run the finding's command, which replaces them. Check the addresses in applications and load balancers too.";
+    SiteLag "site-lag":
+        "With replicas per zone, writes have been waiting for a site for a long time. While it is unreachable, hints and tombstones fill the other sites' disks.",
+        "`dynamo-ctl status` shows the hints, queueing delay and loss between zones, and `status -o wide` the free disk space.",
+        "Restore the link, add bandwidth or write less. For a site that will not return, see `dynamo-sites`(7).";
 }
 
 impl fmt::Display for Check {

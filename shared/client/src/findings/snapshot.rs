@@ -24,6 +24,7 @@ use super::facts::{AuthorityFacts, Background, CertificateFacts, Recent};
 pub(crate) use super::rules::clock_skew::Offset;
 use super::{Criteria, Viewpoint, remedy};
 use crate::acquaintances::LastSeen;
+use crate::health::sites::Sites;
 use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
 use crate::zones::{Observation, Topology};
 
@@ -344,6 +345,17 @@ impl ClusterSnapshot {
         (demand != self.demand()).then_some(demand)
     }
 
+    /// The sites in which the quorums apply.
+    pub fn sites(&self) -> Sites {
+        // The replication report can arrive later than the statuses.
+        let mut links = self.responding().flat_map(|(_, report)| &report.peers);
+        let local_quorums = match &self.replication {
+            Some(report) => report.local_quorums,
+            None => links.any(|link| link.remote_site.is_some()),
+        };
+        Sites::new(local_quorums, self.nodes.iter().filter_map(|node| Some((node.node, node.zone.as_ref()?))))
+    }
+
     /// The quorums of the replica lists.
     pub fn quorums(&self) -> Quorums {
         Quorums::new(self.quorum, self.nodes.iter().filter(|node| node.status != Status::Joining).count())
@@ -370,7 +382,7 @@ impl ClusterSnapshot {
         let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
         let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().collect();
         let lacks = |node, partition| lacking.contains(&(node, partition));
-        self.quorums().partitions(&self.ring, &members, presence, lacks, demand)
+        self.sites().partitions(self.quorums(), &self.ring, &members, presence, lacks, demand)
     }
 
     /// The names of the members that report this liveness for `node`.

@@ -74,7 +74,7 @@ criteria! {
     late_ms "late" Time 500,
         "late: scheduling delay above which a node counts as CPU-starved. A few milliseconds is normal.";
     hints_age_ms "hints-age" Time 5 * MINUTE_MS,
-        "hints: maximum hint age. Handoff to a live node takes seconds, and a restart a minute or two.";
+        "hints: maximum hint age, also for site-lag. Handoff to a live node takes seconds, and a restart a minute or two.";
     conflicts_least "conflicts-least" Count 100,
         "many-siblings: minimum number of keys with siblings.";
     conflicts_share_permille "conflicts-share" Share 10,

@@ -7,7 +7,7 @@ use shared::wire::node::PurgeBlocker;
 use shared::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
 use shared::wire::status::Liveness;
 
-use super::{integrity, sibling_limit};
+use super::{integrity, sibling_limit, site_lag};
 use crate::findings::format::{SHOWN_MAX, abbreviate, count, time};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Observed, Risk, Severity};
 
@@ -44,7 +44,8 @@ fn hints(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
             up_for_ms(report, node)
                 .is_some_and(|up_ms| up_ms < RETURN_GRACE_MS.min(snapshot.criteria.hints_age_ms))
         };
-        for peer in report.peers.iter().filter(|peer| peer.hints > 0 && !has_returned(peer.node)) {
+        let peers = report.peers.iter().filter(|peer| !site_lag::is_lag(peer));
+        for peer in peers.filter(|peer| peer.hints > 0 && !has_returned(peer.node)) {
             let noted = report.recent.sum.state.iter().flat_map(|state| &state.noted);
             let age_ms = noted.filter(|other| other.node == peer.node).map(|other| other.hints_ms).max();
             let all = pending.entry(peer.node).or_default();

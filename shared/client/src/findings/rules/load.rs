@@ -179,11 +179,12 @@ fn hot_ranges(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
 }
 
 /// The member that serves most requests as a replica, in percent of its share. `None` while the load is not
-/// typical, because a member is away or the ring is changing.
+/// typical, because a member is away or the ring is changing, and with sites, whose clients differ.
 fn busiest(snapshot: &ClusterSnapshot) -> Option<(&Member, u128)> {
     let owners = || snapshot.nodes.iter().filter(|node| node.ideal_millireplicas > 0);
     let responding = snapshot.responding().filter(|(node, _)| node.ideal_millireplicas > 0).count();
     if responding < owners().count()
+        || snapshot.sites().are_several()
         || snapshot.operation.as_ref().is_some_and(|running| !running.state.is_over())
     {
         return None;

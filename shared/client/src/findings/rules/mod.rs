@@ -28,6 +28,7 @@ mod releases;
 mod replication;
 mod requests;
 mod sibling_limit;
+mod site_lag;
 mod slow_clients;
 mod slow_replicas;
 #[cfg(test)]
@@ -53,6 +54,7 @@ const RULES: &[fn(&ClusterSnapshot, &mut Vec<Diagnosis>)] = &[
     requests::errors,
     outages::run_checks,
     load::run_checks,
+    site_lag::run_checks,
     slow_clients::run_checks,
     certificates::run_checks,
     authorities::run_checks,

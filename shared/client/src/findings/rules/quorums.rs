@@ -53,7 +53,9 @@ impl QuorumHealth<'_> {
 
     /// The number of under-replicated partitions that one more failure would make unavailable.
     fn at_risk(&self, snapshot: &ClusterSnapshot) -> u64 {
+        let sites = snapshot.sites();
         self.under_replicated()
+            .map(|partition| sites.weakest(partition))
             .filter(|partition| partition.live() <= needed(snapshot, partition, self.demand))
             .count() as u64
     }
@@ -74,7 +76,9 @@ fn needed(snapshot: &ClusterSnapshot, partition: &PartitionHealth, demand: Deman
 /// For each missing node, the number of partitions that would regain quorum if it returned.
 pub(super) fn regained(snapshot: &ClusterSnapshot) -> BTreeMap<NodeId, u64> {
     let (demand, mut regained) = (snapshot.demand(), BTreeMap::new());
+    let sites = snapshot.sites();
     for partition in snapshot.partitions(demand).iter().filter(|partition| partition.is_unavailable()) {
+        let partition = &sites.weakest(partition);
         if partition.live() + 1 >= needed(snapshot, partition, demand) {
             partition.missing.iter().for_each(|&node| *regained.entry(node).or_default() += 1);
         }
@@ -149,13 +153,16 @@ fn under_replicated(
     findings: &mut Vec<Diagnosis>,
 ) {
     let under_replicated: Vec<&PartitionHealth> = all.under_replicated().collect();
-    let Some(worst) = under_replicated.iter().min_by_key(|partition| partition.live()) else { return };
+    let sites = snapshot.sites();
+    let weakest: Vec<_> = under_replicated.iter().map(|partition| sites.weakest(partition)).collect();
+    let Some(worst) = weakest.iter().min_by_key(|partition| partition.live()) else { return };
     let fewest = worst.live();
-    let bound =
-        if under_replicated.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
+    let bound = if weakest.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
     // All replicas can be up while some reject writes.
     let n = usize::from(snapshot.quorums().of(&worst.owners).n());
-    let up = if fewest < n { format!(" ({bound}{fewest} of {n} replicas up)") } else { String::new() };
+    let site = worst.owners.first().and_then(|&owner| sites.of(owner));
+    let site = site.map_or_else(String::new, |site| format!(" in zone {site}"));
+    let up = if fewest < n { format!(" ({bound}{fewest} of {n} replicas up{site})") } else { String::new() };
     let what =
         format!("{} of {} partitions are under-replicated{up}", under_replicated.len(), all.partitions.len());
     let would_lose =

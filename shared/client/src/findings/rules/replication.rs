@@ -39,7 +39,8 @@ fn too_low(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
     let least = snapshot.criteria.replicas_least;
     let running = snapshot.operation.as_ref().zip(snapshot.replication.as_ref());
     let running = running.and_then(|(operation, report)| report.operations.get(&operation.id));
-    if running.is_some_and(|change| change.to > change.from) {
+    // Other sites hold further copies, and N cannot change while they exist.
+    if running.is_some_and(|change| change.to > change.from) || snapshot.sites().are_several() {
         return None;
     }
     let (severity, effect) = if n < least {

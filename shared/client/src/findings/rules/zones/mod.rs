@@ -112,6 +112,11 @@ fn outage(
     };
     finding.severity = parts.iter().map(|part| part.severity).min().unwrap_or(Severity::Warning);
     finding.evidence.extend(service.workaround());
+    if finding.code == Check::ZoneDown && !has_ended && snapshot.sites().are_several() {
+        finding = finding.advise(
+            "check from inside that zone, which serves its own clients while it is cut off. Only if it is destroyed, remove it: see dynamo-sites(7)",
+        );
+    }
     for part in &parts {
         if matches!(part.code, Check::NoQuorum | Check::ShortQuorum) {
             finding.evidence.push(part.what.clone());

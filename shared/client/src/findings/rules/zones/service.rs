@@ -34,11 +34,14 @@ impl Service {
         let count =
             |fails: fn(&PartitionHealth) -> bool| all.iter().filter(|partition| fails(partition)).count();
         let lacks_majority =
-            |list: &Vec<NodeId>| list.iter().filter(|node| is_up(node)).count() * 2 <= list.len();
+            |list: &[NodeId]| list.iter().filter(|node| is_up(node)).count() * 2 <= list.len();
+        let sites = snapshot.sites();
         let conditional = all.iter().zip(&snapshot.ring).filter(|(health, partition)| {
-            !health.has_majority() || partition.next.as_ref().is_some_and(lacks_majority)
+            !sites.has_majority(health)
+                || partition.next.iter().flat_map(|next| sites.split(next)).any(lacks_majority)
         });
-        let voters = snapshot.nodes.iter().filter(|node| node.is_voter()).map(|node| node.node).collect();
+        let voters: Vec<_> =
+            snapshot.nodes.iter().filter(|node| node.is_voter()).map(|node| node.node).collect();
         Self {
             partitions: all.len(),
             reads: count(|partition| partition.reads == health::Service::Refused),

@@ -40,6 +40,21 @@ impl Sites {
         Self { layout, snapshot, rtt_us: Some(80_000), queueing_us: 0, healed: None }
     }
 
+    /// Sites of three and four nodes, with three replicas in each.
+    fn with_local_quorums() -> Self {
+        let mut sites = Self::new("aaabbbb");
+        for (first, partition) in (0..).zip(&mut sites.snapshot.ring) {
+            partition.owners = (1..=3).chain((0..3).map(|step| (first + step) % 4 + 4)).map(NodeId).collect();
+        }
+        for number in 1..=7 {
+            for link in &mut report_mut(&mut sites.snapshot, number).peers {
+                let site = if link.node.0 > 3 { "b" } else { "a" };
+                link.remote_site = ((link.node.0 > 3) != (number > 3)).then(|| site.to_owned());
+            }
+        }
+        sites
+    }
+
     fn zone(&self, node: NodeId) -> char {
         self.layout.chars().nth(usize::try_from(node.0).unwrap() - 1).unwrap()
     }
@@ -243,4 +258,38 @@ fn distance_is_not_slowness() {
     assert_eq!(congested.findings(), []);
     let lone = Sites::new("aab").serve(|node| if node == 3 { 40_000 } else { 500 });
     assert_eq!(Sites { queueing_us: 30_000, ..lone }.findings(), []);
+}
+
+#[test]
+fn local_quorums_count_replicas_in_each_site() {
+    let mut sites = Sites::with_local_quorums();
+    let has = |sites: &Sites, text| sites.findings().iter().any(|finding| finding.what.contains(text));
+    assert!(sites.findings().is_empty());
+    kill_node(&mut sites.snapshot, 1);
+    assert!(has(&sites, "2 of 3 replicas up in zone a"));
+    kill_node(&mut sites.snapshot, 2);
+    assert!(has(&sites, "8 of 8 partitions have no quorum: reads and writes fail"), "four of six are up");
+    let lost = Sites::with_local_quorums().lose("a");
+    assert!(has(&lost, "reads, writes and metadata changes still work; conditional writes fail"));
+}
+
+#[test]
+fn a_site_that_stays_behind_is_one_finding() {
+    let mut sites = Sites::with_local_quorums();
+    for (age_ms, expected) in [(2_000, 0), (600_000, 1)] {
+        for link in &mut report_mut(&mut sites.snapshot, 1).peers[2..] {
+            (link.hints, link.hinted_ms) = (5, age_ms);
+        }
+        assert_eq!(sites.findings().len(), expected);
+    }
+    assert_eq!(sites.only().what, "zone b has been behind for 10m0s: other sites hold 20 hints for it");
+}
+
+#[test]
+fn a_short_cut_warns_about_disks_only_if_one_is_at_risk() {
+    let mut sites = Sites::with_local_quorums().lose("a");
+    assert_eq!(sites.only().code, Check::ZoneDown);
+    report_mut(&mut sites.snapshot, 5).store.disk_free_bytes = 1 << 20;
+    let lag = sites.findings().into_iter().find(|finding| finding.code == Check::SiteLag).unwrap();
+    assert_eq!(lag.evidence[1], "node-5 has the least free space: 1.0MiB");
 }
