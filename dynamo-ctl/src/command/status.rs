@@ -19,6 +19,7 @@ use crate::command::status::waiting::waiting;
 use crate::form::change::describe_staged;
 use crate::form::operation::OperationForm;
 use crate::form::repair::PurgeStatusForm;
+use crate::form::replication::per_zone;
 use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::survey::{STATUS_TIMEOUT, Survey, outline};
@@ -128,6 +129,8 @@ struct StatusHead {
     n_target: Option<u8>,
     zones: Vec<Zone>,
     zone_links: Vec<ZoneLink>,
+    /// Whether N, R and W apply within each zone.
+    local_quorums: bool,
 }
 
 impl StatusHead {
@@ -252,15 +255,17 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
     let running = active.filter(|operation| operation.state == OperationState::Running);
     let n_target = running.and_then(|operation| Some(survey.replication.operations.get(&operation.id)?.to));
     let mut lines = vec![format!(
-        "cluster {} ({})  {}{}  Q={}  ring version {}  {health}",
+        "cluster {} ({})  {}{}{}  Q={}  ring version {}  {health}",
         map.name,
         map.cluster,
         map.quorum,
+        per_zone(survey.replication.local_quorums),
         n_target.map_or_else(String::new, |n| format!(" (changing to N={n})")),
         map.partitions.count(),
         view.ring_version
     )];
     lines.extend(zones::summary(&survey.topology));
+    lines.extend(survey.snapshot.sites().are_several().then(|| zones::lag(&survey.topology)));
     lines.extend(outline(&survey.findings));
     let operation =
         active.map(|operation| OperationForm::new(operation, view).with_replication(&survey.replication));
@@ -287,6 +292,7 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
         n_target,
         zones: survey.topology.zones.clone(),
         zone_links: survey.topology.links.clone(),
+        local_quorums: survey.replication.local_quorums,
     };
     Document { kind: "status", head, lines, items }
 }

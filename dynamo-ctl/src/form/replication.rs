@@ -29,6 +29,11 @@ impl std::fmt::Display for QuorumForm {
     }
 }
 
+/// What follows N, R and W in text.
+pub fn per_zone(local_quorums: bool) -> &'static str {
+    if local_quorums { " per zone" } else { "" }
+}
+
 /// Staged, running and incompletely cancelled changes of the replication factor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ReplicationForm {

@@ -65,7 +65,13 @@ impl Conflicts {
         let state = &scene.app.state;
         let map = state.latest.map.as_ref()?;
         let counts: Vec<u64> = scene.states().map(|state| state.store.conflicts).collect();
-        let per_replica = counts.iter().copied().fold(0, u64::saturating_add) / u64::from(map.quorum.n());
+        let sites = scene.sites();
+        let reporting = sites
+            .names()
+            .into_iter()
+            .filter(|&site| scene.members().any(|node| sites.of(node) == Some(site) && scene.is_live(node)));
+        let copies = u64::from(map.quorum.n()) * reporting.count().max(1) as u64;
+        let per_replica = counts.iter().copied().fold(0, u64::saturating_add) / copies;
         let row = |Conflict { bucket, key, note }| {
             Some(ConflictRow {
                 bucket: map.buckets.get(&bucket)?.name.clone(),

@@ -36,6 +36,9 @@ pub struct Headline {
     pub ring_version: Option<u64>,
     /// N, R and W.
     pub quorum: Option<[u8; 3]>,
+    /// Whether they apply within each zone.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub local_quorums: bool,
     /// The replication factor that a running operation leads to.
     pub n_target: Option<u8>,
     /// The partition count, Q.
@@ -84,6 +87,7 @@ impl Headline {
                 .or(viewed.map(|view| view.version)),
             ring_version: newest(|state| state.ring_version).or(viewed.map(|view| view.ring_version)),
             quorum: map.map(|map| [map.quorum.n(), map.quorum.r(), map.quorum.w()]),
+            local_quorums: scene.has_local_quorums(),
             n_target: running.and_then(|operation| Some(scene.replicas_change(operation.id)?.to)),
             partitions: map.map(|map| map.partitions.count()),
             nodes: nodes.rows.len(),

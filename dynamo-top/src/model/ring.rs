@@ -230,9 +230,15 @@ pub(super) fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
         scene.cluster.iter().flat_map(|view| &view.nodes).filter(|node| node.status == Status::Joining);
     let quorums = Quorums::new(map.quorum, map.members.len().saturating_sub(joining.count()));
     let serving: BTreeSet<NodeId> = scene.members().filter(|node| scene.serves(*node)).collect();
+    let sites = scene.sites();
+    let up: BTreeSet<_> = serving.iter().map(|&node| sites.of(node)).collect();
+    let count_live = |owners: &[NodeId]| owners.iter().filter(|node| serving.contains(node)).count();
+    // A site that is entirely down has no clients whose requests could fail.
+    let is_down = |owners: &[NodeId]| !owners.iter().any(|&node| up.contains(&sites.of(node)));
     let mark = |partition| {
-        let owners = scene.owners(partition);
-        let live = owners.iter().filter(|node| serving.contains(node)).count();
+        let local = sites.split(scene.owners(partition));
+        let owners = local.min_by_key(|owners| (is_down(owners), count_live(owners))).unwrap_or_default();
+        let live = count_live(owners);
         let quorum = quorums.of(owners);
         let needed = usize::from(quorum.r().max(quorum.w()));
         if live < needed {

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::is_cut_off;
+use dynamo_client::health::sites::Sites;
 use shared::id::{NodeId, OperationId};
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
@@ -184,6 +185,17 @@ impl<'a> Scene<'a> {
     /// How an operation changes the replication factor, if it does.
     pub fn replicas_change(&self, operation: OperationId) -> Option<ReplicasChange> {
         self.replication.as_ref()?.operations.get(&operation).copied()
+    }
+
+    /// Whether N, R and W apply within each zone.
+    pub fn has_local_quorums(&self) -> bool {
+        self.replication.as_ref().is_some_and(|report| report.local_quorums)
+    }
+
+    /// The sites in which the quorums apply.
+    pub fn sites(&self) -> Sites {
+        let map = self.app.state.latest.map.as_ref();
+        map.map(|map| Sites::of_map(self.has_local_quorums(), map)).unwrap_or_default()
     }
 
     /// Whether any peer reported the node down.

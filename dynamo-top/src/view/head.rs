@@ -59,6 +59,7 @@ fn segments(canvas: &Canvas<'_>) -> Vec<Segment> {
     if let Some([n, r, w]) = head.quorum {
         segments.push(match head.n_target {
             Some(target) => (2, format!("N{n}->{target} R{r} W{w}"), Role::Transfer),
+            None if head.local_quorums => (6, format!("N{n} R{r} W{w} per zone"), Role::Text),
             None => (6, format!("N{n} R{r} W{w}"), Role::Text),
         });
     }

@@ -5,6 +5,7 @@ pub(super) mod stop;
 
 use std::collections::BTreeSet;
 
+use dynamo_client::health::sites::Sites;
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
 use shared::token::PartitionId;
 use shared::wire::cluster::{NodeView, RingView, Status};
@@ -18,7 +19,7 @@ use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 ///
 /// Shows the findings of `doctor` first. A node counts as down when its peers cannot reach it. A read needs R
 /// of a partition's replicas. A write needs W, including fallback nodes (sloppy quorum) unless the bucket is
-/// strict.
+/// strict. With replicas per zone, this must hold in every zone that has a node up.
 ///
 /// Exits 0 if every partition is fully replicated, 10 if some replicas are down or reject writes but every
 /// partition is available, and 11 if reads or writes fail in any partition.
@@ -45,6 +46,7 @@ pub(super) struct Health {
 struct Scenario {
     demand: Demand,
     quorums: Quorums,
+    sites: Sites,
     bucket: Option<Name>,
     nodes: Vec<NodeFacts>,
     ring: RingView,
@@ -89,6 +91,7 @@ impl Subcommand for Health {
         let scenario = Scenario {
             demand: self.demand(&survey.map)?,
             quorums: survey.snapshot.quorums(),
+            sites: survey.snapshot.sites(),
             bucket: self.bucket.clone(),
             nodes: facts(&survey, &lost),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
@@ -147,6 +150,7 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
 fn partition_health(
     ring: &RingView,
     nodes: &[NodeFacts],
+    sites: &Sites,
     quorums: Quorums,
     demand: Demand,
 ) -> Vec<PartitionHealth> {
@@ -156,12 +160,12 @@ fn partition_health(
     let lacks = |node: NodeId, partition: PartitionId| {
         known(node).is_some_and(|known| known.lacking.contains(&partition))
     };
-    quorums.partitions(&ring.partitions, &members, presence, lacks, demand)
+    sites.partitions(quorums, &ring.partitions, &members, presence, lacks, demand)
 }
 
 impl Scenario {
     fn partitions(&self) -> Vec<PartitionHealth> {
-        partition_health(&self.ring, &self.nodes, self.quorums, self.demand)
+        partition_health(&self.ring, &self.nodes, &self.sites, self.quorums, self.demand)
     }
 
     fn name_of(&self, node: NodeId) -> String {

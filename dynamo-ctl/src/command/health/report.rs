@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_client::health::{PartitionHealth, Presence, Service};
 
 use super::{Scenario, voters};
+use crate::form::replication::per_zone;
 use crate::prelude::*;
 
 /// Maximum partition numbers listed in one row.
@@ -40,7 +41,7 @@ pub(super) struct HealthHead {
     unavailable: usize,
     /// Partitions with no live owner.
     without_copy: usize,
-    /// The minimum number of live owners of any partition.
+    /// The minimum number of live owners of any partition; with sites, in one of them.
     live_owners_least: usize,
     /// Unreachable owners, summed over all partitions.
     missing_owners: usize,
@@ -109,7 +110,7 @@ pub(super) struct Group {
 pub(super) fn document(scenario: &Scenario, all: &[PartitionHealth]) -> Document<HealthHead, Group> {
     let head = head(scenario, all);
     let items = groups(scenario, all);
-    let lines = lines(&head);
+    let lines = lines(&head, per_zone(scenario.sites.are_several()));
     Document { kind: "health", head, lines, items }
 }
 
@@ -129,12 +130,13 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
         });
     let lost = nodes.iter().filter(|node| node.is_lost);
     let (cluster, mut other_quorums) = (scenario.quorums.cluster(), BTreeMap::new());
+    let local: Vec<_> = all.iter().map(|partition| scenario.sites.weakest(partition)).collect();
     for quorum in
-        all.iter().map(|partition| scenario.quorums.of(&partition.owners)).filter(|own| *own != cluster)
+        local.iter().map(|partition| scenario.quorums.of(&partition.owners)).filter(|own| *own != cluster)
     {
         *other_quorums.entry(quorum.to_string()).or_default() += 1;
     }
-    let longest = all.iter().map(|partition| partition.owners.len()).max().unwrap_or(0);
+    let longest = local.iter().map(|partition| partition.owners.len()).max().unwrap_or(0);
     let (voters_up, voters) = voters(nodes);
     HealthHead {
         health: match (unavailable, whole) {
@@ -154,12 +156,12 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
         readable: of(&|partition| partition.reads == Service::Owners),
         writable: of(&|partition| partition.writes == Service::Owners),
         writable_by_fallbacks: of(&|partition| partition.writes == Service::Fallbacks),
-        with_majority: of(&PartitionHealth::has_majority),
+        with_majority: of(&|partition| scenario.sites.has_majority(partition)),
         metadata_majority: voters_up * 2 > voters,
         other_quorums,
         unavailable,
         without_copy: of(&|partition| partition.live() == 0),
-        live_owners_least: all.iter().map(PartitionHealth::live).min().unwrap_or(0),
+        live_owners_least: local.iter().map(PartitionHealth::live).min().unwrap_or(0),
         missing_owners: all.iter().map(|partition| partition.missing.len()).sum(),
         nodes_up: nodes.iter().filter(|node| node.presence != Presence::Down).count(),
         nodes_down: down.collect(),
@@ -219,7 +221,11 @@ fn groups(scenario: &Scenario, all: &[PartitionHealth]) -> Vec<Group> {
         let [missing, refilling, refusing_writes] = absent;
         Group {
             partitions: partitions.len(),
-            live_owners: partitions.iter().map(|partition| partition.live()).min().unwrap_or(0),
+            live_owners: partitions
+                .iter()
+                .map(|partition| scenario.sites.weakest(partition).live())
+                .min()
+                .unwrap_or(0),
             reads: service_label(reads),
             writes: service_label(writes),
             missing,
@@ -241,11 +247,12 @@ fn service_label(service: Service) -> &'static str {
     }
 }
 
-fn lines(head: &HealthHead) -> Vec<String> {
+fn lines(head: &HealthHead, scope: &str) -> Vec<String> {
     let HealthHead { r, w, n, partitions, .. } = head;
     let bucket = head.bucket.as_ref().map_or_else(String::new, |bucket| format!("bucket {bucket}  "));
     let strict = if head.strict { "  strict" } else { "" };
-    let mut lines = vec![format!("{}  {bucket}N={n} R={r} W={w}{strict}  Q={partitions}", head.health)];
+    let mut lines =
+        vec![format!("{}  {bucket}N={n} R={r} W={w}{scope}{strict}  Q={partitions}", head.health)];
     let others = head.other_quorums.iter();
     lines.extend(others.map(|(quorum, some)| format!("{some} of {partitions} partitions have {quorum}")));
     if !head.if_lost.is_empty() {
@@ -321,6 +328,7 @@ impl Item for Group {
 mod tests {
     use std::collections::BTreeSet;
 
+    use dynamo_client::health::sites::Sites;
     use dynamo_client::health::{Demand, Quorums};
     use shared::quorum::Quorum;
 
@@ -348,6 +356,7 @@ mod tests {
         Scenario {
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
+            sites: Sites::default(),
             bucket: None,
             nodes: (1..=4).map(node).collect(),
             ring: sample::ring(),

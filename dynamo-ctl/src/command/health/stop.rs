@@ -23,7 +23,10 @@ pub(in crate::command) fn if_stopped(
     stopping: &[NodeId],
     needs_majorities: bool,
 ) -> Option<QuorumLoss> {
-    let ring = &survey.snapshot.ring;
+    // The nodes are in one zone, and no other site serves its clients.
+    let sites = survey.snapshot.sites();
+    let site = stopping.first().and_then(|&node| sites.of(node));
+    let ring = &sites.ring_in(site, &survey.snapshot.ring);
     if ring.is_empty() {
         let effect = "its quorums are unknown, because no member returned the ring".to_owned();
         return Some(QuorumLoss { effect, causes: Vec::new(), is_transient: true });
@@ -35,7 +38,13 @@ pub(in crate::command) fn if_stopped(
         .filter(|other| other.observed.as_ref().is_ok_and(|status| status.drain.is_some()));
     let draining: Vec<NodeId> =
         draining.map(|other| other.node).filter(|other| !stopping.contains(other)).collect();
-    let nodes = facts(survey, &draining);
+    let mut nodes = facts(survey, &draining);
+    nodes.retain(|node| sites.of(node.view.node) == site);
+    // A site that is cut off from the others still serves.
+    for node in nodes.iter_mut().filter(|node| site.is_some() && !node.is_lost) {
+        node.presence = survey.snapshot.presence(node.view.node);
+    }
+    let place = site.map(|site| format!(" in zone {site}")).unwrap_or_default();
     let members: Vec<NodeId> = nodes.iter().map(|member| member.view.node).collect();
     let member = |id| nodes.iter().find(|member| member.view.node == id);
 
@@ -58,7 +67,7 @@ pub(in crate::command) fn if_stopped(
             let (requests, failing) = failures(stopping, &before, &after)?;
             let scope = bucket.map(|name| format!(" of bucket {name}")).unwrap_or_default();
             Some(format!(
-                "{requests} would fail in {failing} of {} partitions{scope} (N={} R={} W={})",
+                "{requests} would fail in {failing} of {} partitions{scope}{place} (N={} R={} W={})",
                 ring.len(),
                 survey.map.quorum.n(),
                 demand.r,
@@ -88,9 +97,10 @@ pub(in crate::command) fn if_stopped(
 fn majority_loss(survey: &Survey, stopping: &[NodeId], draining: &[NodeId]) -> Option<String> {
     let nodes = facts(survey, &[stopping, draining].concat());
     let ring = RingView { ring_version: 0, partitions: survey.snapshot.ring.clone() };
-    let all = partition_health(&ring, &nodes, survey.snapshot.quorums(), survey.snapshot.demand());
+    let sites = survey.snapshot.sites();
+    let all = partition_health(&ring, &nodes, &sites, survey.snapshot.quorums(), survey.snapshot.demand());
     let (up, voters) = voters(&nodes);
-    match all.iter().filter(|partition| !partition.has_majority()).count() {
+    match all.iter().filter(|partition| !sites.has_majority(partition)).count() {
         0 if up * 2 > voters => None,
         0 => Some(format!("metadata changes would fail, with {up} of {voters} voting members up")),
         failing => Some(format!("conditional writes would fail in {failing} of {} partitions", all.len())),

@@ -113,7 +113,7 @@ impl ShareRow {
             zone: node.zone.to_string(),
             status: node.status,
             weight: node.weight,
-            replicas_first: count(&|partition| partition.owners.first() == Some(&id)),
+            replicas_first: node.first_replicas as usize,
             replicas,
             owned_permille: replicas as u64 * 1000 / (ring.partitions.len() as u64).max(1),
             ideal_millireplicas: node.ideal_millireplicas,

@@ -22,6 +22,26 @@ pub(super) fn summary(topology: &Topology) -> Option<String> {
     (zones.len() > 1).then(|| format!("zones: {}", join_truncated(&zones, ZONES_SHOWN)))
 }
 
+/// How far each site is behind: the hints that the other sites hold for it.
+pub(super) fn lag(topology: &Topology) -> String {
+    let describe = |zone: &Zone| {
+        let inbound = || topology.links.iter().filter(|link| link.to == zone.name);
+        let lag = match inbound().filter_map(|link| link.hints_age_ms).max() {
+            Some(age_ms) => {
+                format!(
+                    "{} ({})",
+                    count(inbound().map(|link| link.hints).sum(), "hint"),
+                    format_duration(age_ms)
+                )
+            }
+            None if inbound().count() + 1 < topology.zones.len() => "unknown".to_owned(),
+            None => "none".to_owned(),
+        };
+        format!("{} {lag}", zone.name)
+    };
+    format!("lag: {}", topology.zones.iter().map(describe).collect::<Vec<_>>().join(", "))
+}
+
 /// The table of links, after an empty line.
 pub(super) fn links(topology: &Topology, is_wide: bool) -> Vec<String> {
     let all = topology.links.len();
