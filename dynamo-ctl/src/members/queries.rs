@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use dynamo_client::findings::background::Activity;
+use dynamo_client::health::sites::Sites;
 use futures_util::future::join_all;
 use shared::id::BucketId;
 use shared::wire::Feature;
@@ -54,6 +55,14 @@ impl Members {
             return Ok(ReplicationReport::unchanged(self.view.quorum, self.view.partitions));
         }
         self.fetch(&Query::Replication).await
+    }
+
+    /// The sites in which the quorums apply.
+    pub async fn sites(&self) -> Result<Sites, Problem> {
+        if !self.replication().await?.local_quorums {
+            return Ok(Sites::default());
+        }
+        Ok(Sites::of_map(true, &self.map().await?))
     }
 
     /// The background work of the members that report it.

@@ -6,6 +6,7 @@ use dynamo_client::near::near;
 use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
+use shared::wire::status::Liveness;
 
 use crate::command::plan::staging::{plan_with, stage};
 use crate::consent::{Confirm, announce};
@@ -182,17 +183,27 @@ async fn confirm_loss(
     change: &Change,
     confirm: &Confirm,
 ) -> Result<(), Problem> {
-    let plan = plan_with(members, PlanQuery::new(vec![change.clone()], None)).await?.plan;
+    let has_sites = members.sites().await?.are_several();
+    let is_lost =
+        matches!(change, Change::Remove { .. }) && members.member(node)?.liveness == Some(Liveness::Down);
+    let effect = match plan_with(members, PlanQuery::new(vec![change.clone()], None)).await {
+        Ok(file) => format!(
+            "until the rebuild completes, some partitions will have only {}{}.",
+            count(file.plan.live_replicas_least.into(), "live replica"),
+            if has_sites { String::new() } else { format!(" of {}", file.plan.n) }
+        ),
+        // A site is removed node by node, and has no plan in between. Staging still refuses an invalid change.
+        Err(problem) if has_sites && problem.exit == Exit::Refused && is_lost => {
+            format!("this cannot be committed yet: {}", problem.why())
+        }
+        Err(problem) => return Err(problem),
+    };
     announce(&mut app.output, &members.view.name, &format!("stage the removal of {node}"));
     app.output.eprint(&[
         format!(
             "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."
         ),
-        format!(
-            "until the rebuild completes, some partitions will have only {} of {}.",
-            count(plan.live_replicas_least.into(), "live replica"),
-            plan.n
-        ),
+effect,
     ]);
     confirm.wait(&mut app.output, node).await
 }

@@ -1,5 +1,7 @@
 //! Plans by measured load, for `rebalance` and `plan propose`. The search runs here, so that it stalls no node.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shared::balance::{FULL_EFFORT, Input, Measure, Node, NodeLoad, Outcome, balance};
 use shared::wire::balance::{Assignment, PartitionLoad, Reassignment};
 use shared::wire::plan::Share;
@@ -30,7 +32,18 @@ pub(crate) async fn plan(
     moves_max: Option<u32>,
 ) -> Result<Rebalancing, Problem> {
     let base = reassignment_base(members).await?;
-    let staged = staged(&members.view, &members.replication().await?);
+    let replication = members.replication().await?;
+    let staged = staged(&members.view, &replication);
+    let has_sites =
+        replication.local_quorums && !base.plan.shares.is_sorted_by(|one, other| one.zone == other.zone);
+    // The model of requests has one primary per partition, but each site has its own.
+    if has_sites && !measures.contains(&Measure::Stored) {
+        return Err(Problem::refused(
+            "a cluster with several sites cannot be balanced by requests; nothing was changed",
+        )
+        .with_hint("use --by bytes, or move a partition within its zone with `dynamo-ctl ring move`"));
+    }
+    let measures = if has_sites { &[Measure::Stored] } else { measures };
     let by_requests = measures.contains(&Measure::Served);
     let measurements = Measurements::collect(&mut app.output, members, by_requests).await?;
     let mut load = measurements.by_partition(base.lists.len());
@@ -50,7 +63,8 @@ pub(crate) async fn plan(
         }
     };
     let nodes: Vec<Node> = base.plan.shares.iter().filter(|share| share.weight_after > 0).map(node).collect();
-    let outcome = balance(&Input {
+    let search = if has_sites { balance_each_zone } else { balance };
+    let outcome = search(&Input {
         nodes: &nodes,
         current: &base.map.replicas,
         start: &base.lists,
@@ -75,6 +89,33 @@ pub(crate) async fn plan(
         return Err(Problem::new(Exit::Conflict, "stale-plan", error).with_hint("try again"));
     }
     Ok(Rebalancing { base, measurements, nodes, outcome, change, plan })
+}
+
+/// Balances the zones one after the other, in the order that replica lists have. They share the limit on moves.
+fn balance_each_zone(input: &Input<'_>) -> Option<Outcome> {
+    let zones: BTreeSet<&Name> = input.nodes.iter().map(|node| &node.zone).collect();
+    let (mut lists, mut loads, mut uneven) =
+        (vec![Vec::new(); input.start.len()], BTreeMap::new(), Vec::new());
+    let (mut moves_max, pinned) = (input.moves_max, &BTreeMap::new());
+    for zone in zones {
+        let nodes: Vec<Node> = input.nodes.iter().filter(|node| node.zone == *zone).cloned().collect();
+        let local = |list: &Vec<NodeId>| -> Vec<NodeId> {
+            list.iter().copied().filter(|&owner| nodes.iter().any(|node| node.id == owner)).collect()
+        };
+        let [current, start] =
+            &[input.current, input.start].map(|all| all.iter().map(local).collect::<Vec<_>>());
+        let site = balance(&Input { nodes: &nodes, current, start, pinned, moves_max, ..*input })?;
+        for ((list, before), after) in lists.iter_mut().zip(current).zip(site.lists) {
+            let moves = after.iter().map(|owner| u32::from(!before.contains(owner))).sum();
+            moves_max = moves_max.saturating_sub(moves);
+            list.extend(after);
+        }
+        loads.extend(nodes.iter().map(|node| node.id).zip(site.before.into_iter().zip(site.after)));
+        uneven.extend(site.uneven);
+    }
+    uneven.dedup();
+    let (before, after) = input.nodes.iter().filter_map(|node| loads.remove(&node.id)).unzip();
+    Some(Outcome { lists, before, after, uneven })
 }
 
 fn assignments(base: &Base, outcome: &Outcome, load: &[PartitionLoad]) -> Vec<Assignment> {
@@ -124,4 +165,37 @@ impl Rebalancing {
 pub(crate) fn ratio(permille: u64) -> String {
     let percent = permille.saturating_add(5) / 10;
     format!("{}.{:02}", percent / 100, percent % 100)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replicas_move_only_within_their_site_and_the_limit() {
+        let node = |id| Node {
+            id: NodeId(id),
+            zone: if id % 2 == 0 { "a" } else { "b" }.parse().unwrap(),
+            share: 1,
+            spare_bytes: 1 << 40,
+            nearby_permille: 0,
+            may_be_primary: true,
+        };
+        let ring = vec![vec![NodeId(2), NodeId(1)]; 8];
+        let load = vec![PartitionLoad { bytes: 1 << 30, ..PartitionLoad::default() }; 8];
+        let outcome = balance_each_zone(&Input {
+            nodes: &[1, 2, 3, 4].map(node),
+            current: &ring,
+            start: &ring,
+            load: &load,
+            pinned: &BTreeMap::new(),
+            measures: &[Measure::Stored],
+            moves_max: 6,
+            effort: FULL_EFFORT,
+        })
+        .unwrap();
+        assert!(outcome.lists.iter().all(|list| list.iter().map(|node| node.0 % 2).eq([0, 1])));
+        let stored: Vec<u64> = outcome.after.iter().map(|load| load.amount(Measure::Stored) >> 30).collect();
+        assert_eq!(stored, [6, 4, 2, 4]);
+    }
 }

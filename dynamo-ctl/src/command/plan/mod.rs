@@ -11,6 +11,7 @@ pub(crate) mod measurements;
 mod propose;
 pub(crate) mod report;
 mod show;
+mod sites;
 pub(crate) mod staging;
 
 use crate::subcommand::{Entry, group, subcommand};

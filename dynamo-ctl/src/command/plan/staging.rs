@@ -5,6 +5,7 @@ use shared::wire::plan::{Change, Plan};
 use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::command::plan::report::print;
+use crate::command::plan::sites::affected_buckets;
 use crate::compat::split_hint;
 use crate::form::change::{ChangeForm, StagedForm};
 use crate::form::plan::PlanFile;
@@ -48,7 +49,11 @@ async fn plan(
     let mut all = staged(&members.view, report);
     all.replicas = changes.replicas.or(all.replicas);
     all.reassignments.extend_from_slice(&changes.reassignments);
-    let plan = members.fetch(&Query::Plan(changes)).await.map_err(split_hint)?;
+    let local_quorums = report.local_quorums || changes.assumes_local_quorums;
+    let mut plan: Plan = members.fetch(&Query::Plan(changes)).await.map_err(split_hint)?;
+    if local_quorums && let Some(buckets) = affected_buckets(members, &plan).await? {
+        plan.warnings.push(buckets);
+    }
     Ok(PlanFile::of_cluster(&plan, &members.view, &all))
 }
 

@@ -31,6 +31,8 @@ use crate::problem::StateAfter;
 /// and a node receives at most half of its usable disk space. A key that is too hot for any placement is named,
 /// with its top client.
 ///
+/// With replicas per zone and several zones, only bytes are balanced, within each zone.
+///
 /// Exits 5 if another ring change is staged or running, and 9 if a member is down or draining.
 #[derive(Debug, Args)]
 pub(super) struct Rebalance {

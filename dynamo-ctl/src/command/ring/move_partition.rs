@@ -63,9 +63,10 @@ impl Subcommand for RingMove {
                 .with_hint(format!("partitions are numbered from 0 to {}", base.map.partitions.count() - 1))
                 .into());
         };
+        let (to, sites) = (members.member(&self.to)?.node, members.sites().await?);
+        let primary = list.iter().find(|&&owner| sites.of(owner) == sites.of(to)).unwrap_or(primary);
         let from =
             self.from.as_ref().map_or(Ok(*primary), |name| members.member(name).map(|node| node.node))?;
-        let to = members.member(&self.to)?.node;
         if from == to || !list.contains(&from) {
             let state = if list.contains(&from) { "already has that place in" } else { "does not own" };
             let error =
