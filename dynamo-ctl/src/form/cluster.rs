@@ -22,7 +22,8 @@ impl SettingsForm {
         Self { n, overlaps: config.r.saturating_add(config.w) > n, config }
     }
 
-    fn settings(&self) -> Vec<(&'static str, String)> {
+    /// The settings to compare with those of `other`.
+    fn settings(&self, other: &Self) -> Vec<(&'static str, String)> {
         let mut settings = vec![
             ("r", self.config.r.to_string()),
             ("w", self.config.w.to_string()),
@@ -43,12 +44,20 @@ impl SettingsForm {
             settings
                 .push(("no-primaries-in", if names.is_empty() { "-".to_owned() } else { names.join(",") }));
         }
+        let is_local = |form: &Self| form.config.local_quorums == Some(true);
+        if is_local(self) || is_local(other) {
+            settings.push((
+                "replicas-per-zone",
+                if is_local(self) { self.n.to_string() } else { "off".to_owned() },
+            ));
+        }
         settings
     }
 
     /// The settings that differ from `before`, in one line.
     pub fn changes_since(&self, before: &Self) -> String {
-        let changed = self.settings().into_iter().zip(before.settings()).filter(|(is, was)| is != was);
+        let changed =
+            self.settings(before).into_iter().zip(before.settings(self)).filter(|(is, was)| is != was);
         changed
             .map(|((name, is), (_, was))| format!("{name} {}", becomes(&was, &is)))
             .collect::<Vec<_>>()
@@ -57,7 +66,7 @@ impl SettingsForm {
 
     /// One setting per line, showing changes from `before` as `old -> new`.
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
-        let both = self.settings().into_iter().zip(before.settings());
+        let both = self.settings(before).into_iter().zip(before.settings(self));
         let rows: Vec<Vec<String>> =
             both.map(|((name, is), (_, was))| vec![name.to_owned(), becomes(&was, &is)]).collect();
         aligned(&rows)

@@ -1,6 +1,6 @@
 //! `cluster init`: bootstraps a cluster from waiting nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use dynamo_client::address::resolve;
@@ -12,7 +12,7 @@ use shared::token::Partitions;
 use shared::wire::admin::{Init, InitMember};
 use shared::wire::status::Whoami;
 
-use crate::form::replication::QuorumForm;
+use crate::form::replication::{QuorumForm, per_zone};
 use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::units::size;
@@ -30,6 +30,9 @@ pub(super) struct ClusterInit {
     /// Replication factor; `cluster set --replicas` changes it later.
     #[arg(long, value_name = "N", default_value_t = 3)]
     replicas: u8,
+    /// Keep N replicas in every zone, and apply R and W within each; see dynamo-sites(7).
+    #[arg(long, value_name = "N", conflicts_with = "replicas")]
+    replicas_per_zone: Option<u8>,
     /// Read quorum [default: a majority of N].
     #[arg(long, value_name = "R")]
     r: Option<u8>,
@@ -71,6 +74,13 @@ impl Subcommand for ClusterInit {
         let (quorum, partitions) = (self.quorum()?, self.partitions()?);
         let found = self.find(app).await?;
         let (first, members) = validate_members(found, quorum)?;
+        let local_quorums = self.replicas_per_zone.is_some();
+        if local_quorums {
+            check_sites(quorum.n(), members.iter().map(|member| member.zone.clone())).map_err(|error| {
+                Problem::usage(error)
+                    .with_hint("no cluster was created; check `zone` in each node's configuration")
+            })?;
+        }
         if !quorum.overlaps() {
             app.output.note(&format!("R+W<=N ({quorum}): a read may miss an acknowledged write"));
         }
@@ -84,11 +94,9 @@ impl Subcommand for ClusterInit {
             buckets: self.all_buckets(),
             members,
         };
-        let mut document = document(&init);
+        let mut document = document(&init, local_quorums);
         if !self.dry_run {
-            let administrator = app.administrator_at(&[first.to_string()]).await?;
-            let version = administrator.init(first, init).await.map_err(init_error)?;
-            document.head.ring_version = Some(version);
+            document.head.ring_version = Some(create(app, first, init, local_quorums).await?);
         }
         document.lines.insert(0, if self.dry_run { "would create:" } else { "created:" }.to_owned());
         app.output.document(&document)?;
@@ -99,7 +107,9 @@ impl Subcommand for ClusterInit {
 impl ClusterInit {
     fn quorum(&self) -> Result<Quorum, Problem> {
         let invalid = |error: shared::quorum::NotAQuorum| Problem::usage(error.to_string());
-        Quorum::majority(self.replicas).and_then(|quorum| quorum.with(self.r, self.w)).map_err(invalid)
+        Quorum::majority(self.replicas_per_zone.unwrap_or(self.replicas))
+            .and_then(|quorum| quorum.with(self.r, self.w))
+            .map_err(invalid)
     }
 
     fn partitions(&self) -> Result<Partitions, Problem> {
@@ -128,8 +138,37 @@ impl ClusterInit {
     }
 }
 
+/// Checks that nodes in these zones can hold `n` replicas per zone.
+pub(in crate::command) fn check_sites(n: u8, zones: impl Iterator<Item = Name>) -> Result<(), String> {
+    let mut sizes = BTreeMap::<Name, u64>::new();
+    zones.for_each(|zone| *sizes.entry(zone).or_default() += 1);
+    if let Some((zone, &size)) = sizes.iter().find(|(_, size)| **size < n.into()) {
+        return Err(format!("zone {zone} has {}, too few for {n} replicas per zone", count(size, "node")));
+    }
+    if sizes.len() * usize::from(n) > Quorum::N_MAX.into() {
+        return Err(format!("{} zones of {n} exceed the limit of {} replicas", sizes.len(), Quorum::N_MAX));
+    }
+    Ok(())
+}
+
+/// Asks a node to create the cluster, and returns the first version.
+pub(in crate::command) async fn create(
+    app: &mut App,
+    through: SocketAddr,
+    init: Init,
+    local_quorums: bool,
+) -> Result<u64, Stop> {
+    let administrator = app.administrator_at(&[through.to_string()]).await?;
+    let created = if local_quorums {
+        administrator.init_local_quorums(through, init).await
+    } else {
+        administrator.init(through, init).await
+    };
+    Ok(created.map_err(init_error)?)
+}
+
 /// Rewords an unknown outcome: the usual advice to read the key does not apply to bootstrap.
-pub(in crate::command) fn init_error(error: ClientError) -> Problem {
+fn init_error(error: ClientError) -> Problem {
     let mut problem = Problem::from(error);
     if problem.outcome == StateAfter::Unknown {
         "outcome unknown: the cluster may or may not have been created".clone_into(&mut problem.error);
@@ -231,6 +270,8 @@ struct Created {
     value_bytes_max: u64,
     buckets: Vec<String>,
     ring_version: Option<u64>,
+    /// Whether N, R and W apply within each zone.
+    local_quorums: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -241,7 +282,7 @@ pub(crate) struct InitialMember {
     zone: String,
 }
 
-fn document(init: &Init) -> Document<Created, InitialMember> {
+fn document(init: &Init, local_quorums: bool) -> Document<Created, InitialMember> {
     let items: Vec<InitialMember> = init
         .members
         .iter()
@@ -255,7 +296,13 @@ fn document(init: &Init) -> Document<Created, InitialMember> {
     let buckets: Vec<String> =
         std::iter::once("default".to_owned()).chain(init.buckets.iter().map(Name::to_string)).collect();
     let lines = vec![
-        format!("cluster {}  {}  Q={}", init.name, init.quorum, init.partitions.count()),
+        format!(
+            "cluster {}  {}{}  Q={}",
+            init.name,
+            init.quorum,
+            per_zone(local_quorums),
+            init.partitions.count()
+        ),
         format!(
             "{}, {}, values up to {}, buckets: {}",
             if init.strict { "strict" } else { "sloppy" },
@@ -273,6 +320,7 @@ fn document(init: &Init) -> Document<Created, InitialMember> {
         value_bytes_max: init.value_bytes_max,
         buckets,
         ring_version: None,
+        local_quorums,
     };
     Document { kind: "cluster-init", head, lines, items }
 }

@@ -29,6 +29,9 @@ use crate::prelude::*;
 /// replicas stay all, and quorums that overlapped still do. The change is refused if a bucket's own R or W
 /// would exceed N or stop overlapping. Change other settings in a separate call.
 ///
+/// --replicas-per-zone with the current N makes N, R and W apply within each zone, and --replicas with the current N
+/// undoes that. Both take effect at once, and only while there is one zone. See dynamo-sites(7).
+///
 /// Background work speeds up while requests meet --latency-objective, and slows down to --background-min
 /// while they do not. Changes take effect at once. `background_percent_min` in node.toml raises the minimum
 /// of one node.
@@ -46,6 +49,9 @@ pub(super) struct ClusterSet {
     /// Stage a new replication factor, for `plan commit`.
     #[arg(long, value_name = "N", aliases = ["n", "replication-factor"], value_parser = clap::value_parser!(u8).range(1..=i64::from(Quorum::N_MAX)), allow_negative_numbers = true)]
     replicas: Option<u8>,
+    /// Switch to N replicas in every zone, or stage a new N if the cluster already has them.
+    #[arg(long, value_name = "N", conflicts_with = "replicas", value_parser = clap::value_parser!(u8).range(1..=i64::from(Quorum::N_MAX)), allow_negative_numbers = true)]
+    replicas_per_zone: Option<u8>,
     /// Use strict quorums: count only a key's owners, never fallback nodes.
     #[arg(long, conflicts_with = "sloppy")]
     strict: bool,
@@ -90,14 +96,21 @@ impl Subcommand for ClusterSet {
     }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        if let Some(replicas) = self.replicas {
-            return self.stage_replicas(app, replicas).await;
-        }
+        let replicas = self.replicas()?;
         let members = Members::find(app).await?;
+        let local_quorums = self.replicas_per_zone.is_some();
+        if let Some(replicas) = replicas {
+            if members.replication().await?.local_quorums == local_quorums {
+                return self.stage_replicas(app, &members, replicas).await;
+            }
+            check_switch(&members, replicas, local_quorums)?;
+        }
         let map = members.map().await?;
         let mut before = members.settings().await?;
         let mut after = self.applied_to(before.clone());
-        if self.has_no_settings() {
+        if replicas.is_some() {
+            after.local_quorums = Some(local_quorums);
+        } else if self.has_no_settings() {
             return Err(Problem::usage("no settings given")
                 .with_hint("see `dynamo-ctl cluster set --help`")
                 .into());
@@ -154,16 +167,21 @@ impl Subcommand for ClusterSet {
 }
 
 impl ClusterSet {
-    async fn stage_replicas(&self, app: &mut App, replicas: u8) -> Result<Exit, Stop> {
+    /// N, from either flag.
+    fn replicas(&self) -> Result<Option<u8>, Problem> {
+        let Some(replicas) = self.replicas.or(self.replicas_per_zone) else { return Ok(None) };
+        let flag = replicas_flag(self.replicas_per_zone.is_some());
         if self.sets_more_than_quorums() || self.if_version.is_some() {
             let error =
-                "--replicas cannot be combined with other settings or --if-version; nothing was changed";
+                format!("{flag} cannot be combined with other settings or --if-version; nothing was changed");
             return Err(Problem::usage(error)
                 .because("it is staged for `plan commit`, while other settings apply at once")
-                .with_hint(format!("run `dynamo-ctl cluster set --replicas {replicas}` by itself"))
-                .into());
+                .with_hint(format!("run `dynamo-ctl cluster set {flag} {replicas}` by itself")));
         }
-        let members = Members::find(app).await?;
+        Ok(Some(replicas))
+    }
+
+    async fn stage_replicas(&self, app: &mut App, members: &Members, replicas: u8) -> Result<Exit, Stop> {
         let before = members.view.quorum;
         let after = before.resized(replicas).map_err(|error| Problem::usage(error.to_string()))?;
         let (r, w) = (self.r.unwrap_or(after.r()), self.w.unwrap_or(after.w()));
@@ -174,7 +192,7 @@ impl ClusterSet {
                 .with_hint("omit --r and --w, and set them when the operation has completed")
                 .into());
         }
-        stage_all(app, &members, PlanQuery::new(Vec::new(), Some(replicas)), self.dry_run).await
+        stage_all(app, members, PlanQuery::new(Vec::new(), Some(replicas)), self.dry_run).await
     }
 
     fn has_no_settings(&self) -> bool {
@@ -210,6 +228,43 @@ impl ClusterSet {
             }
         }
     }
+}
+
+fn replicas_flag(local_quorums: bool) -> &'static str {
+    if local_quorums { "--replicas-per-zone" } else { "--replicas" }
+}
+
+pub(in crate::command) fn require_local_quorums(members: &Members) -> Result<(), Problem> {
+    let error = "replicas per zone need a finished upgrade to release 0.5; nothing was changed";
+    members.require(Feature::LocalQuorums, error)
+}
+
+/// Checks that replicas per zone can be turned on or off.
+fn check_switch(members: &Members, replicas: u8, local_quorums: bool) -> Result<(), Problem> {
+    require_local_quorums(members)?;
+    let (n, flag) = (members.view.quorum.n(), replicas_flag(local_quorums));
+    let effect = format!("{flag} turns replicas per zone {}", if local_quorums { "on" } else { "off" });
+    if !members.with_lost().is_sorted_by(|one, other| one.zone == other.zone) {
+        let remedy = if local_quorums {
+            "move all members to one zone with `dynamo-ctl node zone`"
+        } else {
+            "retire the other sites"
+        };
+        return Err(Problem::refused(format!(
+            "{effect}, which needs a cluster with one zone; nothing was changed"
+        ))
+        .with_hint(format!("first {remedy}; see dynamo-sites(7)")));
+    }
+    if replicas != n {
+        return Err(bad_setting(format!(
+            "{effect}, and N cannot change in the same step; nothing was changed"
+        ))
+        .with_hint(format!(
+            "switch with `dynamo-ctl cluster set {flag} {n}`, or change only N with {}",
+            replicas_flag(!local_quorums)
+        )));
+    }
+    Ok(())
 }
 
 /// Validates the settings against the replication factor and the buckets' value size limits.

@@ -8,7 +8,7 @@ use shared::wire::settings::ClusterConfig;
 
 use crate::command::cert::revoke::RevokedRow;
 use crate::command::transfer::limits::line as limits_in_words;
-use crate::form::replication::{QuorumForm, ReplicationForm};
+use crate::form::replication::{QuorumForm, ReplicationForm, per_zone};
 use crate::prelude::*;
 
 /// Show the cluster's members, buckets and settings.
@@ -56,6 +56,8 @@ struct ClusterMetadata {
     revoked: Vec<RevokedRow>,
     /// The zones whose nodes are not primaries.
     no_primary_zones: Vec<String>,
+    /// Whether N, R and W apply within each zone.
+    local_quorums: bool,
 }
 
 /// A bucket's settings. Null fields are inherited from the cluster.
@@ -79,8 +81,9 @@ fn document(
     map: &ClusterMap,
     view: &ClusterView,
     replication: ReplicationForm,
-    ClusterConfig { background, no_primary_zones, .. }: ClusterConfig,
+    ClusterConfig { background, no_primary_zones, local_quorums, .. }: ClusterConfig,
 ) -> Document<ClusterMetadata, MemberRow> {
+    let local_quorums = local_quorums == Some(true);
     let buckets: Vec<BucketSettings> = map
         .buckets
         .iter()
@@ -92,8 +95,9 @@ fn document(
             map.name, map.cluster, view.ring_version, map.version
         ),
         format!(
-            "{}  Q={}  {}, {}, values up to {}, up to {} siblings",
+            "{}{}  Q={}  {}, {}, values up to {}, up to {} siblings",
             map.quorum,
+            per_zone(local_quorums),
             map.partitions.count(),
             if map.strict { "strict" } else { "sloppy" },
             map.durability,
@@ -147,6 +151,7 @@ fn document(
         buckets,
         revoked: view.revoked.iter().map(RevokedRow::new).collect(),
         no_primary_zones,
+        local_quorums,
     };
     Document { kind: "cluster", head, lines, items }
 }

@@ -241,6 +241,14 @@ impl Apply {
             |change: &&BucketChange| change.after.r.max(change.after.w) <= Some(members.view.quorum.n());
         let (early, late): (Vec<_>, Vec<_>) = difference.buckets.iter().partition(fits);
         configure_buckets(app, &members, early).await?;
+        if difference.ring.assumes_local_quorums {
+            let before = members.settings().await?;
+            let mut after = before.clone();
+            after.local_quorums = Some(true);
+            members
+                .apply(app, &Command::SetCluster { before, version: None, after }, &["cluster show"])
+                .await?;
+        }
         if let Some(ring) = ring {
             ring.run(app, members, &self.how).await?;
             members = Members::find(app).await?;

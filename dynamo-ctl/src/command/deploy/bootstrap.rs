@@ -11,7 +11,7 @@ use shared::wire::admin::{Init, InitMember};
 use shared::wire::status::Whoami;
 
 use super::file::ClusterFile;
-use crate::command::cluster::init::init_error;
+use crate::command::cluster::init::create;
 use crate::command::node::restart::readiness;
 use crate::poll::Poller;
 use crate::prelude::*;
@@ -23,6 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) struct Bootstrap {
     through: SocketAddr,
     init: Init,
+    local_quorums: bool,
 }
 
 impl Bootstrap {
@@ -75,17 +76,13 @@ impl Bootstrap {
             buckets: Vec::new(),
             members,
         };
-        Ok(Self { through, init })
+        Ok(Self { through, init, local_quorums: file.replicas_per_zone.is_some() })
     }
 
     /// Creates the cluster, and waits up to the timeout until it serves requests.
     pub(super) async fn run(self, app: &mut App) -> Result<(), Stop> {
         let nodes: Vec<NodeId> = self.init.members.iter().map(|member| member.node).collect();
-        app.administrator_at(&[self.through.to_string()])
-            .await?
-            .init(self.through, self.init)
-            .await
-            .map_err(init_error)?;
+        create(app, self.through, self.init, self.local_quorums).await?;
         let (members, poller) = (Members::find(app).await?, Poller::new(POLL_INTERVAL, Some(app.timeout())));
         for node in nodes {
             while readiness(&members, node).await.is_err() && poller.again().await {}

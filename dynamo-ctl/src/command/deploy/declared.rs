@@ -39,6 +39,8 @@ pub(super) async fn record(app: &mut App, file: &ClusterFile) -> Result<(), Stop
 #[derive(Debug, Default)]
 pub(super) struct Wanted {
     replicas: Option<u8>,
+    /// Declared and reset together with `replicas`.
+    local_quorums: Option<bool>,
     r: Option<u8>,
     w: Option<u8>,
     strict: Option<bool>,
@@ -49,10 +51,12 @@ impl Wanted {
     /// The file's settings, and the defaults of those that it no longer declares.
     pub(super) fn of(file: &ClusterFile, declared: &Declarations, current_replicas: u8) -> Self {
         let resets = |key: &str| declared.settings.contains(key);
-        let replicas = file.replicas.or(resets("replicas").then_some(DEFAULT_REPLICAS));
+        let replicas =
+            file.replicas.or(file.replicas_per_zone).or(resets("replicas").then_some(DEFAULT_REPLICAS));
         let majority = replicas.unwrap_or(current_replicas) / 2 + 1;
         Self {
             replicas,
+            local_quorums: replicas.map(|_| file.replicas_per_zone.is_some()),
             r: file.r.or(resets("r").then_some(majority)),
             w: file.w.or(resets("w").then_some(majority)),
             strict: file.strict.or(resets("strict").then_some(false)),
@@ -83,6 +87,10 @@ impl Wanted {
         settings.w = self.w.unwrap_or(settings.w);
         settings.strict = self.strict.unwrap_or(settings.strict);
         settings.durability = self.durability.unwrap_or(settings.durability);
+        // Older nodes do not report the setting, which is then off.
+        if self.local_quorums == Some(settings.local_quorums != Some(true)) {
+            settings.local_quorums = self.local_quorums;
+        }
         settings
     }
 
@@ -95,7 +103,13 @@ impl Wanted {
         let all = SETTINGS.into_iter().zip(self.are_set()).zip(pairs);
         all.filter(|((_, is_set), (value, default))| !is_set && value != default)
             .map(|((key, _), (value, default))| {
-                let flag = if key == "strict" { "sloppy".to_owned() } else { format!("{key} {default}") };
+                let flag = match key {
+                    "strict" => "sloppy".to_owned(),
+                    "replicas" if settings.local_quorums == Some(true) => {
+                        format!("replicas-per-zone {default}")
+                    }
+                    _ => format!("{key} {default}"),
+                };
                 format!(
                     "{key} {value} is not in the file; to reset it, run `dynamo-ctl cluster set --{flag}`"
                 )

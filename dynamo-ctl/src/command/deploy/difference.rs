@@ -1,5 +1,7 @@
 //! Compares a cluster with its file.
 
+use std::collections::BTreeSet;
+
 use shared::quorum::Quorum;
 use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
@@ -8,10 +10,11 @@ use shared::wire::settings::{BucketConfig, ClusterConfig};
 
 use super::bucket::{describe, is_implicit};
 use super::declared::{self, SETTINGS, Wanted, values};
-use super::file::ClusterFile;
+use super::file::{ClusterFile, NodeEntry};
 use super::listeners;
 use crate::command::bucket::key_count::{KeyCount, check_empty};
 use crate::command::{bucket, cluster};
+use crate::form::replication::per_zone;
 use crate::prelude::*;
 
 const NOT_IN_FILE: &str = "not in the file; --remove removes it";
@@ -91,7 +94,12 @@ impl Difference {
             Action::Create,
             "cluster",
             &file.name,
-            format!("{}, {} partitions (permanent)", file.quorum, file.partitions.count()),
+            format!(
+                "{}{}, {} partitions (permanent)",
+                file.quorum,
+                per_zone(file.replicas_per_zone.is_some()),
+                file.partitions.count()
+            ),
         );
         for (name, node) in &file.nodes {
             new.add(
@@ -128,6 +136,7 @@ impl Difference {
         difference.settings = Wanted::of(file, &declared, view.quorum.n());
         let quorum = difference.compare_settings(&app.output, file, view.quorum, &settings)?;
         difference.compare_members(file, members, removes);
+        difference.compare_local_quorums(file, members, &settings, removes)?;
         difference.compare_listeners(file, members, app.timeout()).await;
         let buckets = Vec::from_iter(members.buckets().await?);
         difference.compare_buckets(file, quorum, &buckets, settings.value_bytes_max)?;
@@ -161,6 +170,37 @@ impl Difference {
         }
         self.ring.replicas = Some(quorum.n()).filter(|wanted| *wanted != current.n());
         Ok(quorum)
+    }
+
+    /// The setting can change only while there is one zone: before sites are added, or else after the ring change.
+    fn compare_local_quorums(
+        &mut self,
+        file: &ClusterFile,
+        members: &Members,
+        before: &ClusterConfig,
+        removes: bool,
+    ) -> Result<(), Problem> {
+        let wanted = self.settings.applied_to(before.clone()).local_quorums;
+        let Some(is_on) = wanted.filter(|_| wanted != before.local_quorums) else { return Ok(()) };
+        cluster::set::require_local_quorums(members)?;
+        let kept = members.members().filter(|member| !removes && !file.nodes.contains_key(&member.name));
+        let zones_after: BTreeSet<Name> =
+            file.nodes.values().map(NodeEntry::zone).chain(kept.map(|member| member.zone.clone())).collect();
+        if zones_after.len() > 1 {
+            if !is_on || !members.with_lost().is_sorted_by(|one, other| one.zone == other.zone) {
+                let remedy = if is_on {
+                    "first apply the file with the current members in one zone"
+                } else {
+                    "keep replicas_per_zone, or list one site and use --remove"
+                };
+                let error = format!("replicas per zone can be turned on or off only with one zone; {remedy}");
+                return Err(file.error(&[file.replicas_key()], error));
+            }
+            self.ring.assumes_local_quorums = true;
+        }
+        let change = if is_on { "off -> on" } else { "on -> off" };
+        self.add(Action::Change, "cluster", &file.name, format!("replicas_per_zone {change}"));
+        Ok(())
     }
 
     async fn compare_listeners(&mut self, file: &ClusterFile, members: &Members, timeout: Duration) {

@@ -61,10 +61,12 @@ impl Subcommand for ClusterExport {
             (members.settings().await?, members.buckets().await?, members.view.quorum.n());
         let majority = Quorum::majority(replicas).ok().map(Quorum::r);
         let buckets = buckets.values().map(|bucket| (bucket.name.clone(), BucketEntry::of(bucket)));
+        let local_quorums = settings.local_quorums == Some(true);
         let contents = Contents {
             name: members.view.name.clone(),
             partitions: Some(members.view.partitions),
-            replicas: Some(replicas),
+            replicas: (!local_quorums).then_some(replicas),
+            replicas_per_zone: local_quorums.then_some(replicas),
             r: Some(settings.r).filter(|r| Some(*r) != majority),
             w: Some(settings.w).filter(|w| Some(*w) != majority),
             strict: settings.strict.then_some(true),

@@ -12,6 +12,7 @@ use toml::de::DeTable;
 
 use super::bucket::BucketEntry;
 use crate::command::cert::issue::parse_san;
+use crate::command::cluster::init::check_sites;
 use crate::prelude::*;
 use crate::stdio;
 
@@ -25,6 +26,7 @@ pub(super) struct Contents {
     pub(super) name: Name,
     pub(super) partitions: Option<u32>,
     pub(super) replicas: Option<u8>,
+    pub(super) replicas_per_zone: Option<u8>,
     pub(super) r: Option<u8>,
     pub(super) w: Option<u8>,
     pub(super) strict: Option<bool>,
@@ -34,6 +36,13 @@ pub(super) struct Contents {
     pub(super) nodes: BTreeMap<Name, NodeEntry>,
     #[serde(rename = "bucket", default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) buckets: BTreeMap<Name, BucketEntry>,
+}
+
+impl Contents {
+    /// The key that sets N.
+    pub(super) fn replicas_key(&self) -> &'static str {
+        if self.replicas_per_zone.is_some() { "replicas_per_zone" } else { "replicas" }
+    }
 }
 
 /// An omitted port is left to each node's own configuration, and 0 closes it.
@@ -110,8 +119,12 @@ impl ClusterFile {
         let contents: Contents = toml::from_str(&source.text).map_err(|error| {
             source.error_at(error.span().map_or(0, |span| span.start), error.message().trim())
         })?;
-        let quorum = Quorum::majority(contents.replicas.unwrap_or(DEFAULT_REPLICAS))
-            .map_err(|error| source.error(&["replicas"], error))?;
+        if contents.replicas.is_some() && contents.replicas_per_zone.is_some() {
+            return Err(source.error(&["replicas"], "remove this line, since replicas_per_zone replaces it"));
+        }
+        let quorum =
+            Quorum::majority(contents.replicas.or(contents.replicas_per_zone).unwrap_or(DEFAULT_REPLICAS))
+                .map_err(|error| source.error(&[contents.replicas_key()], error))?;
         let quorum = quorum.with(contents.r, None).map_err(|error| source.error(&["r"], error))?;
         let quorum = quorum.with(None, contents.w).map_err(|error| source.error(&["w"], error))?;
         let partitions = contents
@@ -130,6 +143,10 @@ impl ClusterFile {
 
     fn check_nodes(&self) -> Result<(), Problem> {
         let (replicas, nodes) = (self.quorum.n(), self.nodes.len() as u64);
+        if self.replicas_per_zone.is_some() {
+            check_sites(replicas, self.nodes.values().map(NodeEntry::zone))
+                .map_err(|error| self.error(&["replicas_per_zone"], error))?;
+        }
         if nodes < replicas.into() {
             return Err(self.error(
                 &["replicas"],

@@ -30,14 +30,18 @@ impl RingChange {
         changes: &PlanQuery,
     ) -> Result<Self, Problem> {
         let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
+        let mut changes = changes.clone();
+        let assumes_local_quorums = std::mem::take(&mut changes.assumes_local_quorums);
         loop {
-            let problem = if let Some(name) = absent_newcomer(&members.view, changes) {
+            let problem = if let Some(name) = absent_newcomer(&members.view, &changes) {
                 Problem::new(Exit::Unavailable, "node-unreachable", format!("{name} has not asked to join; nothing was changed"))
                     .with_hint("run `dynamo-ctl cluster prepare`, install the node's bundle with `dynamo-node install`, and open its UDP port")
             } else {
-                let is_resumed = is_staged(&staged(&members.view, &members.replication().await?), changes)?;
+                let is_resumed = is_staged(&staged(&members.view, &members.replication().await?), &changes)?;
                 let unstaged = Some(changes.clone()).filter(|_| !is_resumed);
-                let plan = plan_with(members, unstaged.clone().unwrap_or_default()).await?.plan;
+                let mut query = unstaged.clone().unwrap_or_default();
+                query.assumes_local_quorums = assumes_local_quorums;
+                let plan = plan_with(members, query).await?.plan;
                 match report::blocked(&plan, false) {
                     None => return Ok(Self { unstaged, plan }),
                     Some(problem) if plan.blockers.iter().all(|blocker| blocker.code == "unreachable") => problem
