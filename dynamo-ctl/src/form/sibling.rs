@@ -40,6 +40,9 @@ pub struct SiblingForm {
     pub circumstances: Circumstances,
     /// The nodes that hold the sibling. Null if unknown.
     pub nodes: Option<Vec<String>>,
+    /// With replicas per zone, the site that wrote it, if known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     /// The format used to display the value.
     #[serde(skip)]
     pub shown_as: String,
@@ -61,6 +64,7 @@ impl SiblingForm {
             policy: sibling.policy,
             circumstances: sibling.circumstances,
             nodes: None,
+            zone: None,
             shown_as: String::new(),
         }
     }

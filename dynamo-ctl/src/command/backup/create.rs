@@ -1,10 +1,11 @@
 //! `backup create`: plans the slices of a backup, and keeps its manifest.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use dynamo_client::Client;
+use dynamo_client::zones::LinkState;
 use futures_util::{StreamExt, stream};
 use shared::token::PartitionId;
 use shared::wire::settings::BucketConfig;
@@ -23,6 +24,7 @@ use super::throttle::{Limits, Throttle};
 use crate::command::place::unknown_bucket;
 use crate::poll::Poller;
 use crate::prelude::*;
+use crate::survey::Survey;
 
 const SLICES: u32 = 64;
 
@@ -94,8 +96,12 @@ impl Subcommand for BackupCreate {
         }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
         let scope = Scope { lineage, node: node.map(|node| node.name.clone()), buckets };
+        let zone = client.site();
+        if let Some(zone) = &zone {
+            warn_of_lag(app, &members, zone.as_str()).await;
+        }
         let mut manifest =
-            resume_or_start(&dir, &map, &settings, scope, client.cluster_time_ms(), &mut app.output)?;
+            resume_or_start(&dir, &map, &settings, scope, zone, client.cluster_time_ms(), &mut app.output)?;
         manifest.is_unconfirmed = unconfirmed.is_some();
         let (earlier, later): (Vec<_>, _) = dir.ids()?.into_iter().partition(|id| *id < manifest.id);
         manifest.follows = later;
@@ -205,6 +211,25 @@ impl BackupCreate {
     }
 }
 
+/// A backup reads one site, so it misses the writes that have not crossed to it.
+async fn warn_of_lag(app: &mut App, members: &Members, site: &str) {
+    let links = Survey::take(app, members).await.map(|survey| survey.topology.links).unwrap_or_default();
+    let others: BTreeSet<&str> =
+        members.members().map(|node| node.zone.as_str()).filter(|zone| *zone != site).collect();
+    for other in others {
+        let state = match links
+            .iter()
+            .find(|link| link.from == other && link.to == site && link.state != LinkState::Down)
+        {
+            Some(link) if link.hints == 0 => continue,
+            Some(link) => format!("holds {} for it", count(link.hints, "hint")),
+            None => "is unreachable".to_owned(),
+        };
+        app.output
+            .note(&format!("this backup of zone {site} may lack writes from zone {other}, which {state}"));
+    }
+}
+
 /// The slices that a manifest still lacks, in order.
 fn tasks<'a>(manifest: &Manifest, map: &ClusterMap, slices: &[&'a [PartitionId]]) -> Vec<Task<'a>> {
     let ids: HashMap<_, _> = map.buckets.keys().map(|&id| (id.to_string(), id)).collect();
@@ -243,6 +268,7 @@ fn resume_or_start(
     map: &ClusterMap,
     reported: &BTreeMap<BucketId, BucketConfig>,
     scope: Scope,
+    zone: Option<Name>,
     began_ms: u64,
     output: &mut Output,
 ) -> Result<Manifest, Problem> {
@@ -259,6 +285,7 @@ fn resume_or_start(
         .collect();
     let is_resumable = |left: &Manifest| {
         left.scope == scope
+            && left.zone == zone
             && left.began_ms <= began_ms
             && began_ms.abs_diff(left.ended_ms) < RESUME_WITHIN_MS
             && left.buckets.iter().map(|bucket| &bucket.id).eq(buckets.iter().map(|bucket| &bucket.id))
@@ -290,5 +317,6 @@ fn resume_or_start(
         digests: BTreeMap::new(),
         follows: Vec::new(),
         is_unconfirmed: false,
+        zone,
     })
 }

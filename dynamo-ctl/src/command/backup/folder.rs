@@ -68,6 +68,9 @@ pub(super) struct Manifest {
     /// Whether the list of buckets came from a node whose metadata may have been stale.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_unconfirmed: bool,
+    /// With replicas per zone, the site that was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) zone: Option<Name>,
 }
 
 /// The data that a backup covers. Backups with the same scope form a series.

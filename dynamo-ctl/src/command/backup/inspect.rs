@@ -25,6 +25,9 @@ pub(super) struct BackupRow {
     bytes: u64,
     added_bytes: u64,
     state: &'static str,
+    /// With replicas per zone, the site that was read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    zone: Option<Name>,
 }
 
 impl BackupRow {
@@ -33,6 +36,7 @@ impl BackupRow {
             id: manifest.id.clone(),
             cluster: manifest.cluster.to_string(),
             node: manifest.scope.node.clone(),
+            zone: manifest.zone.clone(),
             buckets: manifest.buckets.iter().map(|bucket| bucket.settings.name.clone()).collect(),
             began_ms: manifest.began_ms,
             ended_ms: manifest.ended_ms,

@@ -134,6 +134,7 @@ fn describe(dir: &BackupDir, dates: &Dates, backup: &Manifest) -> Result<String,
     let Manifest { id, cluster, scope, .. } = manifest;
     let mut parts =
         vec![count(manifest.slices().map(|slice| slice.keys).sum(), "key"), format!("cluster {cluster}")];
+    parts.extend(manifest.zone.iter().map(|zone| format!("zone {zone}")));
     parts.extend(scope.node.iter().map(|node| format!("node {node}")));
     if !scope.buckets.is_empty() {
         parts.push(format!("only {}", join_truncated(&Vec::from_iter(&scope.buckets), 3)));

@@ -24,7 +24,8 @@ const WIDTH: usize = 100;
 ///
 /// Siblings are numbered from the oldest; `conflict diff` takes these numbers. KEEP is the label for
 /// `conflict resolve --keep`, and changes whenever the siblings do. The other columns show the write that
-/// made the sibling (its dot), when and how it was made, and the nodes that hold it.
+/// made the sibling (its dot), when and how it was made, and the nodes that hold it. With replicas per zone, the
+/// heading of each value names the zone that wrote it.
 ///
 /// The values follow, then a graph with each sibling to the right of its ancestors. A write with a context
 /// descends from the versions that its writer had read: `[...]` names those known to be replaced. A write
@@ -96,7 +97,7 @@ impl Subcommand for ConflictShow {
         }
         let location = KeyLocation::of(&client, &self.place.bucket, &key)?;
         let map = client.map();
-        self.show(&mut app.output, &map, &key, &reading, location)?;
+        self.show(&mut app.output, &map, &key, &reading, location, client.site().as_ref())?;
         Ok(Exit::Ok)
     }
 }
@@ -109,6 +110,7 @@ impl ConflictShow {
         key: &Key,
         reading: &TracedRead,
         location: KeyLocation,
+        site: Option<&Name>,
     ) -> std::io::Result<()> {
         let mut head = head(map, reading, location);
         if let Some(data_type) = DataType::of(&reading.got) {
@@ -128,6 +130,16 @@ impl ConflictShow {
             got.siblings.iter().map(|sibling| sibling.value.as_ref().map(Value::as_bytes)).collect();
         for (form, value) in forms.iter_mut().zip(&values) {
             form.shown_as = variant_name(&self.form.kind(*value));
+        }
+        if let Some(site) = site {
+            for (form, sibling) in forms.iter_mut().zip(&got.siblings) {
+                form.zone = sibling.dot.node.and_then(|node| Some(map.members.get(&node)?.zone.to_string()));
+            }
+            // The read did not ask the owners in other sites.
+            let local = || map.members.values().filter(|member| member.zone == *site);
+            if let Some(silent) = &mut head.silent {
+                silent.retain(|owner| local().any(|member| member.name.as_str() == owner));
+            }
         }
         let dots = forms.iter_mut().map(|form| &mut form.dot);
         disambiguate_incarnations(dots.chain(&mut head.clock).chain(&mut head.replaced));
@@ -151,7 +163,8 @@ impl ConflictShow {
     /// Renders each value under its sibling's number and dot.
     fn blocks(&self, forms: &[SiblingForm], values: &[Option<&[u8]>]) -> Vec<Vec<String>> {
         let block = |(form, value): (&SiblingForm, Option<&[u8]>)| {
-            let mut block = vec![format!("#{} {}", form.sibling, form.dot.notation())];
+            let site = form.zone.as_ref().map(|zone| format!(" in zone {zone}")).unwrap_or_default();
+            let mut block = vec![format!("#{} {}{site}", form.sibling, form.dot.notation())];
             block.extend(view::lines(value, self.form.kind(value), self.lines.max(1)));
             block
         };

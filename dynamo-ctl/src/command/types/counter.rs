@@ -215,8 +215,13 @@ async fn check_nothing_is_pending(
     // A read of "all N" would cover only some owners of a longer list.
     let (n, owners) = (map.quorum.n(), inspection.replicas.iter().filter(|replica| replica.is_owner).count());
     if u8::try_from(owners).is_ok_and(|owners| map.quorum.scale(n, owners) < owners) {
-        cause =
-            Some("the replication factor of the key is changing; see `dynamo-ctl cluster show`".to_owned());
+        let has_sites = app.client().await.is_ok_and(|client| client.site().is_some());
+        let why = if has_sites {
+            "a read cannot collect the increments of other sites, so this always needs --force"
+        } else {
+            "the replication factor of the key is changing; see `dynamo-ctl cluster show`"
+        };
+        cause = Some(why.to_owned());
     }
     // Any member may be a fallback on the other side of a partition. A client certificate cannot see which are down.
     if cause.is_none()
