@@ -18,6 +18,7 @@
 //! | `self_reports` | operations fail, and one node lacks a port |
 //! | `checkup` | faults that only trying reveals |
 //! | `zones` | a distant zone is drained, cut off and healed |
+//! | `sites` | a site with local quorums is added, retired, cut off and destroyed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
 mod advice;
@@ -38,6 +39,7 @@ mod network;
 mod quorums;
 mod replication;
 mod self_reports;
+mod sites;
 mod storage;
 mod zones;
 
@@ -63,6 +65,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
     (self_reports::TRIGGERS, &[]),
     (collections::TRIGGERS, collections::FIXES),
     (storage::TRIGGERS, storage::FIXES),
+    (sites::TRIGGERS, &[]),
     (zones::TRIGGERS, zones::FIXES),
     (network::TRIGGERS, &[]),
     (network::CONGESTION_TRIGGERS, &[]),
