@@ -132,6 +132,9 @@ impl Poll {
         let bytes = if let Question::Vote(motion) = &self.request.question { motion.bytes() } else { 0 };
         let wait_ms =
             cx.config.forward_after_ms.max(1) + transfer_ms(bytes as u64) + now.since_ms(self.began);
+        // With local quorums, a restarted node is ready before other sites have let it vote.
+        let asks_abstainers =
+            view.members.has_remote() && self.wake().is_some_and(|resend_at| now >= resend_at);
         for (node, status) in &mut self.voters {
             let is_due = match *status {
                 Status::Unasked => {
@@ -139,6 +142,7 @@ impl Poll {
                         || (self.is_released && (asks_all || old.clone().any(|list| list.contains(node))))
                 }
                 Status::Asked(retry_at) => now >= retry_at,
+                Status::Abstains => asks_abstainers,
                 _ => false,
             };
             if is_due {

@@ -172,3 +172,21 @@ fn writes_that_await_another_site_leave_space_for_new_ones() {
     t.settle();
     assert_eq!(t.node(4).get(KEY).len(), 40);
 }
+
+/// A node is ready before the other site has checked its incarnation, and so before it may vote.
+#[test]
+fn a_round_asks_a_restarted_node_again_when_the_next_one_stops() {
+    let mut setup = far(&[3, 3], &[]);
+    setup.config.down_after_ms = 30_000;
+    let t = &mut Cluster::with_setup(setup);
+    let [proposer, restarted, stopped, ..] = t.owners(KEY)[..] else { panic!("too few owners") };
+    t.hold(|from, _, body| from > 3 && matches!(body, Body::HintsHeld { .. }));
+    t.node(restarted).stop();
+    t.node(restarted).start();
+    t.advance(1_000);
+    t.node(stopped).stop();
+    let update = t.node(proposer).begin_update(KEY, Operation::Increment(1));
+    t.advance(100);
+    t.hold(|_, _, _| false);
+    t.updated(update).unwrap();
+}
