@@ -121,6 +121,11 @@ impl AntiEntropy {
         self.defer = peers.collect();
     }
 
+    /// Briefly postpones a partition's scheduled exchanges with other sites, which would copy its tombstones back.
+    pub(crate) fn purged(&mut self, cx: &Context<'_>, partition: PartitionId) {
+        self.schedule.purging_until.insert(partition, cx.now.monotonic.plus_ms(cx.config.retry_after_ms));
+    }
+
     /// Starts an exchange for another module, unless it is already running.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, request: ExchangeRequest) {
         if !self.is_running(request) {

@@ -31,6 +31,8 @@ pub(super) struct Schedule {
     shared: BTreeMap<NodeId, Vec<PartitionId>>,
     /// The metadata version from which `shared` was computed.
     version_id: Option<VersionId>,
+    /// Until when other sites may still hold the tombstones that this node has purged from a partition.
+    pub(super) purging_until: BTreeMap<PartitionId, Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -118,7 +120,10 @@ impl Schedule {
             // Extract only enough for one message: a round of a large ring takes hundreds of them.
             let is_shared = |partition: &PartitionId| view.is_shared(*partition, me, peer);
             let is_eligible = |partition: &PartitionId| {
-                view.members.caught_up.validity(*partition) == ReadValidity::CaughtUp || !is_shared(partition)
+                let is_purging =
+                    view.members.is_remote(peer) && self.purging_until.get(partition) > Some(&now);
+                (view.members.caught_up.validity(*partition) == ReadValidity::CaughtUp && !is_purging)
+                    || !is_shared(partition)
             };
             let due: Vec<PartitionId> =
                 partitions.extract_if(.., is_eligible).filter(is_shared).take(max).collect();

@@ -6,7 +6,9 @@ use shared::token::PartitionId;
 use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, progress, view};
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::input::shard_of_body;
-use crate::message::{AntiEntropyMessage, BootstrapMessage, Delta, Digest, Envelope, Progress, Transfer};
+use crate::message::{
+    AntiEntropyMessage, BootstrapMessage, Delta, Digest, Envelope, Progress, PurgeMessage, Transfer,
+};
 use crate::metadata::{acceptor, gossip, storage_id};
 use crate::pending::{AfterSync, Origin};
 use crate::state::consensus::Consensus;
@@ -220,7 +222,14 @@ impl Node {
             }
             Body::Consensus(message) => self.on_consensus(now, from, message, effects),
             Body::Transfer(message) => self.on_transfer(now, from, message, effects),
-            Body::Purge(message) => self.purger.on_message(&mut cx, view, from, message),
+            Body::Purge(message) => {
+                if let PurgeMessage::Delete { partition, .. } = message
+                    && view.members.has_remote()
+                {
+                    self.anti_entropy.purged(&cx, partition);
+                }
+                self.purger.on_message(&mut cx, view, from, message);
+            }
             body => {
                 if let Some(shard) = shard_of_body(&body, self.config.shards) {
                     self.in_shard(shard, now, effects, |mut scope| scope.on_message(from, body));

@@ -1,6 +1,6 @@
 //! What a site's clients see while other sites are slow or cut off.
 
-use dynamo_core::message::Body;
+use dynamo_core::message::{Body, PurgeMessage};
 use dynamo_sim::Cluster;
 use dynamo_sim::gateway::Kind;
 use dynamo_sim::scenario::RequestOptions;
@@ -8,7 +8,7 @@ use dynamo_sim::setup::LWW;
 use shared::error::ErrorCode;
 use shared::wire::update::Operation;
 
-use super::{KEY, assert_catches, far, misses};
+use super::{KEY, assert_catches, far, misses, near};
 use crate::regressions::is_replication;
 
 fn keys(kind: Kind) -> Vec<String> {
@@ -189,4 +189,17 @@ fn a_round_asks_a_restarted_node_again_when_the_next_one_stops() {
     t.advance(100);
     t.hold(|_, _, _| false);
     t.updated(update).unwrap();
+}
+
+/// The other site deletes it later, and anti-entropy could copy it back meanwhile.
+#[test]
+fn a_purged_tombstone_does_not_return_from_another_site() {
+    let mut setup = near(&[3, 3], &[]);
+    setup.config.repair_interval_ms = 100;
+    let t = &mut Cluster::with_setup(setup);
+    t.hold(|_, to, body| to > 3 && matches!(body, Body::Purge(PurgeMessage::Delete { .. })));
+    t.node(1).write(KEY, None, RequestOptions { w: Some(3), ..RequestOptions::default() }).unwrap();
+    assert!(t.until(|t| t.record(1, KEY).is_empty()));
+    t.advance(350);
+    assert!((1..=3).all(|node| t.record(node, KEY).is_empty()));
 }
