@@ -184,7 +184,9 @@ impl App {
         if let Some(zone) = profiles.preferred_zone(&name)
             && !client.prefer_zone(&zone)
         {
-            self.output.note(&format!("no member is in zone `{zone}`; using the nearest zone instead"));
+            let other =
+                client.site().map_or_else(|| "the nearest zone".to_owned(), |site| format!("zone `{site}`"));
+            self.output.note(&format!("no member is in zone `{zone}`; using {other} instead"));
         }
         self.connections.push(Connection::Client(client.clone()));
         Ok(client)

@@ -36,10 +36,16 @@ pub(super) fn warnings(draft: &Draft<'_>, after: &Ring) -> Vec<String> {
             after.lists().len()
         )
     });
+    // One of two sites always has at least half.
+    let advice = if draft.sites().iter().len() == 2 {
+        ""
+    } else {
+        ": keep fewer than half of the members in each zone"
+    };
     let majority = (!without_majority.is_empty()).then(|| {
         format!(
             "losing zone {} would lose the metadata majority ({} of {members} members), which ring, bucket \
-             and token changes need: keep fewer than half of the members in each zone",
+             and token changes need{advice}",
             without_majority.join(" or "),
             majority_of(members)
         )
