@@ -185,6 +185,7 @@ fn a_round_asks_a_restarted_node_again_when_the_next_one_stops() {
     t.node(restarted).start();
     t.advance(1_000);
     t.node(stopped).stop();
+    t.advance(2_000);
     let update = t.node(proposer).begin_update(KEY, Operation::Increment(1));
     t.advance(100);
     t.hold(|_, _, _| false);
