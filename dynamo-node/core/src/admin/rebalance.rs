@@ -118,8 +118,8 @@ impl Rebalance {
         next
     }
 
-    /// Proposes an accepted last step again if its proposer has forgotten it. Nobody could draft it anew, because the
-    /// nodes that it has evicted no longer report their progress.
+    /// Proposes an accepted last step again if its proposer crashed before storing it. It cannot be recomputed,
+    /// because the nodes that it evicted no longer report their progress.
     pub(crate) fn repeat_last_step(
         &mut self,
         now: Instant,
