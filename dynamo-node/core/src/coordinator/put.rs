@@ -4,6 +4,7 @@
 //! After responding, it continues until every owner has the write or a hint is stored for it.
 
 mod for_update;
+mod hints;
 
 use std::sync::Arc;
 
@@ -29,11 +30,11 @@ use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
 use crate::message::{Body, Replicate, ReplicateEncoded, transfer_ms};
-use crate::pending::{HandoffStep, Pending};
+use crate::pending::Pending;
 use crate::record::{Encoded, Record, Write};
 use crate::ring::preference::Target;
 use crate::row::Row;
-use crate::store::{Found, HintBody, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
+use crate::store::{Found, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
 use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
 use crate::version::{Actor, Dot, context};
@@ -227,16 +228,6 @@ impl Put {
             self.deadline = now;
         }
         is_affected
-    }
-
-    /// Stores hints now if it only waits for other sites. Returns whether that has ended it.
-    pub(super) fn stop_awaiting_sites(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
-        let is_done =
-            self.caller.is_none() && self.spread.uncovered().all(|owner| view.members.is_remote(owner));
-        if is_done {
-            self.store_hints(cx, view);
-        }
-        is_done
     }
 
     /// Sends the trace, if one was requested. Called when the put ends or its deadline passes.
@@ -472,26 +463,6 @@ impl Put {
             self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, view, target.node)).collect();
         self.resend = Some(timer.doubled(cx.now.monotonic));
         self.send(cx, op, missing);
-    }
-
-    /// Stores a local hint for each owner without an acknowledged copy. These hints never count towards W
-    /// (rule P8).
-    fn store_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let Some(record) = &self.record else { return };
-        // This node needs no hint for itself: an applied write is synced, or the process exits. If it has
-        // since become an owner, the write reaches it from its old copy or its hints.
-        let me = cx.me.node;
-        self.spread.cover(me);
-        self.log.unresponsive(cx.now);
-        let missing: Vec<NodeId> = self.spread.uncovered().collect();
-        for owner in missing {
-            let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
-            let kind = OpKind::StoreHint { owner, body, purge_epoch: self.purge_epoch };
-            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
-            cx.counters.hints_kept += 1;
-            self.log.hinted(cx.now, owner);
-            self.spread.cover(owner);
-        }
     }
 
     /// Fails the put after the local store rejected it. This round wrote and sent nothing.
