@@ -31,9 +31,23 @@ pub(super) struct Rounds {
 #[derive(Debug)]
 struct Round {
     counter: u64,
+    version: Option<(u64, RequestId)>,
     history: History,
     acceptors: BTreeSet<usize>,
     is_decided: bool,
+}
+
+impl Round {
+    fn of(proposal: &Proposal) -> Self {
+        let record = proposal.record.decode().expect("a proposer has encoded it");
+        Self {
+            counter: record.clock.get(Actor::CONSENSUS),
+            version: version_of(&record),
+            history: proposal.history.clone(),
+            acceptors: BTreeSet::new(),
+            is_decided: false,
+        }
+    }
 }
 
 impl Rounds {
@@ -53,10 +67,6 @@ fn version_of(record: &Record) -> Option<(u64, RequestId)> {
     Some((dot.counter, sibling.request))
 }
 
-fn record_of(proposal: &Proposal) -> Record {
-    proposal.record.decode().expect("a proposer has encoded it")
-}
-
 impl World {
     pub(crate) fn linearizable_bucket(&self) -> Option<BucketId> {
         let state = self.current_state();
@@ -73,12 +83,7 @@ impl World {
             Motion::Prepare(_) => self.coverage.add("prepare found a pending proposal", is_pending.into()),
             Motion::Accept(_, proposal) => {
                 let proposals = &mut self.consensus.entry(row.clone()).or_default().proposals;
-                let round = proposals.entry(ballot).or_insert_with(|| Round {
-                    counter: record_of(proposal).clock.get(Actor::CONSENSUS),
-                    history: proposal.history.clone(),
-                    acceptors: BTreeSet::new(),
-                    is_decided: false,
-                });
+                let round = proposals.entry(ballot).or_insert_with(|| Round::of(proposal));
                 round.acceptors.insert(position);
                 self.check_chain(row, ballot);
             }
@@ -86,7 +91,7 @@ impl World {
     }
 
     /// Checks and records a proposal that a node is committing.
-    pub(super) fn note_decision(&mut self, row: &Row, ballot: Ballot, proposal: &Proposal) {
+    pub(super) fn note_decision(&mut self, row: &Row, ballot: Ballot) {
         let round = self.consensus.get(row).and_then(|rounds| rounds.proposals.get(&ballot));
         let Some(round) = round.filter(|round| !round.is_decided) else { return };
         if !self.is_majority(row, &round.acceptors) {
@@ -99,7 +104,7 @@ impl World {
         // Each write of a round has its own counter, which its client's next put brings into a clock.
         let previous = rounds.counters.range(..round.counter).next_back().copied().unwrap_or(0);
         rounds.counters.extend((previous + 1..=round.counter).rev().take(ROUND_WRITES_MAX));
-        if let Some((counter, request)) = version_of(&record_of(proposal))
+        if let Some((counter, request)) = round.version
             && *rounds.versions.entry(counter).or_insert(request) != request
         {
             self.report_consensus_violation(

@@ -35,9 +35,9 @@ impl World {
                     self.before_hint_deletion(position, ticket, &op.row, owner, hash);
                 }
                 if let OpKind::Vote { motion, .. } = &op.kind
-                    && let Motion::Commit(ballot, Some(proposal)) = &**motion
+                    && let Motion::Commit(ballot, _) = &**motion
                 {
-                    self.note_decision(&op.row, *ballot, proposal);
+                    self.note_decision(&op.row, *ballot);
                 }
                 Task::Run(op)
             }
