@@ -48,6 +48,10 @@ pub struct Flaws {
     pub partition_actor: bool,
     /// A round in a moving partition asks only the old owners (rule P17).
     pub old_list_quorum: bool,
+    /// A proposer that loses its partition gives up its proposals (rule P17).
+    pub abandons_rounds: bool,
+    /// A former owner's round needs only a majority (rule P17).
+    pub former_owner_needs_majority: bool,
     /// Fallbacks vote for absent owners (rule P17).
     pub fallback_votes: bool,
     /// An update is forwarded again after silence (rule P17).

@@ -2,6 +2,7 @@
 //!
 //! The order of asking lets a wiped acceptor recover every vote that may still count. The proposer's own store is first,
 //! since owners repair from it. New owners are last, after a majority of the old ones, from which they are filled.
+//! Nobody repairs from a former owner's store, so its rounds need the vote of every owner instead.
 
 use std::sync::Arc;
 
@@ -73,6 +74,8 @@ pub(super) struct Poll {
     lists: SmallVec<[Nodes; 1]>,
     /// How many of them have the old owners. These come first.
     old_lists: usize,
+    /// The votes that no other can replace. An owner needs its own, because it asks others before its sync.
+    required: Nodes,
     voters: SmallVec<[(NodeId, Status); 4]>,
 }
 
@@ -105,13 +108,20 @@ impl Poll {
         }
         let status = |node| if view.members.is_not_down(node) { Status::Unasked } else { Status::Failed };
         let voters = holders.into_iter().map(|node| (node, status(node))).collect();
+        let owners = view.placed(&request.row).readers();
+        let is_owner = owners.contains(&cx.me.node);
+        let required = match is_owner {
+            true if !flaw!(cx.config, sends_before_sync) => Nodes::from_slice(&[cx.me.node]),
+            false if !flaw!(cx.config, former_owner_needs_majority) => Nodes::from_slice(owners),
+            _ => Nodes::new(),
+        };
         let is_released = match request.question {
             Question::Vote(Motion::Commit(..)) => true,
-            Question::Vote(_) => flaw!(cx.config, sends_before_sync),
+            Question::Vote(_) => !is_owner || flaw!(cx.config, sends_before_sync),
             Question::Probe | Question::Read => false,
         };
         let (began, have_proposal, found) = (cx.now.monotonic, Nodes::new(), Findings::default());
-        Self { request, began, is_released, have_proposal, found, lists, old_lists, voters }
+        Self { request, began, is_released, have_proposal, found, lists, old_lists, required, voters }
     }
 
     pub(super) fn phase(&self) -> RoundPhase {
@@ -187,15 +197,12 @@ impl Poll {
         self.with(|status| status == Status::Granted)
     }
 
-    /// The proposer's own vote is required: others were asked before its sync.
-    pub(super) fn is_won(&self, cx: &Context<'_>) -> bool {
-        self.lists.iter().all(|list| self.is_majority(list, |status| status == Status::Granted))
-            && (flaw!(cx.config, sends_before_sync) || self.granted().any(|node| node == cx.me.node))
+    pub(super) fn is_won(&self) -> bool {
+        self.is_quorum(|status| status == Status::Granted)
     }
 
     pub(super) fn is_lost(&self) -> bool {
-        let may_grant = |status| !matches!(status, Status::Abstains | Status::Failed);
-        !self.lists.iter().all(|list| self.is_majority(list, may_grant))
+        !self.is_quorum(|status| !matches!(status, Status::Abstains | Status::Failed))
     }
 
     /// The failure to report without a majority.
@@ -207,6 +214,11 @@ impl Poll {
             reached: count(Status::Granted).min(needed - 1),
             uncompared: count(Status::Abstains),
         }
+    }
+
+    fn is_quorum(&self, counts: fn(Status) -> bool) -> bool {
+        self.lists.iter().all(|list| self.is_majority(list, counts))
+            && self.required.iter().all(|&required| self.with(counts).any(|node| node == required))
     }
 
     fn is_majority(&self, list: &[NodeId], counts: impl Fn(Status) -> bool) -> bool {

@@ -166,7 +166,7 @@ impl Proposer {
                     return Step::Wait(until.min(self.deadline));
                 }
                 State::Idle | State::Paused(_) => self.begin(cx, view),
-                State::Polling(poll) if poll.is_won(cx) => self.won(cx, view, *poll),
+                State::Polling(poll) if poll.is_won() => self.won(cx, view, *poll),
                 State::Polling(_) if sites::unreachable_site(cx, view, &self.row).is_some() => State::Idle,
                 State::Polling(poll) if poll.is_lost() => self.stall(cx, view, &poll, &poll.failure(view)),
                 State::Polling(mut poll) => {
@@ -199,14 +199,21 @@ impl Proposer {
         } else if view.may_propose(&self.row) {
             return State::Polling(self.poll(cx, view, Question::Read));
         } else {
-            Failure::QuorumNotMet {
-                needed: needed(view),
-                reached: 0,
-                uncompared: u8::from(!view.may_vote(&self.row)),
-            }
+            return self.step_down(cx, view);
         };
         self.fail(cx, view, &failure, |_| true);
         State::Idle
+    }
+
+    /// Fails the requests that another owner can retry. If the partition has moved away, the rest get further rounds,
+    /// since only this node can recognise their proposals.
+    fn step_down(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
+        let has_moved =
+            !view.placed(&self.row).readers().contains(&cx.me.node) && !flaw!(cx.config, abandons_rounds);
+        let uncompared = u8::from(!view.may_vote(&self.row));
+        let failure = Failure::QuorumNotMet { needed: needed(view), reached: 0, uncompared };
+        self.fail(cx, view, &failure, |waiter| !has_moved || !waiter.may_have_written());
+        if self.batch.is_empty() { State::Idle } else { self.prepare(cx, view) }
     }
 
     fn poll(&mut self, cx: &Context<'_>, view: View<'_>, question: Question) -> Box<Poll> {

@@ -2,6 +2,7 @@
 //!
 //! Each runs twice: it must be safe, and it must be caught once the rule that it targets is removed.
 
+mod former_owners;
 mod moves;
 
 use dynamo_core::flaws::Flaws;
