@@ -254,7 +254,8 @@ impl World {
                     let is_resized = moving.next.len() != current.len();
                     let fresh =
                         moving.next.iter().copied().filter(|node| is_resized || !current.contains(node));
-                    self.check_complete(state, partition, &fresh.collect::<Vec<_>>(), &[], before);
+                    let fresh: Vec<NodeId> = fresh.collect();
+                    self.check_complete(state, partition, &fresh, &[], |write| write.at_us < before);
                     self.check_read_quorums(state, partition, &moving.next);
                 }
                 Phase::Old => {}
@@ -299,23 +300,33 @@ impl World {
         let change = state.history.iter().find(|change| change.operation == Some(ended.id));
         for (partition, before) in change.map(|change| change.before.clone()).unwrap_or_default() {
             let owners = state.ring.owners(partition);
-            let gave_up = before.iter().filter(|node| !owners.contains(node));
+            let former: Vec<NodeId> = before.iter().copied().filter(|node| !owners.contains(node)).collect();
+            let (stayed, fresh): (Vec<NodeId>, Vec<NodeId>) =
+                owners.iter().partition(|node| before.len() == owners.len() && before.contains(node));
+            self.check_complete(state, partition, &fresh, &former, |write| write.at_us < before_us);
             // A lost old copy is never verified, so the move does not repair the owners that stay.
-            let is_compared =
-                gave_up.clone().count() > 0 && gave_up.clone().all(|node| !self.was_lost(*node));
+            if former.iter().any(|&node| self.was_lost(node)) {
+                continue;
+            }
             // The move also does not wait for an owner that was marked down during it.
             let was_there = |node: &NodeId| {
                 let marked_down_us = self.registry.marked_down_us.get(node).copied().unwrap_or(0);
                 marked_down_us < before_us && self.registry.down_pairs.iter().all(|(_, down)| down != node)
             };
-            let stayed = |node: &NodeId| before.len() == owners.len() && before.contains(node);
-            // An old copy need not have the writes of other sites.
-            let is_compared = is_compared && !state.has_sites();
-            let concerned =
-                owners.iter().copied().filter(|node| !stayed(node) || (is_compared && was_there(node)));
-            let concerned: Vec<NodeId> = concerned.collect();
-            let former: Vec<NodeId> = gave_up.copied().collect();
-            self.check_complete(state, partition, &concerned, &former, before_us);
+            let stayed: Vec<NodeId> = stayed.into_iter().filter(was_there).collect();
+            // An old copy completes only the quorums of its own site.
+            for site in 0..self.setup.zones.max(1) {
+                if !self.owners_in(site, &former).is_empty() {
+                    let is_required = |write: &Acknowledged| write.site == site && write.at_us < before_us;
+                    self.check_complete(
+                        state,
+                        partition,
+                        &self.owners_in(site, &stayed),
+                        &former,
+                        is_required,
+                    );
+                }
+            }
         }
     }
 
@@ -323,7 +334,7 @@ impl World {
         self.position_of(node).is_none_or(|at| self.machine(at).was_lost)
     }
 
-    /// Checks that these nodes have synced a partition's writes acknowledged before `before_us`. A node whose
+    /// Checks that these nodes have synced the required acknowledged writes of a partition. A node whose
     /// disk was full may lack writes that a former owner still holds. Runs with data loss rely on the history
     /// checks instead.
     fn check_complete(
@@ -332,15 +343,16 @@ impl World {
         partition: PartitionId,
         nodes: &[NodeId],
         former: &[NodeId],
-        before_us: u64,
+        is_required: impl Fn(&Acknowledged) -> bool,
     ) {
         if self.skips_disk_checks() {
             return;
         }
-        let required =
-            self.registry.acknowledged.iter().filter(|write| {
-                write.at_us < before_us && state.partitions.of(write.row.token()) == partition
-            });
+        let required = self
+            .registry
+            .acknowledged
+            .iter()
+            .filter(|write| is_required(write) && state.partitions.of(write.row.token()) == partition);
         let mut missing = None;
         for write in required {
             let is_kept =
