@@ -353,7 +353,13 @@ fn key_of(number: u64) -> Key {
 
 /// With local quorums, a member of site 0.
 pub(crate) fn any_member(world: &mut World) -> usize {
-    let members = world.members_in(0);
+    member_in(world, 0)
+}
+
+/// # Panics
+/// If the site has no member.
+pub(crate) fn member_in(world: &mut World, site: usize) -> usize {
+    let members = world.members_in(site);
     world.rng.pick(&members)
 }
 

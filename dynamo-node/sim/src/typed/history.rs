@@ -107,6 +107,8 @@ impl Response {
 pub(crate) struct Entry {
     pub(crate) command: Command,
     pub(crate) quorums: Quorums,
+    /// The site in which they count.
+    pub(crate) site: usize,
     pub(crate) began_us: u64,
     /// `u64::MAX` if the outcome is unknown.
     pub(crate) ended_us: u64,
@@ -117,7 +119,15 @@ pub(crate) struct Entry {
 
 impl Entry {
     pub(crate) fn new(command: Command, quorums: Quorums, began_us: u64) -> Self {
-        Self { command, quorums, began_us, ended_us: u64::MAX, response: Response::Unknown, is_final: false }
+        Self {
+            command,
+            quorums,
+            site: 0,
+            began_us,
+            ended_us: u64::MAX,
+            response: Response::Unknown,
+            is_final: false,
+        }
     }
 
     pub(crate) fn is_acknowledged(&self) -> bool {

@@ -22,7 +22,7 @@ use shared::token::PartitionId;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::update::Operation;
 
-use crate::commands::{any_member, cluster_time, skewed_time};
+use crate::commands::{any_member, cluster_time, member_in, skewed_time};
 use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
@@ -159,7 +159,10 @@ impl Clients {
             None => self.proceed(world, client),
             Some(Sending { call: None, .. }) => self.attempt(world, client),
             Some(sending) => {
-                sending.machine = any_member(world);
+                let site = world.setup.site_of(sending.machine);
+                if !world.members_in(site).is_empty() {
+                    sending.machine = member_in(world, site);
+                }
                 self.answered(world, client, Err(Failure::OutcomeUnknown { needed: 1, reached: 0 }));
             }
         }
@@ -197,7 +200,16 @@ impl Clients {
             rng: &mut world.rng,
         };
         let (command, quorums) = chooser.next();
-        let (entry, machine) = (Entry::new(command, quorums, world.now_us), any_member(world));
+        // The other usages need one order, which only consensus gives across sites.
+        let spans_sites = matches!(key.usage, Usage::Edits | Usage::Resets | Usage::Linearizable);
+        let machine = if spans_sites {
+            let members = world.members();
+            world.rng.pick(&members)
+        } else {
+            any_member(world)
+        };
+        let entry =
+            Entry { site: world.setup.site_of(machine), ..Entry::new(command, quorums, world.now_us) };
         self.begin(world, Client { left, ..client }, entry, machine, TIMEOUT_US);
     }
 

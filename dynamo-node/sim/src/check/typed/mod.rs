@@ -42,6 +42,7 @@ impl Limits {
             if matches!(later.command, Command::Put { .. }) { later.quorums.w } else { later.quorums.r };
         let least = quorum_min.min(n / 2 + 1);
         write.ended_us < later.began_us
+            && write.site == later.site
             && later.ended_us <= self.data_lost_us
             && write.quorums.is_strict
             && later.quorums.is_strict
