@@ -53,7 +53,7 @@ pub struct PlanForm {
     /// The estimate without a transfer limit. Not in the JSON, because older tools reject unknown fields.
     #[serde(skip)]
     pub unlimited_time_ms: Option<u64>,
-    /// The lowest number of live replicas that any partition has during the operation.
+    /// The lowest number of live replicas that any partition has during the operation; with sites, in one of them.
     #[serde(default)]
     pub live_replicas_least: u8,
     /// Examples of partitions that reach that minimum.

@@ -188,9 +188,10 @@ async fn confirm_loss(
         matches!(change, Change::Remove { .. }) && members.member(node)?.liveness == Some(Liveness::Down);
     let effect = match plan_with(members, PlanQuery::new(vec![change.clone()], None)).await {
         Ok(file) => format!(
-            "until the rebuild completes, some partitions will have only {}{}.",
+            "until the rebuild completes, some partitions will have only {} of {}{}.",
             count(file.plan.live_replicas_least.into(), "live replica"),
-            if has_sites { String::new() } else { format!(" of {}", file.plan.n) }
+            file.plan.n,
+            if has_sites { " in its zone" } else { "" }
         ),
         // A site is removed node by node, and has no plan in between. Staging still refuses an invalid change.
         Err(problem) if has_sites && problem.exit == Exit::Refused && is_lost => {

@@ -43,8 +43,6 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     let is_whole = plan.live_replicas_least >= n;
     let examples =
         if examples.is_empty() || is_whole { String::new() } else { format!(" (partitions {examples})") };
-    // With replicas per zone, the count covers all sites.
-    let of_n = if plan.live_replicas_least > n { String::new() } else { format!(" of {n}") };
     let minimum = match plan.replicas_moved_least {
         least if least == plan.replicas_moved => "the minimum possible".to_owned(),
         least => format!("lower bound: {least}"),
@@ -53,7 +51,7 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     [
         format!("{} will move ({minimum})", count(plan.replicas_moved.into(), "replica")),
         format!("{} to copy, {time}", format_bytes(plan.bytes)),
-        format!("live replicas during the change: at least {}{of_n}{examples}", plan.live_replicas_least),
+        format!("live replicas during the change: at least {} of {n}{examples}", plan.live_replicas_least),
         format!(
             "partitions with the best possible zone spread: {} of {}",
             becomes(&plan.zoned_before.to_string(), &plan.zoned_after.to_string()),

@@ -19,14 +19,22 @@ pub(super) const EXAMPLES_MAX: usize = 5;
 /// minimum.
 ///
 /// Both the old and the new list are checked, since each serves reads in turn. A replica is live unless its
-/// node is down or declared lost.
+/// node is down or declared lost. With sites, the one with the fewest counts, unless it has none.
 pub(super) fn live_replicas_least(
     input: &PlannerInput<'_>,
     draft: &Draft<'_>,
     after: &Ring,
 ) -> (u8, Vec<PartitionId>) {
     let is_live = |node: &&NodeId| !draft.lost.contains(node) && input.is_not_down(**node);
-    let live = |list: &[NodeId]| list.iter().filter(is_live).count();
+    let has_sites = super::sites::are_involved(input, draft);
+    let site_of = |node: &NodeId| {
+        let member = draft.members.get(node).or_else(|| input.members.get(node));
+        member.filter(|_| has_sites).map(|member| &member.zone)
+    };
+    let live = |list: &[NodeId]| {
+        let sites = list.chunk_by(|one, other| site_of(one) == site_of(other));
+        sites.map(|owners| owners.iter().filter(is_live).count()).filter(|&live| live > 0).min().unwrap_or(0)
+    };
     let both = input.ring.lists().iter().zip(after.lists());
     let least_of: Vec<usize> = both.map(|(before, after)| live(before).min(live(after))).collect();
     let least = least_of.iter().copied().min().unwrap_or(0);

@@ -6,6 +6,8 @@ use shared::id::{NodeId, PlanId};
 use shared::wire::plan::{Change, Plan};
 
 use super::fixture::*;
+use crate::admin::plan::{PlannerInput, make};
+use crate::ring::Ring;
 
 fn receivers(plan: &Plan) -> BTreeSet<u64> {
     plan.shares.iter().filter(|share| share.replicas_in > 0).map(|share| share.node.0).collect()
@@ -154,7 +156,7 @@ fn nothing_staged_on_an_even_ring_moves_nothing() {
 #[test]
 fn the_plan_id_covers_cluster_version_and_changes() {
     let fixture = Fixture::of(4, 16, (3, 2, 2)).with_waiting(5, "z5").with_waiting(6, "z6");
-    let id = |input, changes: &[Change]| -> PlanId { super::super::make(&input, changes).unwrap().plan.id };
+    let id = |input, changes: &[Change]| -> PlanId { make(&input, changes).unwrap().plan.id };
     let first = id(fixture.input(), &[join(5)]);
     let mut later = fixture.input();
     later.ring_version += 1;
@@ -176,4 +178,17 @@ fn changes_without_moves_still_affect_the_plan_id() {
     let (heavier, heaviest) = (fixture.plan(&[set_weight(1, 2)]), fixture.plan(&[set_weight(1, 3)]));
     assert_eq!(heavier.replicas_moved, 0, "of three nodes each holds everything");
     assert_ne!(heavier.id, heaviest.id);
+}
+
+#[test]
+fn live_replicas_are_counted_in_the_site_that_has_the_fewest() {
+    let mut fixture = Fixture::of(6, 4, (3, 2, 2)).down(6).with_waiting(7, "b");
+    fixture = (1..=6).fold(fixture, |fixture, node| fixture.in_zone(node, if node <= 3 { "a" } else { "b" }));
+    fixture.ring = Ring::new(vec![(1..=6).map(NodeId).collect(); 4]);
+    let live = |changes: &[Change]| {
+        let input = PlannerInput { local_quorums: true, ..fixture.input() };
+        make(&input, changes).unwrap().plan.live_replicas_least
+    };
+    assert_eq!(live(&[replace(6, 7)]), 2);
+    assert_eq!(live(&[4, 5, 6].map(remove)), 3);
 }
