@@ -23,7 +23,7 @@ use crate::stats::freshness::Freshness;
 pub struct Nodes {
     /// Sorted by name.
     pub rows: Vec<NodeRow>,
-    /// The highest response rate of a live replica, divided by the mean.
+    /// The highest response rate of a live replica, divided by the mean; with local quorums, by that of its site.
     pub skew: Option<f64>,
     /// Each node's view of its peers' liveness, indexed like `rows`; `None` if not reported.
     pub seen: Vec<Vec<Option<Liveness>>>,
@@ -159,14 +159,20 @@ impl ReplicaLoad {
         work
     }
 
-    /// The highest response rate divided by the mean. Only live members count, since others serve nothing.
+    /// The highest response rate divided by the mean of its site, since load cannot move between sites. Only live
+    /// members count, since others serve nothing.
     fn skew(&self, scene: &Scene<'_>) -> Option<f64> {
-        let members = scene.members().filter(|node| scene.is_live(*node));
-        let answers: Vec<f64> = members.map(|node| self.answers.get(&node).copied().unwrap_or(0.0)).collect();
-        let (most, all) = (answers.iter().copied().reduce(f64::max)?, answers.iter().sum::<f64>());
-        #[expect(clippy::cast_precision_loss, reason = "a handful of nodes")]
-        let members = answers.len() as f64;
-        (all > 0.0).then(|| most * members / all)
+        let (sites, mut by_site) = (scene.sites(), BTreeMap::<_, Vec<f64>>::new());
+        for node in scene.members().filter(|node| scene.is_live(*node)) {
+            by_site.entry(sites.of(node)).or_default().push(self.answers.get(&node).copied().unwrap_or(0.0));
+        }
+        let skews = by_site.into_values().filter_map(|answers| {
+            let (most, all) = (answers.iter().copied().reduce(f64::max)?, answers.iter().sum::<f64>());
+            #[expect(clippy::cast_precision_loss, reason = "a handful of nodes")]
+            let members = answers.len() as f64;
+            (all > 0.0).then(|| most * members / all)
+        });
+        skews.reduce(f64::max)
     }
 
     fn load_share(&self, node: NodeId) -> Option<f64> {

@@ -1,10 +1,15 @@
 //! The figures on the screen match a known load.
 
+use dynamo_top::app::Event;
+use dynamo_top::input::poller::Response;
+use shared::quorum::Quorum;
+use shared::wire::control::Report;
+use shared::wire::replication::ReplicationReport;
 use shared::wire::telemetry::AnswerSample;
 
 use super::reports::{busy, press};
 use super::{assert_shows, play_with};
-use crate::fixture::{empty, screen_of, until};
+use crate::fixture::{START_MS, address, empty, screen_of, until};
 
 #[test]
 fn the_number_beside_a_load_bar_is_what_the_bar_draws() {
@@ -26,6 +31,21 @@ fn the_number_beside_a_load_bar_is_what_the_bar_draws() {
             assert_shows(&screen, &["LOAD/TARGET served/s", "300 get/s 150 put/s", "load skew 1.29"]);
         }
     }
+}
+
+#[test]
+fn a_site_without_readers_adds_no_load_skew() {
+    let mut app = empty();
+    let mut report = ReplicationReport::unchanged(Quorum::DEFAULT, 32);
+    report.local_quorums = true;
+    play_with(&mut app, 0..5, |_| {});
+    app.update(Event::Response(Response::new(
+        START_MS + 5_040,
+        address(1),
+        Ok(vec![Report::Replication(report)]),
+    )));
+    play_with(&mut app, 5..10, |sample| sample.peers[2].gets = AnswerSample::default());
+    assert_shows(&press(&mut app, "3"), &["load skew 1.00"]);
 }
 
 #[test]
