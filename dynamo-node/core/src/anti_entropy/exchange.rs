@@ -473,6 +473,11 @@ impl Exchange {
         matches!(self.stage, ExchangeState::Records { .. } | ExchangeState::Page { .. })
     }
 
+    /// Whether a timeout lengthens the next one. Many transfers share a source, and their retries would keep it overloaded.
+    pub(super) fn backs_off(&self) -> bool {
+        self.awaits_records() || (self.purpose.is_transfer() && !self.peer_lacks_data)
+    }
+
     /// When the exchange times out, unless it makes progress first.
     pub(super) fn deadline(&self) -> Instant {
         let Timeouts { response_ms, records_ms, .. } = self.timeouts;

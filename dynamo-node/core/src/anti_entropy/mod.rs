@@ -84,7 +84,7 @@ impl AntiEntropy {
         for id in stuck {
             // Back off only on a timeout: a local store failure says nothing about the peer. Concurrent
             // timeouts double the wait only once.
-            if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
+            if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.backs_off())
                 && exchange.timeouts.doublings >= self.backoff.doublings(exchange.peer)
             {
                 self.backoff.timed_out(exchange.peer);
@@ -369,11 +369,10 @@ impl AntiEntropy {
     }
 
     fn open(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
-        let timeouts = Timeouts {
-            response_ms: timeout_ms(view, plan.peer, cx.config),
-            records_ms: self.backoff.wait_ms(view, plan.peer, 0, cx.config),
-            doublings: self.backoff.doublings(plan.peer),
-        };
+        let records_ms = self.backoff.wait_ms(view, plan.peer, 0, cx.config);
+        let response_ms =
+            if plan.purpose.is_transfer() { records_ms } else { timeout_ms(view, plan.peer, cx.config) };
+        let timeouts = Timeouts { response_ms, records_ms, doublings: self.backoff.doublings(plan.peer) };
         let exchange = Exchange::begin(cx, view, plan, timeouts);
         self.exchanges.insert(exchange.id, exchange);
     }

@@ -16,7 +16,7 @@ use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 
 use super::{Cluster, describe, key_of, values};
 use crate::clock::EPOCH_MS;
-use crate::disk::Stop;
+use crate::disk::{Lag, Stop};
 
 /// Per-request overrides of the cluster's settings.
 #[derive(Debug, Clone, Default)]
@@ -93,6 +93,12 @@ impl NodeHandle<'_> {
     /// Slows the disk down by this factor.
     pub fn slow_down(&mut self, times: u64) {
         self.cluster.world.machine_mut(self.position).disk.slowness = times;
+    }
+
+    /// Makes every read take `ms` milliseconds longer.
+    pub fn delay_reads(&mut self, ms: u64) {
+        self.cluster.world.machine_mut(self.position).disk.read_lag =
+            Lag { by_us: ms * 1_000, until_us: u64::MAX };
     }
 
     /// Delays all writes for `ms` milliseconds.

@@ -95,6 +95,18 @@ fn an_owner_verifies_few_old_copies_at_a_time() {
     );
 }
 
+#[test]
+fn a_transfer_ends_although_a_source_responds_after_the_timeout() {
+    let ends = |t: &mut Cluster| {
+        let timeout_ms = t.world.setup.config.retry_after_ms;
+        t.node(3).delay_reads(2 * timeout_ms);
+        let operation = join(t);
+        t.await_operation(operation)
+    };
+    let setup = Setup { partitions: 16, ..with_spare() };
+    assert_eq!(sound_and_flawed(setup, |flaws| flaws.never_waits_longer = true, ends), [true, false]);
+}
+
 /// The refusal is correct, so the simulated operator has to wait for the members after a restart.
 #[test]
 fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
