@@ -14,7 +14,8 @@ use crate::prelude::*;
 /// Stage the move of one partition.
 ///
 /// --to takes the place of --from among the partition's owners. If it is already an owner, the two swap places,
-/// which changes the primary without moving data. Exits 9 if the replicas would span too few zones.
+/// which changes the primary without moving data. Exits 9 if the replicas would span too few zones. With
+/// replicas per zone, both nodes must be in one zone, and each zone has its own primary.
 ///
 /// No data moves until `plan commit`. The partition is not pinned: a later plan may move it again.
 #[derive(Debug, Args)]
@@ -67,6 +68,16 @@ impl Subcommand for RingMove {
         let primary = list.iter().find(|&&owner| sites.of(owner) == sites.of(to)).unwrap_or(primary);
         let from =
             self.from.as_ref().map_or(Ok(*primary), |name| members.member(name).map(|node| node.node))?;
+        if let Some(site) = sites.of(from).filter(|&site| Some(site) != sites.of(to)) {
+            let (from, to) = (members.name_of(from), &self.to);
+            return Err(Problem::refused(format!(
+                "{from} is in zone {site}, and {to} is not; nothing was staged"
+            ))
+            .with_hint(
+                "with replicas per zone, a replica moves only within its zone: see `dynamo-ctl node list`",
+            )
+            .into());
+        }
         if from == to || !list.contains(&from) {
             let state = if list.contains(&from) { "already has that place in" } else { "does not own" };
             let error =

@@ -146,3 +146,35 @@ fn a_wrong_or_truncated_bundle_changes_nothing_and_a_missing_node_prevents_the_b
     site.admin(5, "dynamo-ctl cluster prepare cluster.toml");
     site.admin(0, "test ! -e authority");
 }
+
+#[test]
+fn one_file_creates_two_sites_whose_replicas_move_only_within_them() {
+    let site = Site::new();
+    let nodes = [(1, "a", "east"), (2, "b", "east"), (3, "c", "west"), (4, "d", "west"), (5, "e", "west")];
+    let lines = nodes.map(|(host, node, zone)| {
+        format!(r#"node-{node} = {{ address = "192.0.2.{host}:7400", zone = "{zone}" }}"#)
+    });
+    let file =
+        format!("name = \"first\"\npartitions = 8\nreplicas_per_zone = 2\n[node]\n{}", lines.join("\n"));
+    site.admin(0, &format!("echo '{file}' > cluster.toml"));
+    site.admin(0, "dynamo-ctl cluster prepare cluster.toml");
+    for (host, node, _) in nodes {
+        site.admin(0, &format!("ssh root@192.0.2.{host} dynamo-node install - < bundles/node-{node}.bundle"));
+    }
+    site.admin(0, "dynamo-ctl apply cluster.toml --yes");
+    site.admin(0, CHECK);
+    site.admin(0, "DYNAMO_ZONE=west dynamo-ctl put cart milk");
+
+    let owners = || site.admin(0, "dynamo-ctl ring owners cart -o name").text().to_owned();
+    let before = owners();
+    let primary = before.lines().nth(2).unwrap();
+    let spare = ["node-c", "node-d", "node-e"].into_iter().find(|node| !before.contains(node)).unwrap();
+    for to in [primary, spare] {
+        let refused = site.admin(9, &format!("dynamo-ctl ring move --key cart --from node-a --to {to}"));
+        assert!(refused.stderr.contains("node-a is in zone east"), "{}", refused.stderr);
+    }
+    site.admin(0, &format!("dynamo-ctl ring move --key cart --to {spare}"));
+    site.admin(0, "dynamo-ctl plan commit --yes --wait");
+    assert_eq!(owners().lines().nth(2), Some(spare));
+    assert_eq!(site.admin(0, "DYNAMO_ZONE=west dynamo-ctl get cart").text(), "milk");
+}
