@@ -16,7 +16,7 @@
 //! | `rounds` | short turns of single workloads |
 //! | `ycsb/` | sustained mixed workloads on large stores |
 //! | `compare` | repeated runs of two builds |
-//! | `scenario/` | recovery, growth, slow disks and impaired nodes |
+//! | `scenario/` | recovery, growth, slow disks, impaired nodes and local quorums |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
@@ -41,7 +41,7 @@ use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::options::{Options, WideArea};
-use crate::scenario::{catch_up, faults, growth, recovery, store};
+use crate::scenario::{catch_up, faults, growth, recovery, sites, store};
 
 // Clients share the processors with the servers, so they should cost little.
 #[global_allocator]
@@ -84,6 +84,11 @@ enum Command {
     /// zone has every key and both its nodes have caught up. It is timed from the restart or the healing, and also from
     /// the first key, which leaves out the time to start and reconnect.
     CatchUp(catch_up::Options),
+    /// Measure errors and latency with local quorums: in two sites, while one is retired, alone, while it is added, and cut off.
+    ///
+    /// The clients are in the site that stays. Each interface sends gets, puts of 1 KiB and updates of counters, sets
+    /// and maps, timed from when they were due. At the end, the other site must have every increment once.
+    Sites(sites::Options),
     /// Measure crash recovery, reads and memory with cold files as one node grows. Needs cc.
     Growth(growth::Options),
     /// Measure the store with emulated processors and disk latency. Needs cc.
@@ -104,6 +109,7 @@ fn main() -> ExitCode {
         Some(Command::Recovery(options)) => run(recovery::measure(&options)),
         Some(Command::WideArea(options)) => run(wide_area::measure(&options)),
         Some(Command::CatchUp(options)) => run(catch_up::measure(&options)),
+        Some(Command::Sites(options)) => run(sites::measure(&options)),
         Some(Command::Growth(options)) => run(growth::measure(&options)),
         Some(Command::Store(options)) => run(store::measure(&options)),
         Some(Command::Faults(options)) => run(faults::measure(&options)),

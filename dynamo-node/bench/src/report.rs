@@ -197,6 +197,16 @@ pub(crate) fn mib(bytes: u64) -> String {
     ratio(bytes, 1 << 20) + " MiB"
 }
 
+/// The median and one higher percentile, in milliseconds.
+pub(crate) fn percentiles(mut latencies: Vec<Duration>, higher: usize) -> String {
+    latencies.sort_unstable();
+    let at = |percent: usize| {
+        let latency = latencies.get(latencies.len() * percent / 100).copied().unwrap_or_default();
+        rounded(latency.as_secs_f64() * 1000.0)
+    };
+    format!("{} / {}", at(50), at(higher))
+}
+
 /// Rounds to about three significant digits, but keeps the whole integer part.
 pub(crate) fn rounded(number: f64) -> String {
     match number {

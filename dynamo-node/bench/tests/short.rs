@@ -95,3 +95,21 @@ fn a_fault_and_a_burst_account_for_every_request() {
     }
     assert!(stdout.contains("| simultaneous | 180 of 50 kB | 20 Mbit/s | "), "{stdout}");
 }
+
+#[test]
+#[ignore = "long suite"]
+fn a_site_is_retired_added_and_cut_off_without_a_failed_request() {
+    let lab = Lab::new();
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
+    bench.args("sites --partitions 16 --duration 2s --rate 3".split(' '));
+    bench.arg("--programs").arg(lab.bin("dynamo-node").parent().unwrap()).arg("--dir").arg(lab.path());
+    let output = bench.output().unwrap();
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{stderr}\n{stdout}");
+    for phase in ["two sites", "retiring a site", "one site", "adding a site"] {
+        let rows = stdout.lines().filter(|line| line.starts_with(&format!("| {phase} |")));
+        let errors: Vec<_> = rows.filter_map(|row| row.split(" | ").nth(3)).collect();
+        assert_eq!(errors, ["0"; 3], "{stdout}");
+    }
+    assert!(stdout.contains("Zone b had every acknowledged increment"), "{stdout}");
+}

@@ -1,12 +1,12 @@
 //! `dynamo-bench recovery`: import, backup, hinted handoff, rebuild and join on three nodes.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use clap::{Args, ValueEnum};
 use tokio::time::sleep;
 
 use super::background::{self, Load};
-use super::{DOCUMENTS, disk_usage, peak_memory, timed};
+use super::{DOCUMENTS, disk_usage, peak_memory, poll, start_extra_node, timed};
 use crate::options::{Locations, count};
 use crate::report::{begin_table, machine, row};
 use crate::system::dev::{DevCluster, JOB_TIMEOUT};
@@ -122,12 +122,7 @@ async fn restart(cluster: &mut DevCluster, keys: u32) -> Result<(), BoxError> {
 }
 
 async fn join(cluster: &mut DevCluster, keys: u32, rate: u32) -> Result<(), BoxError> {
-    let mut node = cluster.spawn_extra_node()?;
-    poll("the fourth node", async || {
-        Ok(node.is_running()?
-            && cluster.ctl_partial("node list").await.is_ok_and(|list| list.contains("node-4")))
-    })
-    .await?;
+    let _node = start_extra_node(cluster, 4, &[]).await?;
     cluster.ctl("node join node-4").await?;
     let commit = format!("plan commit --yes --wait --timeout {JOB_TIMEOUT:?}");
     // With three replicas on four nodes, the new one receives three quarters of the keys.
@@ -169,20 +164,6 @@ async fn redis_resync(options: &Options) -> Result<(), BoxError> {
         Ok(process.is_running()? && replica.call("DBSIZE").await.is_ok_and(|size| size == expected))
     });
     report("Redis full resync", options.keys, timed(resync).await?, "");
-    Ok(())
-}
-
-async fn poll(
-    subject: &str,
-    mut is_done: impl AsyncFnMut() -> Result<bool, BoxError>,
-) -> Result<(), BoxError> {
-    let began = Instant::now();
-    while !is_done().await? {
-        if began.elapsed() > JOB_TIMEOUT {
-            return Err(format!("timed out after {JOB_TIMEOUT:?} waiting for {subject}").into());
-        }
-        sleep(Duration::from_millis(100)).await;
-    }
     Ok(())
 }
 

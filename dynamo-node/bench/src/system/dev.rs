@@ -83,10 +83,10 @@ impl DevCluster {
     }
 
     /// Starts a new node, which waits to be joined. Dropping the result stops it.
-    pub(crate) fn spawn_extra_node(&self) -> Result<Process, BoxError> {
+    pub(crate) fn spawn_extra_node(&self, number: usize, arguments: &[&str]) -> Result<Process, BoxError> {
         Process::spawn(
-            self.command("dynamo-node", "dev --join").args(SELECTION),
-            &self.home.join("extra.log"),
+            self.command("dynamo-node", "dev --join").args(SELECTION).args(arguments),
+            &self.home.join(format!("node-{number}.log")),
         )
     }
 

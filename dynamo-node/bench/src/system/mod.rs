@@ -3,6 +3,7 @@
 pub(crate) mod dev;
 mod dynamo;
 mod etcd;
+pub(crate) mod http;
 pub(crate) mod process;
 mod protobuf;
 pub(crate) mod redis;

@@ -7,11 +7,11 @@ use futures_util::future::try_join_all;
 use shared::id::Name;
 use shared::key::{Key, Value};
 
-use super::session::http;
 use super::{LOCAL_NODES, random_value};
 use crate::BoxError;
 use crate::report::{begin_table, rounded, row};
 use crate::system::dev::DevCluster;
+use crate::system::http;
 use crate::system::redis;
 
 /// Redis clients reach the bucket as this database.
@@ -33,7 +33,8 @@ pub(super) async fn measure(cluster: &DevCluster, keys: u32) -> Result<(), BoxEr
     timed("Rust client `keys`", expected, list(&client, &bucket)).await?;
     for query in ["", "?values=true"] {
         timed(&format!("HTTP `GET /keys{query}`"), expected, async {
-            let (_, body) = http(address, &format!("GET /v1/buckets/{bucket}/keys{query}"), "", &[]).await?;
+            let (_, body) =
+                http::send(address, &format!("GET /v1/buckets/{bucket}/keys{query}"), "", &[]).await?;
             Ok(lines_with_keys(&String::from_utf8(body)?))
         })
         .await?;

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use super::session::Session;
 use super::{LOCAL_NODES, random_value};
 use crate::BoxError;
-use crate::report::{begin_table, print_line, rounded, row};
+use crate::report::{begin_table, percentiles, print_line, rounded, row};
 use crate::system::dev::DevCluster;
 use crate::system::redis;
 
@@ -63,7 +63,7 @@ pub(super) async fn measure(cluster: &DevCluster, requests: u32, settle: Duratio
             let mut sessions = open(interface, level).await?;
             let mut cells = vec![name.to_owned(), level.quorum.to_string()];
             for step in [Step::Put, Step::Put, Step::Get] {
-                cells.push(percentiles(sessions.run(step, name, &value).await?));
+                cells.push(percentiles(sessions.run(step, name, &value).await?, 90));
                 sleep(settle).await;
             }
             row(&cells);
@@ -143,15 +143,6 @@ impl Sessions {
         });
         Ok(try_join_all(work).await?.concat())
     }
-}
-
-fn percentiles(mut latencies: Vec<Duration>) -> String {
-    latencies.sort_unstable();
-    let at = |percent: usize| {
-        let latency = latencies.get(latencies.len() * percent / 100).copied().unwrap_or_default();
-        rounded(latency.as_secs_f64() * 1000.0)
-    };
-    format!("{} / {}", at(50), at(90))
 }
 
 /// Bytes per second between zones without requests.

@@ -7,11 +7,11 @@ use clap::ValueEnum;
 use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep};
 
-use super::open_loop::{Pool, Sample, every, intermittently, send, slowest};
 use crate::BoxError;
 use crate::data::Values;
 use crate::options::Locations;
 use crate::report::row;
+use crate::scenario::open_loop::{Pool, Sample, every, intermittently, send, slowest};
 use crate::scenario::traffic::set;
 use crate::system::dev::DevCluster;
 

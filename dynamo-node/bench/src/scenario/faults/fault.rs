@@ -11,11 +11,11 @@ use dynamo_testkit::machine::{Machine, set_disk_slow};
 use dynamo_testkit::network::free_address;
 use tokio::time::{Instant, sleep_until};
 
-use super::open_loop::intermittently;
 use super::requests::VALUE_BYTES;
 use crate::BoxError;
 use crate::data::Values;
 use crate::options::Locations;
+use crate::scenario::open_loop::intermittently;
 use crate::scenario::rig::{CACHE_BYTES, Rig};
 use crate::scenario::traffic::{send_all, set};
 

@@ -5,13 +5,11 @@
 //! | `fault` | the faults, and a cluster whose first node can have them |
 //! | `requests` | the mix of commands, through Redis ports and the Rust client |
 //! | `bursts` | large writes between three sites |
-//! | `open_loop` | sends requests and switches faults on a schedule |
 //!
 //! Each case has a new cluster and new clients, so that none remembers an earlier fault.
 
 mod bursts;
 mod fault;
-mod open_loop;
 mod requests;
 
 use std::time::Duration;
@@ -23,8 +21,8 @@ use tokio::time::Instant;
 
 use self::bursts::Burst;
 use self::fault::{Fault, Lan};
-use self::open_loop::{Sample, slowest};
 use self::requests::{Class, Clients, STREAMS};
+use super::open_loop::{self, Sample, slowest};
 use crate::BoxError;
 use crate::options::Locations;
 use crate::report::{begin_table, machine, print_line, row};

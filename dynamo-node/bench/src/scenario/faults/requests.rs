@@ -6,9 +6,9 @@ use dynamo_client::{Client, Conditional, ConditionalOptions, GetOptions, PutOpti
 use shared::key::{Key, Value};
 use shared::wire::update::Operation;
 
-use super::open_loop::Pool;
 use crate::BoxError;
 use crate::data::Values;
+use crate::scenario::open_loop::Pool;
 use crate::scenario::traffic::key;
 use crate::system::dev::DevCluster;
 use crate::system::redis::command;
