@@ -12,7 +12,7 @@ use crate::regressions::sound_and_flawed;
 
 fn run<T>(enable: fn(&mut Flaws), script: impl Fn(&mut Cluster, usize, CallId) -> T) -> [T; 2] {
     sound_and_flawed(Setup { has_updates: true, spares: 3, ..Setup::of(3) }, enable, |t| {
-        let proposer = t.owners(KEY)[0];
+        let [proposer, _, _] = t.owners(KEY).try_into().unwrap();
         allow(t, |_, _, kind| kind != Accept);
         let call = increment(t, proposer);
         let swap = |number| {
