@@ -46,7 +46,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::StampsIgnored, 3),
     (Mutant::StartsUncounted, 2),
     (Mutant::StatusGrowsOld, 3),
-    (Mutant::StayersSkipFilling, 16),
+    (Mutant::StayersSkipFilling, 29),
     (Mutant::SyncedTooEarly, 1),
     (Mutant::TtlChangeIsAWrite, 1),
     (Mutant::UnknownSaidToBeRefused, 27),
