@@ -98,7 +98,7 @@ fn a_fault_and_a_burst_account_for_every_request() {
 
 #[test]
 #[ignore = "long suite"]
-fn a_site_is_retired_added_and_cut_off_without_a_failed_request() {
+fn no_request_fails_while_a_site_is_retired_or_added_and_a_cut_loses_nothing() {
     let lab = Lab::new();
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
     bench.args("sites --partitions 16 --duration 2s --rate 3".split(' '));
