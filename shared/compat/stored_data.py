@@ -3,8 +3,10 @@
 Each data.tar.xz is a stopped four-node development cluster with siblings, TTLs, tombstones, binary keys and
 undelivered hints. From 0.2 on it includes a full and an incremental backup, and from 0.3 on counters, sets, maps
 and a linearizable bucket. records.jsonl.xz has its contents. From 0.4 on it has a key index, a moved partition and
-backups by Merkle leaf, and cluster.toml has its settings. Each release has its own ports between 24100 and 24233.
+backups by Merkle leaf, and cluster.toml has its settings. Each release has its own ports between 24100 and 24255.
 The first TTLs expire in November 2034.
+
+From 0.5 on, the directory sites has a second cluster: two sites with local quorums, stopped during a cut.
 """
 
 import json
@@ -19,16 +21,22 @@ from cluster import Cluster, Incompatible, empty_cluster, is_at_least, require_a
 
 Sibling = dict[str, Any]
 
+HINTS_DELIVERED = '.health == "healthy" and all(.items[]; .hints == 0)'
+
+
+def unpack(fixtures: Path, programs: Path, home: str) -> Cluster:
+    run("tar", "-C", home, "-xJf", fixtures / "data.tar.xz")
+    for config in Path(home).rglob("*.toml"):
+        config.write_text(re.sub(r'"/[^"]*?/cluster/', f'"{home}/cluster/', config.read_text()))
+    create_keys(Path(home, "cluster"))
+    return Cluster(programs, Path(home))
+
 
 def store(fixtures: Path, programs: Path) -> str:
     with tempfile.TemporaryDirectory() as home:
-        run("tar", "-C", home, "-xJf", fixtures / "data.tar.xz")
-        for config in Path(home).rglob("*.toml"):
-            config.write_text(re.sub(r'"/[^"]*?/cluster/', f'"{home}/cluster/', config.read_text()))
-        create_keys(Path(home, "cluster"))
-        cluster = Cluster(programs, Path(home))
+        cluster = unpack(fixtures, programs, home)
         with cluster.running():
-            cluster.ctl("status", "--until", '.health == "healthy" and all(.items[]; .hints == 0)')
+            cluster.ctl("status", "--until", HINTS_DELIVERED)
             compare(fixtures, export(cluster), whole)
             if is_at_least(fixtures.name, "0.4"):
                 cluster.ctl("apply", fixtures / "cluster.toml", "--dry-run", "--exit-code")
@@ -38,6 +46,18 @@ def store(fixtures: Path, programs: Path) -> str:
         with cluster.running():
             cluster.ctl("status", "--until", '.health == "healthy"')
             return compare(fixtures, export(cluster), whole) + ", before and after `upgrade finish`"
+
+
+def sites(fixtures: Path, programs: Path) -> str:
+    """Each site must receive what the other wrote during the cut."""
+    with tempfile.TemporaryDirectory() as home:
+        cluster = unpack(fixtures, programs, home)
+        with cluster.running():
+            cluster.ctl("status", "--until", HINTS_DELIVERED)
+            for zone in "a", "b":
+                cluster.env["DYNAMO_ZONE"] = zone
+                summary = compare(fixtures, export(cluster), whole)
+            return summary + " in each site"
 
 
 def finish_upgrade(cluster: Cluster) -> bool:
