@@ -17,7 +17,7 @@ pub(crate) enum Busy {
 impl Busy {
     pub(crate) fn failure(self, cx: &Context<'_>) -> Failure {
         let cause = match self {
-            Self::Requests => return Failure::Busy { node: cx.name() },
+            Self::Requests => "too many requests in flight",
             Self::Bytes => "the replicas cannot keep up with the data being written",
             Self::Link => "its link to a replica is full",
             Self::Store => "its disk cannot keep up with the writes",

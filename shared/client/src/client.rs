@@ -277,6 +277,13 @@ impl Client {
         self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
     }
 
+    /// Makes the text of a `busy` error name its cause. The error types cannot gain a field, so the cause then follows
+    /// the node's name in the error's attempts. This is only for programs that do not compare that name.
+    #[doc(hidden)]
+    pub fn keep_overload_causes(&self) {
+        self.dispatcher().keeps_overload_causes.store(true, Relaxed);
+    }
+
     /// The local time in Unix milliseconds, corrected if it is far from the cluster's.
     #[doc(hidden)]
     pub fn cluster_time_ms(&self) -> u64 {

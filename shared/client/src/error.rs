@@ -291,7 +291,7 @@ fn buckets(near: &[Name], known: &[Name]) -> String {
 pub enum Trouble {
     /// The connection failed.
     Link(LinkError),
-    /// The node returned an error. Here, the cause of [`Failure::Busy`] may follow the name in its `node`.
+    /// The node returned an error.
     Failure(Failure),
     /// The node has not responded for this long, but still may.
     Silent(Duration),

@@ -11,6 +11,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -55,6 +56,8 @@ pub(crate) struct Dispatcher {
     pub(crate) throttle: Throttle,
     pub(crate) scans: ScanCache,
     pub(crate) clock: StampClock,
+    /// Whether attempts keep the cause that follows the name in [`Failure::Busy`].
+    pub(crate) keeps_overload_causes: AtomicBool,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     last_updates: Mutex<HashMap<SocketAddr, Instant>>,
     gets: Latencies,
@@ -109,6 +112,7 @@ impl Dispatcher {
         let (gets, puts, updates, probes) = Default::default();
         let (detector, distances, throttle, scans, clock, sent_once, last_updates) = Default::default();
         Self {
+            keeps_overload_causes: AtomicBool::new(false),
             pool,
             detector,
             distances,
@@ -470,6 +474,9 @@ impl<'a> CallState<'a> {
                     self.rule_out(candidate.address);
                 } else if is_final && is_site_unavailable(&failure) {
                     self.candidates.retain(|next| next.address != candidate.address);
+                }
+                if !self.dispatcher.keeps_overload_causes.load(Relaxed) {
+                    failure.remove_cause();
                 }
                 let is_permanent = !failure.is_worth_retrying();
                 self.failed_attempts

@@ -46,7 +46,15 @@ async fn overload_does_not_fail_over_to_suspected_owner() {
 async fn people_see_the_cause_and_programs_the_name() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Fail(Failure::busy("n1", "a link is full")));
-    let error = put(&fixture.client().await, "cart").await.unwrap_err();
+    let client = fixture.client().await;
+    let error = put(&client, "cart").await.unwrap_err();
+    assert_eq!(error.to_string(), "n1 is overloaded");
+    let (attempts, plain) =
+        (error.into_attempts().0, crate::Trouble::Failure(Failure::Busy { node: "n1".into() }));
+    assert!(!attempts.is_empty() && attempts.iter().all(|attempt| attempt.trouble == plain), "{attempts:?}");
+
+    client.keep_overload_causes();
+    let error = put(&client, "cart").await.unwrap_err();
     assert_eq!(error.to_string(), "n1 is overloaded: a link is full");
     assert_eq!(error.failure(), Some(&Failure::Busy { node: "n1".into() }));
     assert!(fixture.received().iter().all(|(_, put)| !put.options.has_failed_over), "no node was silent");
