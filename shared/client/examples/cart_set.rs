@@ -1,7 +1,7 @@
 //! A cart as a set. It needs no merge function, and a removed item never comes back.
 //!
 //! ```text
-//! dynamo-ctl bucket set carts --conflicts lww
+//! dynamo-ctl bucket set carts --create --conflicts lww
 //! cargo run -p dynamo-client --example cart_set -- add milk eggs
 //! cargo run -p dynamo-client --example cart_set -- remove eggs
 //! ```

@@ -37,7 +37,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "bucket-keeps-siblings",
         "Sets and maps need a last-writer-wins or linearizable bucket, and this one keeps siblings.",
         UNCHANGED,
-        "Create one with `dynamo-ctl bucket set NAME --create --conflicts lww`. Without --create this converts a bucket, whose concurrent puts then overwrite each other.",
+        "Create one with `dynamo-ctl bucket set NAME --create --conflicts lww`. Do not convert a bucket that is in use: its concurrent puts would overwrite each other.",
     ),
     entry(
         "no-such-member",

@@ -47,11 +47,10 @@ pub(crate) fn of_operation(bucket: &Name, key: &Key, error: OperationError) -> P
         OperationError::BucketKeepsSiblings => Problem::new(Exit::Refused, code,
             format!("bucket {bucket} keeps siblings, so it cannot store sets or maps"),
         )
-        .with_hint(format!(
+        .with_hint(
             "create a last-writer-wins bucket with `dynamo-ctl bucket set NAME --create --conflicts lww`, and \
-             pass --bucket NAME; `dynamo-ctl bucket set {bucket} --conflicts lww` converts this one, whose \
-             concurrent puts then overwrite each other"
-        )),
+             pass --bucket NAME",
+        ),
         _ => Problem::new(Exit::Refused, code, format!("cannot update `{key}`: {error}")),
     }
 }

@@ -109,7 +109,7 @@ pub(super) fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error 
         }
         OperationError::BucketKeepsSiblings => Error::new(format_args!(
             "bucket {bucket} keeps siblings, so it cannot hold sets or hashes; the command wrote nothing: select another \
-             database, or run `dynamo-ctl bucket set {bucket} --conflicts lww`"
+             database, whose bucket is last-writer-wins"
         )).tagged(error.kind()),
         error => Error::new(error).with_code(error.kind()),
     }

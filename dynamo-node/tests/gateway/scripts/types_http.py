@@ -142,7 +142,8 @@ for bucket in ["shop", "exact"]:
         check(f"/v1/buckets/{bucket}")
 
 default, shop = "/v1/buckets/default", "/v1/buckets/shop"
-assert "--conflicts lww" in refused(409, "bucket-keeps-siblings", "POST", f"{default}/sets/k", {"add": ["a"]})
+advice = refused(409, "bucket-keeps-siblings", "POST", f"{default}/sets/k", {"add": ["a"]})
+assert "--create --conflicts lww" in advice and "set default" not in advice, advice
 same(ok("POST", f"{default}/counters/k", {"increment": 3}), {"value": 3})
 http("PUT", f"{default}/keys/k", b"4")
 refused(409, "siblings", "GET", f"{default}/counters/k")

@@ -45,7 +45,7 @@ impl TypedError {
                 OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. },
             ) => "remove entries, or split the collection over several keys",
             Self::Rejected(OperationError::BucketKeepsSiblings) => {
-                "use another bucket, or run `dynamo-ctl bucket set NAME --conflicts lww`"
+                "use another bucket; `dynamo-ctl bucket set NAME --create --conflicts lww` creates one"
             }
             Self::Rejected(OperationError::Siblings(_)) => "merge the siblings with `Client::update` first",
             Self::Rejected(_) => return None,

@@ -16,7 +16,7 @@
 //! use dynamo_client::{Client, Key};
 //!
 //! # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
-//! // dynamo-ctl bucket set shop --conflicts lww
+//! // dynamo-ctl bucket set shop --create --conflicts lww
 //! let shop = "shop".parse()?;
 //!
 //! let cart = client.set_at(&shop, &Key::new("cart:42")?);

@@ -121,7 +121,7 @@ fn rejected(call: &Call, error: OperationError) -> Problem {
             "remove entries first, or split the collection over several keys".to_owned()
         }
         OperationError::BucketKeepsSiblings => {
-            format!("use another bucket, or run `dynamo-ctl bucket set {bucket} --conflicts lww`")
+            "use another bucket; `dynamo-ctl bucket set NAME --create --conflicts lww` creates one".to_owned()
         }
         OperationError::Overflow => "a counter is a signed 64-bit integer".to_owned(),
         _ => route("keys"),
