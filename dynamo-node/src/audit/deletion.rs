@@ -1,8 +1,8 @@
-//! Records mass deletions. Unlike admin requests, they proceed if the log cannot be written: they free a full disk.
+//! Records mass deletions of keys or siblings. Unlike admin requests, they proceed if the log cannot be written: they free a full disk.
 
 use serde_json::json;
 use shared::id::Name;
-use shared::wire::audit::{AuditKind, MassDeletion};
+use shared::wire::audit::{AuditKind, BulkResolve, MassDeletion};
 
 use super::events::{of_caller, truncated};
 use super::writer::{COALESCED, Job};
@@ -21,6 +21,19 @@ impl Auditor {
             prefix.as_ref().map_or_else(|| "list".to_owned(), |prefix| format!("prefix `{prefix}`"));
         let what = format!("delete {} from bucket {bucket} by {selection}", count(*keys));
         let request = json!({ "delete_keys": { "bucket": bucket, "prefix": prefix, "keys": keys } });
+        let event = Event { request: Some(request), ..of_caller(AuditKind::Note, what, caller) };
+        self.write_deletion(bucket, event).await.map(drop)
+    }
+
+    /// Records a bulk resolve that a tool is about to make.
+    pub(crate) async fn resolve_starting(
+        &self,
+        caller: &Caller,
+        resolve: &BulkResolve,
+    ) -> Result<(), AuditError> {
+        let BulkResolve { bucket, strategy, keys } = resolve;
+        let what = format!("resolve {} in bucket {bucket} by --{strategy}", count(*keys));
+        let request = json!({ "resolve_keys": resolve });
         let event = Event { request: Some(request), ..of_caller(AuditKind::Note, what, caller) };
         self.write_deletion(bucket, event).await.map(drop)
     }

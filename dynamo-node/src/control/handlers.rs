@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
+use shared::id::Name;
 use shared::wire::audit::AuditLine;
 use shared::wire::balance::LoadReport;
 use shared::wire::control::{Query, QueryResult, Report};
@@ -69,19 +70,27 @@ pub(super) async fn record(server: &ServerContext, from: &Connection, query: Que
             server.backups.record(record, &Caller::of(from), &server.auditor)?;
         }
         Query::DeletionStarting(deletion) => {
-            // Entries are limited per bucket, so made-up names would evade the limit.
-            let exists = server.metadata.borrow().as_ref().is_some_and(|metadata| {
-                metadata.state.buckets.values().any(|bucket| bucket.name == deletion.bucket)
-            });
-            if !exists {
-                return Err(Failure::NoSuchBucket { name: deletion.bucket.to_string() });
-            }
+            require_bucket(server, &deletion.bucket)?;
             let written = server.auditor.deletion_starting(&Caller::of(from), &deletion).await;
+            written.map_err(|error| server.store_failed(&error))?;
+        }
+        Query::ResolveStarting(resolve) => {
+            require_bucket(server, &resolve.bucket)?;
+            let written = server.auditor.resolve_starting(&Caller::of(from), &resolve).await;
             written.map_err(|error| server.store_failed(&error))?;
         }
         _ => return Err(unsupported()),
     }
     Ok(Report::Recorded)
+}
+
+/// Audit entries are limited per bucket, so made-up names would evade the limit.
+fn require_bucket(server: &ServerContext, name: &Name) -> Result<(), Failure> {
+    let metadata = server.metadata.borrow();
+    let exists = metadata
+        .as_ref()
+        .is_some_and(|metadata| metadata.state.buckets.values().any(|bucket| bucket.name == *name));
+    if exists { Ok(()) } else { Err(Failure::NoSuchBucket { name: name.to_string() }) }
 }
 
 impl Turn<'_> {

@@ -72,6 +72,7 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::Audit { .. } | Query::AuditTail => (AdminOrOperator("the audit log"), Connection),
         Query::BackupCompleted(_) => (AdminOrClient("recording a backup"), Audited),
         Query::DeletionStarting(_) => (AdminOrClient("deleting keys"), Audited),
+        Query::ResolveStarting(_) => (AdminOrClient("resolving conflicts"), Audited),
         // This includes `Status`, and a plan with a replication factor.
         _ => (NotClient("status"), Core),
     }

@@ -5,7 +5,7 @@ use shared::compat::split_query;
 use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::audit::MassDeletion;
+use shared::wire::audit::{BulkResolve, MassDeletion};
 use shared::wire::conflict::ConflictsAsked;
 use shared::wire::control::{Command, Query};
 use shared::wire::look::LookResult;
@@ -20,7 +20,7 @@ use shared::wire::{Plane, Protocol};
 use crate::fixture::{Fixture, name, node_subject};
 
 /// The permitted roles and the action, as a denial names them, with their queries.
-fn matrix() -> [(&'static str, &'static str, Vec<Query>); 8] {
+fn matrix() -> [(&'static str, &'static str, Vec<Query>); 9] {
     let plan = |replicas| Query::Plan(PlanQuery::new(Vec::new(), replicas));
     let open = vec![
         Query::Whoami,
@@ -55,6 +55,7 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 8] {
     ];
     let since = Since { resolution: Resolution::Second, start: Start::Oldest };
     let deletion = MassDeletion::new(name("default"), None, 1);
+    let resolve = BulkResolve { bucket: name("default"), strategy: name("union"), keys: 1 };
     [
         ("admin, operator, node or client", "", open),
         ("admin, operator or node", "status", status),
@@ -64,6 +65,7 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 8] {
         ("admin or operator", "the log", vec![Query::Warnings]),
         ("admin or client", "recording a backup", vec![Query::BackupCompleted(BackupRecord::default())]),
         ("admin or client", "deleting keys", vec![Query::DeletionStarting(deletion)]),
+        ("admin or client", "resolving conflicts", vec![Query::ResolveStarting(resolve)]),
     ]
 }
 

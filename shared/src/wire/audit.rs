@@ -34,6 +34,18 @@ impl MassDeletion {
     }
 }
 
+/// A resolution of many conflicts that a tool reports. Nodes see only its single writes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct BulkResolve {
+    /// The bucket.
+    pub bucket: Name,
+    /// The option that chose the result, such as `union`. A merge command could contain secrets, so it is not sent.
+    pub strategy: Name,
+    /// How many keys were selected.
+    pub keys: u64,
+}
+
 /// One verbatim line of a node's audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {

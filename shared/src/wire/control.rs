@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{AccessToken, Grant, SecretHash};
 use super::admin::{BucketExpects, Commit, Init, RevokedCertificate};
-use super::audit::{AuditLine, MassDeletion};
+use super::audit::{AuditLine, BulkResolve, MassDeletion};
 use super::background::BackgroundStatus;
 use super::balance::LoadReport;
 use super::checkup::{RepeatedWarning, StartCheck};
@@ -40,7 +40,7 @@ use crate::token::PartitionId;
 
 /// A status request. The response is a [`QueryResult`].
 ///
-/// No query changes data or settings. Two record an event, because they come from clients, which may not send a
+/// No query changes data or settings. Some record an event, because they come from clients, which may not send a
 /// [`Command`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -167,6 +167,9 @@ pub enum Query {
     #[doc(hidden)]
     #[serde(with = "UnitSince::<5>")]
     AuditTail,
+    /// Adds a bulk resolve that is about to start to the audit log. Client certificates may send it.
+    #[doc(hidden)]
+    ResolveStarting(#[serde(with = "MessageSince::<6>")] BulkResolve),
 }
 
 /// The result of a [`Query`].
