@@ -12,6 +12,7 @@
 //! | [`output`] | a finished program's exit status and output |
 //! | [`handout`] | checks man pages and completions against the command definitions |
 //! | [`transcript`] | extracts commands from Markdown |
+//! | [`values`] | generates values like those of real applications |
 //! | [`wait`] | waits for a condition; the only module that sleeps |
 //!
 //! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds the
@@ -37,6 +38,7 @@ pub mod output;
 mod process;
 pub mod relay;
 pub mod transcript;
+pub mod values;
 pub mod wait;
 
 pub use cluster::Cluster;
