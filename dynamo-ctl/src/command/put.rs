@@ -346,6 +346,12 @@ mod tests {
     }
 
     #[test]
+    fn a_past_expiry_does_not_become_permanent() {
+        let ttls = [None, Some(1_500), Some(900)].map(|expires_ms| in_ms(time_to_live(expires_ms, 1_000)));
+        assert_eq!(ttls, [0, 500, 1]);
+    }
+
+    #[test]
     fn json_describes_the_write() {
         let (out, _) = printed(1, false, Some(Format::Jsonl));
         let json: serde_json::Value = serde_json::from_str(&out).unwrap();

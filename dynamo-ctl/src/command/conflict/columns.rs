@@ -5,21 +5,28 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use crate::text::padded;
 
 /// The minimum readable column width.
-const COLUMN_MIN: usize = 24;
+pub(super) const COLUMN_MIN: usize = 24;
 
-/// The blocks side by side. The first line of a block is its title.
-pub(super) fn side_by_side(blocks: &[Vec<String>], width: usize, bar: &str) -> Vec<String> {
-    let gap = bar.width() + 2;
-    let fit = ((width + gap) / (COLUMN_MIN + gap)).max(1);
-    let mut lines = Vec::new();
-    for band in blocks.chunks(fit) {
-        if !lines.is_empty() {
-            lines.push(String::new());
-        }
-        let most = ((width + gap) / band.len()).saturating_sub(gap);
-        lines.extend(format_row(band, most.max(COLUMN_MIN), bar));
+/// How many blocks are beside each other, and how wide each may be.
+pub(super) struct Columns<'a> {
+    count: usize,
+    pub(super) width: usize,
+    bar: &'a str,
+}
+
+impl<'a> Columns<'a> {
+    pub(super) fn new(blocks: usize, column_min: usize, screen: usize, bar: &'a str) -> Self {
+        let gap = bar.width() + 2;
+        let count = ((screen + gap) / (column_min + gap)).min(blocks).max(1);
+        Self { count, width: ((screen + gap) / count).saturating_sub(gap).max(column_min), bar }
     }
-    lines
+
+    /// The blocks side by side. The first line of a block is its title.
+    pub(super) fn lay_out(&self, blocks: &[Vec<String>]) -> Vec<String> {
+        let rows: Vec<_> =
+            blocks.chunks(self.count).map(|row| format_row(row, self.width, self.bar)).collect();
+        rows.join(&String::new())
+    }
 }
 
 /// Formats one row of blocks. Each is as wide as its longest line, up to `width_max`.
@@ -55,6 +62,10 @@ fn truncate(line: &str, width_max: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn side_by_side(blocks: &[Vec<String>], screen: usize, bar: &str) -> Vec<String> {
+        Columns::new(blocks.len(), COLUMN_MIN, screen, bar).lay_out(blocks)
+    }
 
     fn block(lines: &[&str]) -> Vec<String> {
         lines.iter().map(|line| (*line).to_owned()).collect()

@@ -2,9 +2,10 @@
 
 mod columns;
 mod diff;
+mod excerpt;
 mod graph;
+mod json;
 mod list;
-mod loss;
 mod read;
 mod resolve;
 #[cfg(test)]

@@ -6,10 +6,11 @@ use shared::key::Value;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::Cause;
 
-use super::columns::side_by_side;
+use super::columns::{COLUMN_MIN, Columns};
+use super::excerpt::common_prefix;
 use super::graph::{Glyphs, graph, replaced};
 use super::read::{self, TracedRead};
-use super::view::{self, ValueFormat};
+use super::view::{HEX_WIDTH_MIN, Kind, Rendered, ValueFormat};
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, ReadArgs};
 use crate::form::clock::{ClockEntryForm, disambiguate_incarnations, format_clock};
@@ -27,7 +28,10 @@ const WIDTH: usize = 100;
 /// made the sibling (its dot), when and how it was made, and the nodes that hold it. With replicas per zone, the
 /// heading of each value names the zone that wrote it.
 ///
-/// The values follow, then a graph with each sibling to the right of its ancestors. A write with a context
+/// The values follow. Of long values, the lines around their first differences are shown. JSON is indented, with
+/// its fields sorted. A note names siblings that are identical.
+///
+/// A graph then shows each sibling to the right of its ancestors. A write with a context
 /// descends from the versions that its writer had read: `[...]` names those known to be replaced. A write
 /// without a context has no ancestors: `[]`.
 #[derive(Debug, Args)]
@@ -128,8 +132,9 @@ impl ConflictShow {
         let got = &reading.got;
         let values: Vec<Option<&[u8]>> =
             got.siblings.iter().map(|sibling| sibling.value.as_ref().map(Value::as_bytes)).collect();
-        for (form, value) in forms.iter_mut().zip(&values) {
-            form.shown_as = variant_name(&self.form.kind(*value));
+        let kinds = self.form.kinds(&values);
+        for (form, kind) in forms.iter_mut().zip(&kinds) {
+            form.shown_as = variant_name(kind);
         }
         if let Some(site) = site {
             for (form, sibling) in forms.iter_mut().zip(&got.siblings) {
@@ -144,7 +149,15 @@ impl ConflictShow {
         let dots = forms.iter_mut().map(|form| &mut form.dot);
         disambiguate_incarnations(dots.chain(&mut head.clock).chain(&mut head.replaced));
         let mut after = vec![String::new()];
-        after.extend(side_by_side(&self.blocks(&forms, &values), width(output), glyphs.bar));
+        let column_min = if kinds.contains(&Kind::Hex) { HEX_WIDTH_MIN } else { COLUMN_MIN };
+        let columns = Columns::new(values.len(), column_min, width(output), glyphs.bar);
+        let rendered: Vec<_> = values
+            .iter()
+            .zip(kinds)
+            .map(|(value, kind)| Rendered::new(*value, kind, columns.width))
+            .collect();
+        after.extend(columns.lay_out(&self.blocks(&forms, &rendered)));
+        after.extend(look_alike(&values, &rendered));
         after.push(String::new());
         after.extend(graph(&head.replaced, &forms, glyphs));
         after.extend(remarks(&head));
@@ -161,15 +174,37 @@ impl ConflictShow {
     }
 
     /// Renders each value under its sibling's number and dot.
-    fn blocks(&self, forms: &[SiblingForm], values: &[Option<&[u8]>]) -> Vec<Vec<String>> {
-        let block = |(form, value): (&SiblingForm, Option<&[u8]>)| {
+    fn blocks(&self, forms: &[SiblingForm], values: &[Rendered<'_>]) -> Vec<Vec<String>> {
+        let block = |(form, value): (&SiblingForm, &Rendered<'_>)| {
             let site = form.zone.as_ref().map(|zone| format!(" in zone {zone}")).unwrap_or_default();
             let mut block = vec![format!("#{} {}{site}", form.sibling, form.dot.notation())];
-            block.extend(view::lines(value, self.form.kind(value), self.lines.max(1)));
+            block.extend(value.show(values, self.lines.max(1)));
             block
         };
-        forms.iter().zip(values.iter().copied()).map(block).collect()
+        forms.iter().zip(values).map(block).collect()
     }
+}
+
+/// Explains each value that looks like an earlier one.
+fn look_alike(values: &[Option<&[u8]>], rendered: &[Rendered<'_>]) -> Vec<String> {
+    let all = || {
+        (1..)
+            .zip(values)
+            .zip(rendered)
+            .filter_map(|((number, value), shown)| Some((number, (*value)?, shown)))
+    };
+    let explain = |(number, value, shown): (usize, &[u8], &Rendered<'_>)| {
+        let earlier = || all().take_while(|(other, ..)| *other < number);
+        if let Some((first, ..)) = earlier().find(|(_, other, _)| *other == value) {
+            return Some(format!("siblings {first} and {number} are identical"));
+        }
+        let (first, other, _) = earlier().find(|(.., other)| shown.first_difference(other).is_none())?;
+        let offset = common_prefix(value, other);
+        Some(format!(
+            "siblings {first} and {number} look alike, but differ at byte {offset}; use --as hex to see it"
+        ))
+    };
+    all().filter_map(explain).collect()
 }
 
 fn head(map: &ClusterMap, reading: &TracedRead, location: KeyLocation) -> SiblingsHead {

@@ -1,12 +1,16 @@
-//! Renders a value safely for a terminal, as text, JSON or a hex dump.
+//! Renders values safely for a terminal, as text, JSON or a hex dump. Of long values, it shows the parts that differ.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 use serde::Serialize;
-use serde_json::Value;
+use unicode_width::UnicodeWidthChar;
 
-use super::loss::loss;
-use crate::text::is_terminal_safe;
-use crate::units::format_bytes;
+use super::excerpt::common_prefix;
+use super::json::{Json, number};
+use crate::text::{escape_json_controls, is_terminal_safe, visible};
+use crate::units::count;
 
 /// How values are shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -25,16 +29,22 @@ pub(super) enum ValueFormat {
 /// Bytes per row of a hex dump.
 const HEX_ROW_BYTES: usize = 8;
 
-/// Only this many bytes of a value are previewed; the rest only counts towards its size.
-const PREVIEW_BYTES_MAX: usize = 256 * 1024;
+/// The width of a hex dump up to its last digit, and an ellipsis.
+pub(super) const HEX_WIDTH_MIN: usize = 10 + HEX_ROW_BYTES * 3;
 
-/// The format in which a value is rendered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+/// Values with this many equal leading bytes are rendered in one format, so that they can be compared.
+const ALIKE_BYTES_MIN: usize = 8;
+
+/// Lines that are shown before a difference.
+const CONTEXT_LINES: usize = 2;
+
+/// The format in which a value is rendered. Each can show all values that the earlier ones can.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Kind {
     Deletion,
-    Text,
     Json,
+    Text,
     Hex,
 }
 
@@ -45,57 +55,129 @@ impl ValueFormat {
         match self {
             Self::Text => Kind::Text,
             Self::Json => Kind::Json,
-            Self::Auto if structured(value).is_some() => Kind::Json,
+            Self::Auto if is_structured(value) => Kind::Json,
             Self::Auto if is_terminal_safe(value) => Kind::Text,
             Self::Hex | Self::Auto => Kind::Hex,
         }
     }
-}
 
-/// Parses a JSON object or array that can be shown without loss. A bare scalar is treated as text.
-pub(super) fn structured(value: &[u8]) -> Option<Value> {
-    let json: Value = serde_json::from_slice(value).ok()?;
-    ((json.is_object() || json.is_array()) && loss(value).is_none()).then_some(json)
-}
-
-/// Renders a value in at most `lines_max` lines. If it is truncated, the last line says so.
-pub(super) fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<String> {
-    let Some(value) = value else { return vec!["(deleted)".to_owned()] };
-    let start = value.get(..PREVIEW_BYTES_MAX).unwrap_or(value);
-    let all = match kind {
-        Kind::Json => match serde_json::from_slice::<Value>(value) {
-            Ok(json) => text_lines(&serde_json::to_string_pretty(&json).unwrap_or_default()),
-            Err(error) => vec![format!("(invalid JSON: {error})")],
-        },
-        Kind::Hex => hex_rows(start).map(|(offset, row)| hex_row(offset, row)).collect(),
-        Kind::Text | Kind::Deletion => text_lines(&String::from_utf8_lossy(start)),
-    };
-    shortened(all, lines_max, value.len())
-}
-
-fn shortened(mut lines: Vec<String>, lines_max: usize, bytes: usize) -> Vec<String> {
-    let all = lines.len();
-    let is_cut = bytes > PREVIEW_BYTES_MAX;
-    if all > lines_max || is_cut {
-        lines.truncate(lines_max.saturating_sub(1));
-        lines.push(if is_cut {
-            format!("(truncated; {} in total)", format_bytes(bytes as u64))
-        } else {
-            format!("({} more lines)", all - lines.len())
-        });
+    /// Resolves the requested format for each of a key's siblings.
+    pub(super) fn kinds(self, values: &[Option<&[u8]>]) -> Vec<Kind> {
+        let own: Vec<_> = values.iter().map(|value| (value.unwrap_or_default(), self.kind(*value))).collect();
+        let shared = |&(value, kind): &(&[u8], Kind)| {
+            let alike = own.iter().filter(|(other, _)| common_prefix(value, other) >= ALIKE_BYTES_MIN);
+            alike.map(|(_, kind)| *kind).fold(kind, Kind::max)
+        };
+        own.iter().map(shared).collect()
     }
-    if lines.is_empty() {
-        lines.push("(empty)".to_owned());
-    }
-    lines
 }
 
-fn text_lines(text: &str) -> Vec<String> {
-    let line = |line: &str| {
-        let line = line.replace('\t', "    ");
-        if is_terminal_safe(line.as_bytes()) { line } else { line.escape_debug().to_string() }
-    };
-    text.lines().map(line).collect()
+/// Whether it is a JSON object or array. A bare scalar is treated as text.
+pub(super) fn is_structured(value: &[u8]) -> bool {
+    matches!(Json::parse(value), Ok(Json::Array(_) | Json::Object(_)))
+}
+
+/// A whole value, as lines.
+pub(super) struct Rendered<'a> {
+    kind: Kind,
+    /// The wrapped text, or the bytes of a hex dump. Those are formatted only if they are shown.
+    contents: Cow<'a, [u8]>,
+}
+
+impl<'a> Rendered<'a> {
+    pub(super) fn new(value: Option<&'a [u8]>, kind: Kind, width: usize) -> Self {
+        let (kind, text) = match (value, kind) {
+            (None, _) => (Kind::Deletion, "(deleted)".to_owned()),
+            (Some([]), _) => (Kind::Text, "(empty)".to_owned()),
+            (Some(value), Kind::Hex) => return Self { kind, contents: value.into() },
+            (Some(value), Kind::Json) => match Json::parse(value) {
+                Ok(json) => (kind, escape_json_controls(&json.pretty()).into_owned()),
+                Err(error) => (kind, format!("(invalid JSON: {error})")),
+            },
+            (Some(value), Kind::Text | Kind::Deletion) => (kind, String::from_utf8_lossy(value).into_owned()),
+        };
+        let lines: Vec<String> = text.lines().map(|line| wrapped(&escaped(line), width)).collect();
+        Self { kind, contents: lines.join("\n").into_bytes().into() }
+    }
+
+    fn lines(&self) -> Box<dyn Iterator<Item = &[u8]> + '_> {
+        match self.kind {
+            Kind::Hex => Box::new(self.contents.chunks(HEX_ROW_BYTES)),
+            _ => Box::new(self.contents.split(|&byte| byte == b'\n').map(<[u8]>::trim_ascii_end)),
+        }
+    }
+
+    /// The index of the first line that differs.
+    pub(super) fn first_difference(&self, other: &Self) -> Option<usize> {
+        if self.kind != other.kind {
+            return Some(0);
+        }
+        let is_same = |(one, other): &(&[u8], &[u8])| {
+            one == other
+                || (self.kind == Kind::Json
+                    && split_number(one).is_some_and(|one| Some(one) == split_number(other)))
+        };
+        let equal = self.lines().zip(other.lines()).take_while(is_same).count();
+        self.lines().nth(equal).or(other.lines().nth(equal)).map(|_| equal)
+    }
+
+    /// At most `lines_max` lines, around its first difference from each of the others. Notes replace the omitted lines.
+    pub(super) fn show(&self, others: &[Self], lines_max: usize) -> Vec<String> {
+        let differences = others.iter().filter_map(|other| self.first_difference(other)).collect();
+        let total = self.lines().count();
+        let (chosen, mut shown, mut next) = (choose_lines(total, differences, lines_max), Vec::new(), 0);
+        let omitted = |lines: usize, noun| (lines > 0).then(|| format!("({})", count(lines as u64, noun)));
+        for (index, line) in self.lines().enumerate().filter(|(index, _)| chosen.contains(index)) {
+            shown.extend(omitted(index - next, "earlier line"));
+            shown.push(match self.kind {
+                Kind::Hex => hex_row(index * HEX_ROW_BYTES, line),
+                _ => String::from_utf8_lossy(line).into_owned(),
+            });
+            next = index + 1;
+        }
+        shown.extend(omitted(total - next, "more line"));
+        shown
+    }
+}
+
+/// Divides `lines_max` lines among the places where a value differs.
+fn choose_lines(total: usize, differences: BTreeSet<usize>, lines_max: usize) -> BTreeSet<usize> {
+    if total <= lines_max || differences.iter().all(|&line| line < lines_max / 2) {
+        return (0..total.min(lines_max)).collect();
+    }
+    let height = (lines_max / differences.len()).max(1);
+    let window = |line: usize| (line.saturating_sub(CONTEXT_LINES.min(height / 2))..).take(height);
+    // The last difference is the one that tells it from the most similar value.
+    differences.into_iter().rev().take(lines_max).flat_map(window).collect()
+}
+
+/// Splits a line of JSON that ends with a number, so that `1.0` and `1` do not distract from a real difference.
+fn split_number(line: &[u8]) -> Option<(&str, String)> {
+    let (start, last) = str::from_utf8(line).ok()?.rsplit_once(' ')?;
+    Some((start, number::identity(last.trim_end_matches(','))?))
+}
+
+fn escaped(line: &str) -> String {
+    let line = line.replace('\t', "    ");
+    if is_terminal_safe(line.as_bytes()) {
+        visible(&line).into_owned()
+    } else {
+        line.escape_debug().to_string()
+    }
+}
+
+fn wrapped(line: &str, width: usize) -> String {
+    let (mut text, mut column) = (String::with_capacity(line.len()), 0);
+    for character in line.chars() {
+        let columns = character.width().unwrap_or(0);
+        if column + columns > width {
+            text.push('\n');
+            column = 0;
+        }
+        text.push(character);
+        column += columns;
+    }
+    text
 }
 
 /// `00000008  6d 69 6c 6b              milk`
@@ -118,6 +200,10 @@ pub(super) fn hex_rows(value: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
 mod tests {
     use super::*;
 
+    fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<String> {
+        Rendered::new(value, kind, 80).show(&[], lines_max)
+    }
+
     fn shown(value: &[u8]) -> (Kind, Vec<String>) {
         let kind = ValueFormat::Auto.kind(Some(value));
         (kind, lines(Some(value), kind, 6))
@@ -127,7 +213,7 @@ mod tests {
     fn auto_detects_the_value_format() {
         assert_eq!(shown(b"milk\neggs\n"), (Kind::Text, vec!["milk".into(), "eggs".into()]));
         assert_eq!(shown(b"42").0, Kind::Text, "a number alone is text");
-        assert_eq!(shown(br#"{"a":1,"a":2}"#).0, Kind::Text, "as JSON it would be shown without one of them");
+        assert_eq!(shown(br#"{"a":1,"a":2}"#).1, ["{", "  \"a\": 1,", "  \"a\": 2", "}"]);
         assert_eq!(shown(br#"{"a":1}"#), (Kind::Json, vec!["{".into(), "  \"a\": 1".into(), "}".into()]));
         let (kind, hex) = shown(b"\x1b[2Jmilk!");
         assert_eq!(kind, Kind::Hex);
@@ -150,8 +236,22 @@ mod tests {
     #[test]
     fn long_values_are_truncated_with_a_note() {
         let (_, cut) = shown(b"1\n2\n3\n4\n5\n6\n7");
-        assert_eq!(cut, ["1", "2", "3", "4", "5", "(2 more lines)"]);
-        let (_, long) = shown(&vec![b'x'; PREVIEW_BYTES_MAX + 1]);
-        assert_eq!(long.last().unwrap(), "(truncated; 256.0KiB in total)");
+        assert_eq!(cut, ["1", "2", "3", "4", "5", "6", "(1 more line)"]);
+        assert_eq!(shown(&vec![b'x'; 80_000]).1.last().unwrap(), "(994 more lines)");
+    }
+
+    #[test]
+    fn each_pair_of_values_shows_its_first_difference() {
+        let filler = "x".repeat(300_000);
+        let texts = [("1.0", "ant", "cat"), ("1", "ant", "dog"), ("1", "bee", "cat")]
+            .map(|(price, middle, end)| format!(r#"[{price},"{filler}","{middle}","{filler}{end}"]"#));
+        let all = texts.each_ref().map(|text| Rendered::new(Some(text.as_bytes()), Kind::Json, 30));
+        for (value, words) in all.iter().zip([&["ant", "cat"][..], &["ant", "dog"], &["bee"]]) {
+            let shown = value.show(&all, 12);
+            assert!(
+                shown.len() <= 15 && words.iter().all(|word| shown.concat().contains(word)),
+                "{shown:#?}"
+            );
+        }
     }
 }

@@ -132,7 +132,7 @@ impl Subcommand for Import {
         "dynamo-ctl import backup.jsonl --resume import.checkpoint --rate 2000/s",
         "dynamo-ctl export --profile prod | dynamo-ctl import --profile staging --update",
         "dynamo-ctl import carts.csv --key-column id --value-column '*' --dry-run",
-        "jq -c '{key: .id, value: tojson}' carts.jsonl | dynamo-ctl import --bucket carts -o jsonl --only-failures",
+        "jq -Rc '{key: fromjson.id, value: .}' carts.jsonl | dynamo-ctl import --bucket carts -o jsonl --only-failures",
     ];
 
     fn is_read_only(&self) -> bool {

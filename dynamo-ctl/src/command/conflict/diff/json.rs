@@ -1,45 +1,50 @@
 //! Structural diff of JSON values. Equal array elements are aligned, so an insertion is one difference.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
-use serde_json::{Map, Value};
 use similar::{Algorithm, DiffTag, capture_diff_slices_deadline};
 
 use crate::command::conflict::diff::difference::{Change, DIFF_TIMEOUT, Difference};
+use crate::command::conflict::excerpt::excerpt;
+use crate::command::conflict::json::{Field, Json, duplicate};
 use crate::text::preview;
 
 /// Maximum length of a value's preview.
 const SHOWN_MAX: usize = 72;
 
 /// Returns the changes that turn `from` into `to`. `None` stands for a missing value.
-pub(super) fn compare(from: Option<&Value>, to: Option<&Value>) -> Vec<Difference> {
+pub(super) fn compare(from: Option<&Json<'_>>, to: Option<&Json<'_>>) -> Vec<Difference> {
     let mut found = Vec::new();
     walk(&mut found, "", from, to);
     found
 }
 
-fn walk(found: &mut Vec<Difference>, path: &str, from: Option<&Value>, to: Option<&Value>) {
+fn walk(found: &mut Vec<Difference>, path: &str, from: Option<&Json<'_>>, to: Option<&Json<'_>>) {
     match (from, to) {
-        (Some(Value::Object(from)), Some(Value::Object(to))) => objects(found, path, from, to),
-        (Some(Value::Array(from)), Some(Value::Array(to))) => arrays(found, path, from, to),
-        (Some(from), Some(to)) if from == to => {}
-        (None, None) => {}
+        (Some(Json::Object(from)), Some(Json::Object(to))) if duplicate(from).or(duplicate(to)).is_none() => {
+            objects(found, path, from, to);
+        }
+        (Some(Json::Array(from)), Some(Json::Array(to))) => arrays(found, path, from, to),
+        _ if from.map(Json::identity) == to.map(Json::identity) => {}
         _ => found.push(difference(path, from, to)),
     }
 }
 
-fn objects(found: &mut Vec<Difference>, path: &str, from: &Map<String, Value>, to: &Map<String, Value>) {
-    for (name, value) in from {
-        walk(found, &child_path(path, name), Some(value), to.get(name));
+fn objects<'a>(found: &mut Vec<Difference>, path: &str, from: &[Field<'a>], to: &[Field<'a>]) {
+    let [from, mut to] = [from, to]
+        .map(|fields| fields.iter().map(|field| (field.identity(), field)).collect::<BTreeMap<_, _>>());
+    for (name, old) in from {
+        walk(found, &child_path(path, &old.name()), Some(&old.value), to.remove(&name).map(|new| &new.value));
     }
-    for (name, value) in to.iter().filter(|(name, _)| !from.contains_key(*name)) {
-        walk(found, &child_path(path, name), None, Some(value));
+    for new in to.values() {
+        walk(found, &child_path(path, &new.name()), None, Some(&new.value));
     }
 }
 
 /// A removed element is reported at its index in `from`, any other at its index in `to`.
-fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Value], to: &[Value]) {
-    let texts = |values: &[Value]| -> Vec<String> { values.iter().map(Value::to_string).collect() };
+fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Json<'_>], to: &[Json<'_>]) {
+    let texts = |values: &[Json<'_>]| -> Vec<String> { values.iter().map(Json::identity).collect() };
     let until = Some(Instant::now() + DIFF_TIMEOUT);
     for op in capture_diff_slices_deadline(Algorithm::Myers, &texts(from), &texts(to), until) {
         let (tag, old, new) = op.as_tag_tuple();
@@ -65,16 +70,17 @@ fn child_path(path: &str, name: &str) -> String {
     format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
-fn difference(path: &str, from: Option<&Value>, to: Option<&Value>) -> Difference {
+fn difference(path: &str, from: Option<&Json<'_>>, to: Option<&Json<'_>>) -> Difference {
     let change = Change::between(from, to);
-    let shown = |value: &Value| preview(value.to_string().as_bytes(), SHOWN_MAX);
-    let values: Vec<String> = [from, to].into_iter().flatten().map(shown).collect();
-    let place = if path.is_empty() { "(root)" } else { path };
+    let texts: Vec<String> = from.map(Json::to_string).into_iter().chain(to.map(Json::to_string)).collect();
+    let sides = || texts.iter().map(String::as_bytes);
+    let values: Vec<String> = sides().map(|side| excerpt(side, sides(), SHOWN_MAX)).collect();
+    let place = if path.is_empty() { "(root)".to_owned() } else { preview(path.as_bytes(), usize::MAX) };
     Difference {
         change,
         path: Some(path.to_owned()),
-        from: from.cloned(),
-        to: to.cloned(),
+        from: from.map(Json::to_output),
+        to: to.map(Json::to_output),
         lines: vec![format!("{} {place}  {}", change.sign(), values.join(" -> "))],
         ..Difference::default()
     }
@@ -82,12 +88,14 @@ fn difference(path: &str, from: Option<&Value>, to: Option<&Value>) -> Differenc
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
     fn diff_lines(from: &Value, to: &Value) -> Vec<String> {
-        compare(Some(from), Some(to)).into_iter().flat_map(|difference| difference.lines).collect()
+        let texts = [from, to].map(Value::to_string);
+        let [from, to] = texts.each_ref().map(|text| Json::parse(text.as_bytes()).unwrap());
+        compare(Some(&from), Some(&to)).into_iter().flat_map(|difference| difference.lines).collect()
     }
 
     #[test]

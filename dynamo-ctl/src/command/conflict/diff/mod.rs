@@ -5,11 +5,11 @@ mod difference;
 mod json;
 mod text;
 
-use serde_json::Value as Json;
 use shared::key::Value;
 use shared::wire::client::{Got, Sibling};
 
-use super::view::{Kind, ValueFormat, structured};
+use super::json::Json;
+use super::view::{Kind, ValueFormat, is_structured};
 use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::command::get::{chosen, not_found};
 use crate::command::place::{Place, ReadArgs};
@@ -21,6 +21,9 @@ use crate::text::is_terminal_safe;
 /// JSON is compared by structure: the paths (as in RFC 6901) that were added, removed or changed. Text is
 /// compared line by line, anything else byte by byte. A tombstone is treated as empty. Siblings are numbered
 /// as in `conflict show`; by default the first two are compared.
+///
+/// In machine output, `from` and `to` are strings with the JSON text if parsing would change it, as it does
+/// duplicate fields and numbers beyond 64 bits.
 #[derive(Debug, Args)]
 pub(super) struct ConflictDiff {
     /// The key.
@@ -127,7 +130,7 @@ fn compare(
     let kind = match form {
         ValueFormat::Json => Kind::Json,
         ValueFormat::Text => Kind::Text,
-        ValueFormat::Auto if values().all(|value| structured(value).is_some()) => Kind::Json,
+        ValueFormat::Auto if values().all(is_structured) => Kind::Json,
         ValueFormat::Auto if values().all(is_terminal_safe) => Kind::Text,
         ValueFormat::Hex | ValueFormat::Auto => Kind::Hex,
     };
@@ -139,12 +142,12 @@ fn compare(
     Ok((kind, differences))
 }
 
-fn parsed(value: Option<&[u8]>) -> Result<Option<Json>, Problem> {
+fn parsed(value: Option<&[u8]>) -> Result<Option<Json<'_>>, Problem> {
     let Some(value) = value else { return Ok(None) };
     let no_json = |error: serde_json::Error| {
         Problem::new(Exit::Refused, "no-json", "a sibling is not valid JSON").because(error.to_string())
     };
-    serde_json::from_slice(value).map(Some).map_err(no_json)
+    Json::parse(value).map(Some).map_err(no_json)
 }
 
 fn print(output: &mut Output, head: DiffHead, differences: Vec<Difference>) -> Result<(), Stop> {

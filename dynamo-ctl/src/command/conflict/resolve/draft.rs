@@ -9,7 +9,7 @@ use tempfile::NamedTempFile;
 use tokio::process::Command;
 
 use super::from::Target;
-use super::strategy::{Choice, remaining_ttl};
+use super::strategy::{Choice, latest_expiry};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
@@ -39,8 +39,8 @@ pub(super) async fn edit(target: &Target, got: &Got, map: &ClusterMap) -> Result
     let after = fs::read(path).map_err(|error| Problem::unreadable(path, &error))?;
     match before.parse_edited(after) {
         Ok(value) => {
-            let time_to_live = remaining_ttl(&got.siblings, now_ms());
-            Ok(Choice { value: Some(value), time_to_live, draft: Some(draft), ..Choice::default() })
+            let expires_ms = latest_expiry(&got.siblings);
+            Ok(Choice { value: Some(value), expires_ms, draft: Some(draft), ..Choice::default() })
         }
         Err(Unfinished { why, has_edits }) => {
             let problem = Problem::new(Exit::Refused, "not-edited", format!("{why}; nothing was written"));
@@ -85,6 +85,8 @@ struct Merge {
     marker: usize,
     /// Whether any value ends with a newline. If none does, the newline that editors append is stripped.
     ends_line: bool,
+    /// The values that got a newline before the next marker. One that is kept as it is must lose it again.
+    unterminated: Vec<String>,
 }
 
 /// Why an edited file was rejected.
@@ -122,7 +124,13 @@ impl Merge {
         }
         text += &line(">", "");
         let ends_line = values.iter().flatten().any(|value| value.ends_with('\n'));
-        Ok(Self { text, marker, ends_line })
+        let unterminated = values.iter().flatten().filter(|value| !value.ends_with('\n'));
+        Ok(Self {
+            text,
+            marker,
+            ends_line,
+            unterminated: unterminated.map(|value| (*value).to_owned()).collect(),
+        })
     }
 
     /// Validates the edited file, and returns the merged value.
@@ -140,7 +148,8 @@ impl Merge {
         if has_marker {
             return Err(Unfinished { why: "the file still contains conflict markers", has_edits: true });
         }
-        if !self.ends_line && after.last() == Some(&b'\n') {
+        let is_original = |kept: &[u8]| self.unterminated.iter().any(|value| value.as_bytes() == kept);
+        if after.strip_suffix(b"\n").is_some_and(|kept| !self.ends_line || is_original(kept)) {
             after.pop();
         }
         Ok(Value::from(after))

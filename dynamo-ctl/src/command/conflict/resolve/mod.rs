@@ -35,11 +35,16 @@ use crate::units::duration_or_none;
 ///
 /// `--with` runs a shell command. It gets one JSON line for each sibling on standard input, with `sibling`,
 /// `value` (null for a tombstone), `json` (the value, if it is JSON), `written_ms`, `dot` and more. Its
-/// standard output becomes the value, byte for byte. If it fails or prints nothing, nothing is changed.
+/// standard output becomes the value, byte for byte. If it fails or prints nothing, nothing is changed. The same
+/// holds if it rounds a number, as jq 1.6 does with 64-bit ids.
+///
+/// Test `deleted` to recognise a tombstone, because `json` is also null for text, binary data, and JSON with a byte
+/// order mark, duplicate fields or unpaired surrogates. In the example, `sort` fails unless a value is an array.
 ///
 /// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An
 /// object gets the members of all siblings, merged recursively. Tombstones are ignored, so the deleted data
 /// comes back. Different scalars at the same path are an error, unless `--prefer newest` is given.
+/// Numbers, strings and the order of fields stay as they were written; only whitespace is removed.
 ///
 /// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the
 /// exit status is 3. The list may be UTF-8 or UTF-16, with Unix or Windows line endings. Use `-0` or
@@ -114,7 +119,7 @@ impl Subcommand for ConflictResolve {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
-        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(.json // []) | add | unique'\"",
+        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.deleted | not).json | sort) | add | unique'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
         "dynamo-ctl conflict list -A --prefix cart: -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --union --yes",
     ];

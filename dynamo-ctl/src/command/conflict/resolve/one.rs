@@ -7,8 +7,8 @@ use shared::wire::client::Written;
 use super::from::Target;
 use super::strategy::Choice;
 use crate::command::conflict::resolve::strategy::Strategy;
-use crate::problem::Problem;
-use crate::text::preview;
+use crate::command::put::time_to_live;
+use crate::prelude::*;
 
 /// The outcome of resolving one key.
 #[derive(Debug)]
@@ -48,14 +48,16 @@ pub(super) async fn resolve(
         return Ok(KeyOutcome::NoConflict { siblings });
     }
     let choice = options.strategy.choose(target, &got, &client.map()).await;
-    let Choice { value, time_to_live, notes, draft } = choice.map_err(|problem| Problem {
+    let Choice { value, expires_ms, notes, draft } = choice.map_err(|problem| Problem {
         error: format!("cannot resolve `{}`: {}", preview(key.as_bytes(), 80), problem.error),
         ..problem
     })?;
     if options.dry_run {
         return Ok(KeyOutcome::DryRun(Merged { siblings, value, notes }));
     }
-    let (context, time_to_live) = (Some(got.context), options.put.time_to_live.or(time_to_live));
+    let has_value = got.siblings.iter().any(|sibling| sibling.value.is_some());
+    let remaining = has_value.then(|| time_to_live(expires_ms, now_ms()));
+    let (context, time_to_live) = (Some(got.context), options.put.time_to_live.or(remaining));
     let written = if let Some(value) = value.clone() {
         client.put(bucket, key, value, &PutOptions { context, time_to_live, ..options.put }).await
     } else {

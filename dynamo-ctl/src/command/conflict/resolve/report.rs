@@ -5,7 +5,7 @@ use shared::key::Value;
 use super::from::Target;
 use super::one::{KeyOutcome, Merged};
 use super::strategy::Strategy;
-use crate::command::conflict::view::{self, ValueFormat};
+use crate::command::conflict::view::{Rendered, ValueFormat};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::problem::StateAfter;
@@ -13,6 +13,9 @@ use crate::text::KeyEncoding;
 
 /// Maximum lines of the value that a dry run shows.
 const LINES_MAX: usize = 40;
+
+/// The width at which those lines wrap.
+const WIDTH: usize = 78;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -209,7 +212,7 @@ fn dry_run_lines(name: &str, strategy: &Strategy, merged: &Merged) -> Vec<String
     let mut lines = vec![format!("would {action} `{name}`: {value} in place of {siblings}")];
     if let Some(value) = &merged.value {
         let bytes = Some(value.as_bytes());
-        let shown = view::lines(bytes, ValueFormat::Auto.kind(bytes), LINES_MAX);
+        let shown = Rendered::new(bytes, ValueFormat::Auto.kind(bytes), WIDTH).show(&[], LINES_MAX);
         lines.extend(shown.into_iter().map(|line| format!("  {line}")));
     }
     lines

@@ -7,7 +7,7 @@ use shared::wire::client::{Got, Sibling};
 use super::draft::{self, Draft};
 use super::from::Target;
 use super::{union, with};
-use crate::command::put::{later, time_to_live};
+use crate::command::put::later;
 use crate::form::sibling::names;
 use crate::prelude::*;
 
@@ -39,8 +39,8 @@ pub(super) enum Strategy {
 pub(super) struct Choice {
     /// `None` for a tombstone.
     pub(super) value: Option<Value>,
-    /// Zero means no expiry, and `None` the bucket's default.
-    pub(super) time_to_live: Option<Duration>,
+    /// The latest expiry of the siblings that were used. `None` means never.
+    pub(super) expires_ms: Option<u64>,
     /// Warnings for the user.
     pub(super) notes: Vec<String>,
     /// The edited file, held until the write succeeds.
@@ -56,6 +56,18 @@ impl Strategy {
             Self::Union(_) => "merge the siblings of",
             Self::Delete => "delete",
             Self::With(_) => "run the merge command on",
+            Self::Edit => "edit",
+        }
+    }
+
+    /// The option that selects it, for the audit log.
+    pub(super) fn option(&self) -> &'static str {
+        match self {
+            Self::Keep(_) => "keep",
+            Self::Newest => "newest",
+            Self::Union(_) => "union",
+            Self::Delete => "delete",
+            Self::With(_) => "with",
             Self::Edit => "edit",
         }
     }
@@ -79,8 +91,11 @@ impl Strategy {
             Self::Delete => Ok(Choice::default()),
             Self::With(command) => {
                 let value = with::run(command, target, got, map).await?;
-                let time_to_live = remaining_ttl(&got.siblings, now_ms());
-                Ok(Choice { value: Some(value), time_to_live, ..Choice::default() })
+                Ok(Choice {
+                    value: Some(value),
+                    expires_ms: latest_expiry(&got.siblings),
+                    ..Choice::default()
+                })
             }
             Self::Edit => draft::edit(target, got, map).await,
         }
@@ -99,16 +114,13 @@ fn find_by_label<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
 
 /// Keeps a sibling's value and expiry time.
 fn kept(sibling: &Sibling) -> Choice {
-    let time_to_live = remaining_ttl(std::slice::from_ref(sibling), now_ms());
-    Choice { value: sibling.value.clone(), time_to_live, ..Choice::default() }
+    Choice { value: sibling.value.clone(), expires_ms: sibling.expires_ms, ..Choice::default() }
 }
 
-/// The TTL of a value merged from these siblings, which lasts until their latest expiry. `None` if all are
-/// tombstones.
-pub(super) fn remaining_ttl(siblings: &[Sibling], now_ms: u64) -> Option<Duration> {
+/// The expiry of a value that is merged from these siblings.
+pub(super) fn latest_expiry(siblings: &[Sibling]) -> Option<u64> {
     let values = siblings.iter().filter(|sibling| sibling.value.is_some());
-    let last = values.map(|sibling| sibling.expires_ms).reduce(later)?;
-    Some(time_to_live(last, now_ms))
+    values.map(|sibling| sibling.expires_ms).reduce(later)?
 }
 
 /// Sort key for siblings: wall-clock time, with the dot as a tie-breaker.
@@ -141,13 +153,10 @@ mod tests {
     #[test]
     fn a_merged_value_has_the_latest_expiry() {
         let mut siblings = sample::got(&[Some(b"milk"), Some(b"eggs"), None]).siblings;
-        assert_eq!(remaining_ttl(&siblings, 0), Some(Duration::ZERO), "never");
         siblings[0].expires_ms = Some(1_500);
-        assert_eq!(remaining_ttl(&siblings[..1], 1_000), Some(Duration::from_millis(500)));
-        assert_eq!(remaining_ttl(&siblings[..1], 2_000), Some(Duration::from_millis(1)), "never for ever");
-        assert_eq!(remaining_ttl(&siblings, 1_000), Some(Duration::ZERO), "one of them stays");
+        assert_eq!(latest_expiry(&siblings[..1]), Some(1_500));
+        assert_eq!(latest_expiry(&siblings), None, "one value never expires");
         siblings[1].expires_ms = Some(1_700);
-        assert_eq!(remaining_ttl(&siblings, 1_000), Some(Duration::from_millis(700)));
-        assert_eq!(remaining_ttl(&siblings[2..], 1_000), None, "a deletion does not say");
+        assert_eq!(latest_expiry(&siblings), Some(1_700), "a tombstone does not count");
     }
 }

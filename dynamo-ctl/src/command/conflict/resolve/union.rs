@@ -3,16 +3,17 @@
 //! As in the paper's shopping cart (Dynamo §4.4), an added item is never lost, but a removed one can
 //! reappear.
 
-use serde_json::Value as Json;
+use std::collections::BTreeMap;
+
 use shared::key::Value;
 use shared::wire::client::Sibling;
 
-use super::strategy::{Choice, Prefer, age, remaining_ttl};
-use crate::command::conflict::loss::loss;
+use super::strategy::{Choice, Prefer, age, latest_expiry};
+use crate::command::conflict::excerpt::excerpt;
+use crate::command::conflict::json::{BYTE_ORDER_MARK, Field, Json, duplicate};
 use crate::exit::Exit;
 use crate::problem::Problem;
 use crate::text::preview;
-use crate::units::now_ms;
 
 /// The hint for siblings that have no union.
 const OTHER_STRATEGIES_HINT: &str =
@@ -22,8 +23,8 @@ const OTHER_STRATEGIES_HINT: &str =
 pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choice, Problem> {
     let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
     numbered.sort_by_key(|(_, sibling)| age(sibling));
-    let mut merged: Option<(usize, Json)> = None;
-    let mut choice = Choice { time_to_live: remaining_ttl(siblings, now_ms()), ..Choice::default() };
+    let mut merged: Option<(usize, Json<'_>)> = None;
+    let mut choice = Choice { expires_ms: latest_expiry(siblings), ..Choice::default() };
     for (number, sibling) in numbered {
         let Some(value) = &sibling.value else {
             choice
@@ -40,79 +41,103 @@ pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choi
             Some((first, so_far)) => return Err(type_mismatch(first, &so_far, number, &next)),
         });
     }
-    let ends_lines =
-        siblings.iter().flat_map(|sibling| &sibling.value).all(|value| value.as_bytes().ends_with(b"\n"));
-    let text = |json: &Json| json.to_string() + if ends_lines { "\n" } else { "" };
-    choice.value = merged.map(|(_, json)| Value::from(text(&json)));
+    let values = || siblings.iter().flat_map(|sibling| &sibling.value).map(Value::as_bytes);
+    let mark = if values().any(|value| value.starts_with(BYTE_ORDER_MARK.as_bytes())) {
+        BYTE_ORDER_MARK
+    } else {
+        ""
+    };
+    let end = ["\r\n", "\n"].into_iter().find(|end| values().all(|value| value.ends_with(end.as_bytes())));
+    choice.value = merged.map(|(_, json)| Value::from(format!("{mark}{json}{}", end.unwrap_or_default())));
     Ok(choice)
 }
 
-fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json, Problem> {
+fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json<'_>, Problem> {
     let refused = |what: &str| {
         Problem::new(Exit::Refused, "no-union", format!("sibling {number} {what}"))
             .with_hint(OTHER_STRATEGIES_HINT)
     };
-    let json: Json = serde_json::from_slice(value.as_bytes())
+    let json = Json::parse(value.as_bytes())
         .map_err(|error| refused("is not valid JSON").because(error.to_string()))?;
     // Scalars can be merged only with --prefer.
     if kind(&json) == SCALAR && prefer.is_none() {
         return Err(refused("is JSON, but neither an array nor an object"));
     }
-    loss(value.as_bytes()).map_or(Ok(json), |loss| Err(refused(&format!("has {loss}"))))
+    Ok(json)
 }
 
 const SCALAR: &str = "a scalar";
 
-fn kind(json: &Json) -> &'static str {
+fn kind(json: &Json<'_>) -> &'static str {
     match json {
         Json::Object(_) => "an object",
         Json::Array(_) => "an array",
-        _ => SCALAR,
+        Json::Scalar(_) => SCALAR,
     }
 }
 
-fn type_mismatch(first: usize, so_far: &Json, number: usize, next: &Json) -> Problem {
+fn type_mismatch(first: usize, so_far: &Json<'_>, number: usize, next: &Json<'_>) -> Problem {
     let error = format!("sibling {first} is {} and sibling {number} {}", kind(so_far), kind(next));
     Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT)
 }
 
 /// Recursively merges an older and a newer JSON value.
-fn merge(path: &str, older: Json, newer: Json, prefer: Option<Prefer>) -> Result<Json, Problem> {
+fn merge<'a>(
+    path: &str,
+    older: Json<'a>,
+    newer: Json<'a>,
+    prefer: Option<Prefer>,
+) -> Result<Json<'a>, Problem> {
     match (older, newer) {
-        (Json::Object(mut older), Json::Object(newer)) => {
-            for (name, value) in newer {
-                let merged = match older.remove(&name) {
-                    None => value,
-                    Some(old) => merge(&format!("{path}/{name}"), old, value, prefer)?,
-                };
-                older.insert(name, merged);
-            }
-            Ok(Json::Object(older))
-        }
         (Json::Array(older), Json::Array(newer)) => Ok(Json::Array(arrays(older, newer))),
-        (older, newer) if older == newer => Ok(newer),
+        (older, newer) if older.identity() == newer.identity() => Ok(older),
+        (Json::Object(older), Json::Object(newer)) => objects(path, older, newer, prefer).map(Json::Object),
         (_, newer) if prefer == Some(Prefer::Newest) => Ok(newer),
         (older, newer) => Err(clash(path, &older, &newer)),
     }
 }
 
-/// Multiset union: each element occurs as often as in the array that has it most. Elements of `older` come
-/// first.
-fn arrays(older: Vec<Json>, newer: Vec<Json>) -> Vec<Json> {
-    let mut unmatched: Vec<Option<Json>> = older.iter().cloned().map(Some).collect();
-    let mut all = older;
-    for element in newer {
-        match unmatched.iter_mut().find(|old| old.as_ref() == Some(&element)) {
-            Some(old) => *old = None,
-            None => all.push(element),
+/// The fields of `older` come first.
+fn objects<'a>(
+    path: &str,
+    mut older: Vec<Field<'a>>,
+    newer: Vec<Field<'a>>,
+    prefer: Option<Prefer>,
+) -> Result<Vec<Field<'a>>, Problem> {
+    let child_path = |name: String| format!("{path}/{}", preview(name.as_bytes(), 60));
+    if let Some(name) = duplicate(&older).or_else(|| duplicate(&newer)) {
+        let error = format!("a sibling has the field {} twice", child_path(name));
+        return Err(Problem::new(Exit::Refused, "no-union", error).with_hint(OTHER_STRATEGIES_HINT));
+    }
+    let indexes: BTreeMap<_, usize> = older.iter().map(Field::identity).zip(0..).collect();
+    for new in newer {
+        match indexes.get(&new.identity()).and_then(|&index| older.get_mut(index)) {
+            Some(old) => old.value = merge(&child_path(new.name()), old.value.clone(), new.value, prefer)?,
+            None => older.push(new),
         }
     }
-    all
+    Ok(older)
 }
 
-fn clash(path: &str, older: &Json, newer: &Json) -> Problem {
-    let shown = |json: &Json| preview(json.to_string().as_bytes(), 60);
-    let error = format!("the siblings differ at {path}: {} and {}", shown(older), shown(newer));
+/// Multiset union: each element occurs as often as in the array that has it most. Elements of `older` come
+/// first.
+fn arrays<'a>(mut older: Vec<Json<'a>>, newer: Vec<Json<'a>>) -> Vec<Json<'a>> {
+    let mut unmatched = BTreeMap::<String, usize>::new();
+    older.iter().for_each(|element| *unmatched.entry(element.identity()).or_default() += 1);
+    for element in newer {
+        match unmatched.get_mut(&element.identity()) {
+            Some(count) if *count > 0 => *count -= 1,
+            _ => older.push(element),
+        }
+    }
+    older
+}
+
+fn clash(path: &str, older: &Json<'_>, newer: &Json<'_>) -> Problem {
+    let texts = [older.to_string(), newer.to_string()];
+    let sides = texts.each_ref().map(String::as_bytes);
+    let [older, newer] = sides.map(|side| excerpt(side, sides, 60));
+    let error = format!("the siblings differ at {path}: {older} and {newer}");
     Problem::new(Exit::Refused, "no-union", error)
         .because("these values cannot be merged")
         .with_hint("use --prefer newest to keep the newer one")
@@ -158,6 +183,17 @@ mod tests {
     }
 
     #[test]
+    fn values_keep_their_notation() {
+        let python = r#"[{"sku": "caf\u00e9", "price": 2.0, "at": 1798865081.0268939}]"#;
+        let javascript = r#"[{"at":1798865081.0268939,"price":2,"sku":"café"},18446744073709551617]"#;
+        assert_eq!(
+            text(&[python, javascript]),
+            r#"[{"sku":"caf\u00e9","price":2.0,"at":1798865081.0268939},18446744073709551617]"#
+        );
+        assert_eq!(text(&["\u{feff}{\"z\":null}", r#"{"a":1e999}"#]), "\u{feff}{\"z\":null,\"a\":1e999}");
+    }
+
+    #[test]
     fn prefer_newest_resolves_scalars() {
         let prefer = Some(Prefer::Newest);
         assert_eq!(merged(&[Some("5"), Some("6")], prefer).unwrap().0, "6");
@@ -182,10 +218,9 @@ mod tests {
         assert_eq!(refused(&["[1]", "milk"]).error, "sibling 2 is not valid JSON");
         assert_eq!(refused(&["7", "[1]"]).error, "sibling 1 is JSON, but neither an array nor an object");
         assert_eq!(refused(&["[1]", "{}"]).error, "sibling 1 is an array and sibling 2 an object");
-        assert!(refused(&["[1]", "[18446744073709551616]"]).error.contains("which would lose precision"));
         assert_eq!(
             refused(&[r#"{"a":[1],"a":[2]}"#, r#"{"b":1}"#]).error,
-            "sibling 1 has a duplicate field `a`, which would lose one of its values"
+            "a sibling has the field /a twice"
         );
     }
 

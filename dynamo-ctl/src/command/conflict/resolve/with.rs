@@ -1,15 +1,16 @@
 //! `--with`: runs a merge command that reads the siblings on standard input and prints the value.
 
+use std::collections::BTreeMap;
 use std::process::Stdio;
 
-use serde_json::Value as Json;
+use serde_json::value::{RawValue, to_raw_value};
 use shared::key::{VALUE_BYTES_MAX, Value};
 use shared::wire::client::{Got, Sibling};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdout, Command};
 
 use super::from::Target;
-use crate::command::conflict::loss::loss;
+use crate::command::conflict::json::{BYTE_ORDER_MARK, Json, number};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
@@ -20,9 +21,10 @@ struct SiblingInput<'a> {
     key: JsonBytes,
     #[serde(flatten)]
     sibling: SiblingForm,
-    /// The parsed value; null for a tombstone, or unless it is JSON that parses without loss.
-    json: Option<Json>,
 }
+
+/// The example of releases before 0.6, which scripts have copied. It takes any sibling without `json` for a tombstone.
+const LOSSY_EXAMPLE: &str = "map(.json // [])";
 
 /// Runs the merge command and returns its output. Fails if the command fails or prints nothing.
 pub(super) async fn run(
@@ -31,7 +33,16 @@ pub(super) async fn run(
     got: &Got,
     map: &ClusterMap,
 ) -> Result<Value, Problem> {
-    let payload = encode_input(target, got, map)?;
+    let is_opaque = |sibling: &Sibling| sibling.value.is_some() && json_of(sibling).is_none();
+    if command.contains(LOSSY_EXAMPLE)
+        && let Some(index) = got.siblings.iter().position(is_opaque)
+    {
+        return Err(failed(&format!("would discard sibling {}", index + 1))
+            .because("its `json` is null, and `.json // []` takes that for an empty array")
+            .with_hint("read `.value` in the command, or use --union, --keep or --edit"));
+    }
+    let payload = encode_input(target, got, map)
+        .map_err(|error| failed("input could not be encoded").because(error.to_string()))?;
     let mut child = Command::new("sh")
         .args(["-c", command])
         .stdin(Stdio::piped())
@@ -61,7 +72,20 @@ pub(super) async fn run(
         return Err(failed("printed nothing")
             .with_hint("use --delete to delete the key, or `put --update` to write an empty value"));
     }
+    check_numbers(got, &merged)?;
     Ok(Value::from(merged))
+}
+
+/// Many JSON tools round long numbers without an error, which would turn one id into another.
+fn check_numbers(got: &Got, merged: &[u8]) -> Result<(), Problem> {
+    let Ok(output) = Json::parse(merged) else { return Ok(()) };
+    let values = got.siblings.iter().flat_map(|sibling| &sibling.value);
+    let inputs: Vec<_> = values.flat_map(|value| Json::parse(value.as_bytes())).collect();
+    let Some((original, rounded)) = number::find_rounded(&inputs, &output) else { return Ok(()) };
+    let [original, rounded] = [original, rounded].map(|number| preview(number.as_bytes(), 40));
+    Err(failed(&format!("rounded {original} to {rounded}"))
+        .because("jq 1.6 and JavaScript keep only about 16 digits of a number")
+        .with_hint("use --union, --keep or --edit, or a program that keeps long numbers"))
 }
 
 async fn read_output(output: Option<ChildStdout>) -> std::io::Result<Vec<u8>> {
@@ -76,25 +100,30 @@ fn failed(how: &str) -> Problem {
     Problem::new(Exit::Refused, "command-failed", format!("the command {how}; nothing was written"))
 }
 
+/// The field `json`. It is null if a parser would silently drop a part of the value.
+fn json_of(sibling: &Sibling) -> Option<Box<RawValue>> {
+    let bytes = sibling.value.as_ref()?.as_bytes();
+    let json = Json::parse(bytes).ok()?;
+    let is_plain = json.is_interoperable() && !bytes.starts_with(BYTE_ORDER_MARK.as_bytes());
+    RawValue::from_string(json.to_string()).ok().filter(|_| is_plain)
+}
+
 /// Encodes the siblings as JSON lines.
-fn encode_input(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem> {
-    let json = |sibling: &Sibling| {
-        let bytes = sibling.value.as_ref().map(Value::as_bytes)?;
-        let json = serde_json::from_slice(bytes).ok()?;
-        loss(bytes).is_none().then_some(json)
-    };
+fn encode_input(target: &Target, got: &Got, map: &ClusterMap) -> std::io::Result<String> {
     let line = |(sibling, source): (SiblingForm, &Sibling)| {
-        let key = target.key.as_bytes().into();
-        let payload = SiblingInput { bucket: &target.bucket, key, sibling, json: json(source) };
-        Output::json_text(SiblingForm::KIND, &payload).map(|line| line + "\n")
+        let input = SiblingInput { bucket: &target.bucket, key: target.key.as_bytes().into(), sibling };
+        // `json` is added last, because ordinary output would round its numbers.
+        let mut fields: BTreeMap<String, Box<RawValue>> =
+            serde_json::from_str(&Output::json_text(SiblingForm::KIND, &input)?)?;
+        fields.insert("json".to_owned(), to_raw_value(&json_of(source))?);
+        Ok(serde_json::to_string(&fields)? + "\n")
     };
-    let forms = SiblingForm::all(&got.siblings, map);
-    let lines: std::io::Result<String> = forms.into_iter().zip(&got.siblings).map(line).collect();
-    lines.map_err(|error| failed("input could not be encoded").because(error.to_string()))
+    SiblingForm::all(&got.siblings, map).into_iter().zip(&got.siblings).map(line).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value as Json;
     use shared::key::Key;
 
     use super::*;
