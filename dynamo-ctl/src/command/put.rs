@@ -1,6 +1,7 @@
 //! `put`: writes a value, which replaces the versions in its context or becomes a sibling.
 
 pub(super) mod condition;
+pub(super) mod replacement;
 
 use dynamo_client::conditional::{Operation, Precondition};
 use dynamo_client::{Client, GetOptions, PutOptions};
@@ -8,6 +9,7 @@ use shared::context::Context;
 use shared::level::Durability;
 use shared::wire::client::Written;
 
+use self::replacement::{EmptyInput, Replacement};
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
@@ -23,6 +25,9 @@ use crate::units::duration_or_none;
 /// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the
 /// versions that an earlier get returned. A linearizable bucket keeps no siblings: a plain put replaces the
 /// value, and these two exit 5 if the key has changed since the read.
+///
+/// Empty standard input may come from a command that has failed. It does not replace several siblings: nothing is
+/// written, and the exit status is 5. It replaces a single value with a warning. A literal '' is always written.
 ///
 /// `--if-absent` and `--if-match` check and write atomically, and print the new version. They need a majority
 /// of the key's replicas. Exit status 16 means that the condition was false. After status 7 the write may have
@@ -84,12 +89,17 @@ impl Subcommand for Put {
             let location = KeyLocation::of(&client, &self.place.bucket, &key)?;
             return print_dry_run(&mut app.output, "put", location, value.len()).map_err(Stop::from);
         }
+        let empty = EmptyInput::of(&self.value, self.literal, &value);
+        let read =
+            GetOptions { r: None, strict: self.write.strictness.wanted(), timeout: Some(app.timeout()) };
+        let (bucket, update, condition) = (&self.place.bucket, self.update, &self.condition);
+        let replacement = Replacement { bucket, key: &key, given, update, condition, empty };
+        let context = replacement.context(&client, &read, &mut app.output).await?;
         let context_file = self.context_out.as_deref().map(ContextFile::open).transpose()?;
         if let Some(precondition) = self.condition.precondition() {
             let put = condition::put(value, self.ttl);
             return write_if(app, &client, &self.place.bucket, &key, precondition, put, context_file).await;
         }
-        let context = if self.update { Some(self.read_context(&client, &key, app).await?) } else { given };
         let options = PutOptions {
             context,
             w: self.write.w,
@@ -101,14 +111,6 @@ impl Subcommand for Put {
         let written = client.put(&self.place.bucket, &key, value, &options).await?;
         let done = WriteReport::new("put", &self.place.bucket, &key, &written);
         done.report_and_save_context(&mut app.output, options.context.is_some(), context_file, &written)
-    }
-}
-
-impl Put {
-    async fn read_context(&self, client: &Client, key: &Key, app: &App) -> Result<Context, Stop> {
-        let strict = self.write.strictness.wanted();
-        let options = GetOptions { r: None, strict, timeout: Some(app.timeout()) };
-        Ok(client.get_any(&self.place.bucket, key, &options).await?.context)
     }
 }
 

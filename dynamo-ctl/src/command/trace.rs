@@ -8,6 +8,7 @@ use shared::level::Durability;
 use shared::wire::trace::Trace as PlainTrace;
 
 use crate::command::place::{KeyLocation, Place, Strictness, WriteArgs, linearizable_buckets};
+use crate::command::put::replacement::{EmptyInput, Replacement};
 use crate::command::put::{condition, print_dry_run};
 use crate::command::types::{errors, write};
 use crate::form::trace::{EventForm, LEGEND, events, is_convergent, rounds};
@@ -221,10 +222,10 @@ impl Trace {
         &self,
         app: &mut App,
         key: &Key,
-        value: &OsString,
+        argument: &OsString,
     ) -> Result<Option<(Client, Traced)>, Stop> {
         let (value, given) =
-            stdio::value_and_context(value, self.literal, self.context_in.as_deref()).await?;
+            stdio::value_and_context(argument, self.literal, self.context_in.as_deref()).await?;
         let client = app.client_for_writes(self.dry_run).await?;
         let bucket = &self.place.bucket;
         if self.dry_run {
@@ -232,11 +233,10 @@ impl Trace {
             print_dry_run(&mut app.output, "put", location, value.len())?;
             return Ok(None);
         }
-        let context = if self.update {
-            Some(client.get_any(bucket, key, &self.get_options(app)).await?.context)
-        } else {
-            given
-        };
+        let empty = EmptyInput::of(argument, self.literal, &value);
+        let replacement =
+            Replacement { bucket, key, given, update: self.update, condition: &self.condition, empty };
+        let context = replacement.context(&client, &self.get_options(app), &mut app.output).await?;
         let precondition = self.condition.precondition();
         if precondition.is_some() || (context.is_none() && self.is_linearizable(app, &client).await) {
             let trace =
