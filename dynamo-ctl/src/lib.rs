@@ -46,6 +46,7 @@ mod prelude;
 pub mod problem;
 pub mod progress;
 mod remote;
+mod site_lag;
 pub mod stdio;
 mod subcommand;
 mod survey;

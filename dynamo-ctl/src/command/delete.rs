@@ -28,6 +28,7 @@ use crate::stdio::{self, ContextFile};
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
 /// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
 /// a list exits 4 only if all are missing. Exits 3 if some keys failed; run the command again to retry them.
+/// With replicas per zone, it also exits 3 if writes from another site may not have arrived.
 ///
 /// --from reads the output of `keys`, and the JSON and CSV of `bucket largest` and `slowlog`. CSV needs its
 /// header. Input that could also be a list of literal keys, such as `["user","42"]`, needs --format. If the last

@@ -8,6 +8,7 @@ use shared::error::Failure;
 use crate::command::place::{KeyLines, Place, continuation_flags};
 use crate::output::Format;
 use crate::prelude::*;
+use crate::site_lag::SiteLag;
 use crate::text::KeyEncoding;
 
 /// List keys, one per line.
@@ -18,6 +19,8 @@ use crate::text::KeyEncoding;
 /// If some partitions have no quorum, lists the rest and exits 3. With --r 1 one replica is enough, but it
 /// may lack recent writes. Also exits 3 if a key contains the separator (newline or NUL): that key is skipped
 /// and reported on standard error.
+///
+/// With replicas per zone, it lists one site, and warns if writes from another may not have arrived.
 #[derive(Debug, Args)]
 pub(super) struct Keys {
     #[command(flatten)]
@@ -112,6 +115,7 @@ impl Subcommand for Keys {
         let mut options = ScanOptions::default();
         (options.prefix, options.after) = (prefix, after);
         (options.r, options.timeout) = (self.r, Some(app.timeout()));
+        let lag = SiteLag::check(app, &client).await;
         let stream = client.scan(&self.place.bucket, &options).await?;
         let lines = KeyLines::new(self.place.key_encoding, self.null);
         let mut lister = Lister { args: self, stream, lines, missing: Missing::default() };
@@ -124,6 +128,7 @@ impl Subcommand for Keys {
             }
             _ => lister.collect(output).await?,
         }
+        lag.warn(output, "this list").await;
         lister.missing.into_problem(client.map().partitions.count()).map_or(Ok(()), Err)?;
         lister.lines.end()?;
         Ok(Exit::Ok)

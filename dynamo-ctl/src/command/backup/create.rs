@@ -1,11 +1,10 @@
 //! `backup create`: plans the slices of a backup, and keeps its manifest.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use dynamo_client::Client;
-use dynamo_client::zones::LinkState;
 use futures_util::{StreamExt, stream};
 use shared::token::PartitionId;
 use shared::wire::settings::BucketConfig;
@@ -24,7 +23,7 @@ use super::throttle::{Limits, Throttle};
 use crate::command::place::unknown_bucket;
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::Survey;
+use crate::site_lag::SiteLag;
 
 const SLICES: u32 = 64;
 
@@ -97,9 +96,7 @@ impl Subcommand for BackupCreate {
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
         let scope = Scope { lineage, node: node.map(|node| node.name.clone()), buckets };
         let zone = client.site();
-        if let Some(zone) = &zone {
-            warn_of_lag(app, &members, zone.as_str()).await;
-        }
+        SiteLag::check(app, &client).await.warn(&mut app.output, "this backup").await;
         let mut manifest =
             resume_or_start(&dir, &map, &settings, scope, zone, client.cluster_time_ms(), &mut app.output)?;
         manifest.is_unconfirmed = unconfirmed.is_some();
@@ -208,25 +205,6 @@ impl BackupCreate {
             output.note(&format!("{deleted}; skipping it"));
         }
         Ok(())
-    }
-}
-
-/// A backup reads one site, so it misses the writes that have not crossed to it.
-async fn warn_of_lag(app: &mut App, members: &Members, site: &str) {
-    let links = Survey::take(app, members).await.map(|survey| survey.topology.links).unwrap_or_default();
-    let others: BTreeSet<&str> =
-        members.members().map(|node| node.zone.as_str()).filter(|zone| *zone != site).collect();
-    for other in others {
-        let state = match links
-            .iter()
-            .find(|link| link.from == other && link.to == site && link.state != LinkState::Down)
-        {
-            Some(link) if link.hints == 0 => continue,
-            Some(link) => format!("holds {} for it", count(link.hints, "hint")),
-            None => "is unreachable".to_owned(),
-        };
-        app.output
-            .note(&format!("this backup of zone {site} may lack writes from zone {other}, which {state}"));
     }
 }
 

@@ -34,7 +34,7 @@ impl Subcommand for BucketDelete {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let (id, _) = known(&map, name)?;
-        let contents = KeyCount::of(app, name).await;
+        let contents = KeyCount::of(app, &members, name).await;
         let mut deleted = Deleted {
             dry_run: self.dry_run,
             bucket: name.to_string(),
@@ -64,7 +64,7 @@ struct Deleted {
     dry_run: bool,
     bucket: String,
     id: String,
-    /// Null if the keys could not be counted in time.
+    /// Null if the keys could not be counted.
     keys_at_least: Option<u64>,
     /// The metadata version that deleted the bucket; null in a dry run.
     version: Option<u64>,

@@ -1,10 +1,12 @@
 //! Finds out what the deletion of a bucket would destroy.
 
-use dynamo_client::ScanOptions;
+use dynamo_client::{Client, ScanOptions};
+use shared::wire::status::Liveness;
 use tokio::time::timeout;
 
 use super::convert::pending_writes;
 use crate::prelude::*;
+use crate::site_lag::SiteLag;
 use crate::survey::Survey;
 
 const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -20,9 +22,16 @@ pub(in crate::command) struct KeyCount {
 
 impl KeyCount {
     /// A quick count, to show before a confirmation.
-    pub(in crate::command) async fn of(app: &mut App, bucket: &Name) -> Self {
+    pub(in crate::command) async fn of(app: &mut App, members: &Members, bucket: &Name) -> Self {
         let mut counted = Self::default();
-        _ = timeout(COUNT_TIMEOUT, counted.scan(app, bucket, None, COUNT_LIMIT)).await;
+        let Ok(client) = app.client().await else { return counted };
+        let lag = SiteLag::check(app, &client).await;
+        _ = timeout(COUNT_TIMEOUT, counted.scan(&client, bucket, None, COUNT_LIMIT)).await;
+        if let Some(cause) = lag.result().await.or_else(|| unreachable_quorum(members, &client.map(), bucket))
+        {
+            app.output.note(&format!("bucket {bucket} may have keys that were not counted: {cause}"));
+            counted.is_complete = false;
+        }
         counted
     }
 
@@ -32,8 +41,8 @@ impl KeyCount {
     }
 
     /// Returns `None` after an error, and leaves the count incomplete.
-    async fn scan(&mut self, app: &mut App, bucket: &Name, r: Option<u8>, limit: u64) -> Option<()> {
-        let (client, mut options) = (app.client().await.ok()?, ScanOptions::default());
+    async fn scan(&mut self, client: &Client, bucket: &Name, r: Option<u8>, limit: u64) -> Option<()> {
+        let mut options = ScanOptions::default();
         options.r = r;
         let (mut stream, mut has_gaps) = (client.scan(bucket, &options).await.ok()?, false);
         while self.keys < limit {
@@ -50,6 +59,14 @@ impl KeyCount {
     }
 }
 
+/// Any W nodes that are cut off together may have acknowledged writes.
+fn unreachable_quorum(members: &Members, map: &ClusterMap, bucket: &Name) -> Option<String> {
+    let w = map.bucket_named(bucket)?.1.w.unwrap_or(map.quorum.w());
+    let is_silent = |node: &&NodeView| matches!(node.liveness, Some(Liveness::Suspect | Liveness::Down));
+    let silent: Vec<_> = members.members().filter(is_silent).map(|node| &node.name).collect();
+    (silent.len() >= w.into()).then(|| format!("{} cannot be reached", join_truncated(&silent, 5)))
+}
+
 /// Succeeds only if no replica and no hint can hold a key of the bucket. The error says why not.
 pub(in crate::command) async fn check_empty(
     app: &mut App,
@@ -61,7 +78,8 @@ pub(in crate::command) async fn check_empty(
         return Err(format!("it may have keys, since {cause}"));
     }
     let mut counted = KeyCount::default();
-    counted.scan(app, bucket, Some(members.view.quorum.n()), 1).await;
+    let client = app.client().await.map_err(|_| unknown())?;
+    counted.scan(&client, bucket, Some(members.view.quorum.n()), 1).await;
     if counted.at_least().ok_or_else(unknown)? == 0 { Ok(()) } else { Err("it has keys".to_owned()) }
 }
 

@@ -10,6 +10,7 @@ use crate::command::backup::throttle::Throttle;
 use crate::command::place::{known, map_with};
 use crate::consent::{announce, confirm_on_tty};
 use crate::prelude::*;
+use crate::site_lag::SiteLag;
 
 /// Abort after this many failures, since the cause is then unlikely to be specific to the keys.
 const FAILURES_MAX: u64 = 100;
@@ -54,6 +55,7 @@ impl Delete {
         let map = map_with(&client, name).await?;
         let (id, bucket) = known(&map, name)?;
         map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
+        let lag = SiteLag::check(app, &client).await;
         let mut keys = match (&self.from, &self.prefix) {
             (Some(path), _) => {
                 selection::listed(&mut app.output, &client, &self.place, path, self.format).await?
@@ -62,6 +64,7 @@ impl Delete {
                 selection::with_prefix(app, &client, &self.place, &prefix.clone().unwrap_or_default()).await?
             }
         };
+        let lag = lag.warn(&mut app.output, "this deletion").await;
         // Neighbours on the ring share owners and disk blocks.
         keys.sort_by_cached_key(|key| Token::of(id, key));
         if !keys.is_empty() {
@@ -70,13 +73,22 @@ impl Delete {
         let summary = self.delete_all(app, &client, bucket.conflict_policy, &keys).await?;
         let matches_nothing =
             self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
-        let (lines, failed) = (vec![summary.line()], summary.failed);
+        let (lines, deleted, failed) = (vec![summary.line()], summary.deleted, summary.failed);
         app.output.summary("delete-keys", summary, lines, name.as_str())?;
         if failed > 0 {
             let aborted = if failed >= FAILURES_MAX { "aborted: " } else { "" };
             let error = format!("{aborted}{} failed", count(failed, "key"));
             let problem = Problem::new(Exit::Partly, "keys-failed", error);
             return Err(if self.dry_run { problem } else { problem.after_change().with_hint(RESUME) }.into());
+        }
+        if let Some(lag) = lag.filter(|_| !self.dry_run) {
+            let problem =
+                Problem::new(Exit::Partly, "site-behind", "keys that another site wrote may remain")
+                    .because(lag)
+                    .with_hint(
+                        "run the command again when `dynamo-ctl status` shows every zone up and without lag",
+                    );
+            return Err(if deleted > 0 { problem.after_change() } else { problem }.into());
         }
         if matches_nothing && !self.if_exists {
             let error = format!("none of the listed keys exists in bucket {name}");

@@ -326,9 +326,10 @@ impl Difference {
         let (action, detail) = match (removes, bucket.is_declared) {
             (false, true) => (Action::Keep, NOT_IN_FILE.to_owned()),
             (false, false) => (Action::Keep, format!("not in the file; {by_hand}")),
-            (true, true) => {
-                (Action::Remove, format!("it has {}; this cannot be undone", KeyCount::of(app, name).await))
-            }
+            (true, true) => (
+                Action::Remove,
+                format!("it has {}; this cannot be undone", KeyCount::of(app, members, name).await),
+            ),
             (true, false) => match check_empty(app, members, name).await {
                 Ok(()) => (Action::Remove, "it has no keys".to_owned()),
                 Err(why) => (Action::Keep, format!("no file has declared it, and {why}; {by_hand}")),

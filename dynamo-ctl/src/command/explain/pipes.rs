@@ -10,6 +10,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Once the nodes are back, rerun `export` with --resume, or take another backup.",
     ),
     entry(
+        "site-behind",
+        "A bulk delete read one site, while another was unreachable or still had writes to deliver.",
+        "The keys that this site has were deleted. Writes that had not arrived remain.",
+        "Run the command again when `dynamo-ctl status` shows every zone up and without lag.",
+    ),
+    entry(
         "import-partial",
         "Some lines failed to import, or the import stopped after too many consecutive failures.",
         "The other lines were imported. Each failed line is reported.",

@@ -27,6 +27,7 @@ use crate::dump::{checkpoint, pace};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
+use crate::site_lag::SiteLag;
 use crate::stdio;
 
 /// Maximum pages queued for the sink.
@@ -152,6 +153,7 @@ impl Subcommand for Export {
         let mut sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         sink.may_lack_buckets = unconfirmed.is_some();
         let window = Window::new(self.concurrency, self.rate, client.farthest_rtt());
+        let lag = SiteLag::check(app, &client).await;
         let reader = Reader {
             client,
             map,
@@ -164,6 +166,7 @@ impl Subcommand for Export {
         };
         app.interrupt.handle();
         let result = self.copy(app, reader, jobs, sink, &counters).await?;
+        lag.warn(&mut app.output, "this export").await;
         self.exit_status(app, result, unconfirmed)
     }
 }

@@ -28,6 +28,7 @@ use super::policy::Policy;
 use super::tally::Tally;
 use crate::dump::databases::RedisPort;
 use crate::prelude::*;
+use crate::site_lag::SiteLag;
 
 /// Deadlines this close count as equal. Those computed from a remaining TTL vary with the latency.
 const DEADLINE_TOLERANCE_MS: u64 = 2_000;
@@ -104,6 +105,7 @@ pub(super) async fn run(args: &Import, url: &str, app: &mut App) -> Result<Exit,
     }
     let mut targets = target::choose(&info, source.database, args.bucket.as_ref(), &port, &mut app.output)?;
     target::describe(&members, &client, &mut targets).await?;
+    SiteLag::check(app, &client).await.warn(&mut app.output, "the comparison with the source").await;
     let mut misfits = Vec::new();
     if args.dry_run {
         misfits.extend(fit::commands(&commands, &args.redis.filter, &mut app.output));
