@@ -15,6 +15,7 @@ use super::selection::Selection;
 use super::settings::Destination;
 use super::throttle::{Limits, Throttle};
 use super::value_limit::ValueLimit;
+use crate::command::bucket::key_count::KeyCount;
 use crate::command::import::apply::{ImportOptions, LineResult};
 use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::command::import::writes::Purpose;
@@ -28,6 +29,8 @@ use crate::prelude::*;
 /// expiry. On the original cluster, a missing key or bucket is assumed to have been deleted, and is not
 /// restored unless you give --deleted. That includes keys that were lost with all their replicas. A key
 /// modified since the backup keeps its values unless you give --overwrite.
+///
+/// On a terminal, it asks before it merges the backup of another cluster into a bucket that has keys.
 ///
 /// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a
 /// concurrent write wins; in other buckets it becomes a sibling. The data may exceed the limits and quotas
@@ -157,6 +160,20 @@ impl Subcommand for Restore {
         self.check_guarantees(&jobs)?;
         if jobs.iter().any(Job::may_write) {
             announce(&mut app.output, &map.name, &self.effect(&manifest, &jobs));
+            // Released scripts restore foreign backups without --yes, so only a terminal is asked.
+            let may_ask = !is_origin && !self.yes && app.output.is_interactive;
+            let populated = if may_ask { first_with_keys(app, &members, &jobs).await } else { None };
+            if let Some((bucket, keys)) = populated {
+                app.output.note(&format!(
+                    "the backup is of another cluster, and bucket {bucket} already has {keys}"
+                ));
+                confirm_or_prompt(
+                    &mut app.output,
+                    false,
+                    "merge the backup into this data? That cannot be undone.",
+                )
+                .await?;
+            }
             let question = format!("overwrite values written to {} since {}?", map.name, manifest.id);
             confirm_or_prompt(&mut app.output, self.yes || !self.overwrite, &question).await?;
             dir.pin(&manifest.id, &mut app.output)?;
@@ -215,6 +232,17 @@ impl Subcommand for Restore {
             None => Ok(if has_failures { Exit::Partly } else { Exit::Ok }),
         }
     }
+}
+
+/// The first destination that is not known to be empty.
+async fn first_with_keys(app: &mut App, members: &Members, jobs: &[Job<'_>]) -> Option<(Name, KeyCount)> {
+    for Job { destination, .. } in jobs.iter().filter(|job| job.destination.id().is_some()) {
+        let keys = KeyCount::of(app, members, destination.name()).await;
+        if keys.at_least() != Some(0) {
+            return Some((destination.name().clone(), keys));
+        }
+    }
+    None
 }
 
 impl Restore {

@@ -36,7 +36,7 @@ impl KeyCount {
     }
 
     /// `None` if nothing is known.
-    pub(super) fn at_least(self) -> Option<u64> {
+    pub(in crate::command) fn at_least(self) -> Option<u64> {
         (self.is_complete || self.keys > 0).then_some(self.keys)
     }
 
