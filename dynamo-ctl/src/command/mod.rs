@@ -14,6 +14,7 @@ pub(crate) mod conflict;
 mod delete;
 mod deploy;
 mod doctor;
+mod effects;
 pub(crate) mod explain;
 mod export;
 #[cfg(fuzzing)]

@@ -8,6 +8,7 @@ use shared::wire::settings::{BucketConfig, BucketConfigPatch};
 use crate::command::bucket::convert;
 use crate::command::bucket::setting::{Settings, check};
 use crate::command::deploy::bucket::describe;
+use crate::command::effects;
 use crate::command::place::unknown_bucket;
 use crate::consent::announce;
 use crate::form::bucket::BucketForm;
@@ -20,6 +21,9 @@ use crate::prelude::*;
 /// Omitted settings keep their values; a new bucket inherits them from the cluster. R+W<=N is allowed with a
 /// warning: a read may then miss an acknowledged write. The conflict policy, the time to live and the limits
 /// apply to later writes only.
+///
+/// Notes name the requests that will fail with the new settings, at once or after the loss of a node or zone.
+/// --dry-run prints them too.
 #[derive(Debug, Args)]
 pub(super) struct BucketSet {
     /// The bucket.
@@ -87,6 +91,10 @@ impl Subcommand for BucketSet {
             announce(&mut app.output, &map.name, &effect);
         }
         warnings(id.map(|_| &old), &new, map.quorum).iter().for_each(|warning| app.output.note(warning));
+        let cluster = members.settings().await?;
+        let effects =
+            effects::of(&members, &[[&old, &new].map(|bucket| effects::Settings(&cluster, bucket))]).await;
+        effects.iter().for_each(|effect| app.output.note(effect));
         if change.changed && !self.dry_run {
             let (version, id, is_new) = configure(app, &members, &self.bucket, self.expects(), patch).await?;
             change.version = Some(version);

@@ -8,6 +8,7 @@ use shared::wire::settings::ClusterConfig;
 
 use super::background::BackgroundArgs;
 use crate::command::bucket::setting::{bad_setting, check_quorums, value_limit};
+use crate::command::effects::{self, Settings};
 use crate::command::plan::staging::stage_all;
 use crate::consent::announce;
 use crate::form::cluster::{SettingsForm, overlap_warning};
@@ -19,6 +20,9 @@ use crate::prelude::*;
 /// Settings that you omit keep their values. The members agree on the change as one version of the cluster
 /// metadata. If the settings changed since they were read, or --if-version does not match, this changes
 /// nothing and exits 5.
+///
+/// Notes name the requests that will fail with the new settings, at once or after the loss of a node or zone.
+/// --dry-run prints them too.
 ///
 /// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may
 /// stay under-replicated until anti-entropy repair. Q cannot be changed. Use `transfer limit` to throttle
@@ -145,6 +149,10 @@ impl Subcommand for ClusterSet {
             );
         }
         warnings(n, &before, &after).iter().for_each(|warning| app.output.note(warning));
+        let buckets = members.buckets().await?;
+        let changes: Vec<_> =
+            buckets.values().map(|bucket| [Settings(&before, bucket), Settings(&after, bucket)]).collect();
+        effects::of(&members, &changes).await.iter().for_each(|effect| app.output.note(effect));
         if change.changed && !self.dry_run {
             if before.background == after.background {
                 // A concurrent change of the pacing is then no conflict.

@@ -13,6 +13,7 @@ use super::declared::{self, SETTINGS, Wanted, values};
 use super::file::{ClusterFile, NodeEntry};
 use super::listeners;
 use crate::command::bucket::key_count::{KeyCount, check_empty};
+use crate::command::effects::{self, Settings};
 use crate::command::{bucket, cluster};
 use crate::form::replication::per_zone;
 use crate::prelude::*;
@@ -140,6 +141,7 @@ impl Difference {
         difference.compare_listeners(file, members, app.timeout()).await;
         let buckets = Vec::from_iter(members.buckets().await?);
         difference.compare_buckets(file, quorum, &buckets, settings.value_bytes_max)?;
+        difference.add_effects(members, &settings, &buckets).await;
         for (id, BucketConfig { name, .. }) in buckets {
             if !file.buckets.contains_key(&name) && !is_implicit(&name) {
                 let extra = ExtraBucket { id, name, is_declared: declared.buckets.contains(&id) };
@@ -147,6 +149,25 @@ impl Difference {
             }
         }
         Ok(difference)
+    }
+
+    async fn add_effects(
+        &mut self,
+        members: &Members,
+        before: &ClusterConfig,
+        buckets: &[(BucketId, BucketConfig)],
+    ) {
+        let after = self.settings.applied_to(before.clone());
+        let created = self.buckets.iter().filter(|change| change.before.is_none());
+        let blank: Vec<_> = created.map(|change| BucketConfig::new(change.after.name.clone())).collect();
+        let changes = buckets.iter().map(|(_, bucket)| bucket).chain(&blank).map(|old| {
+            let new = self.buckets.iter().map(|change| &change.after).find(|new| new.name == old.name);
+            [Settings(before, old), Settings(&after, new.unwrap_or(old))]
+        });
+        let effects = effects::of(members, &changes.collect::<Vec<_>>()).await;
+        let basis =
+            if self.ring == PlanQuery::default() { "" } else { " (judged by the ring before this change)" };
+        self.warnings.extend(effects.into_iter().map(|effect| effect + basis));
     }
 
     /// Returns N, R and W afterwards.
