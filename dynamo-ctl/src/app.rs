@@ -104,9 +104,10 @@ impl App {
         }
     }
 
-    /// Like [`Self::origin`], for an option of a top-level subcommand.
+    /// Like [`Self::origin`], for an option of the subcommand.
     pub fn subcommand_origin(&self, name: &str) -> Origin {
-        match self.matches.subcommand().and_then(|(_, matches)| matches.value_source(name)) {
+        let levels = std::iter::successors(Some(&self.matches), |matches| Some(matches.subcommand()?.1));
+        match levels.last().and_then(|matches| matches.value_source(name)) {
             Some(ValueSource::CommandLine) => Origin::Flag,
             Some(ValueSource::EnvVariable) => Origin::Environment,
             _ => Origin::Default,

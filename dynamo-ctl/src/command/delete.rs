@@ -1,9 +1,6 @@
 //! `delete`: replaces the versions that were read with a tombstone.
 
 mod bulk;
-#[cfg(fuzzing)]
-pub mod fuzz;
-mod list;
 mod selection;
 
 use dynamo_client::conditional::{Operation, Version};
@@ -11,6 +8,7 @@ use dynamo_client::{DeleteOptions, GetOptions};
 
 use crate::command::backup::throttle::Limits;
 use crate::command::get::not_found;
+use crate::command::key_list::ListFormat;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{WriteReport, condition, print_dry_run, write_if};
 use crate::consent::announce_key;
@@ -33,6 +31,9 @@ use crate::stdio::{self, ContextFile};
 /// --from reads the output of `keys`, and the JSON and CSV of `bucket largest` and `slowlog`. CSV needs its
 /// header. Input that could also be a list of literal keys, such as `["user","42"]`, needs --format. If the last
 /// line has no newline, its key is named in a warning, because it may be truncated.
+///
+/// JSON and CSV name their bucket, and the keys are deleted there. --bucket overrides that for the output of `keys`.
+/// Any other list is refused if it names another bucket than --bucket, or several.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// The key.
@@ -47,7 +48,7 @@ pub(super) struct Delete {
     from: Option<PathBuf>,
     /// The format of that list [default: detected].
     #[arg(long, value_name = "FORMAT")]
-    format: Option<list::ListFormat>,
+    format: Option<ListFormat>,
     /// Do not ask for confirmation of --prefix or --from.
     #[arg(short, long)]
     yes: bool,

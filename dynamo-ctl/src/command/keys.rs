@@ -1,5 +1,7 @@
 //! `keys`: lists the keys of a bucket in token order.
 
+use std::sync::Arc;
+
 use dynamo_client::KeyStream;
 use dynamo_client::keys::ScanOptions;
 use serde::ser::{SerializeStruct, Serializer};
@@ -48,6 +50,8 @@ struct KeyRow {
     key: Key,
     encoding: KeyEncoding,
     is_csv: bool,
+    /// Omitted where the header of the listing has it.
+    bucket: Option<Arc<Name>>,
 }
 
 impl KeyRow {
@@ -58,7 +62,10 @@ impl KeyRow {
 
 impl Serialize for KeyRow {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut row = serializer.serialize_struct("KeyRow", 1)?;
+        let mut row = serializer.serialize_struct("KeyRow", 2)?;
+        if let Some(bucket) = &self.bucket {
+            row.serialize_field("bucket", bucket)?;
+        }
         // A CSV cell holds the key itself, unless it is not text.
         match self.is_csv.then(|| String::from_utf8(self.written())) {
             Some(Ok(text)) => row.serialize_field("key", &text)?,
@@ -87,6 +94,7 @@ struct Listing {
 /// A listing in progress.
 struct Lister<'a> {
     args: &'a Keys,
+    bucket: Arc<Name>,
     stream: KeyStream,
     lines: KeyLines,
     missing: Missing,
@@ -110,7 +118,10 @@ impl Subcommand for Keys {
             .decode(&self.prefix)
             .map_err(|cause| Problem::usage("invalid prefix").because(cause))?;
         let after = self.after.as_ref().map(|key| self.place.key(key)).transpose()?;
-        app.output.shape.check(&KeyRow::headings(true), &["key".to_owned()], app.output.format())?;
+        let mut fields = vec!["key".to_owned()];
+        // CSV with a bucket but no kind would be read as a report, which encodes keys differently.
+        fields.extend((app.output.format() == Format::Jsonl).then(|| "bucket".to_owned()));
+        app.output.shape.check(&KeyRow::headings(true), &fields, app.output.format())?;
         let client = app.client().await?;
         let mut options = ScanOptions::default();
         (options.prefix, options.after) = (prefix, after);
@@ -118,8 +129,10 @@ impl Subcommand for Keys {
         let lag = SiteLag::check(app, &client).await;
         let stream = client.scan(&self.place.bucket, &options).await?;
         let lines = KeyLines::new(self.place.key_encoding, self.null);
-        let mut lister = Lister { args: self, stream, lines, missing: Missing::default() };
+        let bucket = Arc::new(self.place.bucket.clone());
+        let mut lister = Lister { args: self, bucket, stream, lines, missing: Missing::default() };
         let output = &mut app.output;
+        output.fields.push("bucket".to_owned());
         let is_sorted = output.shape.sort_by.is_some();
         match output.format() {
             Format::Jsonl => lister.print_streaming(output).await?,
@@ -216,7 +229,8 @@ impl Lister<'_> {
     }
 
     fn row(&self, key: Key, format: Format) -> KeyRow {
-        KeyRow { key, encoding: self.args.place.key_encoding, is_csv: format == Format::Csv }
+        let bucket = (format != Format::Json).then(|| Arc::clone(&self.bucket));
+        KeyRow { key, bucket, encoding: self.args.place.key_encoding, is_csv: format == Format::Csv }
     }
 }
 

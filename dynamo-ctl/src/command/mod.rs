@@ -24,6 +24,7 @@ mod health;
 mod hint;
 mod import;
 mod inspect;
+mod key_list;
 mod keys;
 mod latency;
 mod man;

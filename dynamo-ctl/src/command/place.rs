@@ -89,12 +89,6 @@ impl KeyLines {
     }
 }
 
-/// The warning for a list of keys without a final newline.
-pub(super) fn unterminated(last: &Key, encoding: KeyEncoding) -> String {
-    let last = preview(&encoding.encode(last.as_bytes()), usize::MAX);
-    format!("the list has no final line terminator, so its last key `{last}` may be truncated")
-}
-
 fn were(number: u64, what: &str) -> String {
     format!("{} {}", count(number, what), if number == 1 { "was" } else { "were" })
 }

@@ -297,10 +297,10 @@ async fn many_keys_are_resolved_with_a_line_each() {
     ];
     let written = keys(&fixture, all, 1);
     let line = |key| format!("{{\"schema\":1,\"bucket\":\"default\",\"key\":{{\"utf8\":\"{key}\"}}}}\n");
-    fs::write(fixture.path("keys"), ["a", "b", "c"].map(line).concat()).unwrap();
-    let named = fixture.run("conflict resolve --from {}/keys --union --yes").await;
-    assert!(named.err.contains("use --format jsonl"), "they are no keys: {named:?}");
-    let unconfirmed = fixture.run("conflict resolve --from {}/keys --union").await;
+    fs::write(fixture.path("keys"), ["a", "b", "a", "c"].map(line).concat()).unwrap();
+    let named = fixture.run("conflict resolve --from {}/keys --format name --union --yes").await;
+    assert_eq!(named.code, 4, "the lines are no keys: {named:?}");
+    let unconfirmed = fixture.run("conflict resolve --from {}/keys --format jsonl --union").await;
     assert_eq!(unconfirmed.code, 2, "nobody can be asked: {unconfirmed:?}");
     assert_eq!(values(&written), []);
 

@@ -2,6 +2,7 @@
 
 use dynamo_client::{BatchWrite, Client, ClientError, ConflictPolicy, GetOptions, Origin, PutOptions};
 use futures_util::{StreamExt, stream};
+use shared::map::Bucket;
 use shared::token::Token;
 
 use super::{Delete, selection};
@@ -51,26 +52,26 @@ impl Summary {
 
 impl Delete {
     pub(super) async fn run_bulk(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (client, name) = (app.client_for_writes(self.dry_run).await?, &self.place.bucket);
-        let map = map_with(&client, name).await?;
-        let (id, bucket) = known(&map, name)?;
-        map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
+        let client = app.client_for_writes(self.dry_run).await?;
+        client.map().quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
         let lag = SiteLag::check(app, &client).await;
-        let mut keys = match (&self.from, &self.prefix) {
-            (Some(path), _) => {
-                selection::listed(&mut app.output, &client, &self.place, path, self.format).await?
-            }
-            (None, prefix) => {
-                selection::with_prefix(app, &client, &self.place, &prefix.clone().unwrap_or_default()).await?
-            }
+        let (name, listed) = match &self.from {
+            Some(path) => selection::listed(app, &client, &self.place, path, self.format).await?,
+            None => (self.place.bucket.clone(), Vec::new()),
+        };
+        let map = map_with(&client, &name).await?;
+        let (id, bucket) = known(&map, &name)?;
+        let mut keys = match &self.prefix {
+            Some(prefix) => selection::with_prefix(app, &client, &self.place, prefix).await?,
+            None => listed,
         };
         let lag = lag.warn(&mut app.output, "this deletion").await;
         // Neighbours on the ring share owners and disk blocks.
         keys.sort_by_cached_key(|key| Token::of(id, key));
         if !keys.is_empty() {
-            self.confirm(app, &map, bucket.conflict_policy, &keys).await?;
+            self.confirm(app, &map, bucket, &keys).await?;
         }
-        let summary = self.delete_all(app, &client, bucket.conflict_policy, &keys).await?;
+        let summary = self.delete_all(app, &client, bucket, &keys).await?;
         let matches_nothing =
             self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
         let (lines, deleted, failed) = (vec![summary.line()], summary.deleted, summary.failed);
@@ -103,25 +104,23 @@ impl Delete {
         &self,
         app: &mut App,
         map: &ClusterMap,
-        policy: ConflictPolicy,
+        bucket: &Bucket,
         keys: &[Key],
     ) -> Result<(), Stop> {
         let selected = count(keys.len() as u64, "key");
         let examples: Vec<_> = keys.iter().take(EXAMPLES_MAX).map(|key| self.shown(key)).collect();
         let more = if keys.len() > EXAMPLES_MAX { ", ..." } else { "" };
         app.output.note(&format!("{selected} selected: {}{more}", examples.join(", ")));
-        if policy == ConflictPolicy::Lww && !Members::find(app).await?.supports(Feature::Consensus) {
+        if bucket.conflict_policy == ConflictPolicy::Lww
+            && !Members::find(app).await?.supports(Feature::Consensus)
+        {
             app.output.note("until all nodes run release 0.3, a concurrent write to this last-writer-wins bucket may be deleted too");
         }
         if !self.dry_run {
-            announce(
-                &mut app.output,
-                &map.name,
-                &format!("delete {selected} from bucket {}", self.place.bucket),
-            );
+            announce(&mut app.output, &map.name, &format!("delete {selected} from bucket {}", bucket.name));
             confirm_on_tty(&mut app.output, self.yes, &format!("delete {selected}?")).await?;
             let prefix = self.prefix.as_ref().and_then(|prefix| self.place.key_encoding.decode(prefix).ok());
-            record_deletion(app, &self.place.bucket, prefix.as_deref(), keys.len() as u64).await;
+            record_deletion(app, &bucket.name, prefix.as_deref(), keys.len() as u64).await;
             app.if_interrupted = Some(RESUME.to_owned());
         }
         Ok(())
@@ -131,15 +130,20 @@ impl Delete {
         &self,
         app: &mut App,
         client: &Client,
-        policy: ConflictPolicy,
+        bucket: &Bucket,
         keys: &[Key],
     ) -> Result<Summary, Stop> {
-        let (bucket, selected) = (self.place.bucket.to_string(), keys.len() as u64);
-        let mut summary = Summary { bucket, dry_run: self.dry_run, selected, ..Summary::default() };
+        let selected = keys.len() as u64;
+        let mut summary = Summary {
+            bucket: bucket.name.to_string(),
+            dry_run: self.dry_run,
+            selected,
+            ..Summary::default()
+        };
         let (window, timeout) = (self.limits.read_window(Duration::ZERO), Some(app.timeout()));
         let mut throttle = Throttle::new("delete", &self.limits, &app.output);
         let mut batches = stream::iter(keys.chunks(window.keys.into()))
-            .map(|keys| self.delete_batch(client, policy, timeout, keys))
+            .map(|keys| self.delete_batch(client, bucket, timeout, keys))
             .buffer_unordered(window.requests);
         while summary.failed < FAILURES_MAX
             && let Some((outcomes, bytes)) = batches.next().await
@@ -169,11 +173,11 @@ impl Delete {
     async fn delete_batch<'a>(
         &self,
         client: &Client,
-        policy: ConflictPolicy,
+        bucket: &Bucket,
         timeout: Option<Duration>,
         keys: &'a [Key],
     ) -> (Vec<(&'a Key, Result<Outcome, ClientError>)>, u64) {
-        let (bucket, strict) = (&self.place.bucket, self.write.strictness.wanted());
+        let (policy, bucket, strict) = (bucket.conflict_policy, &bucket.name, self.write.strictness.wanted());
         let options = PutOptions {
             w: self.write.w,
             strict,

@@ -1,16 +1,13 @@
 //! The keys of a bulk delete. All are known before the first is deleted, so bad input changes nothing.
 
-use dynamo_client::{Client, GetOptions, ScanOptions};
+use std::collections::BTreeSet;
 
-use super::list::{ListFormat, Parser};
-use crate::command::place::{Place, unterminated};
+use dynamo_client::{Client, ScanOptions};
+
+use crate::app::Origin;
+use crate::command::key_list::{self, ListFormat, Reading};
+use crate::command::place::Place;
 use crate::prelude::*;
-use crate::stdio;
-
-const LIST_BYTES_MAX: usize = 1 << 30;
-
-/// How many lines are looked up to check a guessed format.
-const PROBES_MAX: usize = 256;
 
 pub(super) async fn with_prefix(
     app: &App,
@@ -35,38 +32,27 @@ pub(super) async fn with_prefix(
     Ok(keys)
 }
 
+/// The bucket of a list, and its distinct keys.
 pub(super) async fn listed(
-    output: &mut Output,
+    app: &mut App,
     client: &Client,
     place: &Place,
     path: &Path,
     format: Option<ListFormat>,
-) -> Result<Vec<Key>, Problem> {
-    let invalid = |cause| {
-        Problem::usage("cannot read the list of keys; nothing was deleted")
-            .because(cause)
-            .with_hint("correct the list, or name its format: --format lines takes each line byte for byte")
-    };
-    let input = stdio::bytes(path, LIST_BYTES_MAX).await?;
-    let parser = Parser { bucket: &place.bucket, encoding: place.key_encoding };
-    let (list, chosen) = parser.parse(&input, format).map_err(invalid)?;
-    if let Some(last) = &list.unterminated {
-        output.note(&unterminated(last, place.key_encoding));
+) -> Result<(Name, Vec<Key>), Problem> {
+    let list = key_list::read(app, client, place, path, format.map_or(Reading::Detect, Reading::As)).await?;
+    let named: BTreeSet<&Name> = list.iter().map(|listed| listed.bucket_or(&place.bucket)).collect();
+    let is_free = app.subcommand_origin("bucket") == Origin::Default;
+    let bucket = named.first().copied().filter(|_| is_free).unwrap_or(&place.bucket).clone();
+    if let Some(other) = named.into_iter().find(|named| **named != bucket) {
+        return Err(Problem::usage(format!(
+            "the list has keys outside bucket {bucket}; nothing was deleted"
+        ))
+        .because(format!("some are in bucket {other}"))
+        .with_hint("list the keys of one bucket, and check --bucket"));
     }
-    let mut keys = list.keys;
+    let mut keys: Vec<Key> = list.into_iter().map(|listed| listed.key).collect();
     keys.sort_unstable();
     keys.dedup();
-    if format.is_some() || chosen == ListFormat::Lines {
-        return Ok(keys);
-    }
-    // A key may end with a carriage return or look like JSON. A wrong guess would then delete another key.
-    let literal = parser.split(&input, b'\n').flatten().filter(|line| keys.binary_search(line).is_err());
-    let probes: Vec<_> = literal.take(PROBES_MAX).map(|line| (place.bucket.clone(), line)).collect();
-    for ((_, line), got) in probes.iter().zip(client.get_any_batch(&probes, &GetOptions::default()).await) {
-        if got?.siblings.iter().any(|sibling| sibling.value.is_some()) {
-            let (format, line) = (chosen.flag(), preview(line.as_bytes(), 80));
-            return Err(invalid(format!("it looks like {format}, but its line `{line}` is itself a key")));
-        }
-    }
-    Ok(keys)
+    Ok((bucket, keys))
 }

@@ -20,6 +20,7 @@ use self::report::Report;
 use self::strategy::{Prefer, Strategy};
 use crate::command::conflict::resolve::one::ResolveOptions;
 use crate::command::conflict::resolve::report::Resolution;
+use crate::command::key_list;
 use crate::command::place::{Place, WriteArgs};
 use crate::consent::{announce, announce_key, confirm_or_prompt};
 use crate::prelude::*;
@@ -48,7 +49,8 @@ use crate::units::duration_or_none;
 ///
 /// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the
 /// exit status is 3. The list may be UTF-8 or UTF-16, with Unix or Windows line endings. Use `-0` or
-/// `--key-encoding` for keys with line breaks, or with leading or trailing whitespace.
+/// `--key-encoding` for keys with line breaks, or with leading or trailing whitespace. JSON and CSV name the
+/// bucket of each key; --bucket overrides that only for the output of `keys`.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("which").args(["key", "from"]).required(true),
@@ -62,15 +64,9 @@ pub(super) struct ConflictResolve {
     /// Resolve the keys in this file, `-` for standard input.
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
-    /// Format of the --from file.
-    #[arg(
-        long = "format",
-        alias = "from-format",
-        value_name = "FORMAT",
-        default_value = "name",
-        requires = "from"
-    )]
-    from_format: ListFormat,
+    /// Format of the --from file [default: detected if it names its buckets, otherwise name].
+    #[arg(long = "format", alias = "from-format", value_name = "FORMAT", requires = "from")]
+    from_format: Option<ListFormat>,
     /// Keep the sibling with this label under KEEP in `conflict show`.
     #[arg(long, value_name = "SIBLING", conflicts_with = "from")]
     keep: Option<String>,
@@ -188,19 +184,14 @@ impl ConflictResolve {
             let invalid = Problem::usage("cannot read keys from standard input with --edit");
             return Err(invalid.with_hint("use --from FILE").into());
         }
-        if self.null && self.from_format == ListFormat::Jsonl {
-            return Err(Problem::usage("-0 cannot be used with --format jsonl").into());
-        }
-        let targets = from::read(&mut app.output, path, &self.place, self.from_format, self.null).await?;
-        if self.from_format == ListFormat::Name && targets.first().is_some_and(from::looks_like_json) {
-            app.output
-                .note("the input looks like JSON lines but is being read as key names; use --format jsonl");
-        }
+        let reading = from::reading(self.from_format, self.null)?;
+        let client = app.client_for_writes(self.dry_run).await?;
+        let list = key_list::read(app, &client, &self.place, path, reading).await?;
+        let targets = from::targets(list, &self.place.bucket);
         if targets.is_empty() {
             app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
-        let client = app.client_for_writes(self.dry_run).await?;
         if !self.dry_run {
             let effect = format!("{} {}", options.strategy.describe(), count(targets.len() as u64, "key"));
             announce(&mut app.output, &client.map().name, &effect);

@@ -2,7 +2,7 @@
 
 use csv::{ByteRecord, ReaderBuilder};
 
-use super::{List, Parser, check_length, has_mixed_line_ends, json_key};
+use super::{List, Listed, Parser, Source, check_length, has_mixed_line_ends, json_key};
 
 /// A line of only these names is a header. With other words, it may be a key such as `api|key|7`.
 const KNOWN_COLUMNS: [&str; 9] =
@@ -24,9 +24,10 @@ fn names(record: &ByteRecord) -> Vec<String> {
     record.iter().map(|name| String::from_utf8_lossy(name).trim().to_lowercase()).collect()
 }
 
-pub(super) fn parse(parser: &Parser<'_>, input: &[u8]) -> Result<List, String> {
+pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
     let (delimiter, header) = header(input).ok_or("the first line has no `key` column")?;
-    if matches!(header.as_slice(), [_, kind, schema] if kind == "key" && schema.parse::<u32>().is_ok()) {
+    if matches!(header.as_slice(), [_, kind, schema] | [_, kind, schema, _] if kind == "key" && schema.parse::<u32>().is_ok())
+    {
         return Err("this looks like the CSV of `keys` without its header: omit --no-headers".to_owned());
     }
     let [key, bucket, key_bytes, kind, schema] = ["key", "bucket", "key_bytes", "kind", "schema"]
@@ -46,16 +47,18 @@ pub(super) fn parse(parser: &Parser<'_>, input: &[u8]) -> Result<List, String> {
             list.is_ambiguous = true;
         }
         // `keys` writes JSON only for a key that is not UTF-8. Other commands also do if the key looks like such JSON.
-        let wraps_text = bucket.is_some() || cell(kind).is_some_and(|kind| kind != b"key");
+        let is_listing = cell(kind) == Some(b"key");
+        let wraps_text = !is_listing && bucket.or(kind).is_some();
         let binary = serde_json::from_slice(written).ok().and_then(|bytes| json_key(&bytes).ok());
         let binary = binary.filter(|key| wraps_text || str::from_utf8(key.as_bytes()).is_err());
         let at_line = |error| format!("line {line}: {error}");
-        parser.check_bucket(cell(bucket)).map_err(at_line)?;
+        let source = cell(bucket).map(|name| Source::parse(name, is_listing, list.keys.last()));
+        let source = source.transpose().map_err(at_line)?;
         let key = binary.map_or_else(|| parser.key(written), Ok).map_err(at_line)?;
         let key_bytes = cell(key_bytes).and_then(|number| str::from_utf8(number).ok()?.parse().ok());
         check_length(&key, key_bytes).map_err(at_line)?;
         list.unterminated = (!matches!(input.last(), Some(b'\n' | b'\r'))).then(|| key.clone());
-        list.keys.push(key);
+        list.keys.push(Listed { key, source });
     }
     let last_record = usize::try_from(last_start).ok().and_then(|start| input.get(start..));
     if has_open_quote(last_record.unwrap_or_default(), delimiter) {

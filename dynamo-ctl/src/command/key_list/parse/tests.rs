@@ -1,12 +1,12 @@
 use super::*;
 
 fn list(input: &[u8], format: Option<ListFormat>) -> Result<List, String> {
-    let parser = Parser { bucket: &"carts".parse().unwrap(), encoding: KeyEncoding::Utf8 };
+    let parser = Parser { encoding: KeyEncoding::Utf8, skips_summaries: false };
     parser.parse(input, format).map(|(list, _)| list)
 }
 
 fn parse(input: &[u8], format: Option<ListFormat>) -> Result<Vec<Vec<u8>>, String> {
-    Ok(list(input, format)?.keys.iter().map(|key| key.as_bytes().to_vec()).collect())
+    Ok(list(input, format)?.keys.iter().map(|listed| listed.key.as_bytes().to_vec()).collect())
 }
 
 #[test]
@@ -29,14 +29,32 @@ fn formats_are_recognised() {
 }
 
 #[test]
-fn truncated_lists_and_those_of_other_buckets_are_rejected() {
+fn keys_carry_their_bucket() {
+    for (input, is_listing) in [
+        (r#"{"items": [{"key": {"utf8": "a"}}], "bucket": "users", "kind": "keys"}"#, true),
+        (r#"{"bucket": "users", "key": {"utf8": "a"}, "kind": "key"}"#, true),
+        ("key,kind,schema,bucket\na,key,1,users\n", true),
+        (r#"{"kind": "conflicts"} {"bucket": "users", "key": {"utf8": "a"}, "kind": "conflict"}"#, false),
+        ("bucket,key\nusers,a\n", false),
+    ] {
+        let expected = Source { bucket: "users".parse().unwrap(), is_listing };
+        assert_eq!(
+            list(input.as_bytes(), None).unwrap().keys[0].source.as_deref(),
+            Some(&expected),
+            "{input}"
+        );
+    }
+}
+
+#[test]
+fn truncated_and_invalid_lists_are_rejected() {
     for input in [
         &b"ab\0cd"[..],
         b"a\0b\0\n\0",
         br#"{"key": "a"} {"key": "#,
         br#"{"name": "a"}"#,
-        br#"{"bucket": "users", "items": [{"key": "a"}]}"#,
-        b"bucket,key\nusers,a\n",
+        br#"{"key": {"utf8": "a"}, "schema": 9}"#,
+        b"a,key,1,users\nb,key,1,users\n",
         b"key,kind\na",
         b"kind,key\nkey,\"a\n",
         b"key,key_bytes\na,200\n",
@@ -101,7 +119,11 @@ fn a_list_that_is_cut_anywhere_selects_no_other_key_silently() {
             assert_eq!(parse(&input, Some(format)).unwrap().concat(), keys.concat().as_bytes());
             for cut in (0..input.len()).map(|end| &input[..end]) {
                 for list in [None, Some(format)].into_iter().flat_map(|format| list(cut, format)) {
-                    let mut silent = list.keys.iter().filter(|key| Some(*key) != list.unterminated.as_ref());
+                    let mut silent = list
+                        .keys
+                        .iter()
+                        .map(|listed| &listed.key)
+                        .filter(|key| Some(*key) != list.unterminated.as_ref());
                     let is_listed = |key: &Key| keys.iter().any(|listed| listed.as_bytes() == key.as_bytes());
                     assert!(silent.all(is_listed), "{}", cut.escape_ascii());
                 }

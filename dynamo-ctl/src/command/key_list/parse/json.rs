@@ -4,17 +4,18 @@ use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
-use super::{List, Parser, check_length, json_key};
+use super::{List, Listed, Parser, Source, check_length, json_key};
 use crate::dump::sibling::InputBytes;
 use crate::prelude::*;
+use crate::problem::SCHEMA;
 
 /// The kinds of lines that have no key: summaries, and scans in the slow log.
-const SUMMARIES: [&str; 2] = ["largest-keys", "slowlog"];
+const SUMMARIES: [&str; 3] = ["conflicts", "largest-keys", "slowlog"];
 const SLOW_REQUEST: &str = "slow-request";
 
 const EXPECTED: &str = r#"a `key` that is a string, {"utf8": ...} or {"base64": ...}"#;
 
-pub(super) fn parse(parser: &Parser<'_>, input: &[u8]) -> Result<List, String> {
+pub(super) fn parse(parser: &Parser, input: &[u8]) -> Result<List, String> {
     let mut collector = Collector { parser, keys: Vec::new(), has_plain_strings: false };
     let mut json = serde_json::Deserializer::from_slice(input);
     // `end` would find the last value too, but each of its errors rescans the input for a line number.
@@ -31,8 +32,8 @@ pub(super) fn parse(parser: &Parser<'_>, input: &[u8]) -> Result<List, String> {
 }
 
 struct Collector<'a> {
-    parser: &'a Parser<'a>,
-    keys: Vec<Key>,
+    parser: &'a Parser,
+    keys: Vec<Listed>,
     has_plain_strings: bool,
 }
 
@@ -50,7 +51,18 @@ impl Collector<'_> {
             InputBytes::Bytes(bytes) => json_key(bytes)?,
         };
         check_length(&key, key_bytes)?;
-        self.keys.push(key);
+        self.keys.push(Listed { key, source: None });
+        Ok(())
+    }
+
+    /// Gives a bucket to the keys from this index on, unless they name their own.
+    fn set_bucket(&mut self, first: usize, bucket: Option<&[u8]>, is_listing: bool) -> Collected {
+        let Some(bucket) = bucket else { return Ok(()) };
+        let (earlier, keys) = self.keys.split_at_mut(first);
+        let source = Source::parse(bucket, is_listing, earlier.last())?;
+        for listed in keys {
+            listed.source.get_or_insert_with(|| source.clone());
+        }
         Ok(())
     }
 }
@@ -88,7 +100,7 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Collected, A::Error> {
         let before = self.keys.len();
         let (mut key, mut bare, mut items, mut bucket, mut key_bytes) = (None, None, None, None, None);
-        let (mut kind, mut fields) = (serde_json::Value::Null, 0_u64);
+        let (mut kind, mut schema, mut fields) = (serde_json::Value::Null, None, 0_u64);
         while let Some(field) = object.next_key::<String>()? {
             fields += 1;
             match field.as_str() {
@@ -98,6 +110,7 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
                 "items" => items = Some(object.next_value_seed(&mut *self)?),
                 "bucket" => bucket = Some(object.next_value::<Option<String>>()?.unwrap_or_default()),
                 "key_bytes" => key_bytes = object.next_value()?,
+                "schema" => schema = object.next_value::<serde_json::Value>()?.as_u64(),
                 "kind" => kind = object.next_value()?,
                 _ => _ = object.next_value::<IgnoredAny>()?,
             }
@@ -105,13 +118,17 @@ impl<'de> Visitor<'de> for &mut Collector<'_> {
         let is_scan = key == Some(None) && (key_bytes.is_some() || kind == SLOW_REQUEST);
         let bucket = bucket.as_deref().map(str::as_bytes);
         let collected = match (key.flatten().or(bare.filter(|_| fields == 1).map(InputBytes::Bytes)), items) {
+            _ if schema > Some(SCHEMA.into()) => Err("its schema is of a newer release".to_owned()),
             (Some(key), _) => {
                 self.keys.truncate(before);
-                self.parser.check_bucket(bucket).and_then(|()| self.push(&key, key_bytes))
+                self.push(&key, key_bytes).and_then(|()| self.set_bucket(before, bucket, kind == "key"))
             }
             (None, Some(Err(error))) => return Ok(Err(error)),
-            (None, Some(Ok(()))) => self.parser.check_bucket(bucket.filter(|name| !name.is_empty())),
+            (None, Some(Ok(()))) => {
+                self.set_bucket(before, bucket.filter(|name| !name.is_empty()), kind == "keys")
+            }
             (None, None) if is_scan || SUMMARIES.iter().any(|&summary| kind == summary) => Ok(()),
+            (None, None) if self.parser.skips_summaries && schema.is_some() => Ok(()),
             (None, None) => Err(format!("expected {EXPECTED}")),
         };
         Ok(collected.map_err(|error| format!("key {}: {error}", before + 1)))

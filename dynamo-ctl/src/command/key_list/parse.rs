@@ -1,4 +1,4 @@
-//! Parses a list of keys, as `keys`, `bucket largest` and `slowlog` print it.
+//! Parses a list of keys, as `keys`, `conflict list`, `bucket largest` and `slowlog` print it.
 //!
 //! Any bytes can be a key, so every input is also a valid list of lines. Another format is assumed only if the input
 //! identifies itself; where both readings are plausible, the user has to choose.
@@ -11,6 +11,7 @@ mod tests;
 use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
+use std::sync::Arc;
 
 use clap::ValueEnum;
 use shared::text::{self, Encoding};
@@ -20,7 +21,7 @@ use crate::text::KeyEncoding;
 
 /// The format of a list of keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum ListFormat {
+pub(crate) enum ListFormat {
     /// One key per line, byte for byte.
     Lines,
     /// One key per line, ignoring carriage returns and a byte order mark.
@@ -33,20 +34,46 @@ pub(super) enum ListFormat {
     Csv,
 }
 
+/// A key of a list.
+#[derive(Debug)]
+pub(crate) struct Listed {
+    pub(crate) key: Key,
+    /// Shared by consecutive keys, because there may be millions.
+    pub(crate) source: Option<Arc<Source>>,
+}
+
+/// The bucket that a list names for a key.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Source {
+    pub(crate) bucket: Name,
+    /// Whether `keys` printed it. Unlike a report, that list never spans buckets.
+    pub(crate) is_listing: bool,
+}
+
+impl Source {
+    fn parse(name: &[u8], is_listing: bool, previous: Option<&Listed>) -> Result<Arc<Self>, String> {
+        let bucket = String::from_utf8_lossy(name).parse().map_err(|_| "its bucket is unknown")?;
+        let source = Self { bucket, is_listing };
+        let same = previous.and_then(|listed| listed.source.clone()).filter(|known| **known == source);
+        Ok(same.unwrap_or_else(|| source.into()))
+    }
+}
+
 /// A parsed list.
 #[derive(Debug, Default)]
 pub(super) struct List {
-    pub(super) keys: Vec<Key>,
+    pub(super) keys: Vec<Listed>,
     /// The last key, if no line end follows it. The input may have been cut there.
     pub(super) unterminated: Option<Key>,
     /// Whether the lines of the input could plausibly be the keys instead.
     is_ambiguous: bool,
 }
 
-/// Turns a list into the keys of one bucket.
-pub(super) struct Parser<'a> {
-    pub(super) bucket: &'a Name,
+/// Turns a list into keys.
+pub(super) struct Parser {
     pub(super) encoding: KeyEncoding,
+    /// Whether to skip every JSON line of this tool that has no key, instead of only the known summaries.
+    pub(super) skips_summaries: bool,
 }
 
 impl ListFormat {
@@ -54,7 +81,7 @@ impl ListFormat {
         format!("--format {self:?}").to_lowercase()
     }
 
-    fn guess(input: &[u8]) -> Self {
+    pub(super) fn guess(input: &[u8]) -> Self {
         let marked = text::marked(input);
         let has_mark = marked.is_ok_and(|(_, length)| length > 0);
         if !has_mark && !input.ends_with(b"\n") && input.contains(&0) {
@@ -76,7 +103,7 @@ impl ListFormat {
     }
 }
 
-impl Parser<'_> {
+impl Parser {
     /// Returns the list and the format that it was read in.
     pub(super) fn parse(
         &self,
@@ -112,9 +139,10 @@ impl Parser<'_> {
         Ok((list, format))
     }
 
-    fn separated(&self, input: &[u8], end: u8) -> Result<List, String> {
+    pub(super) fn separated(&self, input: &[u8], end: u8) -> Result<List, String> {
         let keys: Vec<_> = self.split(input, end).collect::<Result<_, _>>()?;
         let unterminated = keys.last().filter(|_| input.last() != Some(&end)).cloned();
+        let keys = keys.into_iter().map(|key| Listed { key, source: None }).collect();
         Ok(List { keys, unterminated, is_ambiguous: false })
     }
 
@@ -125,16 +153,6 @@ impl Parser<'_> {
 
     fn key(&self, written: &[u8]) -> Result<Key, String> {
         self.encoding.key(OsStr::from_bytes(written))
-    }
-
-    fn check_bucket(&self, named: Option<&[u8]>) -> Result<(), String> {
-        match named.filter(|named| *named != self.bucket.as_str().as_bytes()) {
-            Some([]) => Err("its bucket is unknown".to_owned()),
-            Some(named) => {
-                Err(format!("it is in bucket {}, but --bucket is {}", preview(named, 80), self.bucket))
-            }
-            None => Ok(()),
-        }
     }
 }
 
