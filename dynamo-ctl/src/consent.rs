@@ -67,10 +67,20 @@ pub async fn confirm_or_prompt(output: &mut Output, assume_yes: bool, question: 
     if is_yes(&stdio::line().await?) { Ok(()) } else { Err(declined()) }
 }
 
+/// Whether [`confirm_on_tty`] has a terminal to ask on.
+pub fn can_prompt_on_tty(output: &Output) -> bool {
+    output.is_interactive || controlling_terminal().is_some()
+}
+
+fn controlling_terminal() -> Option<File> {
+    // A unit test must not prompt on the terminal that runs it.
+    (!cfg!(test) && io::stderr().is_terminal()).then(|| File::open("/dev/tty").ok())?
+}
+
 /// Like [`confirm_or_prompt`], but also prompts when standard input is a pipe or a file.
 pub async fn confirm_on_tty(output: &mut Output, assume_yes: bool, question: &str) -> Result<(), Problem> {
-    let is_redirected = !assume_yes && !output.is_interactive && io::stderr().is_terminal();
-    let Some(Ok(terminal)) = is_redirected.then(|| File::open("/dev/tty")) else {
+    let is_redirected = !assume_yes && !output.is_interactive;
+    let Some(terminal) = is_redirected.then(controlling_terminal).flatten() else {
         return confirm_or_prompt(output, assume_yes, question).await;
     };
     output.ask(&format!("{question} [y/N]"));

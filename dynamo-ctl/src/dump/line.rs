@@ -85,6 +85,17 @@ pub fn record(record: &RecordOut) -> Vec<u8> {
     encode_line(RECORD, record)
 }
 
+/// Encodes a record together with the version that `conflict resolve` is about to replace it with.
+pub fn replaced_record(record: &RecordOut, replaced_by: &SiblingOut) -> Vec<u8> {
+    #[derive(Serialize)]
+    struct Replaced<'a> {
+        #[serde(flatten)]
+        record: &'a RecordOut,
+        replaced_by: &'a SiblingOut,
+    }
+    encode_line(RECORD, &Replaced { record, replaced_by })
+}
+
 fn encode_line<T: Serialize>(kind: &'static str, fields: &T) -> Vec<u8> {
     // Serializing numbers, strings and lists cannot fail.
     let mut line = serde_json::to_vec(&Out { schema: SCHEMA, kind, fields }).unwrap_or_default();
@@ -110,6 +121,8 @@ pub struct Record {
     pub key: Key,
     /// Never empty.
     pub siblings: Vec<ImportSibling>,
+    /// The result of the `conflict resolve` that saved these siblings.
+    pub replaced_by: Option<Box<ImportSibling>>,
 }
 
 #[derive(Deserialize)]
@@ -135,6 +148,7 @@ struct RecordIn {
     fields: Option<FieldsIn>,
     expires_ms: Option<u64>,
     siblings: Option<Vec<SiblingIn>>,
+    replaced_by: Option<Box<SiblingIn>>,
 }
 
 /// Reads a line, without the newline at its end.
@@ -197,7 +211,7 @@ pub fn plain(
     expires_ms.map_or(Ok(()), check_is_millis)?;
     let key = Key::new(key.to_owned()).map_err(|error| error.to_string())?;
     let sibling = ImportSibling { value: Some(value.into()), collection: None, expires_ms, written_ms: None };
-    Ok(Record { bucket, key, siblings: vec![sibling] })
+    Ok(Record { bucket, key, siblings: vec![sibling], replaced_by: None })
 }
 
 /// Formats a parse error without its line number, which is always 1. Syntax errors start with "invalid JSON".
@@ -231,7 +245,8 @@ impl RecordIn {
         if siblings.len() > 1 && siblings.iter().any(|sibling| sibling.collection.is_some()) {
             return Err("a set or a map cannot have siblings".to_owned());
         }
-        Ok(Record { bucket: self.bucket, key, siblings })
+        let replaced_by = self.replaced_by.map(|result| result.validate().map(Box::new)).transpose()?;
+        Ok(Record { bucket: self.bucket, key, siblings, replaced_by })
     }
 }
 

@@ -36,7 +36,7 @@ impl InputBytes {
 }
 
 /// One version of a key in an exported record.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct SiblingOut {
     /// Only for a set or a map. Releases before 0.3 reject these fields, and read a counter as a string.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
@@ -61,6 +61,12 @@ impl SiblingOut {
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
         let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
         Self { written_by: writer.map(|node| map.name_of(node)), ..Self::without_writer(sibling) }
+    }
+
+    /// A value or a tombstone that is not written yet.
+    pub fn planned(value: Option<&Value>, expires_ms: Option<u64>, written_ms: u64) -> Self {
+        let value = value.map(|value| value.as_bytes().into());
+        Self { deleted: value.is_none(), value, expires_ms, written_ms, ..Self::default() }
     }
 
     /// Omits the coordinator's name, which can become unknown while the value is unchanged.

@@ -1,11 +1,11 @@
 //! The subcommands of `dynamo-ctl audit`.
 
-mod deletion;
 mod line;
 mod list;
 mod read;
+mod record;
 
-pub(super) use self::deletion::record_deletion;
+pub(super) use self::record::{record_deletion, record_resolve};
 use crate::subcommand::{Entry, group, subcommand};
 
 pub(super) const GROUP: Entry =

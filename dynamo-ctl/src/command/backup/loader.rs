@@ -154,7 +154,14 @@ impl Loader<'_> {
                     (true, Absent::Left) => job.row.deleted_since += 1,
                     (true, _) => job.row.restored += 1,
                     (false, _) => {
-                        batches.push(ImportLine { line, bucket, key, siblings: record.siblings, bytes });
+                        batches.push(ImportLine {
+                            line,
+                            bucket,
+                            key,
+                            siblings: record.siblings,
+                            replaced_by: None,
+                            bytes,
+                        });
                     }
                 }
                 while let Some(batch) = if batches.is_full() {

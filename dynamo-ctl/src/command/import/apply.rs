@@ -15,6 +15,7 @@ use shared::wire::client::Got;
 
 use super::policy::{Absent, Decision, LineOutcome, Policy};
 use super::replace::{collection_of, replace};
+use super::undo;
 use super::writes::{Purpose, Target, Write};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
@@ -34,6 +35,8 @@ pub(crate) struct ImportLine {
     pub(crate) bucket: Name,
     pub(crate) key: Key,
     pub(crate) siblings: Vec<ImportSibling>,
+    /// The result of a resolve that this line undoes.
+    pub(crate) replaced_by: Option<Box<ImportSibling>>,
     pub(crate) bytes: u64,
 }
 
@@ -301,7 +304,9 @@ fn plan(work: &ImportLine, got: &Got, policy: ConflictPolicy, read_ms: u64, opti
     let keeps_siblings = options.purpose == Purpose::Restore { keeps_siblings: true };
     let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
     let is_typed = DataType::of(got).is_some() || collection_of(work).is_some();
-    let decision = if options.has_other_deadline(got, &work.siblings) {
+    let decision = if let Some(result) = &work.replaced_by {
+        undo::decide(&got.siblings, &work.siblings, result, policy, read_ms)
+    } else if options.has_other_deadline(got, &work.siblings) {
         Decision::Write { indexes: vec![0], in_place: true, outcome: LineOutcome::Replaced }
     } else {
         options.policy.decide(&got.siblings, &work.siblings, decided_as)
@@ -323,7 +328,7 @@ fn plan(work: &ImportLine, got: &Got, policy: ConflictPolicy, read_ms: u64, opti
         Decision::SiblingsUnsupported => Plan::Fail(siblings_unsupported(&work.bucket)),
         Decision::Write { indexes, in_place, outcome } => {
             let (overwrites, has_history) = (options.policy == Policy::Update, !got.clock.is_empty());
-            let purpose = options.purpose;
+            let purpose = if work.replaced_by.is_some() { Purpose::Undo } else { options.purpose };
             let target = Target { purpose, outcome, overwrites, policy, in_place, has_history, read_ms };
             Plan::Write(target, indexes)
         }

@@ -9,6 +9,7 @@ mod repeats;
 mod replace;
 mod resume;
 mod tally;
+mod undo;
 pub(super) mod writes;
 
 use std::collections::{BTreeMap, HashSet};
@@ -56,6 +57,10 @@ const TICK: Duration = Duration::from_millis(100);
 /// If a key has other values, its line fails and the key is unchanged, unless you give --if-absent, --update
 /// or --siblings. All siblings of a line are preserved, including tombstones. Values keep their expiry time,
 /// and expired values are skipped.
+///
+/// A file from `conflict resolve --save` undoes that resolve: the saved siblings replace its result. A later write
+/// stays, and gets them as siblings unless the bucket is last-writer-wins. A key that was deleted later stays deleted.
+/// With --if-absent, --update, --siblings or another --bucket, such a file is imported like any other.
 ///
 /// A set is `{"key": "cart:7", "members": ["milk"]}`, and a map `{"key": "user:7", "fields": {"name": "Ada"}}`.
 /// They need JSON, a last-writer-wins or linearizable bucket, and a majority of the key's replicas. They are
@@ -434,10 +439,12 @@ impl Importer<'_> {
     }
 
     fn work(&self, line: u64, bytes: u64, record: Record) -> ImportLine {
-        let Record { bucket, key, siblings } = record;
+        let Record { bucket, key, siblings, replaced_by } = record;
+        let is_copy = self.args.bucket.is_some() && self.args.bucket != bucket;
+        let replaced_by = replaced_by.filter(|_| !is_copy && self.options.policy == Policy::Refuse);
         let bucket =
             self.args.bucket.clone().or(bucket).unwrap_or_else(|| "default".parse().expect("a valid name"));
-        ImportLine { line, bucket, key, siblings, bytes }
+        ImportLine { line, bucket, key, siblings, replaced_by, bytes }
     }
 
     /// Such a collection is imported whole, but then rejects additions.

@@ -10,6 +10,8 @@ use crate::dump::sibling::ImportSibling;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Import,
+    /// An import of the siblings that `conflict resolve` saved.
+    Undo,
     Restore {
         /// Restore siblings even under last-writer-wins: a bucket keeps those that predate its change of policy.
         keeps_siblings: bool,
@@ -48,8 +50,8 @@ impl Target {
         let policy = if versions.len() > 1 { ConflictPolicy::Siblings } else { self.policy };
         // A write is stamped above what it replaces. If only the newest sibling replaces a deletion, the others keep their times,
         // by which the next run recognises an interrupted restore.
-        let only_last_replaces =
-            self.purpose != Purpose::Import && self.outcome == LineOutcome::Written && self.has_history;
+        let only_last_replaces = self.purpose == Purpose::Undo
+            || (self.purpose != Purpose::Import && self.outcome == LineOutcome::Written && self.has_history);
         let write = |index: &usize| {
             let version = versions.get(*index)?;
             let replaces = self.in_place && (!only_last_replaces || indexes.last() == Some(index));

@@ -1,28 +1,26 @@
 //! `conflict resolve`: replaces exactly the siblings that it read with one value.
 
+mod bulk;
 mod draft;
 mod from;
 mod one;
 mod report;
+mod save;
 mod strategy;
 mod union;
 mod with;
 
-use std::collections::VecDeque;
-use std::sync::Arc;
-
 use clap::ArgGroup;
-use dynamo_client::{Client, GetOptions, PutOptions};
+use dynamo_client::{GetOptions, PutOptions};
 
 use self::from::{ListFormat, Target};
-use self::one::KeyOutcome;
-use self::report::Report;
+use self::one::Resolver;
+use self::report::{Report, Resolution};
+use self::save::SaveFile;
 use self::strategy::{Prefer, Strategy};
-use crate::command::conflict::resolve::one::ResolveOptions;
-use crate::command::conflict::resolve::report::Resolution;
-use crate::command::key_list;
+use crate::command::key_list::{self, Reading};
 use crate::command::place::{Place, WriteArgs};
-use crate::consent::{announce, announce_key, confirm_or_prompt};
+use crate::consent::announce_key;
 use crate::prelude::*;
 use crate::units::duration_or_none;
 
@@ -51,6 +49,12 @@ use crate::units::duration_or_none;
 /// exit status is 3. The list may be UTF-8 or UTF-16, with Unix or Windows line endings. Use `-0` or
 /// `--key-encoding` for keys with line breaks, or with leading or trailing whitespace. JSON and CSV name the
 /// bucket of each key; --bucket overrides that only for the output of `keys`.
+///
+/// Its prompt shows the first results beside their siblings. Those results are then written, so the merge command
+/// runs once for each key. A key that changed during the prompt is left alone. The audit log records the resolve.
+///
+/// With `--save`, a key is replaced only after its siblings are on disk. `dynamo-ctl import FILE` brings them back,
+/// also after an interruption, and keeps later writes. If the file exists, the exit status is 9.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("which").args(["key", "from"]).required(true),
@@ -101,6 +105,9 @@ pub(super) struct ConflictResolve {
     /// With --from: the keys are separated by NUL instead of newlines.
     #[arg(short = '0', long, requires = "from")]
     null: bool,
+    /// Save the siblings to this new file before replacing them, so that `import` can undo the resolve.
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
     /// Show the result without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
@@ -117,32 +124,34 @@ impl Subcommand for ConflictResolve {
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
         "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.deleted | not).json | sort) | add | unique'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
-        "dynamo-ctl conflict list -A --prefix cart: -o jsonl | dynamo-ctl conflict resolve --from - --format jsonl --union --yes",
+        "dynamo-ctl conflict list -A --prefix cart: -o jsonl | dynamo-ctl conflict resolve --from - --union --save siblings.jsonl --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let options = Arc::new(self.options(app.timeout()));
-        match (&self.key, &self.from) {
-            (Some(key), _) => {
-                let target = Target { bucket: self.place.bucket.clone(), key: self.place.key(key)? };
-                let client = app.client_for_writes(self.dry_run).await?;
-                if !self.dry_run {
-                    let action = options.strategy.describe();
-                    announce_key(&mut app.output, &client.map().name, action, &target.bucket, &target.key);
-                }
-                let result = one::resolve(&client, &target, &options).await?;
-                report::print_one(&mut app.output, &target, &options.strategy, result)
-            }
-            (None, Some(path)) => self.resolve_many(app, path, options).await,
-            (None, None) => Err(Problem::usage("a key or --from is required").into()),
+        if self.edit && self.from.as_deref() == Some(Path::new("-")) {
+            let invalid = Problem::usage("cannot read keys from standard input with --edit");
+            return Err(invalid.with_hint("use --from FILE").into());
         }
+        let reading = from::reading(self.from_format, self.null)?;
+        let key = self.key.as_ref().map(|key| self.place.key(key)).transpose()?;
+        let resolver = self.resolver(app).await?;
+        let result = match (key, &self.from) {
+            (Some(key), _) => self.resolve_one(&mut app.output, &resolver, key).await,
+            (None, Some(path)) => self.resolve_many(app, &resolver, path, reading).await,
+            (None, None) => Err(Problem::usage("a key or --from is required").into()),
+        };
+        if let Some(file) = resolver.save.filter(|file| !file.is_empty()) {
+            app.output.note(&file.undo_hint());
+        }
+        result
     }
 }
 
 impl ConflictResolve {
-    fn options(&self, timeout: Duration) -> ResolveOptions {
-        let (strict, timeout) = (self.write.strictness.wanted(), Some(timeout));
-        ResolveOptions {
+    async fn resolver(&self, app: &mut App) -> Result<Resolver, Stop> {
+        let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
+        Ok(Resolver {
+            client: app.client_for_writes(self.dry_run).await?,
             strategy: self.strategy(),
             get: GetOptions { r: self.r, strict, timeout },
             put: PutOptions {
@@ -154,7 +163,8 @@ impl ConflictResolve {
                 timeout,
             },
             dry_run: self.dry_run,
-        }
+            save: self.save.as_deref().filter(|_| !self.dry_run).map(SaveFile::create).transpose()?,
+        })
     }
 
     fn strategy(&self) -> Strategy {
@@ -174,56 +184,35 @@ impl ConflictResolve {
         }
     }
 
+    async fn resolve_one(&self, output: &mut Output, resolver: &Resolver, key: Key) -> Result<Exit, Stop> {
+        let Resolver { client, strategy, .. } = resolver;
+        let target = Target { bucket: self.place.bucket.clone(), key };
+        if !self.dry_run {
+            announce_key(output, &client.map().name, strategy.describe(), &target.bucket, &target.key);
+        }
+        report::print_one(output, &target, strategy, resolver.resolve(&target, None).await?)
+    }
+
     async fn resolve_many(
         &self,
         app: &mut App,
+        resolver: &Resolver,
         path: &Path,
-        options: Arc<ResolveOptions>,
+        reading: Reading,
     ) -> Result<Exit, Stop> {
-        if self.edit && path == Path::new("-") {
-            let invalid = Problem::usage("cannot read keys from standard input with --edit");
-            return Err(invalid.with_hint("use --from FILE").into());
-        }
-        let reading = from::reading(self.from_format, self.null)?;
-        let client = app.client_for_writes(self.dry_run).await?;
-        let list = key_list::read(app, &client, &self.place, path, reading).await?;
+        let list = key_list::read(app, &resolver.client, &self.place, path, reading).await?;
         let targets = from::targets(list, &self.place.bucket);
         if targets.is_empty() {
             app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
+        let mut shown = bulk::Shown::new();
         if !self.dry_run {
-            let effect = format!("{} {}", options.strategy.describe(), count(targets.len() as u64, "key"));
-            announce(&mut app.output, &client.map().name, &effect);
-            confirm_or_prompt(&mut app.output, self.yes, "resolve them?").await?;
+            shown = bulk::confirm(app, resolver, &targets, self.yes).await?;
+            let undo = resolver.save.as_ref().map(|file| format!("; {}", file.undo_hint()));
+            app.if_interrupted =
+                Some(format!("some keys may have been resolved{}", undo.unwrap_or_default()));
         }
-        let mut report = Report::new(self.place.key_encoding);
-        let (mut pending, mut in_flight) = (targets.into_iter(), VecDeque::new());
-        loop {
-            while in_flight.len() < options.strategy.concurrency()
-                && let Some(target) = pending.next()
-            {
-                in_flight.push_back(tokio::spawn(resolve_listed(
-                    client.clone(),
-                    target,
-                    Arc::clone(&options),
-                )));
-            }
-            let Some(next) = in_flight.pop_front() else { break };
-            let resolution = next.await.map_err(|error| {
-                Problem::new(Exit::Other, "internal", "a resolve task failed unexpectedly")
-                    .because(error.to_string())
-            })?;
-            report.take(&mut app.output, resolution)?;
-        }
-        report.end(&mut app.output)
+        bulk::resolve(&mut app.output, resolver, &targets, shown, Report::new(self.place.key_encoding)).await
     }
-}
-
-/// Resolves a key of `--from`. A missing key fails, because the list may have been misread.
-async fn resolve_listed(client: Client, target: Target, options: Arc<ResolveOptions>) -> Resolution {
-    let result = one::resolve(&client, &target, &options).await;
-    let is_missing = matches!(result, Ok(KeyOutcome::NoConflict { siblings: 0 }));
-    let resolution = Resolution::new(&target, result);
-    if is_missing { resolution.key_not_found(&target) } else { resolution }
 }

@@ -161,6 +161,7 @@ impl Reader {
                     bytes: key.as_bytes().len() as u64 + version.bytes(),
                     key,
                     siblings: vec![version],
+                    replaced_by: None,
                 }),
                 Err(problem) => results.push(self.skipped(key.as_bytes(), problem)),
             }

@@ -100,6 +100,7 @@ impl Writer {
             bucket: bucket.clone(),
             key,
             siblings: vec![tombstone.clone()],
+            replaced_by: None,
             bytes: 0,
         };
         let options = ImportOptions { absent: Absent::Left, ..self.options };
