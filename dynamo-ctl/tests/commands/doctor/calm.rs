@@ -1,7 +1,5 @@
 //! Findings with all members up: siblings, hot keys, overdue repair, scheduling stalls and clocks.
 
-use std::fs;
-
 use dynamo_client::findings::Check;
 use dynamo_testkit::{await_until, wait::TIMEOUT};
 
@@ -91,10 +89,7 @@ fn siblings(fixture: &mut Fixture) {
     fixture.expect(10, "doctor --only sibling-limit --fix --yes");
     // `--mend` is the released name of `--fix`.
     fixture.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
-    assert!(
-        fs::read_to_string(fixture.lab.path().join("siblings.json")).unwrap().contains("\"one\""),
-        "what lost is saved"
-    );
+    assert!(fixture.lab.bash("cat siblings-*.jsonl").text().contains("\"one\""), "what lost is saved");
     fixture.expect(0, "put shared three --bucket tight --update");
 
     fixture.expect(0, "put shared four --bucket tight");

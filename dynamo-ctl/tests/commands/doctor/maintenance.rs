@@ -77,7 +77,7 @@ fn siblings(fixture: &mut Fixture) {
     });
     fixture.first(Check::SiblingLimit, "7 keys in tight are at or near the sibling limit", |_| ());
     fixture.expect(0, "doctor --only sibling-limit --fix --confirm sibling-limit");
-    let saved = fs::read_to_string(fixture.lab.path().join("siblings.json")).unwrap();
+    let saved = fixture.lab.bash("cat siblings-*.jsonl").text().to_owned();
     assert!(writes().all(|(_, value)| saved.contains(&value)), "{saved}");
     assert_eq!(fixture.expect(0, "get key:4 --bucket tight").text(), "new-4");
 }

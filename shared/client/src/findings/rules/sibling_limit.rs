@@ -60,21 +60,17 @@ pub(super) fn check(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
         finding(format!("{at_least}{} keys in {bucket} are at or near the sibling limit{effect}", here.len()))
             .with_evidence(example)
     };
-    let resolve = "conflict resolve --from sibling-keys.jsonl --from-format jsonl";
+    // `--save` needs a new file each time.
+    let how = format!("--newest --save siblings-{}.jsonl", worst.note.newest_ms);
     finding.steps = match key_argument(worst.key.as_bytes()).filter(|_| here.len() == 1) {
-        Some(key) => vec![
-            Step::Ctl(format!("get {key} --bucket {bucket} --all -o json >> siblings.json")),
-            Step::Ctl(format!("conflict resolve {key} --bucket {bucket} --newest")),
-        ],
+        Some(key) => vec![Step::Ctl(format!("conflict resolve {key} --bucket {bucket} {how}"))],
         None => vec![
             Step::Ctl(format!("{list} -o jsonl > sibling-keys.jsonl")),
-            Step::Ctl(format!("{resolve} --dry-run --with 'cat >> siblings.json && echo saved'")),
-            Step::Ctl(format!("{resolve} --newest --yes")),
+            Step::Ctl(format!("conflict resolve --from sibling-keys.jsonl --format jsonl {how} --yes")),
         ],
     };
-    finding.risk = Some(Risk::Irreversible(
-        "deletes all but the newest sibling, after saving the current ones to siblings.json",
-    ));
+    finding.risk =
+        Some(Risk::Irreversible("deletes all but the newest sibling, after saving them to a file"));
     let others = (!elsewhere.is_empty())
         .then(|| format!("also {} in other buckets", count(elsewhere.len() as u64, "key")));
     let cause = match worst.note.cause {
