@@ -37,7 +37,7 @@ use crate::units::duration_or_none;
 /// standard output becomes the value, byte for byte. If it fails or prints nothing, nothing is changed. The same
 /// holds if it rounds a number, as jq 1.6 does with 64-bit ids.
 ///
-/// Test `deleted` to recognise a tombstone, because `json` is also null for text, binary data, and JSON with a byte
+/// Test `value` or `deleted` to recognise a tombstone, because `json` is also null for text, binary data, and JSON with a byte
 /// order mark, duplicate fields or unpaired surrogates. In the example, `sort` fails unless a value is an array.
 ///
 /// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An
@@ -122,9 +122,10 @@ impl Subcommand for ConflictResolve {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
         "dynamo-ctl conflict resolve cart:42 --union --dry-run",
-        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.deleted | not).json | sort) | add | unique'\"",
+        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(select(.value).json|sort)|add|unique'\"",
         "dynamo-ctl conflict resolve cart:42 --edit",
-        "dynamo-ctl conflict list -A --prefix cart: -o jsonl | dynamo-ctl conflict resolve --from - --union --save siblings.jsonl --yes",
+        "dynamo-ctl conflict list -A --prefix cart: -o jsonl > keys.jsonl",
+        "dynamo-ctl conflict resolve --from keys.jsonl --union --save undo.jsonl --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
