@@ -1,5 +1,7 @@
 //! Holds every command that changes something to the four safeguards of the operations guide.
 
+mod effects;
+mod pipelines;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,49 @@
+//! Conflict resolution with realistic values, and in bulk.
+
+mod bulk;
+mod values;
+
+use std::collections::BTreeMap;
+
+use dynamo_ctl::text::JsonBytes;
+use dynamo_testkit::Lab;
+use serde_json::json;
+
+use crate::shell::{records, siblings};
+
+/// The values of each key, oldest first.
+type Contents = BTreeMap<String, Vec<Vec<u8>>>;
+
+fn import(lab: &Lab, bucket: &str, contents: &Contents) {
+    let line = |(key, values): (&String, &Vec<Vec<u8>>)| {
+        let sibling =
+            |(ms, value): (u64, &Vec<u8>)| json!({"value": JsonBytes::from(&value[..]), "written_ms": ms});
+        json!({"key": key, "siblings": (1..).zip(values).map(sibling).collect::<Vec<_>>()}).to_string() + "\n"
+    };
+    lab.ctl(&["bucket", "set", bucket, "--strict"]).expect_code(0);
+    let lines: String = contents.iter().map(line).collect();
+    lab.ctl_with_stdin(&["import", "-b", bucket], lines.as_bytes()).expect_code(0);
+}
+
+fn export(lab: &Lab, bucket: &str) -> Contents {
+    let entry = |record: &serde_json::Value| {
+        let values = siblings(record)
+            .flat_map(|sibling| serde_json::from_value::<JsonBytes>(sibling["value"].clone()));
+        (
+            record["key"]["utf8"].as_str().unwrap().to_owned(),
+            values.map(|value| value.bytes().unwrap().to_vec()).collect(),
+        )
+    };
+    records(lab, &format!("export -b {bucket}")).iter().map(entry).collect()
+}
+
+#[track_caller]
+fn assert_contents(lab: &Lab, bucket: &str, expected: &Contents) {
+    let found = export(lab, bucket);
+    for key in found.keys().chain(expected.keys()) {
+        let shown = |all: &Contents| {
+            Some(all.get(key)?.iter().map(|value| value.escape_ascii().to_string()).collect::<Vec<_>>())
+        };
+        assert_eq!(shown(&found), shown(expected), "{bucket}/{key}");
+    }
+}
