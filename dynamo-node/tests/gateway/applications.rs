@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use dynamo_testkit::values::Values;
 use dynamo_testkit::{Cluster, Lab};
 
 use crate::fixture::{REDIS_PY, script};
@@ -15,18 +16,48 @@ const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
 const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, dogpile.cache, flask, flask_caching, \
     flask_session, limits, redis' && node -e 'require(\"keyv\")'";
 
-/// Runs the three example programs of the man page.
-fn carts(lab: &Lab, cluster: &Cluster) {
-    let address = cluster.gateway(1, "http");
-    for (language, file, program) in
-        [("sh", "cart.sh", "bash -e"), ("python", "cart.py", "python3"), ("js", "cart.mjs", "node")]
-    {
-        let source =
-            APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
-        fs::write(lab.path().join(file), source.replace("127.0.0.1:7700", &address)).unwrap();
-        lab.shell(&format!("{program} {file}")).expect_code(0);
+/// The first program in this language on the man page, with the cluster's addresses.
+fn example(cluster: &Cluster, language: &str) -> String {
+    let source = APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
+    let with_node = |source: String, node: usize| {
+        source.replace(&format!("127.0.0.1:{}", 7699 + node), &cluster.gateway(node, "http"))
+    };
+    (1..=3).fold(source.to_owned(), with_node)
+}
+
+#[test]
+fn the_carts_of_the_manual_lose_nothing() {
+    let lab = Lab::new();
+    lab.require("type curl jq node python3");
+    let cluster = lab.dev(&["--partitions", "16"]);
+    let run = |language: &str, program: &str, key: &str| {
+        let source = example(&cluster, language).replace("cart:9", key).replace("cart:10", key);
+        lab.shell_in(lab.path(), &format!("{program} \"$SOURCE\""), &[("SOURCE", &source)])
+    };
+    let programs = [("sh", "bash -c"), ("js", "node --input-type=module -e"), ("python", "python3 -c")];
+    for (language, program) in &programs[..2] {
+        run(language, program, "names").expect_code(0);
     }
-    assert_eq!(lab.ctl(&["get", "cart:9"]).text(), r#"["bread","eggs","jam","milk","tea"]"#);
+    assert_eq!(lab.ctl(&["get", "names"]).text(), r#"["bread","eggs","jam","milk"]"#);
+
+    for seed in 0..20 {
+        let (key, siblings) = (format!("seed:{seed}"), Values::new(seed).conflict().siblings);
+        siblings.iter().for_each(|value| _ = lab.ctl_with_stdin(&["put", &key, "-"], value).expect_code(0));
+        for (language, program) in programs {
+            assert_ne!(run(language, program, &key).code, 0, "{language} merged {key}");
+        }
+        assert!(lab.ctl(&["get", &key, "--all"]).stdout.starts_with(&siblings.join(&b'\n')), "{key}");
+    }
+
+    fs::write(lab.path().join("cart.py"), example(&cluster, "python")).unwrap();
+    script(&lab, &cluster, "cart_failover");
+}
+
+#[test]
+fn a_generated_python_client_reads_and_writes() {
+    let lab = Lab::new();
+    lab.require("python3 -c 'import openapi_python_client'");
+    script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "generated_client");
 }
 
 #[test]
@@ -34,7 +65,6 @@ fn clients_of_other_languages_are_served() {
     let lab = Lab::new();
     lab.require(CLIENTS);
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
-    carts(&lab, &cluster);
     script(&lab, &cluster, "over_http");
     script(&lab, &cluster, "like_redis");
 

@@ -14,8 +14,8 @@ const PROGRAMS: &str = "bc bzip2 curl fish git haproxy ip jq lsof make man mando
     pkill prometheus promtool ps python python3 redis-benchmark redis-cli redis-server rsync rubocop ruby shellcheck socat \
     ss strace unzip weed wget xxd xz zip zsh zstd";
 
-const PYTHON_PACKAGES: &str =
-    "django django_redis dogpile flask flask_caching flask_session limits openapi_spec_validator redis";
+const PYTHON_PACKAGES: &str = "django django_redis dogpile flask flask_caching flask_session limits openapi_python_client \
+    openapi_spec_validator redis";
 
 /// A directory of failing stubs, which goes first in `PATH` and `PYTHONPATH`.
 #[derive(Debug)]
