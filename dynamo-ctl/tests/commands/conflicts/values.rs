@@ -118,7 +118,8 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
         for (key, Conflict { siblings, items, is_ordinary }) in &conflicts {
             match (&resolved[key][..], items) {
                 ([merged], Some(items)) => {
-                    pairs.push([String::from_utf8(merged.clone()).unwrap(), format!("[{}]", items.join(","))])
+                    pairs
+                        .push([String::from_utf8(merged.clone()).unwrap(), format!("[{}]", items.join(","))]);
                 }
                 (left, _) => assert!(left == siblings && !is_ordinary, "{key}: {example}"),
             }
