@@ -182,7 +182,10 @@ fn keys_output_works_in_pipelines() {
     assert_eq!(all["items"].as_array().unwrap().len(), 21);
     assert_eq!(all["partitions_missing"], 0);
     let line = stdout(&lab, &["keys", "--prefix", "user:", "-o", "jsonl"]);
-    assert_eq!(line, "{\"key\":{\"utf8\":\"user:1\"},\"kind\":\"key\",\"schema\":1}\n");
+    assert_eq!(
+        line,
+        "{\"bucket\":\"default\",\"key\":{\"utf8\":\"user:1\"},\"kind\":\"key\",\"schema\":1}\n"
+    );
 
     let piped = |script: &str| {
         let mut shell = lab.command("dynamo-ctl");
