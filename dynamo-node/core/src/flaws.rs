@@ -114,4 +114,22 @@ pub struct Flaws {
     pub purges_per_site: bool,
     /// A full link to another site refuses writes (rule P20).
     pub refuses_for_remote_backlog: bool,
+    /// A joiner without partitions is never asked for its storage id (rule P12).
+    pub ignores_idle_joiners: bool,
+    /// A late report completes transfers without its storage id (rule P7).
+    pub hands_over_without_id: bool,
+    /// A data loss is cleared while the version that revealed it is being written (rule P7).
+    pub clears_loss_early: bool,
+    /// A hint count omits an incarnation that is known only from probes (rule P7).
+    pub hides_rollback: bool,
+    /// Nobody repeats the last step of a ring change whose proposer has crashed (rule P14).
+    pub forgets_last_step: bool,
+    /// An exchange counts although a local row could not be read (rule D4).
+    pub skips_unreadable_rows: bool,
+    /// A former owner with stale metadata stores a hint as its own record (rule P8).
+    pub keeps_hints_as_own: bool,
+    /// An update marks a put that it has not read as replaced (rule P5).
+    pub supersedes_unread_puts: bool,
+    /// A put gives up its turn while a replica waits for newer metadata (rule P19).
+    pub frees_turn_when_misplaced: bool,
 }

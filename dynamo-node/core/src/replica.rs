@@ -24,7 +24,8 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
     cx.charge_received(op, record.value_bytes());
     let placed = view.placed(&row);
     // A sender with a newer placement knows better whether this node is still an owner.
-    let is_holder = placed.is_holder(cx.me.node) && (fallback_for.is_none() || epoch <= placed.epoch);
+    let is_holder = placed.is_holder(cx.me.node)
+        && (fallback_for.is_none() || epoch <= placed.epoch || flaw!(cx.config, keeps_hints_as_own));
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || fallback_for.is_some()) {
         return cx.send(from, refusal);
     }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use clap::Parser;
 use dynamo_sim::coverage::{Coverage, REQUIRED_IN_RACES};
-use dynamo_sim::mutant::Mutant;
+use dynamo_sim::mutant::{Mutant, PastBug};
 use dynamo_sim::options::Options;
 use dynamo_sim::run::{Report, run};
 use dynamo_sim::trace::Trace;
@@ -58,6 +58,9 @@ struct Cli {
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
+    /// Bring these fixed bugs back, to measure how soon ordinary seeds find them.
+    #[arg(long, value_delimiter = ',')]
+    revert: Vec<PastBug>,
     /// Stop injecting faults after this many events.
     #[arg(long)]
     events: Option<u64>,
@@ -152,6 +155,7 @@ fn run_one(cli: &Cli, seed: u64) -> Report {
     if cli.typed {
         options = options.focused_on_types();
     }
+    cli.revert.iter().for_each(|bug| bug.enable(&mut options.setup.config.flaws));
     options.events_max = cli.events.unwrap_or(options.events_max);
     run(options, Trace::keeping(if cli.trace { usize::MAX } else { 0 }))
 }

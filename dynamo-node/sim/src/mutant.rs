@@ -8,6 +8,7 @@ mod exposure;
 mod flaws;
 mod messages;
 mod overload;
+mod past;
 mod races;
 mod replication;
 mod store;
@@ -20,6 +21,7 @@ use dynamo_core::record::{Encoded, Record};
 use crate::check::Check;
 
 pub(crate) use messages::{receiving, replying, sending};
+pub use past::PastBug;
 pub(crate) use store::{empty_store, lags, minters_from_disk, raising, reached, run, storing};
 pub(crate) use typed::tamper;
 

@@ -63,6 +63,7 @@ impl Rebalance {
             .is_some_and(|(known, last)| *known <= version && last.storage_id.is_some());
         if let Some(&recorded) = recorded.filter(|_| !is_newest && !flaw!(cx.config, trusts_late_reports))
             && progress.storage_id.take().is_some_and(|reported| reported != recorded)
+            && !flaw!(cx.config, hands_over_without_id)
         {
             // A handover must record the store that received the partition (rule P7).
             progress.filled.clear();
@@ -108,7 +109,7 @@ impl Rebalance {
         let throttled_ms = state.pause_ms() * 100 / u64::from(cx.background_percent());
         self.step_ms = throttled_ms.min(POLL_MS_MAX).max(state.pause_ms());
         let mut participants = participants(state);
-        participants.extend(self.silent_joiners(view));
+        participants.extend(self.silent_joiners(cx, view));
         for node in participants.into_iter().filter(|&node| node != cx.me.node) {
             cx.send(node, Body::Transfer(Transfer::Ask));
         }
@@ -139,9 +140,10 @@ impl Rebalance {
     }
 
     /// The joiners that get no partition and have yet to report the storage id that they need to vote.
-    fn silent_joiners(&self, view: View<'_>) -> impl Iterator<Item = NodeId> {
+    fn silent_joiners(&self, cx: &Context<'_>, view: View<'_>) -> impl Iterator<Item = NodeId> {
         let state = view.state();
-        let transition = state.transition.iter().filter(|transition| !transition.is_cancelled);
+        let transition = state.transition.as_ref().filter(|transition| !transition.is_cancelled);
+        let transition = transition.filter(|_| !flaw!(cx.config, ignores_idle_joiners)).into_iter();
         transition.flat_map(|transition| transition.target.keys().copied()).filter(move |node| {
             let mut moves = state.transition.iter().flat_map(|transition| transition.moves.values());
             state.is_joining(*node)
@@ -184,7 +186,7 @@ impl Rebalance {
         };
         let mut next = state.successor(view.base.hash);
         if !next.advance(&participants)
-            || (next.transition.is_none() && self.silent_joiners(view).next().is_some())
+            || (next.transition.is_none() && self.silent_joiners(cx, view).next().is_some())
         {
             return None;
         }

@@ -337,7 +337,8 @@ impl AntiEntropy {
             (step @ ExchangeStep::Merge { .. }, StoreFailure::Corrupt(_)) => {
                 if let ExchangeStep::Merge { exchange, row } = &step {
                     cx.corrupt_rows.push(row.clone());
-                    let exchange = self.exchanges.get_mut(exchange);
+                    let exchange =
+                        self.exchanges.get_mut(exchange).filter(|_| !flaw!(cx.config, skips_unreadable_rows));
                     if let Some(fill) = exchange.filter(|exchange| exchange.purpose == Purpose::Fill) {
                         fill.forget(view.partition_of(row));
                     }

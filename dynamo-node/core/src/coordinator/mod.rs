@@ -459,7 +459,7 @@ impl Coordinator {
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         let ended_turn = match &entry.operation {
-            Operation::Put(put) if entry.has_turn && (is_answered || put.is_straggling(view)) => {
+            Operation::Put(put) if entry.has_turn && (is_answered || put.is_straggling(cx, view)) => {
                 entry.has_turn = false;
                 Some((put.row().clone(), put.ending()))
             }

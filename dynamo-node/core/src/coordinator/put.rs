@@ -213,8 +213,8 @@ impl Put {
     }
 
     /// Whether other writes should go on without this one, as when W is N and one owner is slow.
-    pub(super) fn is_straggling(&self, view: View<'_>) -> bool {
-        self.spread.awaits_only_slow_nodes(view)
+    pub(super) fn is_straggling(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        self.spread.awaits_only_slow_nodes(cx, view)
     }
 
     pub(super) fn ending(&self) -> (RequestId, Ending) {

@@ -226,11 +226,14 @@ impl Spread {
     }
 
     /// Whether most owners have the write, and its quorum depends on nodes that are not prompt.
-    pub(super) fn awaits_only_slow_nodes(&self, view: View<'_>) -> bool {
+    pub(super) fn awaits_only_slow_nodes(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         let has_write = |owner: &&NodeId| self.confirmed.contains_key(owner);
         2 * self.list.readers.iter().filter(has_write).count() > self.list.readers.len()
             && !self
                 .targets()
+                .filter(|target| {
+                    !(flaw!(cx.config, frees_turn_when_misplaced) && self.misplaced.contains(&target.node))
+                })
                 .any(|Target { node, .. }| self.tallies.awaits(node) && view.members.is_prompt(node))
     }
 

@@ -313,8 +313,11 @@ impl Hints {
         let asked: Vec<NodeId> = self.asked.iter().copied().collect();
         for member in asked {
             let count = owners.iter().find(|(owner, _)| *owner == member).map_or(0, |&(_, count)| count);
-            let your_incarnation =
-                view.members.incarnations.report_for(member, view.members.liveness.boot_of(member));
+            let your_incarnation = if flaw!(cx.config, hides_rollback) {
+                view.members.incarnations.of(member)
+            } else {
+                view.members.incarnations.report_for(member, view.members.liveness.boot_of(member))
+            };
             cx.send(member, Body::HintsHeld { count, your_incarnation });
             if count == 0 {
                 self.asked.remove(&member);

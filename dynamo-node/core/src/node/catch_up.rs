@@ -163,7 +163,8 @@ impl Node {
         // Clear the persisted data loss once every partition has caught up and may vote. A version that is still
         // being written may have revealed a loss in partitions that this node does not serve yet.
         let is_loss_recorded = self.durable_state.submitted().is_some_and(|persisted| {
-            persisted.lacks_data && persisted.metadata.state.version_id() == metadata.state.version_id()
+            let is_active = persisted.metadata.state.version_id() == metadata.state.version_id();
+            persisted.lacks_data && (is_active || flaw!(cx.config, clears_loss_early))
         });
         if is_loss_recorded
             && !self.members.caught_up.is_waiting()

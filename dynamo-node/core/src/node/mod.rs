@@ -491,7 +491,8 @@ impl Node {
         if self.proposals.is_idle() {
             let hints_stored = cx.counters.hints_kept;
             let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
-            let accepted = acceptor::accepted(&self.durable_state, view.base);
+            let accepted = acceptor::accepted(&self.durable_state, view.base)
+                .filter(|_| !flaw!(cx.config, forgets_last_step));
             let repeated = self.rebalance.repeat_last_step(now.monotonic, view, accepted);
             if let Some(next) = self.rebalance.tick(&mut cx, view, own_progress).or(repeated) {
                 self.proposals.step(&mut cx, view, above, next, "the ring change is stalled");

@@ -116,7 +116,8 @@ impl UpdateBatch {
     /// and this batch, so the put must keep its second round (rule P5).
     fn has_unread_put(&self, record: &Record) -> bool {
         let is_read = |dot| self.read.as_ref().is_some_and(|(read, _)| read.clock.contains(dot));
-        !record.siblings.is_empty()
+        !flaw!(self, supersedes_unread_puts)
+            && !record.siblings.is_empty()
             && record.siblings.iter().all(|(&dot, sibling)| sibling.is_under_lww() && !is_read(dot))
     }
 
