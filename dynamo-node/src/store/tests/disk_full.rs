@@ -50,11 +50,11 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
 fn fill_disk(disk: &Path, left_bytes: u64, fixture: &Fixture) {
     let state = &fixture.store.state;
     let engine = &state.engine;
-    state.wants_seal.store(true, Relaxed);
-    // Memtables are flushed from half their limit on.
-    let is_small =
-        || !state.wants_seal.load(Relaxed) && engine.memtable_bytes() < config().memtable_bytes / 2;
-    await_condition("the memtables are sealed", is_small);
+    // The flag is cleared before the seal, so only empty memtables show that no flush is still to come.
+    await_condition("the memtables are sealed", || {
+        state.wants_seal.store(true, Relaxed);
+        engine.memtable_bytes() == 0
+    });
     let is_calm = || {
         let is_idle = |space| engine.is_flushed(space) && engine.due(space, LEVEL0_TABLES).is_none();
         let compaction = engine.compaction();
