@@ -246,6 +246,13 @@ impl Context<'_> {
         self.effects.push(Effect::Publish(notice));
     }
 
+    /// Reports a bug unless an invariant holds. The caller continues either way.
+    pub(crate) fn check(&mut self, invariant: &str, holds: bool) {
+        if !holds {
+            self.publish(Notice::violated(invariant));
+        }
+    }
+
     /// Emits a metric event.
     pub(crate) fn measure(&mut self, measure: Measure) {
         self.effects.push(Effect::Measure(measure));

@@ -68,6 +68,12 @@ pub enum Notice {
     Bug(String),
 }
 
+impl Notice {
+    pub(crate) fn violated(invariant: &str) -> Self {
+        Self::Bug(format!("violated the invariant that {invariant}"))
+    }
+}
+
 /// The effects of handling an input, in order.
 #[derive(Debug, Default)]
 pub struct Effects(Vec<Effect>);

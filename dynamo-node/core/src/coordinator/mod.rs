@@ -446,6 +446,7 @@ impl Coordinator {
             step = Step::Done;
         }
         entry.rounds.after(cx);
+        cx.check("every queued update is counted", self.updates.waiting >= waited);
         self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {
             // The next batch is timed on its own.

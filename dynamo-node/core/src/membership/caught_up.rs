@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::exchange::ExchangeProgress;
 use crate::message::{Body, ReadValidity};
 use crate::state::ClusterState;
+use crate::state::invariants::Invariant;
 use crate::time::Instant;
 
 /// How much of a peer's replica an exchange has fetched.
@@ -209,6 +210,23 @@ impl CaughtUp {
         self.changed = self.waiting.keys().copied().collect();
         self.served = served;
         self.voting.reconsider();
+    }
+
+    pub(crate) fn invariants(&self, state: &ClusterState, me: NodeId) -> [Invariant; 3] {
+        let are_owners = self.waiting.iter().all(|(&partition, exchanges)| {
+            exchanges.keys().all(|peer| *peer != me && state.placed(partition).readers().contains(peer))
+        });
+        [
+            (
+                "catch-up tracks the partitions that are served (P7)",
+                state.served_by(me).eq(self.served.iter().copied()),
+            ),
+            ("only other owners count for catch-up (P7)", are_owners),
+            (
+                "a partition that lacks data is being repaired (P7)",
+                self.lacking().all(|at| self.served.binary_search(&at).is_ok()),
+            ),
+        ]
     }
 
     /// Whether the store has lost acknowledged data and is not yet rebuilt.

@@ -133,6 +133,7 @@ impl Node {
         self.base = Some(base);
         self.metadata = Some(metadata);
         effects.push(Effect::Publish(Notice::Adopted { version: version_id.version }));
+        self.check_metadata(before.as_ref().map(|before| &before.state), effects);
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         self.transfers.metadata_changed(&cx, view, before.as_ref().map(|before| &before.state));

@@ -6,6 +6,7 @@
 mod catch_up;
 mod completions;
 mod control;
+mod invariants;
 mod lifecycle;
 mod messages;
 mod shard;
@@ -72,6 +73,8 @@ pub struct Node {
     started: Instant,
     /// The time of the last tick, if a deadline was still overdue after it.
     overdue_at: Option<Instant>,
+    /// The invariants whose violation has been reported.
+    violated: BTreeSet<&'static str>,
     config: Config,
     ids: Ids,
     entropy: Entropy,
@@ -196,6 +199,7 @@ impl Node {
             boot: durable.boot,
             started: now.monotonic,
             overdue_at: None,
+            violated: BTreeSet::new(),
             admission: Admission::new(config.background_percent_min),
             config,
             ids,
@@ -448,6 +452,7 @@ impl Node {
         self.complete_catch_up(now, effects);
         self.advance_transfers(now, effects);
         self.advance_proposals(now, effects);
+        self.check_durable_state(effects);
     }
 
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.

@@ -6,6 +6,7 @@
 
 mod compat;
 pub mod consensus;
+pub(crate) mod invariants;
 pub mod packed;
 pub mod quorums;
 pub mod replication;

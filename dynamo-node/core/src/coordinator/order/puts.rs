@@ -71,7 +71,12 @@ impl Coordinator {
         (id, ending): (RequestId, Ending),
     ) {
         let order = &mut self.order;
-        let Some(key) = order.keys.get_mut(&row) else { return };
+        let key = order.keys.get_mut(&row);
+        cx.check(
+            "a put that ends its turn has one (P19)",
+            key.as_ref().is_some_and(|key| key.running_puts > 0),
+        );
+        let Some(key) = key else { return };
         key.running_puts = key.running_puts.saturating_sub(1);
         match ending {
             // No second round follows a duplicate of a put that has completed.
