@@ -3,9 +3,11 @@
 //! They stage and commit plans, and cancel, pause or throttle operations, through any member. After healing,
 //! the first one replaces or removes lost nodes, resumes transfers and restores the replication factor.
 
+mod cleanup;
 pub(crate) mod rebalance;
 mod replication;
 mod sites;
+mod tuning;
 
 use std::collections::VecDeque;
 
@@ -24,6 +26,8 @@ use shared::wire::repair::Scope;
 use shared::wire::replication::PlanQuery;
 use shared::wire::settings::BucketConfigPatch;
 
+use self::cleanup::remove_or_replace;
+pub use self::tuning::Tuning;
 use crate::check::Check;
 use crate::event::Alarm;
 use crate::fault::Class;
@@ -85,6 +89,10 @@ enum AdminAction {
     Commit {
         insist: bool,
     },
+    /// Plans these changes for a cluster that has lost its majority.
+    PlanOverride(Vec<Change>),
+    Override(Vec<Change>),
+    Configure(Name, Box<BucketConfigPatch>),
     Clear,
     Cancel(OperationId),
     Pause(bool),
@@ -157,7 +165,7 @@ impl Administrators {
         if administrator.queue.is_empty() {
             administrator.tries = 0;
             administrator.queue = match is_cleaning_up {
-                true if number == 0 => cleanup_actions(world, restores_replicas),
+                true if number == 0 => cleanup::next_actions(world, restores_replicas, self.has_faults),
                 true => VecDeque::new(),
                 false => choose_next(world),
             };
@@ -185,6 +193,9 @@ impl Administrators {
         match reply {
             Reply::Query(Ok(Report::Plan(plan))) => {
                 administrator.plan = Some(plan.id);
+                if let Some(AdminAction::PlanOverride(_)) = administrator.queue.front() {
+                    administrator.queue.push_back(AdminAction::Override(plan.changes.clone()));
+                }
                 let stays = plan.shares.iter().filter(|share| share.weight_after > 0);
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
@@ -198,8 +209,13 @@ impl Administrators {
                 if let &Done::Committed { version, operation } = done {
                     committed(world, version, operation);
                 }
-                if administrator.queue.front() == Some(&AdminAction::Chore(Chore::FinishUpgrade)) {
-                    world.coverage.count("upgrade finished");
+                match administrator.queue.front() {
+                    Some(AdminAction::Chore(Chore::FinishUpgrade)) => {
+                        world.coverage.count("upgrade finished")
+                    }
+                    Some(AdminAction::Override(_)) => world.coverage.count("lost majority overridden"),
+                    Some(AdminAction::Configure(..)) => world.coverage.count("bucket in use reconfigured"),
+                    _ => {}
                 }
                 self.done(world, number);
             }
@@ -236,7 +252,13 @@ impl Administrators {
             AdminAction::Stage(changes) => Some(Command::stage(changes, None)),
             AdminAction::StageReplicas(changes, replicas) => Some(Command::stage(changes, Some(replicas))),
             AdminAction::Rebalance(change) => Some(Command::Stage(PlanQuery::reassigning(change))),
-            AdminAction::Plan | AdminAction::Interrupt(_) => None,
+            AdminAction::Plan | AdminAction::PlanOverride(_) | AdminAction::Interrupt(_) => None,
+            AdminAction::Override(changes) => {
+                Some(Command::Commit(Commit { plan, insist: true, without_majority: Some(changes) }))
+            }
+            AdminAction::Configure(name, patch) => {
+                Some(Command::ConfigureBucket { name, expects: BucketExpects::Present, patch })
+            }
             AdminAction::Commit { insist } => {
                 Some(Command::Commit(Commit { plan, insist, without_majority: None }))
             }
@@ -248,10 +270,12 @@ impl Administrators {
                 Some(Command::Limit { bytes_per_second: Some(bytes), partitions_at_once: Some(partitions) })
             }
         };
+        let unstaged =
+            if let AdminAction::PlanOverride(changes) = action { changes.clone() } else { Vec::new() };
         let at = pick_machine(world);
         let call = world.ask(at, |call| match command {
             Some(command) => Input::Command(call, author, command),
-            None => Input::Query(call, Query::Plan(PlanQuery::new(Vec::new(), None))),
+            None => Input::Query(call, Query::Plan(PlanQuery::new(unstaged, None))),
         });
         world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {action:?}"));
         let timeout_us = world.rng.between(500_000, 9_000_000);
@@ -354,6 +378,9 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
     {
         return [AdminAction::Chore(Chore::FinishUpgrade)].into();
     }
+    if let Some(action) = tuning::choose_next(world) {
+        return [action].into();
+    }
     if let Some(deeds) = replication::choose_next(world).or_else(|| sites::choose_next(world)) {
         return deeds;
     }
@@ -416,82 +443,16 @@ fn changes(world: &mut World) -> Vec<Change> {
             vec![join(rng), Change::Leave { node: rng.pick(&healthy) }]
         }
         7..9 => vec![Change::Weight { node: rng.pick(&healthy), weight: rng.pick(&[1, 2, 3, 4]) }],
+        // Small joiners beside heavy nodes may get no partition at all.
+        _ if waiting.len() > 1 && rng.chance(500) => {
+            let joins = waiting.iter().map(|node| Change::Join { node: node.clone(), weight: 1, zone: None });
+            joins
+                .chain(healthy.iter().take(n).map(|node| Change::Weight { node: node.clone(), weight: 30 }))
+                .collect()
+        }
         _ => {
             let (node, zone) = (rng.pick(&healthy), format!("z{}", rng.between(1, 4)));
             vec![Change::Zone { node, zone: name(&zone), is_new: rng.chance(500) }]
         }
     }
-}
-
-fn remove_or_replace(
-    rng: &mut Rng,
-    lost: &[Name],
-    healthy: &[Name],
-    waiting: &[Name],
-    n: usize,
-) -> Vec<Change> {
-    if lost.len() > 1 {
-        // All in one plan, since a transfer would wait for any that stays.
-        let needed = n.saturating_sub(healthy.len());
-        let mut successors = waiting.iter().take(needed + rng.index(lost.len())).cloned();
-        let change = |node: Name| match successors.next() {
-            Some(by) => Change::Replace { node, by },
-            None => Change::Remove { node },
-        };
-        return if waiting.len() < needed { Vec::new() } else { lost.iter().cloned().map(change).collect() };
-    }
-    let node = rng.pick(lost);
-    if !waiting.is_empty() && (healthy.len() < n || rng.chance(500)) {
-        vec![Change::Replace { node, by: rng.pick(waiting) }]
-    } else if healthy.len() >= n {
-        vec![Change::Remove { node }]
-    } else {
-        Vec::new()
-    }
-}
-
-/// The admin actions that a healed cluster still needs.
-fn cleanup_actions(world: &mut World, restores_replicas: bool) -> VecDeque<AdminAction> {
-    let state = world.current_state();
-    let (is_paused, limits) = (state.limits.is_paused, state.limits);
-    if is_paused {
-        return [AdminAction::Pause(false)].into();
-    }
-    let takes_too_long = state.partitions.count() / limits.partitions_at_once.max(1) > 16;
-    if limits.bytes_per_second != 0 || takes_too_long {
-        return [AdminAction::Limit(0, 64)].into();
-    }
-    let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
-    let state = world.current_state();
-    if lost.is_empty() && !restores_replicas {
-        return VecDeque::new();
-    }
-    if let Some(transition) = &state.transition {
-        // The operation may be waiting for the lost node, in which case an operator would cancel it.
-        let began_us = world.registry.begun.get(&transition.operation).copied().unwrap_or(0);
-        let is_late = world.now_us > began_us + 20_000_000;
-        let is_given_up = lost.iter().all(|lost| {
-            let member = state.members.values().find(|member| member.name == *lost);
-            member.is_some_and(|member| member.status == dynamo_core::state::Status::Lost)
-        });
-        let may_cancel = is_late && !is_given_up && !transition.is_cancelled;
-        return if may_cancel { [AdminAction::Cancel(transition.operation)].into() } else { VecDeque::new() };
-    }
-    let mut queue: VecDeque<AdminAction> =
-        if has_staged(world) { [AdminAction::Clear].into() } else { VecDeque::new() };
-    if !lost.is_empty() {
-        let n = state.quorum.n();
-        let fits = |n: &u8| usize::from(*n) <= healthy.len() + waiting.len();
-        // N may have grown after the loss, so that too few machines are left for it.
-        let smaller =
-            world.setup.replication_factors.iter().copied().filter(fits).max().filter(|_| !fits(&n));
-        let changes =
-            remove_or_replace(&mut world.rng, &lost, &healthy, &waiting, usize::from(smaller.unwrap_or(n)));
-        queue.push_back(match smaller {
-            Some(replicas) => AdminAction::StageReplicas(changes, replicas),
-            None => AdminAction::Stage(changes),
-        });
-    }
-    queue.extend([AdminAction::Plan, AdminAction::Commit { insist: true }]);
-    queue
 }

@@ -50,6 +50,7 @@ pub(crate) type SavedContexts = BTreeMap<usize, VecDeque<SavedContext>>;
 
 /// The parameters of a run's plain clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is drawn by itself")]
 pub struct ClientWorkload {
     pub clients: usize,
     /// The number of keys with siblings. There is also one last-writer-wins key.
@@ -77,6 +78,10 @@ pub struct ClientWorkload {
     pub chains: bool,
     /// Whether some writes are buffered only.
     pub buffers: bool,
+    /// Whether more clients send Redis commands, so that most of those overlap.
+    pub races: bool,
+    /// Whether clients fail over between sites, and take their contexts along.
+    pub changes_site: bool,
 }
 
 impl ClientWorkload {

@@ -9,6 +9,7 @@ use dynamo_core::effect::Reply;
 use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use dynamo_core::row::Row;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::key::{Key, Value};
@@ -24,8 +25,6 @@ use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
 use crate::world::{Access, World};
-
-const CLIENTS: usize = 2;
 
 /// Clients change keys this often, so that a key rests long enough for its tombstone to be purged.
 const KEY_PERIOD_US: u64 = 7_000_000;
@@ -111,8 +110,8 @@ pub(crate) struct Commands {
 }
 
 impl Commands {
-    pub(crate) fn start(&mut self, world: &mut World) {
-        (0..CLIENTS).for_each(|_| self.think(world));
+    pub(crate) fn start(&mut self, world: &mut World, clients: usize) {
+        (0..clients).for_each(|_| self.think(world));
     }
 
     pub(crate) fn alarm(&mut self, world: &mut World, alarm: u64, may_begin: bool) {
@@ -150,12 +149,23 @@ impl Commands {
         }
     }
 
-    /// Checks the reads that ended before a disk lost data. After that, the owner that two quorums share may
-    /// have lost a write.
-    pub(crate) fn check(&self, world: &mut World, data_lost_us: u64) -> Option<Violation> {
+    /// While a copy of a key is missing, the owner that two quorums share may lack a write. So a write in that time
+    /// counts as one with an unknown outcome, and a read is not checked.
+    pub(crate) fn check(&self, world: &mut World) -> Option<Violation> {
         self.keys.iter().find_map(|(key, history)| {
-            let changes = history.possible_changes();
-            history.reads.iter().filter(|read| read.ended_us < data_lost_us).find_map(|read| {
+            let row = Row::new(LWW, key_of(*key));
+            let (losses, end_us) = (world.losses_of(&row), world.beyond_repair_us(&row));
+            let is_excused = |began_us, ended_us| ended_us >= end_us || losses.overlap(began_us, ended_us);
+            let (mut changes, mut reads) = (history.possible_changes(), history.reads.clone());
+            let answered =
+                |changes: &[Change]| changes.iter().filter(|change| change.acknowledged_us.is_some()).count();
+            let all = reads.len() + answered(&changes);
+            for Change { began_us, acknowledged_us, .. } in &mut changes {
+                acknowledged_us.take_if(|ended_us| is_excused(*began_us, *ended_us));
+            }
+            reads.retain(|read| !is_excused(read.began_us, read.ended_us));
+            world.coverage.add_operations(all, reads.len() + answered(&changes));
+            reads.iter().find_map(|read| {
                 world.coverage.count("command checked against the sequential model");
                 let message = format!("{}: {}", key_of(*key), contradiction(&changes, read)?);
                 Some(Violation { check: Check::Sequential, at_us: read.ended_us, message })
@@ -342,7 +352,7 @@ fn as_update(command: &Command) -> Option<update::Operation> {
     }
 }
 
-fn is_ordered(world: &World, position: usize) -> bool {
+pub(crate) fn is_ordered(world: &World, position: usize) -> bool {
     let metadata = world.machine(position).node.as_ref().and_then(|node| node.metadata());
     metadata.is_some_and(|metadata| metadata.state.is_ordered(LWW))
 }

@@ -1,9 +1,14 @@
 //! Coverage counters. A batch of seeds fails if one of these events never occurs.
 
+mod pairs;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use shared::wire::status::Counters;
+
+pub(crate) use self::pairs::Feature;
+pub use self::pairs::Pairs;
 
 /// The events that every batch of default seeds must cover.
 pub const REQUIRED: &[&str] = &[
@@ -14,6 +19,7 @@ pub const REQUIRED: &[&str] = &[
     "addition checked for survival",
     "answered by a drained node",
     "ballot preempted",
+    "bucket in use reconfigured",
     "change committed",
     "change lost to another",
     "change of N cancelled and undone",
@@ -44,12 +50,14 @@ pub const REQUIRED: &[&str] = &[
     "expired value purged",
     "expiry of a typed record stored by a purge",
     "far replica sent a digest",
+    "fault aimed at a protocol event",
     "forged context refused",
     "forwarded update doubled",
     "hint delivered and forgotten",
     "hint kept whole",
     "hint rerouted",
     "join done",
+    "key reserved",
     "key written again after a purge",
     "keys listed",
     "keys listed while N changed",
@@ -64,6 +72,7 @@ pub const REQUIRED: &[&str] = &[
     "listing failed",
     "lost machine came back",
     "machine came back under another address",
+    "members destroyed during a ring change",
     "message doubled",
     "message lost",
     "message queued between zones",
@@ -103,6 +112,13 @@ pub const REQUIRED: &[&str] = &[
     "put rerouted to a fallback",
     "quorum read while N changed",
     "quorum write while N changed",
+    "raced request checked for one order",
+    "raced through a conversion",
+    "raced through a decommission",
+    "raced through a drain",
+    "raced through a join",
+    "raced through a rebalance",
+    "raced through a restart",
     "read checked against acknowledged writes",
     "read held against what its client had seen",
     "read repaired a replica",
@@ -112,6 +128,7 @@ pub const REQUIRED: &[&str] = &[
     "release exchanged",
     "release with consensus exchanged",
     "remove done",
+    "renewed key checked",
     "repaired by a scheduled comparison",
     "replace done",
     "request retried",
@@ -144,6 +161,7 @@ pub const REQUIRED: &[&str] = &[
     "upgrade finished",
     "weight done",
     "write outranked",
+    "written while members were gone",
     "zone crashed",
     "zone cut off",
     "zone lost for good",
@@ -151,20 +169,14 @@ pub const REQUIRED: &[&str] = &[
     "zone with several members destroyed",
 ];
 
-/// The events that its runs with races must cover.
-pub const REQUIRED_IN_RACES: &[&str] = &[
-    "raced request checked for one order",
-    "raced through a conversion",
-    "raced through a decommission",
-    "raced through a drain",
-    "raced through a join",
-    "raced through a rebalance",
-    "raced through a restart",
-];
-
 /// Counts by name.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Coverage(BTreeMap<&'static str, u64>);
+pub struct Coverage {
+    counts: BTreeMap<&'static str, u64>,
+    pub pairs: Pairs,
+    /// The operations that were answered, and those of them whose checks no fault has relaxed.
+    pub(crate) operations: (usize, usize),
+}
 
 impl Coverage {
     pub fn count(&mut self, what: &'static str) {
@@ -172,7 +184,15 @@ impl Coverage {
     }
 
     pub fn add(&mut self, what: &'static str, times: u64) {
-        *self.0.entry(what).or_default() += times;
+        *self.counts.entry(what).or_default() += times;
+    }
+
+    pub(crate) fn add_operations(&mut self, answered: usize, checked: usize) {
+        self.operations = (self.operations.0 + answered, self.operations.1 + checked);
+    }
+
+    pub fn checked_percent(&self) -> usize {
+        (100 * self.operations.1).checked_div(self.operations.0).unwrap_or(100)
     }
 
     /// Adds the counters of one node incarnation.
@@ -194,21 +214,23 @@ impl Coverage {
 
     /// Adds another run's counts.
     pub fn merge(&mut self, other: &Self) {
-        other.0.iter().for_each(|(&what, &times)| self.add(what, times));
+        self.pairs.0.extend(&other.pairs.0);
+        self.add_operations(other.operations.0, other.operations.1);
+        other.counts.iter().for_each(|(&what, &times)| self.add(what, times));
     }
 
     pub fn times(&self, what: &str) -> u64 {
-        self.0.get(what).copied().unwrap_or(0)
+        self.counts.get(what).copied().unwrap_or(0)
     }
 
     /// The required events that never occurred.
     pub fn missing(&self) -> Vec<&'static str> {
-        REQUIRED.iter().chain(REQUIRED_IN_RACES).copied().filter(|what| self.times(what) == 0).collect()
+        REQUIRED.iter().copied().filter(|what| self.times(what) == 0).collect()
     }
 }
 
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|(what, times)| writeln!(f, "{times:>12}  {what}"))
+        self.counts.iter().try_for_each(|(what, times)| writeln!(f, "{times:>12}  {what}"))
     }
 }

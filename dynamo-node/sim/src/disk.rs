@@ -246,6 +246,11 @@ impl Disk {
         if let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? { Some(op) } else { None }
     }
 
+    /// All rows, if a lane's next task quarantines some.
+    pub(crate) fn before_quarantine(&self, lane: usize) -> Option<MemoryStore> {
+        matches!(self.lanes.get(lane)?.waiting.front()?, (_, Task::Quarantine(_))).then(|| self.live.clone())
+    }
+
     /// Lets the mutant change the next operation of a lane, at this time.
     pub(crate) fn tamper(&mut self, lane: usize, wall: Timestamp) {
         let next = self.lanes.get_mut(lane).and_then(|lane| lane.waiting.front_mut());

@@ -93,6 +93,8 @@ pub enum Alarm {
     AdminTimeout(usize, CallId),
     /// A machine is lost permanently.
     Loss,
+    /// Several machines are lost permanently.
+    Disaster,
     /// A zone loses its disks, if the ring tolerates that now.
     ZoneLoss,
     /// The machine at this position is started again.

@@ -60,6 +60,8 @@ pub struct WriteEntry {
     pub request: RequestId,
     /// Whether independent coordinators gave it more than one dot.
     pub has_duplicates: bool,
+    /// The most copies of its key that were lost together after it began.
+    pub lost_copies: u8,
     pub deletes: bool,
     /// When its value expires, if clocks are correct.
     pub expires_us: Option<u64>,

@@ -40,6 +40,7 @@ pub struct Machine {
     pub lacks_data: bool,
     /// The other machines' synced rows when this node started.
     pub(crate) peer_snapshots: Vec<(usize, Snapshot)>,
+    pub(crate) started_us: u64,
     /// The ring when this node started.
     pub(crate) ring_at_start: Option<Ring>,
     /// Whether its disk was ever wiped or restored.
@@ -85,6 +86,7 @@ impl Machine {
             copy: None,
             lacks_data: false,
             peer_snapshots: Vec::new(),
+            started_us: 0,
             ring_at_start: None,
             was_wiped: false,
             may_lack_data: false,

@@ -5,15 +5,14 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Parser;
-use dynamo_sim::coverage::{Coverage, REQUIRED_IN_RACES};
+use dynamo_sim::coverage::Coverage;
 use dynamo_sim::mutant::{Mutant, PastBug};
-use dynamo_sim::options::Options;
+use dynamo_sim::options::{Options, Presets};
 use dynamo_sim::run::{Report, run};
 use dynamo_sim::trace::Trace;
 
 /// Runs simulated clusters, each from one seed, and checks what their clients saw.
 #[derive(Debug, Parser)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own on the command line")]
 #[command(version, about)]
 struct Cli {
     /// Run this seed only.
@@ -28,33 +27,8 @@ struct Cli {
     /// Print a trace of every run.
     #[arg(long)]
     trace: bool,
-    /// Run each seed longer and with more faults.
-    #[arg(long)]
-    rough: bool,
-    /// Focus each seed on conditional writes.
-    #[arg(long)]
-    conditional: bool,
-    /// Focus each seed on counters, sets and maps.
-    #[arg(long)]
-    typed: bool,
-    /// Put latency between the zones of each seed, and let whole zones fail.
-    #[arg(long)]
-    zones: bool,
-    /// Change the replication factor in each seed.
-    #[arg(long)]
-    replicas: bool,
-    /// Race all kinds of writes in each seed, on a healthy cluster under planned maintenance.
-    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events"])]
-    races: bool,
-    /// Overload a link or a disk in each seed, and check that service returns.
-    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events", "races"])]
-    overload: bool,
-    /// Impair one node in each seed, and check that 99.9% of requests take at most 300 ms.
-    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events", "races", "overload"])]
-    gray: bool,
-    /// Give each seed local quorums, with one to three sites.
-    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "races", "overload", "gray"])]
-    sites: bool,
+    #[command(flatten)]
+    presets: Presets,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -70,12 +44,6 @@ struct Cli {
     /// Print only violations and totals.
     #[arg(long, short)]
     quiet: bool,
-}
-
-impl Cli {
-    fn needs_faults(&self) -> bool {
-        self.conditional || self.typed || self.zones || self.replicas
-    }
 }
 
 fn mutant(name: &str) -> Result<Mutant, String> {
@@ -121,9 +89,12 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
         "{runs} seeds, {events} events, {} events per second\n{coverage}",
         u128::from(events) * 1_000 / ms
     )?;
-    let mut missing = coverage.missing();
-    missing.retain(|what| if REQUIRED_IN_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
-    if is_batch && !cli.overload && !cli.gray && !cli.sites && cli.mutant.is_none() && !missing.is_empty() {
+    if is_batch {
+        writeln!(out, "operations checked in runs with faults: {}%", coverage.checked_percent())?;
+        write!(out, "{}", coverage.pairs)?;
+    }
+    let missing = coverage.missing();
+    if is_batch && cli.presets.are_open() && cli.mutant.is_none() && !missing.is_empty() {
         writeln!(out, "never happened in this batch: {}", missing.join(", "))?;
         return Ok(ExitCode::FAILURE);
     }
@@ -133,28 +104,8 @@ fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
 fn run_one(cli: &Cli, seed: u64) -> Report {
     let mut options = match cli.mutant {
         Some(mutant) => Options::for_mutant(seed, mutant),
-        None if cli.sites => Options::with_sites(seed),
-        None if cli.gray => Options::with_gray_failure(seed),
-        None if cli.races => Options::with_races(seed),
-        None if cli.overload => Options::with_overload(seed, None),
-        None if cli.needs_faults() => Options::with_faults(seed),
-        None => Options::of_seed(seed),
+        None => Options::draw(seed, cli.presets),
     };
-    if cli.replicas {
-        options = options.changing_replicas();
-    }
-    if cli.zones {
-        options = options.across_zones();
-    }
-    if cli.rough {
-        options = options.rougher();
-    }
-    if cli.conditional {
-        options = options.focused_on_updates();
-    }
-    if cli.typed {
-        options = options.focused_on_types();
-    }
     cli.revert.iter().for_each(|bug| bug.enable(&mut options.setup.config.flaws));
     options.events_max = cli.events.unwrap_or(options.events_max);
     run(options, Trace::keeping(if cli.trace { usize::MAX } else { 0 }))

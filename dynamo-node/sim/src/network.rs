@@ -22,10 +22,10 @@ impl fmt::Debug for Hold {
 
 /// A set of machines, by their position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Side(u32);
+pub struct Side(u64);
 
 impl Side {
-    pub const ALL: Self = Self(u32::MAX);
+    pub const ALL: Self = Self(u64::MAX);
 
     pub fn of(machines: impl IntoIterator<Item = usize>) -> Self {
         Self(machines.into_iter().fold(0, |set, machine| set | bit(machine)))
@@ -42,8 +42,8 @@ impl Side {
     }
 }
 
-fn bit(machine: usize) -> u32 {
-    u32::try_from(machine).ok().and_then(|machine| 1_u32.checked_shl(machine)).unwrap_or(0)
+fn bit(machine: usize) -> u64 {
+    u32::try_from(machine).ok().and_then(|machine| 1_u64.checked_shl(machine)).unwrap_or(0)
 }
 
 /// What a rule does to a message.
@@ -109,6 +109,11 @@ impl Network {
     /// Removes all rules but the first, which sets the normal latency.
     pub fn heal(&mut self) {
         self.rules.retain(|(id, _)| *id == RuleId(1));
+    }
+
+    /// Whether there is any rule besides the normal latency.
+    pub(crate) fn has_faults(&self) -> bool {
+        self.rules.len() > 1
     }
 
     /// Whether all messages in this direction are dropped.

@@ -24,6 +24,7 @@ pub(crate) struct Acknowledged {
     pub(crate) site: usize,
     /// The dots assigned to its request. Any of them identifies the write.
     pub(crate) dots: Vec<Dot>,
+    pub(crate) began_us: u64,
     /// The simulated time of the acknowledgement.
     pub(crate) at_us: u64,
 }
@@ -34,8 +35,10 @@ pub(crate) struct Acknowledged {
 pub struct Registry {
     pub(crate) versions: BTreeMap<VersionId, Version>,
     pub(crate) newest: Option<Arc<ClusterMetadata>>,
-    /// Every version in the order of its adoption, if the replication factor changes in this run.
+    /// Every version in the order of its adoption.
     pub(crate) states: Vec<Arc<ClusterMetadata>>,
+    /// The versions that some node has begun to store.
+    pub(crate) written: BTreeSet<VersionId>,
     /// Former members.
     pub(crate) former: BTreeSet<NodeId>,
     /// When each operation was first seen running.

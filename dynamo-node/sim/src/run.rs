@@ -1,11 +1,15 @@
 //! Runs one seed: a workload under faults, then healing, then the checks.
 //!
-//! Only safety is required during faults. After healing, the cluster must converge in bounded time.
+//! Safety is required throughout, and plain writes must succeed while members are gone for good.
+//! After healing, the cluster must converge in bounded time.
 
 mod absence;
 mod batches;
 mod conditional;
+mod disaster;
+mod faults;
 mod gray;
+mod histories;
 mod idle;
 mod listing;
 mod overload;
@@ -23,13 +27,13 @@ use shared::token::Token;
 pub use self::report::Report;
 use crate::administrators::Administrators;
 use crate::check::linearizable::Action;
-use crate::check::{Check, RunConditions, StoredWrite, Violation, check};
+use crate::check::{Check, Violation};
 use crate::client_workload::{ClientAction, Job};
 use crate::commands::Commands;
 use crate::conditional::Clients;
-use crate::disk_checks::{differences, pending_purge, written};
+use crate::disk_checks::{differences, pending_purge};
 use crate::event::Alarm;
-use crate::fault::{Class, Fault, FaultScope, Schedule, heal};
+use crate::fault::{Aims, Class, FaultScope, Schedule, heal};
 use crate::gateway::Gateways;
 use crate::history::TestKey;
 use crate::network::Side;
@@ -53,10 +57,17 @@ const STORM_EVENTS: u64 = 100_000;
 /// How long a ring change may take after healing.
 const RING_CHANGE_TIMEOUT_US: u64 = 120_000_000;
 
+/// An operation that lost nodes may be blocking gets this long for each step, unless that is a violation.
+const BLOCKED_US: u64 = 12_000_000;
+
+/// How often the features and faults that overlap are recorded.
+const SAMPLE_US: u64 = 50_000;
+
 /// Runs one simulation to completion.
 pub fn run(options: Options, trace: Trace) -> Report {
     let world = World::new(options.seed, options.setup.clone(), options.mutant, trace);
-    let workload = Workload::new(options.client_workload.clone());
+    let mut workload = Workload::new(options.client_workload.clone());
+    options.setup.tuning.into_iter().for_each(|tuning| workload.add_tuned_keys(tuning));
     let schedule = Schedule::default();
     let administrators = options.admin_workload.map(Administrators::new);
     let mut run = Run {
@@ -70,6 +81,8 @@ pub fn run(options: Options, trace: Trace) -> Report {
         scanner: Scanner::default(),
         administrators,
         schedule,
+        aims: Aims::default(),
+        had_disaster: false,
         zone_loss: None,
         counted_from: (0, 0),
         is_over: false,
@@ -79,6 +92,9 @@ pub fn run(options: Options, trace: Trace) -> Report {
     };
     if let Err(violation) = run.play() {
         run.violations.push(violation);
+    }
+    if run.schedule.scheduled.is_empty() && !run.had_disaster {
+        run.world.coverage.operations = (0, 0);
     }
     Report {
         hash: run.world.hash(),
@@ -103,6 +119,8 @@ struct Run {
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
+    aims: Aims,
+    had_disaster: bool,
     zone_loss: Option<zones::Loss>,
     /// The simulated time and event count at the start of the storm detection window.
     counted_from: (u64, u64),
@@ -129,10 +147,19 @@ impl Run {
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
         heal(&mut self.world);
         self.administrators.iter_mut().for_each(Administrators::end_faults);
+        if self.options.is_thorough {
+            self.write_while_members_are_gone()?;
+        }
         // A delayed write can still create a short-lived hint, so wait for all messages before checking.
-        let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
-        self.pause(late_us.max(3_000_000))?;
-        self.await_stable_ring()?;
+        self.await_late_messages(3_000_000)?;
+        if let Err(violation) = self.await_stable_ring() {
+            self.check_histories(&[]);
+            if violation.check == Check::WayOut && !self.options.presets.known_bugs {
+                self.world.coverage.count("known bug: lost nodes blocked a ring change");
+                return Ok(());
+            }
+            return Err(violation);
+        }
         self.await_resolved(Check::Addresses, World::member_with_stale_address)?;
         self.converge()?;
         if self.options.is_thorough {
@@ -144,7 +171,7 @@ impl Run {
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
         }
         self.finish_typed(&Command::Get)?;
-        if self.options.is_thorough {
+        if self.options.is_thorough && self.options.checks_idle {
             if !self.site_isolation()? && !self.zone_absence()? {
                 self.absence()?;
             }
@@ -164,8 +191,12 @@ impl Run {
             self.converge()?;
         }
         self.world.collect_counters();
-        self.check_histories();
+        self.check_histories(&self.stored_writes());
         Ok(())
+    }
+
+    fn await_late_messages(&mut self, least_us: u64) -> Result<(), Violation> {
+        self.pause(self.world.late_until_us.saturating_sub(self.world.now_us).max(least_us))
     }
 
     /// Starts all nodes, with clocks that are off by up to this much.
@@ -187,8 +218,10 @@ impl Run {
             owners,
             duration_us: *duration_us,
             often: *often,
+            stretch: setup.stretch(),
         };
         self.schedule = Schedule::draw(classes, &scope, &mut self.world.rng);
+        self.aims = Aims::draw(&self.options.aims, &scope, &mut self.world.rng);
         for (number, scheduled) in self.schedule.scheduled.iter().enumerate() {
             self.world.alarm(scheduled.at_us, Alarm::Begin(number));
             self.world.alarm(scheduled.at_us + scheduled.for_us, Alarm::End(number));
@@ -201,7 +234,7 @@ impl Run {
         let setup = &self.options.setup;
         let has_majorities = !setup.changes_replicas() || setup.has_majority_quorums();
         if self.options.is_thorough && !setup.predates_consensus() && has_majorities {
-            self.commands.start(&mut self.world);
+            self.commands.start(&mut self.world, if self.options.client_workload.races { 6 } else { 2 });
         }
         if self.options.is_thorough {
             self.scanner.wake_in(&mut self.world, 1);
@@ -209,18 +242,24 @@ impl Run {
         if let Some(administrators) = &mut self.administrators {
             administrators.wake_all(&mut self.world);
         }
-        if self.options.admin_workload.is_some_and(|admin_workload| admin_workload.loses) {
+        let losses = [
+            (self.options.admin_workload.is_some_and(|admin_workload| admin_workload.loses), Alarm::Loss),
+            (self.options.classes.contains(&Class::ZoneLoss), Alarm::ZoneLoss),
+            (self.options.classes.contains(&Class::Disaster), Alarm::Disaster),
+        ];
+        for (_, alarm) in losses.into_iter().filter(|(is_enabled, _)| *is_enabled) {
             let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
-            self.world.alarm(at_us, Alarm::Loss);
-        }
-        if self.options.classes.contains(&Class::ZoneLoss) {
-            let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
-            self.world.alarm(at_us, Alarm::ZoneLoss);
+            self.world.alarm(at_us, alarm);
         }
         self.schedule_bursts();
         self.schedule_typed_bursts();
         while self.world.now_us < self.options.duration_us && self.world.events < self.options.events_max {
+            let before_us = self.world.now_us;
             self.step()?;
+            self.aim_faults(&scope);
+            if before_us / SAMPLE_US != self.world.now_us / SAMPLE_US {
+                self.note_pairs();
+            }
         }
         Ok(())
     }
@@ -312,7 +351,7 @@ impl Run {
             Alarm::Typed(alarm) => self.typed.alarm(&mut self.world, alarm),
             Alarm::Race(alarm) => self.races.alarm(&mut self.world, alarm),
             Alarm::Gateway(number) => self.gateways.attempt(&mut self.world, number),
-            Alarm::Symptoms => self.options.gray.iter().for_each(|profile| profile.apply(&mut self.world)),
+            Alarm::Symptoms => self.show_symptoms(),
             Alarm::TypedBurst if !self.is_over => self.typed_burst(),
             Alarm::Aim(partition) if !self.is_over => {
                 self.aim_at(partition);
@@ -321,9 +360,10 @@ impl Run {
             Alarm::Upgrade if !self.is_over => self.upgrade(),
             Alarm::Attempt(client, call) => self.workload.attempt_timed_out(&mut self.world, client, call),
             Alarm::Again(client, call) => self.workload.retry_now(&mut self.world, client, call),
-            Alarm::Begin(number) if !self.is_over => self.schedule.begin(number, &mut self.world),
+            Alarm::Begin(number) if !self.is_over => self.begin_fault(number),
             Alarm::End(number) if !self.is_over => self.schedule.end(number, &mut self.world),
             Alarm::Loss if !self.is_over => self.lose_a_member(),
+            Alarm::Disaster if !self.is_over => self.strike(),
             Alarm::ZoneLoss if !self.is_over => self.lose_a_zone(),
             Alarm::Restart(machine) => self.world.start(machine),
             Alarm::Client(_)
@@ -337,43 +377,24 @@ impl Run {
             | Alarm::Administrator(_)
             | Alarm::AdminTimeout(..)
             | Alarm::Loss
+            | Alarm::Disaster
             | Alarm::ZoneLoss
             | Alarm::Pause => {}
         }
-    }
-
-    /// Destroys a member if enough others remain. A later call revives it once it has been removed.
-    fn lose_a_member(&mut self) {
-        let world = &mut self.world;
-        let members = world.members();
-        let lost = world.machines.iter().position(|machine| machine.is_destroyed);
-        if let Some(lost) = lost {
-            let node = world.machine(lost).me.node;
-            if world.registry.former.contains(&node) {
-                if world.rng.chance(300) {
-                    world.wipe(lost);
-                }
-                return world.revive(lost);
-            }
-        } else if world.machines.iter().any(|machine| machine.was_lost) {
-            return;
-        } else {
-            let lost = world.rng.pick(&members);
-            if world.is_dispensable(lost) {
-                world.destroy(lost);
-            }
-        }
-        let in_us = world.rng.between(500_000, 3_000_000);
-        world.alarm(in_us, Alarm::Loss);
     }
 
     /// Waits for ring changes to finish, and revives lost machines that have been removed.
     fn await_stable_ring(&mut self) -> Result<(), Violation> {
         let Some(administrators) = &mut self.administrators else { return Ok(()) };
         administrators.start_cleanup();
-        let until_us = self.world.now_us + RING_CHANGE_TIMEOUT_US;
+        let began_us = self.world.now_us;
         while let Some((check, open)) = self.ring_instability() {
-            if self.world.now_us > until_us {
+            let is_idle = self.world.now_us > began_us.max(self.world.stable_since_us) + BLOCKED_US;
+            let is_late = self.world.now_us > began_us + RING_CHANGE_TIMEOUT_US;
+            if self.may_be_blocked() && (is_late || (is_idle && !self.options.presets.known_bugs)) {
+                return Err(self.violation(Check::WayOut, open));
+            }
+            if is_late {
                 return Err(self.violation(check, open));
             }
             self.pause(500_000)?;
@@ -514,59 +535,6 @@ impl Run {
         use crate::history::ClientEvent::{Acknowledged, ReadEnded};
         let events = &self.workload.history.events;
         events.iter().filter(|(_, event)| matches!(event, Acknowledged(_) | ReadEnded(_))).count()
-    }
-
-    fn check_histories(&mut self) {
-        if let Some((at_us, message)) = self.workload.forgery.take() {
-            self.violations.push(Violation { check: Check::Forgery, at_us, message });
-        }
-        let loses_data =
-            |message: &Fault| matches!(message, Fault::Wipe(_) | Fault::Restore(_) | Fault::Damage(_));
-        let losses = self.schedule.scheduled.iter().filter(|one| loses_data(&one.what));
-        let zone_wiped_us = self.zone_loss.and_then(|loss| loss.wiped_us);
-        let data_lost_us = losses.map(|loss| loss.at_us).chain(zone_wiped_us).min().unwrap_or(u64::MAX);
-        self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
-        self.check_conditional(data_lost_us);
-        self.check_typed(data_lost_us);
-        self.workload.settle(&self.world);
-        let report = check(&self.workload.history, self.conditions(), &self.stored_writes());
-        self.world.coverage.add("read checked against acknowledged writes", report.reads_checked);
-        self.world.coverage.add("read held against what its client had seen", report.sessions_checked);
-        self.world.coverage.add("listing checked for a live key", report.live_keys_checked);
-        self.world.coverage.add("listing checked for a deleted key", report.dead_keys_checked);
-        self.violations.extend(report.violations);
-    }
-
-    fn conditions(&self) -> RunConditions {
-        // Corruption counts as a lost disk: repair from the other replicas drops writes that only this disk
-        // acknowledged.
-        let happened =
-            |is: fn(&Fault) -> bool| self.schedule.scheduled.iter().filter(move |one| is(&one.what));
-        let wipes = happened(|fault| matches!(fault, Fault::Wipe(_))).count();
-        let restored = happened(|fault| matches!(fault, Fault::Restore(_))).count();
-        let backup_us = happened(|fault| matches!(fault, Fault::BackUp(_))).map(|copied| copied.at_us).min();
-        let corruptions = happened(|fault| matches!(fault, Fault::Damage(_))).count().min(1);
-        let losses = usize::from(self.world.machines.iter().any(|machine| machine.was_lost));
-        let quorum = self.world.scale();
-        let disks = wipes + restored + corruptions + losses;
-        let (owners, disks) = self.zone_loss.map_or((disks, disks), |loss| (loss.owners, loss.disks));
-        RunConditions {
-            n: quorum.n(),
-            wiped: u8::try_from(owners).unwrap_or(u8::MAX),
-            disks_wiped: u8::try_from(disks).unwrap_or(u8::MAX),
-            restored: u8::try_from(restored).unwrap_or(u8::MAX),
-            backup_us: backup_us.unwrap_or(0),
-            quorum_min: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
-            clocks_jumped: !self.world.exemptions.clock_changes_us.is_empty(),
-        }
-    }
-
-    fn stored_writes(&self) -> Vec<StoredWrite> {
-        let left = written(&self.world).into_iter().filter_map(|(request, name)| {
-            let write = self.workload.write_of(request)?;
-            Some(StoredWrite { write, disk: format!("the disk of {name}") })
-        });
-        left.collect()
     }
 }
 

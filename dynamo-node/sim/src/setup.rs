@@ -16,6 +16,7 @@ use shared::token::Partitions;
 use shared::wire::Feature;
 use shared::wire::Protocol;
 
+use crate::administrators::Tuning;
 use crate::machine::name;
 use crate::rng::Rng;
 use crate::wan::Wan;
@@ -25,6 +26,12 @@ pub const SIBLINGS: BucketId = BucketId(0x51b1);
 
 /// The bucket in which the last writer wins.
 pub const LWW: BucketId = BucketId(0x1a57);
+
+/// A bucket that exists if administrators change settings.
+pub(crate) const TUNED: BucketId = BucketId(0x70ed);
+
+/// The members of a large cluster.
+pub(crate) const LARGE: usize = 30;
 
 /// The linearizable bucket of a cluster that starts with one.
 pub const LINEARIZABLE: BucketId = BucketId(0x11ea);
@@ -75,8 +82,10 @@ pub struct Setup {
     pub learns_addresses: bool,
     /// Whether clients send updates. The cluster then has a linearizable bucket, if its protocol allows one.
     pub has_updates: bool,
-    /// Whether connections are ordered, reliable streams. Of the network's rules, only cuts then apply.
+    /// Whether connections are ordered, reliable streams, which delay a message instead of losing it.
     pub has_streams: bool,
+    /// What administrators change in buckets that are in use.
+    pub tuning: Option<Tuning>,
 }
 
 impl Setup {
@@ -104,6 +113,7 @@ impl Setup {
             learns_addresses: false,
             has_updates: false,
             has_streams: false,
+            tuning: None,
         }
     }
 
@@ -141,14 +151,49 @@ impl Setup {
         config.fills_at_once = rng.pick(&[1, 16]);
         config.sweep_rows = rng.pick(&[1, 512]);
         config.repair_interval_ms = rng.between(400, 1_500);
-        self.protocol = match rng.below(10) {
-            0..3 => Protocol::FIRST,
-            3..6 => Feature::Consensus.since(),
-            _ => Protocol::NEWEST,
-        };
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
         self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 50]);
         self
+    }
+
+    /// Keeps only the intervals of repair and purging short, since a run waits for those.
+    pub(crate) fn use_shipped_timeouts(&mut self) {
+        let Config { shards, reap_interval_ms, reap_after_ms, .. } = self.config;
+        self.config = Config {
+            shards,
+            reap_interval_ms,
+            reap_after_ms,
+            repair_interval_ms: 3_000,
+            ..Config::default()
+        };
+    }
+
+    pub(crate) fn has_shipped_timeouts(&self) -> bool {
+        self.config.down_after_ms == Config::default().down_after_ms
+    }
+
+    /// How many times longer faults and waits are, to suit the timeouts.
+    pub(crate) fn stretch(&self) -> u64 {
+        if self.has_shipped_timeouts() { 2 } else { 1 }
+    }
+
+    /// Adds members to the zones or sites that have some.
+    pub(crate) fn grow_to(&mut self, nodes: usize) {
+        if self.has_local_quorums() {
+            let spares = self.sites.split_off(self.nodes);
+            self.sites = self.sites.iter().copied().cycle().take(nodes).collect();
+            self.sites.sort_unstable();
+            self.sites.extend(spares);
+        }
+        // Probes alone would saturate a slow processor or link.
+        (self.nodes, self.partitions, self.handle_us) = (nodes, 32, 0);
+        self.wan.iter_mut().for_each(|wan| wan.bytes_per_second = 125_000_000);
+        self.use_shipped_timeouts();
+    }
+
+    /// The smallest N of the run.
+    pub(crate) fn smallest_factor(&self) -> u8 {
+        self.replication_factors.iter().copied().fold(self.quorum.n(), u8::min)
     }
 
     /// Whether some nodes run an older release.
@@ -231,7 +276,9 @@ impl Setup {
         let lww = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain(name("lww")) };
         // Blind writes would exceed the default sibling limit, which is not under test here.
         let siblings = Bucket { siblings_max: Some(u32::MAX), ..Bucket::plain(name("default")) };
-        let mut buckets = BTreeMap::from([(SIBLINGS, siblings), (LWW, lww)]);
+        let tuned = self.tuning.map(|_| (TUNED, Bucket { name: name("tuned"), ..siblings.clone() }));
+        let mut buckets: BTreeMap<_, _> =
+            [(SIBLINGS, siblings), (LWW, lww)].into_iter().chain(tuned).collect();
         let has_linearizable = self.has_updates && !self.predates_consensus();
         if has_linearizable {
             let conflict_policy = rng.pick(&[ConflictPolicy::Siblings, ConflictPolicy::Lww]);

@@ -21,6 +21,7 @@ use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 
+use crate::administrators::Tuning;
 use crate::client_workload::{ClientAction, ClientWorkload, Job, SavedContext, SavedContexts};
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
@@ -28,13 +29,16 @@ use crate::history::{
     History, Read, ReadId, SeenSibling, TestKey, WriteEntry, WriteId, WriteOutcome, value_of, write_of,
 };
 use crate::mutant::Mutant;
-use crate::setup::{LWW, SIBLINGS};
+use crate::setup::{LWW, SIBLINGS, TUNED};
 use crate::world::{Access, World};
 
 /// Per key, a client keeps its newest contexts and its `FIRST_MAX` oldest, so that some are used long after
 /// their versions are gone.
 const NEWEST_MAX: usize = 4;
 const FIRST_MAX: usize = 2;
+
+/// How long a client that changes site stays in one.
+const STAY_US: u64 = 1_700_000;
 
 #[derive(Debug, Clone, Copy)]
 enum OperationId {
@@ -74,6 +78,7 @@ impl QuorumRequest {
 #[derive(Debug)]
 struct Operation {
     job: Job,
+    site: usize,
     asked: QuorumRequest,
     request: Request,
     number: OperationId,
@@ -135,6 +140,23 @@ impl Workload {
         }
     }
 
+    /// Adds keys in the bucket whose settings change.
+    pub(crate) fn add_tuned_keys(&mut self, tuning: Tuning) {
+        let keeps_siblings = tuning != Tuning::Policy;
+        let keys = self.history.test_keys.iter().take(2).map(|key| TestKey {
+            bucket: TUNED,
+            keeps_siblings,
+            ..key.clone()
+        });
+        self.history.test_keys.extend(keys.collect::<Vec<_>>());
+    }
+
+    /// The first client stays in its site, since it runs the final checks.
+    fn site_of(&self, world: &World, client: usize) -> usize {
+        let moves = if self.profile.changes_site && client > 0 { world.now_us / STAY_US } else { 0 };
+        world.setup.site_of_client(client + usize::try_from(moves).unwrap_or(0))
+    }
+
     /// Whether a client has no request in flight.
     pub fn is_idle(&self, client: usize) -> bool {
         self.clients.get(client).is_none_or(|client| client.current.is_none())
@@ -164,11 +186,12 @@ impl Workload {
         let token = Token::of(bucket, &key);
         let quorum = job.quorum.map(|count| world.explicit(count));
         let asked = QuorumRequest { quorum, token, oldest_version: world.oldest_version() };
+        let site = self.site_of(world, client);
         let (number, verb) = match &job.action {
             ClientAction::Read { is_final } => {
                 let owners_only = job.strict == Some(true) || world.machines.len() == 3;
                 let read = self.history.begin_read(Read {
-                    site: world.setup.site_of_client(client),
+                    site,
                     at_us: world.now_us,
                     client,
                     test_key: job.test_key,
@@ -185,11 +208,12 @@ impl Workload {
                 // Clocks show whole milliseconds.
                 let expires_us = ttl_ms.map(|ttl_ms| (world.now_us / 1_000 + ttl_ms) * 1_000);
                 let write = self.history.begin_write(WriteEntry {
-                    site: world.setup.site_of_client(client),
+                    site,
                     at_us: world.now_us,
                     test_key: job.test_key,
                     request: id,
                     has_duplicates: false,
+                    lost_copies: 0,
                     deletes: *deletes,
                     expires_us,
                     purged_us: None,
@@ -211,6 +235,7 @@ impl Workload {
         let deadline_us = world.now_us + job.timeout_ms * 1_000;
         let operation = Operation {
             job,
+            site,
             asked,
             request,
             number,
@@ -257,8 +282,7 @@ impl Workload {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
         let setup = &world.setup;
-        let zone =
-            if setup.has_local_quorums() { setup.site_of_client(client) } else { setup.zone_of(client) };
+        let zone = if setup.has_local_quorums() { operation.site } else { setup.zone_of(client) };
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
         let nearest = if prefers_zone { world.nearest(zone, operation.asked.token) } else { None };
         operation.at = nearest.unwrap_or_else(|| pick_machine(world, zone, operation.at));
@@ -379,7 +403,8 @@ impl Workload {
                 {
                     let row = Row::new(test_key.bucket, test_key.key.clone());
                     let dots = world.observer.dots.get(&operation.request.id).cloned().unwrap_or_default();
-                    world.acknowledged(operation.at, row, dots, owners);
+                    let began_us = operation.deadline_us - operation.job.timeout_ms * 1_000;
+                    world.acknowledged(operation.at, row, dots, owners, began_us);
                 }
                 self.history.end_write(world.now_us, write, asked.outcome(world, &written));
                 if let Some(context) = written.context.filter(|_| self.profile.chains) {
@@ -402,12 +427,12 @@ impl Workload {
             test_key.dropped_request_ids = world.overflowed_rows.contains(&row);
         }
         for write_entry in &mut self.history.writes {
-            if let (Some(test_key), Some(expires_us)) =
-                (self.history.test_keys.get(write_entry.test_key), write_entry.expires_us)
-            {
-                let row = Row::new(test_key.bucket, test_key.key.clone());
-                write_entry.purged_us = world.purged_as_expired_us(&row, write_entry.at_us, expires_us);
-            }
+            let Some(test_key) = self.history.test_keys.get(write_entry.test_key) else { continue };
+            let (row, at_us) = (Row::new(test_key.bucket, test_key.key.clone()), write_entry.at_us);
+            write_entry.purged_us = write_entry
+                .expires_us
+                .and_then(|expires_us| world.purged_as_expired_us(&row, at_us, expires_us));
+            write_entry.lost_copies = world.normalise_loss(world.losses_of(&row).copies(at_us, u64::MAX));
         }
         for (request, write) in &self.requests {
             if let Some(write_entry) = self.history.writes.get_mut(write.0) {

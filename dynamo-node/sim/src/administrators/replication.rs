@@ -29,7 +29,10 @@ pub(super) enum Point {
 impl Administrators {
     /// The reason why the final checks cannot assume a fixed N yet, if any.
     pub fn unfinished(&self, world: &World) -> Option<&'static str> {
-        if world.setup.changes_replicas()
+        if super::tuning::reset(world).is_some() {
+            return Some("a bucket has its own quorums");
+        }
+        if (world.setup.changes_replicas() || world.setup.tuning.is_some())
             && self.all.iter().any(|administrator| administrator.pending_call.is_some())
         {
             return Some("an administrator waits for a response");

@@ -116,9 +116,11 @@ impl<'a> Checker<'a> {
             acknowledged.superseded.union_with(self.pasts.before(write));
         };
         let RunConditions { n, wiped, disks_wiped, restored, backup_us, .. } = self.conditions;
+        let [wiped, disks_wiped] = [wiped, disks_wiped].map(|most| most.min(write_entry.lost_copies));
+        self.report.excused += usize::from(owners <= wiped && replicas <= disks_wiped);
         if owners > wiped {
             // A restore loses no write that predates the backup, so such a write needs no extra owner.
-            let spared = if at_us < backup_us { restored } else { 0 };
+            let spared = if at_us < backup_us || wiped == 0 { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);
             add(self.acknowledged.entry((write_entry.site, write_entry.test_key, worth)).or_default());
         }
@@ -162,6 +164,8 @@ impl<'a> Checker<'a> {
             Ok(seen) => seen,
             Err(problem) => return vec![problem],
         };
+        let test_key = self.history.test_keys.get(read.test_key);
+        self.report.excused += usize::from(test_key.is_some_and(|test_key| test_key.was_truncated));
         let required = self.required.remove(&number).unwrap_or_default();
         let asks_all = read.owners_only && read.r >= self.conditions.n;
         let before = if asks_all { self.sessions.before(read) } else { Vec::new() };

@@ -7,6 +7,7 @@ use super::sequential::{Change, Observation, Stored, contradiction};
 use super::{Check, Violation};
 use crate::conditional::{BucketKind, Entry, KeyHistory, Usage};
 use crate::coverage::Coverage;
+use crate::world::RowLosses;
 
 /// Clocks show whole milliseconds.
 const ROUNDING_US: u64 = 2_000;
@@ -18,6 +19,7 @@ pub(crate) struct Limits<'a> {
     pub(crate) void_us: u64,
     /// The time after which plain writes may be reordered or lost.
     pub(crate) plain_void_us: u64,
+    pub(crate) losses: &'a RowLosses,
     /// When a clock jumped, or keys changed owners among clocks that disagree.
     pub(crate) clock_changes_us: &'a [u64],
     /// Whether the record dropped clock entries or request ids, so that a replaced plain write may return.
@@ -32,6 +34,15 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, coverage: &mut Co
     let is_mixed = history.usage == Usage::Session && history.bucket != BucketKind::Linearizable;
     let end_us = if is_mixed { limits.void_us.min(limits.plain_void_us) } else { limits.void_us };
     let mut entries = until(&history.entries, end_us);
+    // While a copy is missing, a plain request may miss an earlier write.
+    for entry in entries.iter_mut().filter(|entry| is_mixed && is_answered(entry)) {
+        if limits.losses.overlap(entry.operation.began, entry.operation.ended) {
+            (entry.operation.outcome, entry.values, entry.seen) = (Outcome::Unknown, None, None);
+        }
+    }
+    let [all, checked] =
+        [&history.entries, &entries].map(|entries| entries.iter().filter(|entry| is_answered(entry)).count());
+    coverage.add_operations(all, checked);
     entries.iter().for_each(|entry| coverage.count(coverage_label(history, entry)));
     let mut findings = vec![(Check::UniqueVersions, repeated_version(&entries))];
     if limits.clock_changes_us.is_empty() {
@@ -81,6 +92,10 @@ fn coverage_label(history: &KeyHistory, entry: &Entry) -> &'static str {
         (true, Outcome::Applied, BucketKind::Lww) => "plain request beside updates, last writer wins",
         (true, ..) => "plain request beside updates failed",
     }
+}
+
+fn is_answered(entry: &Entry) -> bool {
+    matches!(entry.operation.outcome, Outcome::Applied | Outcome::ConditionFalse)
 }
 
 fn may_have_written(entry: &Entry) -> bool {
@@ -135,9 +150,7 @@ fn repeated_version(entries: &[Entry]) -> Finding {
 fn anomaly(entries: &[Entry], bucket: BucketKind) -> Finding {
     let has_siblings = |entry: &&Entry| match &entry.values {
         Some(values) => values.len() > 1,
-        None => {
-            !entry.is_plain && matches!(entry.operation.outcome, Outcome::Applied | Outcome::ConditionFalse)
-        }
+        None => !entry.is_plain && is_answered(entry),
     };
     if let Some(entry) = entries.iter().find(has_siblings) {
         return Some((entry.operation.ended, format!("{:?} found siblings", entry.operation)));

@@ -64,6 +64,8 @@ pub enum Check {
     AdditionSurvives,
     /// The same for additions after an expiry, wherever they were coordinated.
     AfterExpiry,
+    /// A key whose TTL was renewed keeps its contents and its later deadline.
+    Renewal,
     /// Nothing that a removal, a reset or an expiry has seen returns.
     StaysRemoved,
     /// Requests on a typed key that do not overlap give the results of a reference model.
@@ -120,6 +122,10 @@ pub enum Check {
     OneTransition,
     /// A ring change completes once all members are up.
     RingRests,
+    /// After any nodes are lost, the advised commands end the ring change that was running.
+    WayOut,
+    /// Plain writes succeed while nodes are gone for good, also during a ring change.
+    Writable,
     /// During a burst, writes succeed or are refused at once, and small requests are not delayed. Service is normal soon
     /// after it, and soon after one disk becomes slow. A node that has healed coordinates again.
     Recovery,
@@ -135,7 +141,8 @@ pub enum Check {
     Undone,
     /// Coordination does not keep moving to and from an impaired node.
     Flapping,
-    /// A node honours its contract with the runtime, such as sending valid messages and not busy-looping.
+    /// A node honours its contract with the runtime, such as sending valid messages and not busy-looping, and
+    /// reports no violation of its own invariants.
     Conduct,
 }
 
@@ -204,6 +211,8 @@ pub struct CheckReport {
     pub live_keys_checked: u64,
     /// How many deleted keys they had to leave out.
     pub dead_keys_checked: u64,
+    /// The number of operations of which a fault has relaxed a check.
+    pub excused: usize,
 }
 
 impl CheckReport {

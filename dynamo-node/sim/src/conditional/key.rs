@@ -57,12 +57,14 @@ pub(crate) struct KeyHistory {
     pub(crate) bucket: BucketKind,
     pub(crate) usage: Usage,
     pub(crate) entries: Vec<Entry>,
+    /// The reservation that the next update ends.
+    pub(crate) reservation: Option<u64>,
 }
 
 impl KeyHistory {
     pub(super) fn new(number: usize, bucket: BucketKind, usage: Usage) -> Self {
         let key = Key::new(format!("conditional-{number}")).expect("a short key");
-        Self { key, bucket, usage, entries: Vec::new() }
+        Self { key, bucket, usage, entries: Vec::new(), reservation: None }
     }
 
     /// `None` until an upgraded cluster has created the bucket.
@@ -99,7 +101,8 @@ impl KeyHistory {
                 5 => (Form::If(Condition::Absent), write),
                 _ => (Form::Plain, Action::Read),
             },
-            (_, 0..2) => (always, Action::Read),
+            (Usage::Script, 3..) if self.reservation.is_some() => (Form::IfMatch, write),
+            (Usage::Script, 8..) | (_, 0..2) => (always, Action::Read),
             (Usage::Counter, 2) => (plain, Action::Read),
             (Usage::Counter, 10..) if left == 0 => (always, Action::Delete),
             (Usage::Counter, _) => (always, write),
@@ -166,6 +169,12 @@ impl KeyHistory {
                     });
                 }
                 update.returns_contents = true;
+                update.reservation = if self.usage == Usage::Script && action == Action::Read {
+                    world.coverage.count("key reserved");
+                    Some(*self.reservation.insert(rng.draw()))
+                } else {
+                    self.reservation.take()
+                };
                 Verb::Update(update)
             }
         };

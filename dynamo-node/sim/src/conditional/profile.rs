@@ -20,6 +20,8 @@ pub enum Usage {
     Register,
     /// Like `Register`, with short TTLs.
     Lease,
+    /// Like `Register`, but reads reserve the key for the next write, as scripts and RENAME do.
+    Script,
     /// Increments and deletions.
     Counter,
     /// Django's sessions: a conditional creation, then plain writes and a plain deletion.
@@ -47,11 +49,11 @@ impl Profile {
     /// A light workload.
     pub fn draw(rng: &mut Rng) -> Self {
         use BucketKind::{Linearizable, Lww, Siblings};
-        use Usage::{Counter, Lease, Register, Session};
+        use Usage::{Counter, Lease, Register, Script, Session};
         let key = |_| {
             let bucket = rng.pick(&[Linearizable, Linearizable, Siblings, Lww]);
             let favoured = if bucket == Linearizable { Register } else { Session };
-            (bucket, rng.pick(&[Register, Lease, Counter, favoured, favoured]))
+            (bucket, rng.pick(&[Register, Lease, Script, Counter, favoured, favoured]))
         };
         let mut keys: Vec<_> = (0..3).map(key).collect();
         keys.truncate(rng.pick(&[1, 2, 3, 3]));

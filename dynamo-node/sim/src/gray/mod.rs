@@ -35,10 +35,15 @@ pub struct Profile {
 impl Profile {
     pub(crate) fn draw(nodes: usize, rng: &mut Rng) -> Self {
         let (victim, healed_us) = (rng.index(nodes), ONSET_US + rng.between(15_000, 25_000) * 1_000);
+        Self::during(ONSET_US..healed_us, victim, nodes, rng)
+    }
+
+    pub(crate) fn during(period: Range<u64>, victim: usize, nodes: usize, rng: &mut Rng) -> Self {
+        let (onset_us, healed_us) = (period.start, period.end);
         let mut symptoms = Vec::new();
         for _ in 0..rng.pick(&[1, 1, 1, 2, 2, 3, 4]) {
             let symptom = Symptom::draw((victim + 1 + rng.index(nodes - 1)) % nodes, rng);
-            let periods = draw_periods(symptom, healed_us, rng);
+            let periods = draw_periods(symptom, onset_us, healed_us, rng);
             let idle = periods.iter().map(|period| period.start + IDLE_TIMEOUT_US..period.end);
             let idle = idle.filter(|period| !period.is_empty()).collect();
             let (peer, closed) = match symptom {
@@ -46,7 +51,7 @@ impl Profile {
                 Symptom::Pause => (None, idle),
                 // A new connection takes the delay for distance.
                 Symptom::Delay(links, _) if rng.chance(200) => {
-                    (links.peer, std::iter::once(ONSET_US..ONSET_US + 1_000).collect())
+                    (links.peer, std::iter::once(onset_us..onset_us + 1_000).collect())
                 }
                 _ => (None, Vec::new()),
             };
@@ -97,13 +102,13 @@ impl Profile {
 }
 
 /// The whole fault, or regular or irregular parts of it.
-fn draw_periods(symptom: Symptom, healed_us: u64, rng: &mut Rng) -> Vec<Range<u64>> {
+fn draw_periods(symptom: Symptom, onset_us: u64, healed_us: u64, rng: &mut Rng) -> Vec<Range<u64>> {
     if symptom != Symptom::Pause && rng.chance(500) {
-        return std::iter::once(ONSET_US..healed_us).collect();
+        return std::iter::once(onset_us..healed_us).collect();
     }
     let on_ms = rng.pick(&[50, 120, 250, 700, 1_500, 3_000, 7_000, 12_000]);
     let (off_ms, percent_min) = (rng.pick(&[100, 400, 1_300, 3_000, 6_000]), rng.pick(&[100, 40]));
-    let (mut periods, mut start_us) = (Vec::new(), ONSET_US);
+    let (mut periods, mut start_us) = (Vec::new(), onset_us);
     while start_us < healed_us {
         let [on_us, off_us] =
             [on_ms, off_ms].map(|ms| (ms * rng.between(percent_min, 100) / 100).max(50) * 1_000);

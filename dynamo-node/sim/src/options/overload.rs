@@ -71,7 +71,7 @@ impl Options {
             overload: Some(overload),
             classes: Vec::new(),
             admin_workload: None,
-            ..Self::plain(seed).0
+            ..Self::plain(seed)
         }
     }
 }

@@ -32,7 +32,7 @@ impl Options {
             races,
             classes: Vec::new(),
             admin_workload: None,
-            ..Self::plain(seed).0
+            ..Self::plain(seed)
         }
     }
 }

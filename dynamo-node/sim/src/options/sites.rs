@@ -8,19 +8,11 @@ use crate::races::Maintenance;
 use crate::rng::Rng;
 use crate::wan::Wan;
 
-impl Options {
-    /// A run with one to three sites, and with faults, races or a burst.
-    pub fn with_sites(seed: u64) -> Self {
-        let mut rng = Rng::new(seed ^ 0x0051_7e50);
-        let members =
-            rng.pick::<&[usize]>(&[&[3], &[3, 3], &[3, 3], &[3, 3], &[3, 4], &[4, 3], &[4, 3], &[3, 3, 3]]);
-        match seed {
-            _ if seed % 11 == 6 => Self::with_races_in_sites(seed, members, rng.pick(&[500, 40_000])),
-            _ if seed % 97 == 13 => Self::with_burst_in_sites(seed, &[3, 4]),
-            _ => Self::on_a_lan(seed).in_sites(members, &mut rng),
-        }
-    }
+/// The members of each site.
+pub(super) const LAYOUTS: [&[usize]; 8] =
+    [&[3], &[3, 3], &[3, 3], &[3, 3], &[3, 4], &[4, 3], &[4, 3], &[3, 3, 3]];
 
+impl Options {
     /// The clients of the first site race, with this one-way latency to the others.
     pub fn with_races_in_sites(seed: u64, members: &[usize], latency_us: u64) -> Self {
         let mut options = Self::with_races(seed);
@@ -43,29 +35,32 @@ impl Options {
         options
     }
 
-    fn in_sites(mut self, members: &[usize], rng: &mut Rng) -> Self {
-        let (members, spares): (_, &[usize]) = match &mut self.admin_workload {
-            None => (members, &[]),
-            Some(admin_workload) => {
-                admin_workload.loses = false;
-                rng.pick(&[
-                    (&[3][..], &[0, 3][..]),
-                    (&[3], &[1, 3]),
-                    (&[3, 3], &[0, 0, 3]),
-                    (members, &[1]),
-                    (&[3, 3], &[0, 1]),
-                ])
-            }
-        };
-        self.setup = self.setup.in_sites(members, spares);
-        if self.setup.quorum.n() != 3 {
-            self.setup.quorum = Quorum::DEFAULT;
+    pub(super) fn draw_sites(&mut self, rng: &mut Rng) {
+        let members = rng.pick(&LAYOUTS);
+        let changes: [(&[usize], &[usize]); 6] = [
+            (&[3], &[0, 3]),
+            (&[3], &[1, 3]),
+            (&[3, 3], &[0, 0, 3]),
+            (members, &[1]),
+            (&[3, 3], &[0, 1]),
+            (&[3, 3], &[1, 1]),
+        ];
+        let (members, spares) =
+            if self.admin_workload.is_some() { rng.pick(&changes) } else { (members, &[][..]) };
+        if self.presets.replicas || rng.chance(300) {
+            self.setup.quorum = Quorum::majority(rng.pick(&[1, 2, 2, 4])).expect("a small N");
         }
-        // All pairs of owners exchange their roots every second, over one link.
-        self.setup.partitions = self.setup.partitions.min(16);
-        self.setup.wan = Some(Wan::draw(rng)).filter(|_| rng.chance(800));
+        // The layouts are written for N=3.
+        let n = usize::from(self.setup.quorum.n());
+        let [members, spares] = [members, spares].map(|counts| {
+            counts
+                .iter()
+                .map(|&count| if count < 3 { count } else { count - 3 + n.max(2) })
+                .collect::<Vec<_>>()
+        });
+        self.setup = self.setup.clone().in_sites(&members, &spares);
+        self.setup.wan = Some(Wan::draw(rng)).filter(|_| self.presets.zones || rng.chance(800));
         self.client_workload.clients = self.client_workload.clients.max(self.setup.zones + 1);
         self.classes.extend([Class::ZoneCut, Class::ZoneCrash].into_iter().filter(|_| rng.chance(500)));
-        self
     }
 }

@@ -62,7 +62,7 @@ impl Run {
             self.world.stop(restarted, stop);
             self.pause(300_000)?;
             self.world.start(restarted);
-            self.pause(4_000_000)?;
+            self.pause(4_000_000 * self.options.setup.stretch())?;
             self.world.coverage.count("restarted while another member was away");
         }
         if self.serve(&format!("{} is away ({how:?})", self.world.machine(away).me.name))? {
@@ -108,10 +108,14 @@ impl Run {
         world.update_links();
     }
 
+    pub(super) fn timeout_ms(&self) -> u64 {
+        let setup = &self.options.setup;
+        TIMEOUT_MS * setup.stretch() + (20 * setup.record_us + 10 * setup.round_trip_max_us()) / 1_000
+    }
+
     /// Reads and writes every key with the cluster's R and W. Returns whether all requests succeeded.
     pub(super) fn serve(&mut self, circumstance: &str) -> Result<bool, Violation> {
-        let setup = &self.options.setup;
-        let timeout_ms = TIMEOUT_MS + (20 * setup.record_us + 10 * setup.round_trip_max_us()) / 1_000;
+        let timeout_ms = self.timeout_ms();
         for test_key in 0..self.test_keys() {
             let write = ClientAction::Write {
                 context: None,

@@ -15,10 +15,11 @@ use crate::check::conditional::{Limits, check};
 use crate::check::linearizable::{Action, Outcome};
 use crate::check::{Check, Violation};
 use crate::conditional::BucketKind;
+use crate::coverage::Coverage;
 use crate::disk::Stop;
 use crate::disk_checks::unpurged;
 use crate::event::Alarm;
-use crate::fault::{Fault, Scheduled};
+use crate::fault::{Class, Fault, Scheduled};
 use crate::machine::name;
 use crate::setup::LINEARIZABLE_NAME;
 
@@ -89,15 +90,16 @@ impl Run {
         if let Some(joiner) = joiner.filter(|_| profile.wipes_joiner && is_first && world.rng.chance(700)) {
             let longest_us = world.rng.pick(&[2 * round_us, 400_000]);
             let (in_us, for_us) = (world.rng.below(longest_us), world.rng.pick(&[1_000, 100_000, 2_000_000]));
-            let number = self.schedule.scheduled.len();
-            self.schedule.scheduled.push(Scheduled {
-                at_us: world.now_us + in_us,
-                for_us,
-                what: Fault::Wipe(joiner),
-            });
+            self.schedule.add(
+                Scheduled {
+                    at_us: world.now_us + in_us,
+                    for_us,
+                    class: Class::Wipe,
+                    what: Fault::Wipe(joiner),
+                },
+                world,
+            );
             world.alarm(in_us.saturating_sub(round_us), Alarm::Burst(key));
-            world.alarm(in_us, Alarm::Begin(number));
-            world.alarm(in_us + for_us, Alarm::End(number));
             world.alarm(in_us + for_us + round_us, Alarm::Burst(key));
         } else if world.rng.chance(2 * profile.aimed_per_mille) {
             self.burst(key);
@@ -195,22 +197,24 @@ impl Run {
         }
     }
 
-    pub(super) fn check_conditional(&mut self, data_lost_us: u64) {
-        let world = &mut self.world;
+    pub(super) fn check_conditional(&mut self) {
+        let (world, mut coverage) = (&self.world, Coverage::default());
         for key in &self.conditional.keys {
             let Some(row) = key.row(world) else { continue };
             let limits = Limits {
-                void_us: world.exemptions.void_us.unwrap_or(u64::MAX),
+                void_us: world.void_us(&row),
+                losses: world.losses_of(&row),
                 // Older releases order writes by their clocks alone.
                 plain_void_us: if world.setup.predates_consensus() && key.bucket == BucketKind::Lww {
                     0
                 } else {
-                    data_lost_us
+                    world.beyond_repair_us(&row)
                 },
                 clock_changes_us: &world.exemptions.clock_changes_us,
                 is_truncated: world.truncated_rows.contains(&row) || world.overflowed_rows.contains(&row),
             };
-            self.violations.extend(check(key, &limits, &mut world.coverage));
+            self.violations.extend(check(key, &limits, &mut coverage));
         }
+        self.world.coverage.merge(&coverage);
     }
 }

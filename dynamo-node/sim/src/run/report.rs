@@ -40,27 +40,10 @@ impl fmt::Display for Report {
                 setup.nodes,
                 setup.config.shards.get()
             )?;
-            return write!(f, "\nreplay: dynamo-sim --seed {} --gray --trace", options.seed);
+        } else {
+            write!(f, "\n{options:?}")?;
         }
         let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
-        let rough = if options.is_rough { " --rough" } else { "" };
-        if options.setup.has_local_quorums() {
-            return write!(
-                f,
-                "\n{options:#?}\nreplay: dynamo-sim --seed {} --sites{rough} --trace",
-                options.seed
-            );
-        }
-        let focus = if options.is_focused { " --conditional" } else { "" };
-        let typed = if options.is_focused_on_types { " --typed" } else { "" };
-        let races = if options.races.is_some() { " --races" } else { "" };
-        let overload = if options.overload.is_some() { " --overload" } else { "" };
-        let zones = if options.setup.wan.is_some() && options.overload.is_none() { " --zones" } else { "" };
-        let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
-        write!(
-            f,
-            "\n{options:#?}\nreplay: dynamo-sim --seed {}{races}{overload}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
-            options.seed
-        )
+        write!(f, "\nreplay: dynamo-sim --seed {}{}{mutant} --trace", options.seed, options.presets)
     }
 }

@@ -24,7 +24,7 @@ impl Run {
         world.stop(restarted, Stop::PowerLost);
         world.start(restarted);
         self.workload.unreachable = vec![stopped];
-        self.pause(4_000_000)?;
+        self.pause(4_000_000 * self.options.setup.stretch())?;
         if self.serve("its site is cut off")? {
             self.world.coverage.count("site served by itself");
         }

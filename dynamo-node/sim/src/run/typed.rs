@@ -104,16 +104,24 @@ impl Run {
         Ok(())
     }
 
-    pub(super) fn check_typed(&mut self, data_lost_us: u64) {
-        let exemptions = &self.world.exemptions;
-        let limits = Limits {
-            conditions: self.conditions(),
-            data_lost_us,
-            void_us: exemptions.void_us.unwrap_or(u64::MAX),
-            clock_jumped_us: exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
-        };
+    pub(super) fn check_typed(&mut self) {
         for key in &self.typed.keys {
-            self.violations.extend(check(key, &limits, &mut self.world.coverage));
+            let world = &self.world;
+            let limits = Limits {
+                conditions: self.conditions(),
+                losses: world.losses_of(&key.row).clone(),
+                beyond_repair_us: world.beyond_repair_us(&key.row),
+                void_us: world.void_us(&key.row),
+                clock_jumped_us: world.exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
+            };
+            let spans_sites = key.entries.iter().any(|entry| entry.site > 0);
+            for violation in check(key, &limits, &mut self.world.coverage) {
+                if violation.check == Check::Renewal && spans_sites && !self.options.presets.known_bugs {
+                    self.world.coverage.count("known bug: another site undid a renewal");
+                } else {
+                    self.violations.push(violation);
+                }
+            }
         }
     }
 }

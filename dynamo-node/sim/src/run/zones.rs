@@ -16,8 +16,6 @@ pub(super) struct Loss {
     /// The most owners of one key, normalised.
     pub(super) owners: usize,
     pub(super) disks: usize,
-    /// When it happened, if its members come back with empty disks.
-    pub(super) wiped_us: Option<u64>,
 }
 
 impl Run {
@@ -37,7 +35,6 @@ impl Run {
             // Fewer than a quorum of every list.
             owners: if world.setup.changes_replicas() { 1 } else { owners },
             disks: lost.len(),
-            wiped_us: (!is_replaced).then_some(world.now_us),
         });
         world.coverage.count(if is_replaced { "zone lost for good" } else { "zone wiped" });
         world.coverage.add("zone with several members destroyed", (lost.len() > 1).into());

@@ -35,6 +35,7 @@ impl Chooser<'_> {
             Usage::Edits | Usage::Resets => (self.edit(), self.any_quorums()),
             Usage::Cart => (self.shop(), self.any_quorums()),
             Usage::Window => (self.count(), Quorums { is_strict: true, ..self.any_quorums() }),
+            Usage::Sliding => (self.renew(), majority),
             Usage::Restore => (self.restore(), majority),
             Usage::Sequential => (self.anything(), majority),
             // A linearizable bucket must not honour a request for a weak quorum.
@@ -96,6 +97,22 @@ impl Chooser<'_> {
             }
             _ => self.read_and([addition]),
         }
+    }
+
+    /// The first TTLs can pass during a fault. The later ones keep the key for the final read.
+    fn renew(&mut self) -> Command {
+        let (position, is_string) = (self.position(), self.key.shape == Shape::Counter);
+        let ttl_ms = if position < 3 { 1_500 } else { 3_000_000 };
+        if position == 0 && is_string {
+            return Command::Put { value: Some(text(amount(0))), ttl_ms: Some(ttl_ms), read: None };
+        }
+        if position > 3 && self.rng.chance(200) {
+            return Command::Get;
+        }
+        let mut operations = vec![read(self.key.shape)];
+        operations.extend((!is_string).then(|| self.addition()));
+        operations.push(Operation::Expire(Expiry::After(ttl_ms), TtlCondition::Always));
+        Command::Update { operations, is_convergent: true, version: None }
     }
 
     fn shop(&mut self) -> Command {

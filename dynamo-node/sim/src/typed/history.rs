@@ -169,6 +169,7 @@ impl KeyHistory {
                 }
                 // Whatever follows would be concurrent with that write.
                 Usage::Sequential => unknown == 0,
+                Usage::Sliding => unknown == 0 && self.entries.len() < requests_max / 2,
                 // The search for an order is exponential in them.
                 Usage::Linearizable => unknown < 6,
             }

@@ -22,7 +22,7 @@ use shared::token::PartitionId;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::update::Operation;
 
-use crate::commands::{any_member, cluster_time, member_in, skewed_time};
+use crate::commands::{any_member, cluster_time, is_ordered, member_in, skewed_time};
 use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
@@ -92,6 +92,10 @@ impl Clients {
         self.running.is_empty()
     }
 
+    pub(crate) fn is_using(&self, usage: Usage) -> bool {
+        self.running.values().any(|client| self.history(client.key).usage == usage)
+    }
+
     /// The current key of this kind, created if needed. `None` until its bucket exists.
     pub(crate) fn key_of(&mut self, world: &World, profile: &Profile, kind: usize) -> Option<usize> {
         let is_usable =
@@ -120,7 +124,8 @@ impl Clients {
     /// Starts a few clients on one key.
     pub(crate) fn burst(&mut self, world: &mut World, key: usize) {
         let KeyHistory { usage, entries, .. } = self.history(key);
-        let is_alone = *usage == Usage::Sequential || (usage.has_setup() && entries.is_empty());
+        let is_alone =
+            matches!(usage, Usage::Sequential | Usage::Sliding) || (usage.has_setup() && entries.is_empty());
         let (clients, most, requests) =
             if is_alone { (1, 1, 8) } else { (world.rng.pick(&[1, 2, 3]), CLIENTS_MAX, 4) };
         for _ in 0..clients.min(most - self.clients_on(key)) {
@@ -201,7 +206,8 @@ impl Clients {
         };
         let (command, quorums) = chooser.next();
         // The other usages need one order, which only consensus gives across sites.
-        let spans_sites = matches!(key.usage, Usage::Edits | Usage::Resets | Usage::Linearizable);
+        let spans_sites =
+            matches!(key.usage, Usage::Edits | Usage::Resets | Usage::Sliding | Usage::Linearizable);
         let machine = if spans_sites {
             let members = world.members();
             world.rng.pick(&members)
@@ -229,7 +235,10 @@ impl Clients {
         let is_default = |count| world.setup.changes_replicas() && count == world.scale().w();
         let asked = [entry.quorums.r, entry.quorums.w]
             .map(|count| (!is_default(count)).then(|| world.explicit(count)));
-        let verb = entry.command.verb(&key.row, &key.entries, asked, Some(entry.quorums.is_strict));
+        let mut verb = entry.command.verb(&key.row, &key.entries, asked, Some(entry.quorums.is_strict));
+        if let (Verb::Update(update), Usage::Sliding, Shape::Counter) = (&mut verb, key.usage, key.shape) {
+            update.allows_resets = is_ordered(world, machine);
+        }
         let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb);
         request.options.reads_collections = true;
         if matches!(entry.command, Command::Put { .. }) {

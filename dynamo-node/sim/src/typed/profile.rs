@@ -25,6 +25,8 @@ pub enum Usage {
     Cart,
     /// A rate limit: the first update sets a short TTL, and concurrent additions go on beyond it.
     Window,
+    /// A session or cart of one user, whose requests renew its TTL. As a counter, it stays a plain string.
+    Sliding,
     /// One addition, and then concurrent restores of the same backup.
     Restore,
     /// Any operations, one at a time, with overlapping quorums.
@@ -60,7 +62,7 @@ pub struct Profile {
 impl Profile {
     /// A light workload.
     pub fn draw(rng: &mut Rng) -> Self {
-        use Usage::{Cart, Edits, Linearizable, Resets, Restore, Sequential, Window};
+        use Usage::{Cart, Edits, Linearizable, Resets, Restore, Sequential, Sliding, Window};
         let usages = [
             Edits,
             Edits,
@@ -69,6 +71,8 @@ impl Profile {
             Resets,
             Cart,
             Window,
+            Sliding,
+            Sliding,
             Restore,
             Sequential,
             Sequential,

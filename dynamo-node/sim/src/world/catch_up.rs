@@ -26,6 +26,7 @@ impl World {
         let others = (0..self.machines.len()).filter(|&other| other != position);
         let peer_snapshots = others.map(|other| (other, self.clocks_at(other))).collect();
         self.machine_mut(position).peer_snapshots = peer_snapshots;
+        self.machine_mut(position).started_us = self.now_us;
         self.machine_mut(position).ring_at_start = Some(self.current_state().ring.clone());
     }
 
@@ -85,7 +86,7 @@ impl World {
             };
             !claim.is_true()
         });
-        if let Some(partition) = wrong.filter(|_| !self.was_corrupted && self.truncated_rows.is_empty()) {
+        if let Some(partition) = wrong {
             let message = format!(
                 "{} calls itself compared in partition {partition}, and is not: {}",
                 machine.me.name,
@@ -157,7 +158,16 @@ impl World {
         let partitions = self.metadata.state.partitions;
         let held = &self.machine(position).disk.live.objects;
         let of_partition = snapshot.iter().filter(|(row, _)| partitions.of(row.token()) == partition);
-        of_partition.into_iter().all(|(row, clock)| self.has_seen(held.get(row), row, clock))
+        let Machine { started_us, lacks_data, .. } = *self.machine(position);
+        // A node that rebuilds has no excuse for a row that only it has lost.
+        let is_excused = |row| {
+            let losses = self.losses_of(row);
+            self.truncated_rows.contains(row)
+                || losses.machines_since(started_us).any(|at| at != position || !lacks_data)
+        };
+        of_partition
+            .into_iter()
+            .all(|(row, clock)| self.has_seen(held.get(row), row, clock) || is_excused(row))
     }
 
     /// Whether a record covers a clock, ignoring purged writes.

@@ -159,7 +159,7 @@ impl World {
             ("proposal decided among five owners", placed.current.len() == 5),
         ];
         for (case, applies) in cases {
-            self.coverage.add(case, (applies && self.exemptions.void_us.is_none()).into());
+            self.coverage.add(case, (applies && self.void_us(row) > self.now_us).into());
         }
     }
 
@@ -177,7 +177,7 @@ impl World {
     }
 
     fn report_consensus_violation(&mut self, check: Check, row: &Row, message: &str) {
-        if self.exemptions.void_us.is_none() {
+        if self.void_us(row) > self.now_us {
             self.report_violation(check, format!("{row:?}: {message}"));
         }
     }

@@ -7,7 +7,7 @@ use dynamo_core::store::Ticket;
 use shared::wire::protocol::encode_for;
 use shared::wire::rpc::Verb;
 
-use super::World;
+use super::{Impairment, World};
 use crate::check::Check;
 use crate::links::Pair;
 use crate::mutant::{self, Mutant};
@@ -74,6 +74,7 @@ impl World {
             return self.coverage.count("message that an older release cannot read");
         };
         if self.setup.has_streams {
+            self.records_sent += records(&envelope.body);
             return self.enqueue(from, to, &envelope.body, (protocol, bytes));
         }
         // An update must be safe however late it arrives.
@@ -82,7 +83,9 @@ impl World {
             Body::Forward { .. } if !is_update => self.now_us + self.setup.forward_max_us,
             _ => u64::MAX,
         };
-        if self.network.loses_records && records(&envelope.body) > 0 {
+        let Impairment { delay_us, loss_per_mille, is_cut, .. } = self.streams.impairment(from, to);
+        let is_dropped = is_cut || (loss_per_mille > 0 && self.rng.chance(loss_per_mille));
+        if is_dropped || (self.network.loses_records && records(&envelope.body) > 0) {
             return self.coverage.count("message lost");
         }
         let sent_us = self.leaves_at(from, to, records(&envelope.body));
@@ -90,7 +93,7 @@ impl World {
         self.report_backlogs(from);
         let Some(sent_us) = sent_us else { return };
         self.bytes_sent += bytes.len() as u64;
-        match self.network.delivery(from, to, sent_us, &mut self.rng) {
+        match self.network.delivery(from, to, sent_us + delay_us, &mut self.rng) {
             Delivery::Lost => self.coverage.count("message lost"),
             Delivery::Once(at_us) if at_us > latest_us => self.coverage.count("message lost"),
             Delivery::Once(at_us) => self.deliver_at(to, incarnation, at_us, (protocol, bytes)),

@@ -163,6 +163,7 @@ impl World {
         for effect in effects.drain() {
             self.trace
                 .line(self.now_us, Some(position), || format!("-> {}", trace_format::of_effect(&effect)));
+            self.note_moment(position, &effect);
             match effect {
                 Effect::Send(envelope) => self.send(position, envelope),
                 Effect::Store(ticket, op) => self.store(position, ticket, op),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_core::row::Row;
 use shared::id::{Boot, NodeId};
 
 use super::World;
@@ -10,8 +11,8 @@ use crate::machine::Machine;
 /// What the checks have to allow for.
 #[derive(Debug, Default)]
 pub(crate) struct Exemptions {
-    /// When a disk was rolled back undetectably, or a majority lacked data at once.
-    pub(crate) void_us: Option<u64>,
+    /// When a disk was first rolled back undetectably, or a majority lacked data at once.
+    unsafe_since_us: Option<u64>,
     /// When a node's time changed, or keys changed owners among clocks that disagree.
     pub(crate) clock_changes_us: Vec<u64>,
     /// The offset of each node's cluster time from simulated time.
@@ -102,7 +103,7 @@ impl World {
         }
     }
 
-    fn unaware_of_rollback(&self) -> Option<usize> {
+    pub(super) fn unaware_of_rollback(&self) -> Option<usize> {
         let (position, storage_id) = self.exemptions.rolled_back?;
         (self.storage_id_of(position) == storage_id).then_some(position)
     }
@@ -111,10 +112,16 @@ impl World {
         self.machine(position).disk.persisted.as_ref()?.storage_id
     }
 
+    /// When the guarantees ended for a row: it lost votes that no repair is sure to bring back.
+    pub(crate) fn void_us(&self, row: &Row) -> u64 {
+        let since_us = self.exemptions.unsafe_since_us;
+        let losses = self.losses_of(row);
+        let is_destroyed = losses.machines_since(0).any(|at| self.machine(at).was_lost);
+        let destroyed_us = if is_destroyed { self.beyond_repair_us(row) } else { u64::MAX };
+        since_us.map_or(u64::MAX, |since_us| losses.first_since(since_us).max(since_us)).min(destroyed_us)
+    }
+
     fn void_guarantees(&mut self) {
-        if self.setup.has_updates && self.exemptions.void_us.is_none() {
-            self.exemptions.void_us = Some(self.now_us);
-            self.coverage.count("guarantees of consensus voided");
-        }
+        self.exemptions.unsafe_since_us.get_or_insert(self.now_us);
     }
 }

@@ -98,6 +98,7 @@ impl World {
         let state = self.current_state();
         let is_moving = state.placed(state.partitions.of(row.token())).next.is_some();
         let is_resizing = self.is_resizing(row.token());
+        let is_void = self.void_us(row) <= self.now_us;
         let states = self.typed_states.entry(row.clone()).or_default();
         if states.contains(&record) {
             return;
@@ -107,7 +108,7 @@ impl World {
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
         let is_exempt = self.truncated_rows.contains(row)
             || self.overflowed_rows.contains(row)
-            || (self.exemptions.void_us.is_some() && record.votes.is_some());
+            || (is_void && record.votes.is_some());
         let broken = states.front().zip(states.back()).filter(|_| !is_exempt).and_then(|(oldest, newest)| {
             let law = broken_law(&record, newest, oldest)?;
             Some(format!("{row:?}: merging is not {law} for {record:?}, {newest:?} and {oldest:?}"))

@@ -3,6 +3,7 @@
 use dynamo_core::durable::Recovery;
 use dynamo_core::input::Input;
 use dynamo_core::node::Node;
+use dynamo_core::store::MemoryStore;
 use shared::id::Boot;
 use shared::wire::cluster::Program;
 use shared::wire::control::Query;
@@ -11,6 +12,7 @@ use shared::wire::protocol::encode_for;
 use super::{AddressBook, POLL, POLL_US, World};
 use crate::disk::Stop;
 use crate::event::{Event, Local};
+use crate::fault::Moment;
 use crate::links::Pair;
 use crate::mutant::{self, Mutant};
 
@@ -54,6 +56,7 @@ impl World {
         if self.setup.has_streams {
             self.schedule_event(position, incarnation, 0, Local::Measure);
         }
+        self.moments.push((Moment::Start, position));
         self.note_start(position);
         self.execute_effects(position, effects);
         self.arm_timer(position);
@@ -118,6 +121,7 @@ impl World {
             let (state, me) = (self.current_state(), self.machine(position).me.node);
             state.served_by(me).next().is_some()
         };
+        self.note_differences(position, &MemoryStore::default());
         self.machine_mut(position).disk.wipe();
         self.replaced(position, Boot(0));
         self.machine_mut(position).lacks_data = answers;
@@ -141,7 +145,9 @@ impl World {
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;
+        let before = self.machine(position).disk.live.clone();
         self.machine_mut(position).disk.restore(copy, is_known);
+        self.note_differences(position, &before);
         self.replaced(position, boot);
         if !is_known {
             self.note_rollback(position, boot);
@@ -173,6 +179,7 @@ impl World {
     pub fn destroy(&mut self, position: usize) {
         self.had_faults = true;
         self.stop(position, Stop::PowerLost);
+        self.note_differences(position, &MemoryStore::default());
         let machine = self.machine_mut(position);
         machine.is_destroyed = true;
         machine.was_lost = true;

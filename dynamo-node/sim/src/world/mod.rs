@@ -16,6 +16,8 @@ mod expiry;
 mod joins;
 mod lanes;
 mod lifecycle;
+mod losses;
+mod moments;
 mod quorums;
 mod replication;
 mod ring_checks;
@@ -27,6 +29,7 @@ mod zones;
 
 pub(crate) use addressing::AddressBook;
 pub(crate) use catch_up::Snapshot;
+pub(crate) use losses::RowLosses;
 pub(crate) use quorums::{Access, quorum_of};
 pub(crate) use streams::Impairment;
 
@@ -54,6 +57,7 @@ use crate::coverage::Coverage;
 use crate::digest::Digest;
 use crate::disk::Disk;
 use crate::event::{Alarm, Event, Local, Queue};
+use crate::fault::Moment;
 use crate::links::Links;
 use crate::machine::{Machine, identity_at, name};
 use crate::mutant::Mutant;
@@ -124,8 +128,9 @@ pub struct World {
     /// Other violations that the driver has not collected yet.
     pub pending_violations: Vec<(Check, String)>,
     pub registry: Registry,
-    /// Whether any row was ever corrupted. Anti-entropy cannot compare such rows.
-    pub was_corrupted: bool,
+    losses: losses::Losses,
+    /// The protocol events of the latest step, with their machines.
+    pub(crate) moments: Vec<(Moment, usize)>,
     /// Whether any fault has been injected.
     pub had_faults: bool,
     /// Whether downgrades have stopped.
@@ -214,7 +219,8 @@ impl World {
             behind: None,
             pending_violations: Vec::new(),
             registry: Registry::default(),
-            was_corrupted: false,
+            losses: losses::Losses::default(),
+            moments: Vec::new(),
             had_faults: false,
             is_upgraded: false,
             consensus: BTreeMap::new(),
@@ -242,6 +248,8 @@ impl World {
         self.now_us = self.now_us.max(at_us);
         self.events += 1;
         self.digest.absorb(at_us);
+        self.moments.clear();
+        self.note_repairs();
         Some(match event {
             Event::Local { machine, incarnation, what } => {
                 self.local(machine, incarnation, what);

@@ -70,8 +70,16 @@ impl World {
 
     /// The count of a request that has just succeeded, by any version since `oldest`. A listing has no token.
     pub(crate) fn counted(&self, access: Access, asked: Option<u8>, oldest: u64, token: Option<Token>) -> u8 {
+        let tuned = self
+            .setup
+            .tuning
+            .filter(|_| asked.is_none())
+            .and_then(|_| self.lowest_of_buckets(access, oldest));
         if !self.setup.changes_replicas() {
-            return asked.unwrap_or(access.of(self.setup.quorum));
+            return asked.unwrap_or(access.of(self.setup.quorum).min(tuned.unwrap_or(u8::MAX)));
+        }
+        if tuned.is_some() {
+            return 1;
         }
         let count = |(cluster, list): (Quorum, Quorum)| {
             let waited_for = match asked {
@@ -84,6 +92,22 @@ impl World {
             Some(1 + u8::from(waited_for >= access.of(list)) + u8::from(waited_for >= list.n()))
         };
         self.quorums_since(oldest, token).filter_map(count).min().unwrap_or(1)
+    }
+
+    /// The lowest R or W that any bucket has had of its own, in the versions since `oldest`.
+    fn lowest_of_buckets(&self, access: Access, oldest: u64) -> Option<u8> {
+        let states = self.registry.states.iter().filter(|metadata| metadata.state.version >= oldest);
+        let buckets = states.flat_map(|metadata| metadata.state.buckets.values());
+        buckets.filter_map(|bucket| if access == Access::Read { bucket.r } else { bucket.w }).min()
+    }
+
+    /// While N changes, losing a majority of the shortest list can take a write of any count.
+    pub(crate) fn normalise_loss(&self, copies: u8) -> u8 {
+        if self.setup.changes_replicas() && 2 * u16::from(copies) >= self.setup.smallest_factor().into() {
+            u8::MAX
+        } else {
+            copies
+        }
     }
 
     /// The quorums of the cluster and of each of a key's lists, in every version since `oldest`.

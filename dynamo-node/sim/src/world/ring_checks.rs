@@ -30,6 +30,19 @@ impl World {
         members.filter_map(|&member| self.position_of(member)).collect()
     }
 
+    /// Whether too many voters are destroyed for any metadata change.
+    pub(crate) fn has_lost_majority(&self) -> bool {
+        let state = self.current_state();
+        state.voters().filter(|&voter| !self.was_lost(voter)).count() < state.majority()
+    }
+
+    /// Whether the metadata knows of every destroyed member.
+    pub(crate) fn are_losses_declared(&self) -> bool {
+        self.machines
+            .iter()
+            .all(|machine| !machine.is_destroyed || self.current_state().is_lost(machine.me.node))
+    }
+
     /// Whether N members remain without this one however the running operation ends, or a spare can replace
     /// it.
     pub fn is_dispensable(&self, position: usize) -> bool {
@@ -45,9 +58,10 @@ impl World {
     }
 
     /// Checks and records a synced write that this normalised number of owners has acknowledged.
-    pub(crate) fn acknowledged(&mut self, at: usize, row: Row, dots: Vec<Dot>, owners: u8) {
+    pub(crate) fn acknowledged(&mut self, at: usize, row: Row, dots: Vec<Dot>, owners: u8, began_us: u64) {
         if owners >= self.scale().w() {
-            let write = Acknowledged { row, site: self.setup.site_of(at), dots, at_us: self.now_us };
+            let write =
+                Acknowledged { row, site: self.setup.site_of(at), dots, began_us, at_us: self.now_us };
             if let Some(message) = self.missed_by_read_quorum(&write) {
                 self.report_violation(Check::NewOwnersWhole, message);
             }
@@ -58,9 +72,6 @@ impl World {
     /// X1: describes a newly acknowledged write that a current read quorum could miss, whichever phase it was
     /// written in.
     fn missed_by_read_quorum(&self, write: &Acknowledged) -> Option<String> {
-        if self.skips_disk_checks() {
-            return None;
-        }
         let state = self.current_state();
         let partition = state.partitions.of(write.row.token());
         let readers = state.placed(partition).readers();
@@ -77,9 +88,11 @@ impl World {
     /// Whether some R of these owners all lack the write.
     fn is_missed_by(&self, state: &ClusterState, owners: &[NodeId], write: &Acknowledged) -> bool {
         let has_it = |node: &&NodeId| self.position_of(**node).is_some_and(|at| self.has(at, write));
-        self.responsible_for(write.site, owners).iter().any(|owners| {
-            owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r()) <= owners.len()
-        })
+        !self.is_excused(write)
+            && self.responsible_for(write.site, owners).iter().any(|owners| {
+                owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r())
+                    <= owners.len()
+            })
     }
 
     pub(super) fn report_violation(&mut self, check: Check, message: String) {
@@ -161,9 +174,7 @@ impl World {
         if let Some(operation) = operation {
             self.registry.begun.entry(operation).or_insert(self.now_us);
         }
-        if self.setup.changes_replicas() || self.setup.has_local_quorums() {
-            self.registry.states.push(Arc::clone(metadata));
-        }
+        self.registry.states.push(Arc::clone(metadata));
         self.check_replica_lists(state);
         self.check_no_rejoin(state);
         self.check_handovers(state);
@@ -335,8 +346,7 @@ impl World {
     }
 
     /// Checks that these nodes have synced the required acknowledged writes of a partition. A node whose
-    /// disk was full may lack writes that a former owner still holds. Runs with data loss rely on the history
-    /// checks instead.
+    /// disk was full may lack writes that a former owner still holds.
     fn check_complete(
         &mut self,
         state: &ClusterState,
@@ -345,16 +355,13 @@ impl World {
         former: &[NodeId],
         is_required: impl Fn(&Acknowledged) -> bool,
     ) {
-        if self.skips_disk_checks() {
-            return;
-        }
         let required = self
             .registry
             .acknowledged
             .iter()
             .filter(|write| is_required(write) && state.partitions.of(write.row.token()) == partition);
         let mut missing = None;
-        for write in required {
+        for write in required.filter(|write| !self.is_excused(write)) {
             let is_kept =
                 || former.iter().filter_map(|&node| self.position_of(node)).any(|at| self.has(at, write));
             for at in nodes.iter().filter_map(|&node| self.position_of(node)) {
@@ -376,9 +383,6 @@ impl World {
 
     /// X1: every read quorum of the new owners sees all acknowledged writes, from any phase.
     fn check_read_quorums(&mut self, state: &ClusterState, partition: PartitionId, next: &[NodeId]) {
-        if self.skips_disk_checks() {
-            return;
-        }
         let of_partition = |write: &&Acknowledged| state.partitions.of(write.row.token()) == partition;
         let mut missed = self.registry.acknowledged.iter().filter(of_partition);
         let missed = missed.find(|write| self.is_missed_by(state, next, write));
@@ -392,10 +396,14 @@ impl World {
         }
     }
 
-    /// After data loss or clock truncation, only the history checks can tell which writes must survive.
-    fn skips_disk_checks(&self) -> bool {
-        let any_was_replaced = self.machines.iter().any(|machine| machine.was_wiped);
-        any_was_replaced || self.was_corrupted || !self.truncated_rows.is_empty()
+    /// Whether a loss or a truncated clock explains why a disk lacks a write.
+    fn is_excused(&self, Acknowledged { row, began_us, at_us, .. }: &Acknowledged) -> bool {
+        let losses = self.losses_of(row);
+        // A destroyed disk keeps its rows for these checks.
+        losses.machines_since(self.now_us).any(|at| !self.machine(at).is_destroyed)
+            || losses.overlap(*began_us, *at_us)
+            || self.beyond_repair_us(row) <= self.now_us
+            || self.truncated_rows.contains(row)
     }
 
     fn has(&self, position: usize, write: &Acknowledged) -> bool {
@@ -417,10 +425,14 @@ impl World {
         let owners = metadata.state.placed(partition).readers();
         for at in owners.iter().filter_map(|&node| self.position_of(node)) {
             let owner = self.machine(at);
-            if owner.was_wiped || owner.was_lost || self.was_corrupted || !self.truncated_rows.is_empty() {
+            if owner.was_lost {
                 continue;
             }
-            let lacking = rows.iter().find(|(row, record)| !self.has_synced(at, row, record));
+            let is_excused = |row| {
+                self.has_lost(at, row) || self.has_lost(position, row) || self.truncated_rows.contains(row)
+            };
+            let lacking =
+                rows.iter().find(|(row, record)| !is_excused(row) && !self.has_synced(at, row, record));
             if let Some((row, _)) = lacking {
                 let (name, owner) = (&self.machine(position).me.name, &owner.me.name);
                 let message = format!(

@@ -14,6 +14,7 @@ use shared::wire::cluster::Phase;
 use super::{World, quorum_of};
 use crate::disk::{Reached, Task};
 use crate::event::Local;
+use crate::fault::Moment;
 use crate::machine::Machine;
 use crate::mutant::{self, Mutant};
 
@@ -88,7 +89,12 @@ impl World {
         let typed = self.before_typed(position, lane);
         let wall = self.machine(position).now(self.now_us).wall;
         self.machine_mut(position).disk.tamper(lane, wall);
+        let unquarantined = self.machine(position).disk.before_quarantine(lane);
         let Some(executed) = self.machine_mut(position).disk.execute(lane) else { return };
+        // On a disk that was never replaced, a quarantine must lose nothing.
+        if let Some(before) = unquarantined.filter(|_| self.machine(position).was_wiped) {
+            self.note_differences(position, &before);
+        }
         if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Lane(WriteResult { forgot: true, .. })))) =
             (hint, &executed.result)
         {
@@ -164,7 +170,7 @@ impl World {
         }
     }
 
-    /// Checks that the owner has synced a deleted hint, unless its disk was replaced. For a hint that was
+    /// Checks that the owner has synced a deleted hint, unless it has lost that row. For a hint that was
     /// rerouted, because the owner changed or the holder could not wait, W current owners suffice.
     pub(super) fn check_hint_deletion(
         &mut self,
@@ -175,10 +181,10 @@ impl World {
         record: &Record,
     ) {
         let was_rerouted = self.rerouted.remove(&(at, ticket));
-        let Some(home) = self.position_of(owner).filter(|&home| !self.machine(home).was_wiped) else {
+        let Some(home) = self.position_of(owner).filter(|&home| !self.has_lost(home, row)) else {
             return;
         };
-        if was_rerouted || !self.truncated_rows.is_empty() || self.has_synced(home, row, record) {
+        if was_rerouted || self.truncated_rows.contains(row) || self.has_synced(home, row, record) {
             return;
         }
         let message =
@@ -202,7 +208,7 @@ impl World {
         let (Some(record), Some(state)) = (hint, own) else { return };
         let has = |node: &NodeId| {
             let position = self.position_of(*node)?;
-            let has = self.machine(position).was_wiped || self.has_synced(position, row, &record);
+            let has = self.has_lost(position, row) || self.has_synced(position, row, &record);
             has.then_some(position)
         };
         let placed = state.placed(state.partitions.of(row.token()));
@@ -263,6 +269,7 @@ impl World {
         let incarnation = machine.incarnation;
         let (reached, wants_sync) = machine.disk.written();
         if wants_sync {
+            self.moments.push((Moment::Sync, position));
             let sync_us = sync_us + self.machine(position).disk.sync_lag.at(self.now_us);
             self.schedule_event(position, incarnation, sync_us, Local::Synced);
         } else {

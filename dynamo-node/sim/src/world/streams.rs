@@ -1,4 +1,4 @@
-//! Connections as QUIC streams, for runs that check latency. Nothing is lost while a connection lasts: a lost packet
+//! Connections as QUIC streams. Nothing is lost while a connection lasts: a lost packet
 //! or a cut delays a message, and all behind it in its lane.
 //!
 //! As in the transport, a message waits in its lane's queue, where it can expire, until the lane's window has room.
@@ -15,6 +15,7 @@ use super::World;
 use super::distance::Distance;
 use crate::event::Local;
 use crate::links::Pair;
+use crate::network::Delivery;
 
 const PACKET_BYTES: u64 = 1_200;
 const HEADER_BYTES: u64 = 60;
@@ -270,6 +271,12 @@ impl World {
             transit_us += timeout_us;
             // Acknowledgements of other packets keep the backoff from growing further.
             timeout_us = (2 * timeout_us).min(path.round_trip_us + 16 * ACK_DELAY_US);
+        }
+        while self.network.has_faults() {
+            match self.network.delivery(from, to, self.now_us, &mut self.rng) {
+                Delivery::Lost => transit_us += timeout_us,
+                Delivery::Once(at_us) | Delivery::Twice(at_us, _) => return transit_us + at_us - self.now_us,
+            }
         }
         transit_us
     }

@@ -10,16 +10,21 @@ use super::{Check, Finding, Limits, until};
 use crate::coverage::Coverage;
 use crate::typed::{Command, Entry, Response};
 
-/// Requests that do not overlap give Redis's results, given overlapping quorums and correct clocks.
-pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
+/// The history for as long as its quorums overlap and its clocks are correct.
+pub(super) fn while_sequential(entries: &[Entry], limits: &Limits) -> Vec<Entry> {
     // A write with an unknown outcome is concurrent with all later requests.
-    let unknown_us =
-        entries.iter().find(|entry| entry.is_unknown_write()).map_or(u64::MAX, |one| one.began_us);
+    let is_doubtful =
+        |entry: &&Entry| entry.is_unknown_write() || (entry.is_acknowledged() && limits.is_excused(entry));
+    let doubt_us = entries.iter().find(is_doubtful).map_or(u64::MAX, |one| one.began_us);
     // Clocks matter only once there is a TTL.
     let ttl_us = entries.iter().find(|entry| sets_ttl(entry)).map_or(u64::MAX, |entry| entry.began_us);
-    let entries = until(entries, unknown_us.min(limits.data_lost_us).min(ttl_us.max(limits.clock_jumped_us)));
-    coverage.add("typed request checked against the reference model", answered(&entries));
-    search(&entries, limits.clock_jumped_us, 0, Check::Reference)
+    until(entries, doubt_us.min(ttl_us.max(limits.clock_jumped_us)))
+}
+
+/// Requests that do not overlap give Redis's results.
+pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
+    coverage.add("typed request checked against the reference model", answered(entries));
+    search(entries, limits.clock_jumped_us, 0, Check::Reference)
 }
 
 pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {

@@ -4,6 +4,7 @@ mod exact;
 mod merged;
 mod model;
 mod races;
+mod sliding;
 mod step;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use crate::clock::EPOCH_MS;
 use crate::coverage::Coverage;
 use crate::typed::element::backup;
 use crate::typed::{Command, Entry, KeyHistory, Response, Usage};
+use crate::world::RowLosses;
 
 pub(crate) use races::check_races;
 
@@ -22,8 +24,10 @@ pub(crate) use races::check_races;
 #[derive(Debug)]
 pub(crate) struct Limits {
     pub(crate) conditions: RunConditions,
-    /// When a disk first lost data. After that, the owner that two quorums share may have forgotten a write.
-    pub(crate) data_lost_us: u64,
+    /// While a copy of the key is missing, the owner that two quorums share may lack a write.
+    pub(crate) losses: RowLosses,
+    /// When it lost too many copies at once.
+    pub(crate) beyond_repair_us: u64,
     /// When the guarantees of consensus ended.
     pub(crate) void_us: u64,
     /// When a clock first jumped.
@@ -34,6 +38,10 @@ pub(crate) struct Limits {
 type Finding = Option<(Check, u64, String)>;
 
 impl Limits {
+    fn is_excused(&self, entry: &Entry) -> bool {
+        entry.ended_us > self.beyond_repair_us || self.losses.overlap(entry.began_us, entry.ended_us)
+    }
+
     /// Whether a request must have seen an earlier write, because their quorums share an owner.
     fn precedes(&self, write: &Entry, later: &Entry) -> bool {
         let RunConditions { n, quorum_min, .. } = self.conditions;
@@ -43,7 +51,9 @@ impl Limits {
         let least = quorum_min.min(n / 2 + 1);
         write.ended_us < later.began_us
             && write.site == later.site
-            && later.ended_us <= self.data_lost_us
+            && !self.is_excused(write)
+            && !self.is_excused(later)
+            && write.quorums.w > self.losses.copies(write.began_us, later.ended_us)
             && write.quorums.is_strict
             && later.quorums.is_strict
             && write.quorums.w + asked > n
@@ -55,6 +65,11 @@ impl Limits {
     fn must_be_visible(&self, write: &Entry, read: &Entry) -> bool {
         let RunConditions { wiped, disks_wiped, .. } = self.conditions;
         let lost = if write.quorums.is_strict { wiped } else { disks_wiped };
+        let lost = if self.beyond_repair_us < u64::MAX {
+            lost
+        } else {
+            lost.min(self.losses.copies(write.began_us, u64::MAX))
+        };
         let lasts = write.ended_us < read.began_us && write.quorums.w > lost;
         (read.is_final && lasts) || self.precedes(write, read)
     }
@@ -89,17 +104,27 @@ fn wall_ms(at_us: u64) -> u64 {
 pub(crate) fn check(history: &KeyHistory, limits: &Limits, coverage: &mut Coverage) -> Vec<Violation> {
     let KeyHistory { row, usage, shape, entries } = history;
     let uses_consensus = *usage == Usage::Linearizable || entries.iter().any(Entry::is_conditional);
-    let entries = until(entries, if uses_consensus { limits.void_us } else { u64::MAX });
+    let mut entries = until(entries, if uses_consensus { limits.void_us } else { u64::MAX });
+    let repeated = repeated_version(&entries);
     entries.iter().for_each(|entry| coverage.count(coverage_label(entry)));
+    if matches!(usage, Usage::Sequential | Usage::Sliding) {
+        entries = exact::while_sequential(&entries, limits);
+    }
+    let is_checked = |entry: &&Entry| {
+        entry.is_acknowledged() && (*usage == Usage::Linearizable || !limits.is_excused(entry))
+    };
+    let all = history.entries.iter().filter(|entry| entry.is_acknowledged()).count();
+    coverage.add_operations(all, entries.iter().filter(is_checked).count());
     let mut findings = match usage {
         Usage::Edits | Usage::Resets | Usage::Cart | Usage::Window => {
             merged::check(&entries, limits, coverage)
         }
         Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, coverage)],
+        Usage::Sliding => vec![sliding::check(&entries, limits, coverage)],
         Usage::Sequential => vec![exact::check_sequential(&entries, limits, coverage)],
         Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, coverage)],
     };
-    findings.push(repeated_version(&entries));
+    findings.push(repeated);
     let violation = |(check, at_us, message)| Violation {
         check,
         at_us,

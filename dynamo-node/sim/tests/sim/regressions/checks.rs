@@ -63,7 +63,7 @@ fn version_lost_from_all_disks_may_be_decided_again() {
 }
 
 fn workload() -> Workload {
-    Workload::new(ClientWorkload { clients: 1, keys: 1, ..Options::with_faults(0).client_workload })
+    Workload::new(ClientWorkload { clients: 1, keys: 1, ..Options::with_races(0).client_workload })
 }
 
 /// Runs one request of the workload's client on [`KEY`].

@@ -6,7 +6,7 @@ mod requests;
 use dynamo_core::flaws::Flaws;
 use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
-use dynamo_sim::options::Options;
+use dynamo_sim::options::{Options, Presets};
 use dynamo_sim::run::run;
 use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;
@@ -60,7 +60,9 @@ fn fails(check: Check, mut options: Options, enable: fn(&mut Flaws)) -> bool {
 #[test]
 #[ignore = "slow"]
 fn the_first_seeds_pass() {
-    (0..20).map(Options::with_sites).for_each(assert_passes);
+    (0..20)
+        .map(|seed| Options::draw(seed, Presets { sites: true, ..Presets::default() }))
+        .for_each(assert_passes);
 }
 
 #[test]

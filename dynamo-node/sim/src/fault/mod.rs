@@ -1,123 +1,33 @@
 //! The faults, and their schedule for a seed.
 //!
-//! Each seed enables a subset of fault classes (swarm testing). All faults are healed before convergence is
-//! checked.
+//! Each seed enables a subset of fault classes (swarm testing). Some begin at random times, and others at
+//! protocol events.
+
+mod aim;
+mod class;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use dynamo_core::input::Input;
 use dynamo_core::message::Backlog;
 use shared::wire::control::Command;
 use shared::wire::plan::Author;
 
-use crate::disk::Stop;
+pub(crate) use self::aim::Aims;
+pub use self::aim::Moment;
+pub use self::class::Class;
+use crate::disk::{Lag, Stop};
+use crate::event::Alarm;
 use crate::network::{NetworkFault, Rule, RuleId, Side};
 use crate::rng::Rng;
 use crate::world::World;
-
-/// A kind of fault, which a run enables or disables as a whole.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Class {
-    /// Messages are lost.
-    Loss,
-    /// Messages arrive twice.
-    Doubling,
-    /// Messages are delayed.
-    SlowNetwork,
-    /// A few messages arrive very late, usually as duplicates.
-    Stragglers,
-    /// An asymmetric network partition.
-    OneWay,
-    /// A network partition into two sides.
-    Split,
-    /// Two machines cannot reach each other, but all others reach both.
-    Rift,
-    /// A key's owners are partitioned from the other nodes.
-    OwnersAway,
-    /// Messages from some machines are held and released out of order.
-    Clog,
-    /// A process crashes.
-    Kill,
-    /// A machine loses power.
-    PowerCut,
-    /// All machines lose power at once.
-    Blackout,
-    /// A disk is replaced by an empty one; once in a run.
-    Wipe,
-    /// A disk is rolled back to a backup; once in a run.
-    Restore,
-    SlowDisk,
-    FullDisk,
-    /// Some rows are temporarily unreadable.
-    Damage,
-    /// A process is paused and resumed.
-    Freeze,
-    /// A wall clock jumps, by up to a year.
-    ClockJump,
-    /// A node is drained as for a planned restart, and later undrained. This is not a fault, but overlaps
-    /// with them. Enabled by seed number.
-    Drain,
-    /// One or all machines restart at new addresses. Enabled by seed number.
-    Move,
-    /// Some send queues are reported full, so writes avoid their links or are refused. Enabled by seed number.
-    Congestion,
-    /// A zone and its clients are cut off from the others.
-    ZoneCut,
-    /// A zone loses power.
-    ZoneCrash,
-    /// A zone loses all its disks, once in a run. Its time depends on the ring, so `run::zones` schedules it.
-    ZoneLoss,
-}
-
-impl Class {
-    /// The classes that each run enables at random.
-    pub const ALL: [Self; 19] = [
-        Self::Loss,
-        Self::Doubling,
-        Self::SlowNetwork,
-        Self::Stragglers,
-        Self::OneWay,
-        Self::Split,
-        Self::Rift,
-        Self::OwnersAway,
-        Self::Clog,
-        Self::Kill,
-        Self::PowerCut,
-        Self::Blackout,
-        Self::Wipe,
-        Self::Restore,
-        Self::SlowDisk,
-        Self::FullDisk,
-        Self::Damage,
-        Self::Freeze,
-        Self::ClockJump,
-    ];
-}
-
-impl Class {
-    /// Whether it takes acknowledged writes from a disk.
-    pub(crate) fn loses_data(self) -> bool {
-        matches!(self, Self::Wipe | Self::Restore | Self::Damage | Self::ZoneLoss)
-    }
-
-    /// The minimum duration. A shorter fault would have no effect.
-    fn shortest_us(self) -> u64 {
-        // Fallbacks coordinate only after the owners are marked down.
-        if self == Self::OwnersAway { 2_000_000 } else { 100_000 }
-    }
-
-    /// The maximum duration, if each class occurs up to `often` times.
-    fn longest_us(self, often: u64) -> u64 {
-        let longest_us = 16_000_000 / often.max(2);
-        // Long enough for the other nodes to proceed without the paused one.
-        let longest_us = if self == Self::Freeze { longest_us * 2 } else { longest_us };
-        longest_us.max(self.shortest_us() + 500_000)
-    }
-}
 
 /// One injected fault. Machines and zones are given by index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
     /// These network rules apply.
-    Network(Class, Vec<Rule>),
+    Network(Vec<Rule>),
     /// A node stops and is started again.
     Stop(Vec<usize>, Stop),
     /// A zone and its clients are cut off.
@@ -145,6 +55,9 @@ pub enum Fault {
     Drain(usize),
     /// The queues from some machines to others have this backlog.
     Congestion(Side, Side, Backlog),
+    Gray(crate::gray::Profile),
+    /// The run's gateway clients send a burst to this machine.
+    Burst(usize),
 }
 
 /// A fault with its simulated start time and duration.
@@ -152,6 +65,7 @@ pub enum Fault {
 pub struct Scheduled {
     pub at_us: u64,
     pub for_us: u64,
+    pub class: Class,
     pub what: Fault,
 }
 
@@ -166,6 +80,8 @@ pub struct FaultScope {
     pub duration_us: u64,
     /// The maximum number of faults per class.
     pub often: u64,
+    /// Multiplies durations, so that faults outlast longer timeouts too.
+    pub stretch: u64,
 }
 
 /// A run's faults, and the network rules that they have added.
@@ -174,6 +90,7 @@ pub struct Schedule {
     /// In the order in which they were drawn.
     pub scheduled: Vec<Scheduled>,
     rules: Vec<(usize, RuleId)>,
+    active: BTreeSet<usize>,
 }
 
 impl Schedule {
@@ -181,26 +98,42 @@ impl Schedule {
     pub fn draw(classes: &[Class], scope: &FaultScope, rng: &mut Rng) -> Self {
         let mut scheduled = Vec::new();
         for &class in classes {
-            let is_loss = matches!(class, Class::Wipe | Class::Restore);
-            let times = if is_loss { 1 } else { rng.between(1, scope.often) };
+            let is_single = matches!(class, Class::Wipe | Class::Restore | Class::Gray);
+            let times = if is_single { 1 } else { rng.between(1, scope.often) };
             for _ in 0..times {
                 let at_us = rng.between(200_000, scope.duration_us.max(400_000) * 9 / 10);
-                let for_us = rng.between(class.shortest_us(), class.longest_us(scope.often));
-                let Some(what) = draw(class, scope, at_us, rng) else { break };
+                let for_us = rng.between(class.shortest_us(), scope.stretch * class.longest_us(scope.often));
+                let Some(what) = draw(class, scope, rng.index(scope.nodes), at_us..at_us + for_us, rng)
+                else {
+                    break;
+                };
                 let at_us = match what {
                     Fault::Restore(machine) => {
                         let backup_us = at_us / 2;
                         let what = Fault::BackUp(machine);
-                        scheduled.push(Scheduled { at_us: backup_us, for_us: 1, what });
+                        scheduled.push(Scheduled { at_us: backup_us, for_us: 1, class, what });
                         // Late enough for tombstones to have been purged since the backup.
                         backup_us + (scope.duration_us - backup_us) * rng.between(4, 9) / 10
                     }
                     _ => at_us,
                 };
-                scheduled.push(Scheduled { at_us, for_us, what });
+                scheduled.push(Scheduled { at_us, for_us, class, what });
             }
         }
-        Self { scheduled, rules: Vec::new() }
+        Self { scheduled, ..Self::default() }
+    }
+
+    /// Adds a fault during the run.
+    pub(crate) fn add(&mut self, fault: Scheduled, world: &mut World) {
+        let (number, in_us) = (self.scheduled.len(), fault.at_us - world.now_us);
+        world.alarm(in_us, Alarm::Begin(number));
+        world.alarm(in_us + fault.for_us, Alarm::End(number));
+        self.scheduled.push(fault);
+    }
+
+    /// The faults that have begun and not ended.
+    pub(crate) fn active(&self) -> impl Iterator<Item = &Scheduled> {
+        self.active.iter().filter_map(|&number| self.scheduled.get(number))
     }
 
     /// Injects the fault with this index.
@@ -208,14 +141,21 @@ impl Schedule {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
         world.had_faults = true;
+        self.active.extend((!matches!(what, Fault::BackUp(_))).then_some(number));
         match what {
+            Fault::Gray(profile) => {
+                for at_us in profile.periods().flat_map(|period| [period.start, period.end]) {
+                    world.alarm(at_us - world.now_us, Alarm::Symptoms);
+                }
+            }
+            Fault::Burst(_) => {}
             Fault::Move(machines) => {
                 for machine in machines {
                     world.stop(machine, Stop::Killed);
                     world.relocate(machine);
                 }
             }
-            Fault::Network(_, rules) => {
+            Fault::Network(rules) => {
                 for rule in rules {
                     self.rules.push((number, world.network.add(rule)));
                 }
@@ -257,7 +197,9 @@ impl Schedule {
     pub fn end(&mut self, number: usize, world: &mut World) {
         let Some(Scheduled { what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("ends: {what:?}"));
+        self.active.remove(&number);
         match what {
+            Fault::Gray(_) => world.impair(BTreeMap::new()),
             Fault::ZoneCrash(zone) => {
                 world.setup.machines_in(zone).into_iter().for_each(|at| world.start(at));
             }
@@ -281,7 +223,7 @@ impl Schedule {
             Fault::Congestion(from, to, backlog) => {
                 world.lanes.congested.retain(|one| *one != (from, to, backlog));
             }
-            Fault::BackUp(_) | Fault::Freeze(_) | Fault::ClockJump(..) => {}
+            Fault::BackUp(_) | Fault::Freeze(_) | Fault::ClockJump(..) | Fault::Burst(_) => {}
         }
     }
 }
@@ -294,10 +236,11 @@ pub fn heal(world: &mut World) {
         let machine = world.machine_mut(position);
         machine.disk.slowness = 1;
         machine.disk.is_full = false;
+        [machine.disk.read_lag, machine.disk.merge_lag, machine.disk.sync_lag] = [Lag::default(); 3];
         machine.disk.live.damaged.clear();
         world.start(position);
     }
-    world.update_links();
+    world.impair(BTreeMap::new());
 }
 
 /// Healing does not undrain a node, since the cluster must also work if an administrator forgets to.
@@ -307,21 +250,25 @@ fn drain(world: &mut World, machine: usize, drain: bool) {
 }
 
 fn corrupt(world: &mut World, machine: usize) {
-    world.was_corrupted = true;
     world.note_disruption();
-    let World { machines, rng, .. } = world;
-    let Some(machine) = machines.get_mut(machine) else { return };
-    let rows: Vec<_> = machine.disk.live.objects.keys().cloned().collect();
-    machine.disk.live.damaged.extend(rows.into_iter().filter(|_| rng.chance(500)));
+    let mut rows: Vec<_> = world.machine(machine).disk.live.objects.keys().cloned().collect();
+    rows.retain(|_| world.rng.chance(500));
+    world.machine_mut(machine).disk.live.damaged.extend(rows.iter().cloned());
+    world.note_lost(machine, rows);
     world.count_losses();
 }
 
-fn draw(class: Class, scope: &FaultScope, at_us: u64, rng: &mut Rng) -> Option<Fault> {
-    let nodes = scope.nodes;
-    let machine = rng.index(nodes);
+fn draw(
+    class: Class,
+    scope: &FaultScope,
+    machine: usize,
+    period: Range<u64>,
+    rng: &mut Rng,
+) -> Option<Fault> {
+    let (nodes, at_us) = (scope.nodes, period.start);
     let one = Side::of([machine]);
     let some = Side::of((0..nodes).filter(|_| rng.chance(500)));
-    let network = |rules| Fault::Network(class, rules);
+    let network = Fault::Network;
     let rule = |from, to, what| Rule { from, to, what };
     Some(match class {
         Class::Loss => {
@@ -390,6 +337,8 @@ fn draw(class: Class, scope: &FaultScope, at_us: u64, rng: &mut Rng) -> Option<F
         }
         Class::ZoneCut => Fault::ZoneCut(rng.index(scope.zones)),
         Class::ZoneCrash => Fault::ZoneCrash(rng.index(scope.zones)),
-        Class::ZoneLoss => return None,
+        Class::Gray => Fault::Gray(crate::gray::Profile::during(period, machine, nodes, rng)),
+        Class::Burst => Fault::Burst(machine),
+        Class::ZoneLoss | Class::Disaster => return None,
     })
 }

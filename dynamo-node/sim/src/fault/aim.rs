@@ -1,0 +1,122 @@
+//! Aims faults at protocol events. A sync or the gap between two rounds lasts a few milliseconds, so a fault at a
+//! random time rarely falls into one.
+
+use super::{Class, Fault, FaultScope, Scheduled};
+use crate::network::{NetworkFault, Rule, Side};
+use crate::rng::Rng;
+use crate::world::World;
+
+/// An event on one node. `world::moments` recognises them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Moment {
+    /// It has started.
+    Start,
+    /// It declares that it has caught up.
+    CaughtUp,
+    /// It begins to store a vote on the metadata, or other state of its own.
+    StateWrite,
+    /// It is the first to know that a metadata version is decided.
+    Decision,
+    /// The same, for a version that adds or removes members.
+    MembershipDecision,
+    /// It begins to store a metadata version.
+    MetadataWrite,
+    /// It requests a partition that it is to own.
+    Transfer,
+    /// It reports a complete transfer.
+    Transferred,
+    /// It adopts a version that hands a partition over.
+    Handover,
+    /// Its disk has written a batch, and has yet to sync it.
+    Sync,
+    /// It asks for the second round of a put.
+    Outranked,
+    /// It votes on a key.
+    KeyVote,
+    /// It deletes a hint or an old copy.
+    Release,
+    /// It advances a purge epoch.
+    Purge,
+}
+
+impl Moment {
+    pub(crate) const ALL: [Self; 14] = [
+        Self::Start,
+        Self::CaughtUp,
+        Self::StateWrite,
+        Self::Decision,
+        Self::MembershipDecision,
+        Self::MetadataWrite,
+        Self::Transfer,
+        Self::Transferred,
+        Self::Handover,
+        Self::Sync,
+        Self::Outranked,
+        Self::KeyVote,
+        Self::Release,
+        Self::Purge,
+    ];
+}
+
+/// Faults that each wait for a time, and then for their moment.
+#[derive(Debug, Default)]
+pub(crate) struct Aims {
+    waiting: Vec<(u64, Moment, Class)>,
+    /// The node that the last one hit.
+    victim: Option<usize>,
+}
+
+impl Aims {
+    pub(crate) fn draw(aims: &[(Moment, Class)], scope: &FaultScope, rng: &mut Rng) -> Self {
+        let mut waiting = Vec::new();
+        for &(moment, class) in aims {
+            for _ in 0..rng.between(1, scope.often) {
+                waiting.push((rng.below(scope.duration_us * 7 / 10), moment, class));
+            }
+        }
+        Self { waiting, victim: None }
+    }
+
+    /// The fault for this event, if one is waiting.
+    pub(crate) fn fire(
+        &mut self,
+        (moment, machine): (Moment, usize),
+        scope: &FaultScope,
+        world: &mut World,
+    ) -> Option<Scheduled> {
+        let at = self
+            .waiting
+            .iter()
+            .position(|&(from_us, wanted, _)| wanted == moment && from_us <= world.now_us)?;
+        let &(.., class) = self.waiting.get(at).filter(|_| world.rng.chance(600))?;
+        // Recovery is the least tested code, so a node that was hit is often hit again.
+        let other = world.rng.index(scope.nodes);
+        let victim =
+            world.rng.pick(&[machine, machine, machine, machine, self.victim.unwrap_or(machine), other]);
+        if class.loses_data() && !world.can_spare_disk(victim) {
+            return None;
+        }
+        let rng = &mut world.rng;
+        let [delay_us, longest_us] =
+            [[0, 0, 3_000, 50_000], [5_000, 100_000, 600_000, 3_000_000]].map(|us| rng.pick(&us));
+        let (at_us, for_us) =
+            (world.now_us + rng.below(delay_us), rng.between(1, longest_us * scope.stretch));
+        let what = match class {
+            Class::Clog => {
+                let one = Side::of([victim]);
+                let (from, to) = rng.pick(&[(one, Side::ALL), (Side::ALL, one), (one, Side::of([other]))]);
+                Fault::Network(vec![Rule { from, to, what: NetworkFault::Clog { until_us: at_us + for_us } }])
+            }
+            Class::Restore if world.machine(victim).copy.is_none() => {
+                world.back_up(victim);
+                return None;
+            }
+            _ => super::draw(class, scope, victim, at_us..at_us + for_us, &mut world.rng)?,
+        };
+        self.waiting.swap_remove(at);
+        self.victim = Some(victim);
+        world.coverage.count("fault aimed at a protocol event");
+        // A later loss could meet another that was allowed meanwhile.
+        Some(Scheduled { at_us: if class.loses_data() { world.now_us } else { at_us }, for_us, class, what })
+    }
+}

@@ -1,0 +1,140 @@
+//! Faults that never heal: members are destroyed, and plain writes must still succeed.
+
+use dynamo_core::state::Status;
+
+use super::Run;
+use crate::administrators::Administrators;
+use crate::check::{Check, Violation};
+use crate::client_workload::{ClientAction, Job};
+use crate::disk::Stop;
+use crate::event::Alarm;
+use crate::world::{World, quorum_of};
+
+impl Run {
+    /// Destroys a member if enough others remain. A later call revives it once it has been removed.
+    pub(super) fn lose_a_member(&mut self) {
+        let world = &mut self.world;
+        let members = world.members();
+        let lost = world.machines.iter().position(|machine| machine.is_destroyed);
+        if let Some(lost) = lost {
+            let node = world.machine(lost).me.node;
+            if world.registry.former.contains(&node) {
+                if world.rng.chance(300) {
+                    world.wipe(lost);
+                }
+                return world.revive(lost);
+            }
+        } else if world.machines.iter().any(|machine| machine.was_lost) {
+            return;
+        } else {
+            let lost = world.rng.pick(&members);
+            if world.is_dispensable(lost) {
+                world.destroy(lost);
+            }
+        }
+        let in_us = world.rng.between(500_000, 3_000_000);
+        world.alarm(in_us, Alarm::Loss);
+    }
+
+    /// Destroys a site or a few members, whatever the ring is doing. The administrators then only recover.
+    pub(super) fn strike(&mut self) {
+        let world = &mut self.world;
+        let (members, site) = (world.members(), world.rng.index(world.setup.zones));
+        let mut lost = world.members_in(site);
+        if site == 0 || lost.is_empty() || world.rng.chance(600) {
+            lost = (0..world.rng.between(1, 3)).map(|_| world.rng.pick(&members)).collect();
+        }
+        if !is_recoverable(world, &lost) {
+            return world.alarm(50_000, Alarm::Disaster);
+        }
+        world
+            .coverage
+            .add("members destroyed during a ring change", world.current_state().transition.is_some().into());
+        lost.into_iter().for_each(|at| world.destroy(at));
+        self.administrators.iter_mut().for_each(Administrators::start_cleanup);
+        self.had_disaster = true;
+    }
+
+    /// Whether the running operation may be one that lost nodes block for good, which is a known bug. A forced
+    /// removal of all of them must always end, and so must any operation that lacks one node at the usual quorums.
+    pub(super) fn may_be_blocked(&self) -> bool {
+        let (world, state) = (&self.world, self.world.current_state());
+        let has_lost = world.members().into_iter().any(|at| world.machine(at).is_destroyed);
+        let has_w_of_1 = state.buckets.values().any(|bucket| bucket.r == Some(1) || bucket.w == Some(1));
+        has_lost
+            && (self.had_disaster || has_w_of_1)
+            && state.transition.as_ref().is_some_and(|transition| {
+                transition.is_cancelled || !transition.accepts_loss || !world.are_losses_declared()
+            })
+    }
+
+    /// Writes every key before anything is repaired, with the lost members still missing. If there are none, one
+    /// member may stay down instead.
+    pub(super) fn write_while_members_are_gone(&mut self) -> Result<(), Violation> {
+        let world = &mut self.world;
+        let mut gone: Vec<usize> =
+            world.members().into_iter().filter(|&at| world.machine(at).is_destroyed).collect();
+        if gone.is_empty() && world.current_state().transition.is_some() && world.rng.chance(500) {
+            let members = world.members();
+            gone.push(world.rng.pick(&members));
+        }
+        if gone.is_empty() || !has_write_quorum(world, &gone) {
+            return Ok(());
+        }
+        world.had_faults = true;
+        gone.iter().for_each(|&at| world.stop(at, Stop::Killed));
+        self.await_late_messages(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
+        for test_key in 0..self.test_keys().min(4) {
+            let (before, timeout_ms) = (self.answered(), 3 * self.timeout_ms());
+            let action = ClientAction::Write {
+                context: None,
+                deletes: false,
+                ttl_ms: None,
+                durability: None,
+                is_forged: false,
+            };
+            self.job(Job { test_key, action, strict: Some(false), quorum: None, timeout_ms })?;
+            if self.answered() > before {
+                self.world.coverage.count("written while members were gone");
+            } else if has_write_quorum(&self.world, &gone) {
+                let message = format!("key {test_key} cannot be written {}", self.without(&gone));
+                return Err(self.violation(Check::Writable, message));
+            }
+        }
+        gone.into_iter().for_each(|at| self.world.start(at));
+        Ok(())
+    }
+}
+
+/// The members of the first site that stay, however the running operation ends.
+fn staying(world: &World, gone: &[usize]) -> Vec<usize> {
+    let status =
+        |at: usize| world.current_state().members.get(&world.machine(at).me.node).map(|member| member.status);
+    world
+        .members_in(0)
+        .into_iter()
+        .filter(|at| !gone.contains(at) && status(*at) == Some(Status::Active))
+        .collect()
+}
+
+fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
+    let (state, left) = (world.current_state(), staying(world, gone).len());
+    let of_buckets = state.buckets.values().filter_map(|bucket| bucket.w);
+    world.lists().map(|list| quorum_of(state, list).w()).chain(of_buckets).all(|w| usize::from(w) <= left)
+}
+
+/// Whether the first site, where the final checks run, keeps the newest metadata and enough machines for any N.
+fn is_recoverable(world: &World, lost: &[usize]) -> bool {
+    let state = world.current_state();
+    let is_usable = |&at: &usize| {
+        let node = world.machine(at).me.node;
+        let is_leaving = state.members.get(&node).is_some_and(|member| member.status == Status::Leaving);
+        world.setup.site_of(at) == 0 && !lost.contains(&at) && !is_leaving && !state.left.contains_key(&node)
+    };
+    let is_informed = |at: usize| world.machine(at).version_id == Some(state.version_id());
+    let n = world.setup.replication_factors.iter().copied().fold(state.quorum.n(), u8::max);
+    // A staged change may be just about to be committed.
+    state.staged.is_empty()
+        && staying(world, lost).into_iter().any(is_informed)
+        && (0..world.machines.len()).filter(is_usable).count() >= usize::from(n)
+}
