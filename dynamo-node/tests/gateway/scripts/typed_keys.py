@@ -97,8 +97,9 @@ siblings = connect(1, db=2)
 for write in [lambda: siblings.sadd("k", 1), siblings.pipeline().hset("k", "f", 1).expire("k", 900).execute]:
     assert_refused("bucket-keeps-siblings", write)
 same([siblings.smembers("k"), siblings.incr("n"), siblings.dbsize()], [set(), 1, 1])
-# The error's advice works.
-shell(re.search("`(.*)`", error_of(lambda: siblings.sadd("k", 1)))[1])
+# Converting the bucket works, but is not advised: its concurrent puts would overwrite each other.
+assert "bucket set redis-2" not in error_of(lambda: siblings.sadd("k", 1))
+shell("dynamo-ctl bucket set redis-2 --conflicts lww")
 same([siblings.sadd("k", 1), siblings.incr("n")], [1, 2])
 
 # For the next script, in which one node is left.
