@@ -132,4 +132,6 @@ pub struct Flaws {
     pub supersedes_unread_puts: bool,
     /// A put gives up its turn while a replica waits for newer metadata (rule P19).
     pub frees_turn_when_misplaced: bool,
+    /// Anti-entropy with a far owner goes on while it has yet to purge its tombstones (rule P9).
+    pub repairs_during_purges: bool,
 }

@@ -111,11 +111,8 @@ pub(super) struct Exchange {
 /// Response timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Timeouts {
-    /// For responses without records.
-    pub(super) response_ms: u64,
-    /// For responses with records, which may be large.
-    pub(super) records_ms: u64,
-    /// How many times backoff has doubled `records_ms`.
+    pub(super) wait_ms: u64,
+    /// How many times backoff has doubled `wait_ms`.
     pub(super) doublings: u32,
 }
 
@@ -475,14 +472,13 @@ impl Exchange {
 
     /// Whether a timeout lengthens the next one. Many transfers share a source, and their retries would keep it overloaded.
     pub(super) fn backs_off(&self) -> bool {
-        self.awaits_records() || (self.purpose.is_transfer() && !self.peer_lacks_data)
+        self.awaits_records() || !self.peer_lacks_data
     }
 
     /// When the exchange times out, unless it makes progress first.
     pub(super) fn deadline(&self) -> Instant {
-        let Timeouts { response_ms, records_ms, .. } = self.timeouts;
-        let records_ms = records_ms + self.oversize_ms();
-        self.last_progress_at.plus_ms(if self.awaits_records() { records_ms } else { response_ms })
+        let oversize_ms = if self.awaits_records() { self.oversize_ms() } else { 0 };
+        self.last_progress_at.plus_ms(self.timeouts.wait_ms + oversize_ms)
     }
 
     /// Whether the exchange is waiting for [`Self::release`].

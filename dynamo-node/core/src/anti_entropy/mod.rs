@@ -24,14 +24,14 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
-use crate::backoff::{Backoff, timeout_ms};
+use crate::backoff::Backoff;
 use crate::context::Context;
 use crate::exchange::{
     Compared, ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose, RepairRequest, Report,
 };
 use crate::ids::OpId;
 use crate::in_transit::InTransit;
-use crate::message::{AntiEntropyMessage, Body};
+use crate::message::{AntiEntropyMessage, Body, ReadValidity};
 use crate::pending::{ExchangeStep, Pending};
 use crate::rate_limit::TokenBucket;
 use crate::store::{Outcome, StoreFailure, StoreOp};
@@ -121,7 +121,7 @@ impl AntiEntropy {
         self.defer = peers.collect();
     }
 
-    /// Briefly postpones a partition's scheduled exchanges with other sites, which would copy its tombstones back.
+    /// Briefly postpones a partition's scheduled exchanges with far owners, which would copy its tombstones back.
     pub(crate) fn purged(&mut self, cx: &Context<'_>, partition: PartitionId) {
         self.schedule.purging_until.insert(partition, cx.now.monotonic.plus_ms(cx.config.retry_after_ms));
     }
@@ -325,7 +325,8 @@ impl AntiEntropy {
     /// Handles a store failure: a local exchange is retried later, and a requesting peer gets an error.
     ///
     /// A corrupt local record does not block the exchange. It never reads as absent, and is repaired
-    /// separately. A new owner has to repeat the exchange, because its stale copy may become readable again.
+    /// separately. But its stale copy may become readable again, so the exchange is repeated if it has to bring
+    /// writes that quorums expect here: in a transfer or a rebuild.
     pub(crate) fn failed(
         &mut self,
         cx: &mut Context<'_>,
@@ -339,8 +340,13 @@ impl AntiEntropy {
                     cx.corrupt_rows.push(row.clone());
                     let exchange =
                         self.exchanges.get_mut(exchange).filter(|_| !flaw!(cx.config, skips_unreadable_rows));
-                    if let Some(fill) = exchange.filter(|exchange| exchange.purpose == Purpose::Fill) {
-                        fill.forget(view.partition_of(row));
+                    let (partition, caught_up) = (view.partition_of(row), &view.members.caught_up);
+                    let is_rebuilding = caught_up.validity(partition) == ReadValidity::LostData
+                        || caught_up.voting.lacks_votes_in(partition);
+                    if let Some(exchange) =
+                        exchange.filter(|exchange| is_rebuilding || exchange.purpose.is_transfer())
+                    {
+                        exchange.forget(partition);
                     }
                 }
                 return self.synced(cx, view, &step, Durability::Synced).unwrap_or_default();
@@ -370,10 +376,8 @@ impl AntiEntropy {
     }
 
     fn open(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
-        let records_ms = self.backoff.wait_ms(view, plan.peer, 0, cx.config);
-        let response_ms =
-            if plan.purpose.is_transfer() { records_ms } else { timeout_ms(view, plan.peer, cx.config) };
-        let timeouts = Timeouts { response_ms, records_ms, doublings: self.backoff.doublings(plan.peer) };
+        let wait_ms = self.backoff.wait_ms(view, plan.peer, 0, cx.config);
+        let timeouts = Timeouts { wait_ms, doublings: self.backoff.doublings(plan.peer) };
         let exchange = Exchange::begin(cx, view, plan, timeouts);
         self.exchanges.insert(exchange.id, exchange);
     }

@@ -31,7 +31,7 @@ pub(super) struct Schedule {
     shared: BTreeMap<NodeId, Vec<PartitionId>>,
     /// The metadata version from which `shared` was computed.
     version_id: Option<VersionId>,
-    /// Until when other sites may still hold the tombstones that this node has purged from a partition.
+    /// Until when far owners may still hold the tombstones that this node has purged from a partition.
     pub(super) purging_until: BTreeMap<PartitionId, Instant>,
 }
 
@@ -120,8 +120,8 @@ impl Schedule {
             // Extract only enough for one message: a round of a large ring takes hundreds of them.
             let is_shared = |partition: &PartitionId| view.is_shared(*partition, me, peer);
             let is_eligible = |partition: &PartitionId| {
-                let is_purging =
-                    view.members.is_remote(peer) && self.purging_until.get(partition) > Some(&now);
+                let is_purging = (view.members.is_remote(peer) || view.members.is_far(peer))
+                    && self.purging_until.get(partition) > Some(&now);
                 (view.members.caught_up.validity(*partition) == ReadValidity::CaughtUp && !is_purging)
                     || !is_shared(partition)
             };

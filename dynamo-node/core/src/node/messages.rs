@@ -224,7 +224,7 @@ impl Node {
             Body::Transfer(message) => self.on_transfer(now, from, message, effects),
             Body::Purge(message) => {
                 if let PurgeMessage::Delete { partition, .. } = message
-                    && view.members.has_remote()
+                    && !flaw!(cx.config, repairs_during_purges)
                 {
                     self.anti_entropy.purged(&cx, partition);
                 }

@@ -5,6 +5,7 @@
 mod checks;
 mod membership;
 mod recovery;
+mod repair;
 mod requests;
 
 use dynamo_core::flaws::Flaws;
