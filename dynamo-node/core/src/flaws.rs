@@ -132,6 +132,8 @@ pub struct Flaws {
     pub supersedes_unread_puts: bool,
     /// A put gives up its turn while a replica waits for newer metadata (rule P19).
     pub frees_turn_when_misplaced: bool,
+    /// An owner on one list of a moving partition is no fallback for the other (rule P14).
+    pub lists_share_no_nodes: bool,
     /// Anti-entropy with a far owner goes on while it has yet to purge its tombstones (rule P9).
     pub repairs_during_purges: bool,
 }

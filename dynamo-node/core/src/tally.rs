@@ -95,11 +95,13 @@ struct OwnerTally {
     awaited: NodeMap<NodeId>,
     /// Owners that have responded, directly or through a fallback.
     counted: NodeSet,
+    /// Nodes that store the write for the other list, and the absent owner that each represents in this one.
+    borrowed: Vec<(NodeId, NodeId)>,
 }
 
 impl OwnerTally {
     fn new(needed: u8) -> Self {
-        Self { needed, awaited: NodeMap::default(), counted: NodeSet::default() }
+        Self { needed, awaited: NodeMap::default(), counted: NodeSet::default(), borrowed: Vec::new() }
     }
 
     fn await_node(&mut self, node: NodeId, owner: NodeId) {
@@ -160,13 +162,32 @@ impl Tallies {
 
     /// Expects a response from `node`, which is `owner` or its fallback.
     pub(crate) fn await_node(&mut self, node: NodeId, owner: NodeId) {
-        self.of(owner).for_each(|tally| tally.await_node(node, owner));
+        self.of(node, owner).for_each(|(tally, owner)| tally.await_node(node, owner));
+    }
+
+    /// Lets each list that lacks a quorum count the other's nodes as fallbacks, each for one absent owner.
+    pub(crate) fn borrow_nodes(&mut self) {
+        let nodes: Nodes =
+            self.lists.iter().flat_map(|(_, tally)| tally.awaited.iter().map(|(&node, _)| node)).collect();
+        for (list, tally) in self.lists.iter_mut().filter(|(_, tally)| tally.verdict() == Verdict::Lost) {
+            let spare = nodes.iter().filter(|node| !tally.awaited.contains_key(node));
+            let absent = list.iter().filter(|owner| tally.awaited.values().all(|other| other != *owner));
+            tally.borrowed = spare.copied().zip(absent.copied()).collect();
+            tally.borrowed.clone().into_iter().for_each(|(node, owner)| tally.await_node(node, owner));
+        }
+    }
+
+    /// The owners that a borrowed node has been counted for.
+    pub(crate) fn counted_by_borrowing(&self) -> impl Iterator<Item = NodeId> {
+        self.lists.iter().flat_map(|(_, tally)| {
+            tally.borrowed.iter().map(|&(_, owner)| owner).filter(|owner| tally.counted.contains(owner))
+        })
     }
 
     /// Counts a response for `owner`. Returns true if it is the first for that owner.
     pub(crate) fn count(&mut self, node: NodeId, owner: NodeId) -> bool {
         let before = self.counted();
-        self.of(owner).for_each(|tally| tally.count(node, owner));
+        self.of(node, owner).for_each(|(tally, owner)| tally.count(node, owner));
         self.counted() > before
     }
 
@@ -209,10 +230,14 @@ impl Tallies {
         self.lists.iter().map(|(_, tally)| tally.counted.len()).sum()
     }
 
-    fn of(&mut self, owner: NodeId) -> impl Iterator<Item = &mut OwnerTally> {
+    /// The tallies in which a node's response for `owner` counts, and for whom.
+    fn of(&mut self, node: NodeId, owner: NodeId) -> impl Iterator<Item = (&mut OwnerTally, NodeId)> {
         let everywhere = flaw!(self, counts_joiners) || flaw!(self, counts_remote_acknowledgements);
-        let of = self.lists.iter_mut().filter(move |(list, _)| everywhere || list.contains(&owner));
-        of.map(|(_, tally)| tally)
+        self.lists.iter_mut().filter_map(move |(list, tally)| {
+            let borrowed = tally.borrowed.iter().find(|(borrowed, _)| *borrowed == node);
+            let owner = borrowed.map_or(owner, |&(_, absent)| absent);
+            (everywhere || list.contains(&owner)).then_some((tally, owner))
+        })
     }
 }
 

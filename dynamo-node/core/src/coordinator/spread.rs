@@ -127,7 +127,12 @@ impl Spread {
             return Err(Busy::Link.failure(cx));
         }
         if spread.tallies.verdict() == Verdict::Lost {
-            return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
+            if !options.strict && !flaw!(options, lists_share_no_nodes) {
+                spread.tallies.borrow_nodes();
+            }
+            if spread.tallies.verdict() == Verdict::Lost {
+                return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
+            }
         }
         remote_targets(view, &spread.list, options)
             .into_iter()
@@ -271,7 +276,9 @@ impl Spread {
         let mut owners = NodeSet::default();
         self.confirmed
             .values()
-            .filter(|&&owner| !self.confirmed.contains_key(&owner) && owners.insert(owner))
+            .copied()
+            .chain(self.tallies.counted_by_borrowing())
+            .filter(|&owner| !self.confirmed.contains_key(&owner) && owners.insert(owner))
             .count()
     }
 

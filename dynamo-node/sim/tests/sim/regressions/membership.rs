@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use dynamo_core::message::{AntiEntropyMessage, Body, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
+use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
 use shared::error::Failure;
 use shared::wire::control::Command;
 use shared::wire::plan::Change;
 
-use super::{JOINER, join, sound_and_flawed, with_spare};
+use super::{JOINER, KEY, join, release_all, sound_and_flawed, with_spare};
 
 fn has_moved_all(t: &Cluster) -> bool {
     t.world.current_state().transition.as_ref().is_some_and(|transition| transition.moves.is_empty())
@@ -63,7 +64,7 @@ fn late_report_does_not_revoke_a_joiners_vote() {
 
         t.node(3).stop();
         t.lose_held();
-        super::release_all(t);
+        release_all(t);
         t.admin(1, Command::Pause { pause: true }).is_ok()
     };
     let results =
@@ -122,7 +123,7 @@ fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
         "{refused:?}"
     );
 
-    super::release_all(&mut t);
+    release_all(&mut t);
     t.advance(3_000);
     let operation = t.change(4, leave()).unwrap();
     assert!(t.await_operation(operation));
@@ -185,7 +186,36 @@ fn a_ring_change_ends_although_its_last_version_was_lost_in_a_power_failure() {
     t.advance(2);
     t.node(first).lose_power();
     t.lose_held();
-    super::release_all(t);
+    release_all(t);
     t.node(first).start();
     assert!(t.await_operation(operation));
+}
+
+/// One is only on the old list, and the other only on the new one.
+#[test]
+fn two_nodes_accept_a_write_while_its_partition_moves_between_them() {
+    let is_written = |t: &mut Cluster| {
+        let [leaver, second, third] = super::owners(t);
+        t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_)) | Body::AntiEntropy(_)));
+        let operation = t.change(1, vec![Change::Leave { node: name(&format!("n{leaver}")) }]).unwrap();
+        t.advance(1_000);
+        [second, third].into_iter().for_each(|node| t.node(node).stop());
+        t.advance(3_000);
+        let strict = RequestOptions { strict: Some(true), ..RequestOptions::default() };
+        assert!(t.node(leaver).write(KEY, Some("tea"), strict).is_err());
+        let Ok(written) = t.node(leaver).write(KEY, Some("milk"), RequestOptions::default()) else {
+            return false;
+        };
+        assert_eq!((written.replicas, written.fallbacks), (2, 1));
+
+        t.node(leaver).wipe();
+        t.lose_held();
+        release_all(t);
+        [leaver, second, third].into_iter().for_each(|node| t.node(node).start());
+        t.await_operation(operation) && t.until(|t| !t.record(second, KEY).is_empty())
+    };
+    assert_eq!(
+        sound_and_flawed(Setup::of(4), |flaws| flaws.lists_share_no_nodes = true, is_written),
+        [true, false]
+    );
 }
