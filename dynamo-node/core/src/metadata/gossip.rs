@@ -81,10 +81,11 @@ impl Gossip {
         let me = cx.me.node;
         let state = &metadata.state;
         // Include unknown seeds: this node and all the members that it knows may have left the cluster.
-        let unknown =
-            linked.filter(|node| !state.members.contains_key(node) && !state.left.contains_key(node));
-        let others: Vec<NodeId> =
-            state.members.keys().copied().filter(|&node| node != me).chain(unknown).collect();
+        let linked: Vec<NodeId> = linked.filter(|node| !state.left.contains_key(node)).collect();
+        let unknown = linked.iter().copied().filter(|node| !state.members.contains_key(node));
+        // A digest for an unconnected member would be dropped, which wastes the round.
+        let is_reachable = |node: &NodeId| *node != me && (linked.is_empty() || linked.contains(node));
+        let others: Vec<NodeId> = state.members.keys().copied().filter(is_reachable).chain(unknown).collect();
         let index = cx.entropy.draw_below(others.len());
         if let Some(&peer) = others.get(index) {
             send_digest(cx, peer, known, members, false);

@@ -219,3 +219,14 @@ fn two_nodes_accept_a_write_while_its_partition_moves_between_them() {
         [true, false]
     );
 }
+
+/// After all addresses have changed, a node reaches only its seed, and has to learn the others from it.
+#[test]
+fn a_node_that_reaches_one_of_many_members_gossips_with_that_one() {
+    let t = &mut Cluster::of(12);
+    (3..=12).for_each(|node| t.node(node).stop());
+    t.advance(3_000);
+    t.hold(|_, _, body| matches!(body, Body::Digest(_)));
+    t.advance(5 * t.world.setup.config.gossip_interval_ms);
+    assert!(t.held(1, 2).count() >= 4);
+}
