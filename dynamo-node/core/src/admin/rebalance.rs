@@ -154,7 +154,7 @@ impl Rebalance {
         })
     }
 
-    fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
+    fn step(&self, cx: &mut Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let state = view.state();
         let filled: BTreeSet<(NodeId, PartitionId)> = self
             .reports
@@ -195,6 +195,13 @@ impl Rebalance {
                 next.set_storage_id(node, storage_id);
             }
         }
+        let is_done =
+            next.transition.is_none() && state.transition.as_ref().is_some_and(|change| !change.is_cancelled);
+        let is_new = |&node: &NodeId| is_done && state.is_joining(node) && view.members.is_not_down(node);
+        cx.check(
+            "a new voter's storage id is recorded (P12)",
+            next.voters().filter(is_new).all(|node| next.storage_ids.contains_key(&node)),
+        );
         Some(next)
     }
 }
