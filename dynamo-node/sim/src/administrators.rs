@@ -399,8 +399,8 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
         return [AdminAction::Pause(false)].into();
     }
     match (running, world.rng.below(20)) {
-        (Some(_), 0..8) => {}
-        (Some(operation), 8..11) => queue.push_back(AdminAction::Cancel(operation)),
+        (Some(_), 0..10) => {}
+        (Some(operation), 10) => queue.push_back(AdminAction::Cancel(operation)),
         (_, 11) => queue.push_back(AdminAction::Pause(true)),
         (_, 12) => {
             let limit = AdminAction::Limit(world.rng.pick(&[0, 0, 200, 5_000]), world.rng.pick(&[1, 2, 64]));
@@ -418,6 +418,9 @@ fn choose_next(world: &mut World) -> VecDeque<AdminAction> {
             let changes =
                 if world.setup.has_local_quorums() { sites::changes(world) } else { changes(world) };
             if !changes.is_empty() {
+                if world.rng.chance(400) {
+                    return replication::interrupted(world, AdminAction::Stage(changes), [plan, commit]);
+                }
                 queue.push_back(AdminAction::Stage(changes));
             }
             queue.extend([plan, commit]);

@@ -7,6 +7,7 @@ use std::fmt;
 
 use dynamo_core::message::Body;
 
+use crate::fault::Protocols;
 use crate::rng::Rng;
 
 type Filter = dyn Fn(usize, usize, &Body) -> bool;
@@ -63,6 +64,8 @@ pub enum NetworkFault {
     CutClients,
     /// Holds it until this simulated time.
     Clog { until_us: u64 },
+    /// The same, for the messages of these protocols only.
+    Stall { protocols: Protocols, until_us: u64 },
 }
 
 /// A fault on messages from one set of machines to another.
@@ -128,6 +131,15 @@ impl Network {
             .any(|(_, rule)| rule.what == NetworkFault::CutClients && rule.from.contains(machine))
     }
 
+    /// The earliest time at which a message may leave.
+    pub(crate) fn stalled_until_us(&self, from: usize, to: usize, body: &Body) -> u64 {
+        let until_us = |rule: &Rule| match rule.what {
+            NetworkFault::Stall { protocols, until_us } if protocols.contains(body) => until_us,
+            _ => 0,
+        };
+        self.matching(from, to).map(until_us).max().unwrap_or(0)
+    }
+
     /// Applies the rules to a message that is sent now.
     pub fn delivery(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Delivery {
         let (mut start_us, mut doubled) = (now_us, false);
@@ -148,7 +160,7 @@ impl Network {
                 }
                 NetworkFault::Clog { until_us } => start_us = start_us.max(until_us),
                 NetworkFault::Cut => return Delivery::Lost,
-                NetworkFault::Lose { .. } | NetworkFault::CutClients => {}
+                NetworkFault::Lose { .. } | NetworkFault::CutClients | NetworkFault::Stall { .. } => {}
             }
         }
         if let Some(by_us) = straggles_by_us {

@@ -60,6 +60,8 @@ pub struct Setup {
     pub delay_max_us: u64,
     /// The maximum transit time of a forwarded request. It shrinks with the timers, as the request's expiry would.
     pub forward_max_us: u64,
+    /// The longest further delay of a metadata version, which in a real cluster is far larger than other messages.
+    pub metadata_delay_us: u64,
     /// How long each record occupies a link. Later records queue behind it.
     pub record_us: u64,
     /// A node's processing time per input. Other inputs queue meanwhile.
@@ -101,6 +103,7 @@ impl Setup {
             lanes: 3,
             delay_max_us: 900,
             forward_max_us: 300_000,
+            metadata_delay_us: 0,
             record_us: 0,
             handle_us: 0,
             zones: 0,

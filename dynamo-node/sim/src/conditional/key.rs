@@ -89,6 +89,9 @@ impl KeyHistory {
     pub(super) fn choose(&self, left: u64, rng: &mut Rng) -> (Form, Action) {
         let (write, always) = (self.next_write(), Form::If(Condition::Always));
         let plain = if self.bucket == BucketKind::Linearizable { Form::Plain } else { always };
+        if self.usage == Usage::Script && rng.chance(600) {
+            return if self.reservation.is_some() { (Form::IfMatch, write) } else { (always, Action::Read) };
+        }
         match (self.usage, rng.below(12)) {
             (Usage::Session, _) => match left {
                 0 => (Form::Plain, Action::Delete),
@@ -101,8 +104,7 @@ impl KeyHistory {
                 5 => (Form::If(Condition::Absent), write),
                 _ => (Form::Plain, Action::Read),
             },
-            (Usage::Script, 3..) if self.reservation.is_some() => (Form::IfMatch, write),
-            (Usage::Script, 8..) | (_, 0..2) => (always, Action::Read),
+            (_, 0..2) => (always, Action::Read),
             (Usage::Counter, 2) => (plain, Action::Read),
             (Usage::Counter, 10..) if left == 0 => (always, Action::Delete),
             (Usage::Counter, _) => (always, write),

@@ -1,10 +1,12 @@
 //! Aims faults at protocol events. A sync or the gap between two rounds lasts a few milliseconds, so a fault at a
 //! random time rarely falls into one.
 
-use super::{Class, Fault, FaultScope, Scheduled};
-use crate::network::{NetworkFault, Rule, Side};
+use super::{Class, FaultScope, Scheduled};
 use crate::rng::Rng;
 use crate::world::World;
+
+/// The longest that a stall outlasts its fault.
+const STALL_US: u64 = 1_000_000;
 
 /// An event on one node. `world::moments` recognises them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,6 +42,15 @@ pub enum Moment {
 }
 
 impl Moment {
+    pub(crate) const OF_RING_CHANGES: [Self; 6] = [
+        Self::Decision,
+        Self::MembershipDecision,
+        Self::MetadataWrite,
+        Self::Transfer,
+        Self::Transferred,
+        Self::Handover,
+    ];
+
     pub(crate) const ALL: [Self; 14] = [
         Self::Start,
         Self::CaughtUp,
@@ -77,46 +88,67 @@ impl Aims {
         Self { waiting, victim: None }
     }
 
-    /// The fault for this event, if one is waiting.
+    /// The faults for this event, if one is waiting. Recovery is the least tested code, so a fault often comes with a
+    /// stall that slows the recovery, and with another fault that waits for one of its steps.
     pub(crate) fn fire(
         &mut self,
         (moment, machine): (Moment, usize),
         scope: &FaultScope,
         world: &mut World,
-    ) -> Option<Scheduled> {
+    ) -> Option<Vec<Scheduled>> {
         let at = self
             .waiting
             .iter()
             .position(|&(from_us, wanted, _)| wanted == moment && from_us <= world.now_us)?;
         let &(.., class) = self.waiting.get(at).filter(|_| world.rng.chance(600))?;
-        // Recovery is the least tested code, so a node that was hit is often hit again.
         let other = world.rng.index(scope.nodes);
         let victim =
             world.rng.pick(&[machine, machine, machine, machine, self.victim.unwrap_or(machine), other]);
         if class.loses_data() && !world.can_spare_disk(victim) {
             return None;
         }
-        let rng = &mut world.rng;
-        let [delay_us, longest_us] =
-            [[0, 0, 3_000, 50_000], [5_000, 100_000, 600_000, 3_000_000]].map(|us| rng.pick(&us));
-        let (at_us, for_us) =
-            (world.now_us + rng.below(delay_us), rng.between(1, longest_us * scope.stretch));
-        let what = match class {
-            Class::Clog => {
-                let one = Side::of([victim]);
-                let (from, to) = rng.pick(&[(one, Side::ALL), (Side::ALL, one), (one, Side::of([other]))]);
-                Fault::Network(vec![Rule { from, to, what: NetworkFault::Clog { until_us: at_us + for_us } }])
-            }
-            Class::Restore if world.machine(victim).copy.is_none() => {
-                world.back_up(victim);
-                return None;
-            }
-            _ => super::draw(class, scope, victim, at_us..at_us + for_us, &mut world.rng)?,
-        };
+        if class == Class::Restore && world.machine(victim).copy.is_none() {
+            world.back_up(victim);
+            return None;
+        }
         self.waiting.swap_remove(at);
         self.victim = Some(victim);
         world.coverage.count("fault aimed at a protocol event");
+        let (rng, now_us) = (&mut world.rng, world.now_us);
+        let [delay_us, longest_us] =
+            [[0, 0, 3_000, 50_000], [5_000, 5_000, 300_000, 2_000_000]].map(|us| rng.pick(&us));
         // A later loss could meet another that was allowed meanwhile.
-        Some(Scheduled { at_us: if class.loses_data() { world.now_us } else { at_us }, for_us, class, what })
+        let at_us = if class.loses_data() { now_us } else { now_us + rng.below(delay_us) };
+        let for_us = rng.between(1, longest_us * scope.stretch);
+        let mut faults = vec![(
+            class,
+            victim,
+            at_us,
+            if class == Class::Stall { rng.between(1, STALL_US) } else { for_us },
+        )];
+        while rng.chance(550) {
+            faults.push((
+                Class::Stall,
+                rng.pick(&[victim, victim, other]),
+                now_us,
+                for_us + rng.below(STALL_US),
+            ));
+        }
+        if rng.chance(300) {
+            self.waiting.push((
+                now_us,
+                rng.pick(&Moment::ALL),
+                rng.pick(&[Class::PowerCut, Class::SlowDisk]),
+            ));
+        }
+        let schedule = |(class, victim, at_us, for_us)| {
+            Some(Scheduled {
+                at_us,
+                for_us,
+                class,
+                what: super::draw(class, scope, victim, at_us..at_us + for_us, rng)?,
+            })
+        };
+        faults.into_iter().map(schedule).collect()
     }
 }

@@ -21,6 +21,8 @@ pub enum Class {
     OwnersAway,
     /// Messages from some machines are held and released out of order.
     Clog,
+    /// The same, for the messages of a few protocols.
+    Stall,
     /// A process crashes.
     Kill,
     /// A machine loses power.
@@ -85,17 +87,20 @@ impl Class {
     ];
 
     /// The other classes that suit any layout.
-    pub(crate) const OTHERS: [Self; 5] = [Self::Drain, Self::Move, Self::Congestion, Self::Gray, Self::Burst];
+    pub(crate) const OTHERS: [Self; 6] =
+        [Self::Stall, Self::Drain, Self::Move, Self::Congestion, Self::Gray, Self::Burst];
 
-    /// The classes that can be aimed at one node. Crashes are the most frequent.
-    pub(crate) const AIMED: [Self; 12] = [
+    /// The classes that can be aimed at one node. Stalls and crashes are the most frequent.
+    pub(crate) const AIMED: [Self; 14] = [
+        Self::Stall,
+        Self::Stall,
+        Self::Stall,
         Self::Kill,
         Self::PowerCut,
         Self::PowerCut,
         Self::PowerCut,
         Self::Freeze,
         Self::OneWay,
-        Self::Clog,
         Self::SlowDisk,
         Self::Wipe,
         Self::Wipe,

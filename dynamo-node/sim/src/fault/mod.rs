@@ -5,6 +5,7 @@
 
 mod aim;
 mod class;
+mod stall;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -17,6 +18,7 @@ use shared::wire::plan::Author;
 pub(crate) use self::aim::Aims;
 pub use self::aim::Moment;
 pub use self::class::Class;
+pub use self::stall::Protocols;
 use crate::disk::{Lag, Stop};
 use crate::event::Alarm;
 use crate::network::{NetworkFault, Rule, RuleId, Side};
@@ -251,7 +253,11 @@ fn drain(world: &mut World, machine: usize, drain: bool) {
 
 fn corrupt(world: &mut World, machine: usize) {
     world.note_disruption();
-    let mut rows: Vec<_> = world.machine(machine).disk.live.objects.keys().cloned().collect();
+    // The lookup of a row that it has yet to receive can fail too.
+    let (state, own) = (world.current_state(), world.machine(machine));
+    let all = world.machines.iter().flat_map(|machine| machine.disk.live.objects.keys());
+    let owned = all.filter(|row| state.placed(state.partitions.of(row.token())).is_holder(own.me.node));
+    let mut rows: BTreeSet<_> = owned.chain(own.disk.live.objects.keys()).cloned().collect();
     rows.retain(|_| world.rng.chance(500));
     world.machine_mut(machine).disk.live.damaged.extend(rows.iter().cloned());
     world.note_lost(machine, rows);
@@ -314,6 +320,21 @@ fn draw(
                 rule(Side::of([machine]), Side::ALL, NetworkFault::Clog { until_us: until(rng) })
             });
             network(clogs.collect())
+        }
+        Class::Stall => {
+            let (from, to) = rng.pick(&[
+                (one, Side::ALL),
+                (Side::ALL, one),
+                (Side::ALL, one),
+                (Side::ALL, Side::ALL),
+                (Side::ALL, some),
+                (some, one),
+            ]);
+            network(vec![rule(
+                from,
+                to,
+                NetworkFault::Stall { protocols: Protocols::draw(rng), until_us: period.end },
+            )])
         }
         Class::Kill => Fault::Stop(vec![machine], Stop::Killed),
         Class::PowerCut => Fault::Stop(vec![machine], Stop::PowerLost),

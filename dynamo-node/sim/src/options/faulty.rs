@@ -20,6 +20,10 @@ impl Options {
         options.draw_clients(rng);
         options.draw_faults(rng);
         options.draw_administrators(rng);
+        if options.admin_workload.is_some() && !options.classes.contains(&Class::Disaster) && rng.chance(500)
+        {
+            options.focus_on_ring_changes(rng);
+        }
         options.draw_layout(rng);
         options.draw_release(rng);
         options.keep_promises_possible();
@@ -36,6 +40,10 @@ impl Options {
         }
         if rng.chance(600) {
             self.enable_purging(rng);
+        }
+        // Frequent anti-entropy would hide most missed writes.
+        if rng.chance(600) {
+            self.setup.config.repair_interval_ms = 4_000;
         }
         self.setup.has_streams = rng.chance(150);
         self.setup.disk_slowness = rng.pick(&[1, 1, 1, 5]);
@@ -97,8 +105,7 @@ impl Options {
                 .retain(|class| !class.loses_data() && (!Class::COMMON.contains(class) || rng.chance(300)));
             self.classes.push(Class::Restore);
         }
-        self.setup.learns_addresses = self.classes.contains(&Class::Move);
-        for _ in 0..rng.pick(&[0, 2, 4, 8]) {
+        for _ in 0..rng.pick(&[0, 4, 8, 16]) {
             self.aims.push((rng.pick(&Moment::ALL), rng.pick(&Class::AIMED)));
         }
     }
@@ -119,6 +126,16 @@ impl Options {
                 .iter_mut()
                 .for_each(|profile| profile.wipes_joiner = is_spare && rng.chance(300));
         }
+    }
+
+    /// Most past bugs needed a ring change or a restart. Here those follow each other closely, and the faults are aimed.
+    fn focus_on_ring_changes(&mut self, rng: &mut Rng) {
+        self.classes.retain(|class| !Class::COMMON.contains(class));
+        self.admin_workload = Some(AdminWorkload { administrators: 1, loses: false, think_ms: 30 });
+        self.conditional.iter_mut().for_each(|profile| profile.wipes_joiner = false);
+        (self.setup.nodes, self.setup.spares, self.checks_idle) = (3, 2, false);
+        let classes = [Class::Wipe, Class::PowerCut, rng.pick(&Class::AIMED), rng.pick(&Class::AIMED)];
+        self.aims = (0..16).map(|_| (rng.pick(&Moment::OF_RING_CHANGES), rng.pick(&classes))).collect();
     }
 
     fn draw_layout(&mut self, rng: &mut Rng) {
@@ -143,8 +160,12 @@ impl Options {
         if rng.chance(8) {
             self.setup.grow_to(LARGE);
             // Such runs are expensive and few, so each has many kinds of faults.
-            self.classes
-                .extend(Class::COMMON.into_iter().filter(|class| !class.loses_data() && rng.chance(300)));
+            self.classes.extend(
+                Class::COMMON
+                    .into_iter()
+                    .chain(Class::OTHERS)
+                    .filter(|class| !class.loses_data() && rng.chance(300)),
+            );
         }
     }
 
@@ -160,6 +181,7 @@ impl Options {
     fn keep_promises_possible(&mut self) {
         self.classes.sort_unstable();
         self.classes.dedup();
+        self.setup.learns_addresses = self.classes.contains(&Class::Move);
         let has = |class| self.classes.contains(&class);
         let has_scheduled_loss = self.classes.iter().any(|class| class.loses_data());
         let tolerates_loss = self.tolerates_a_loss();
@@ -173,8 +195,10 @@ impl Options {
         if has(Class::Disaster) || self.setup.quorum.w() == 1 || self.setup.smallest_factor() < 3 {
             self.classes.retain(|class| !class.loses_data());
         }
+        let may_be_unreadable = self.classes.contains(&Class::Disaster) && tolerates_loss;
         if is_exclusive || loses || has_scheduled_loss || !tolerates_loss {
-            self.aims.retain(|(_, class)| !class.loses_data());
+            self.aims
+                .retain(|&(_, class)| !class.loses_data() || (class == Class::Damage && may_be_unreadable));
             self.conditional.iter_mut().for_each(|profile| profile.wipes_joiner = false);
         }
     }

@@ -84,6 +84,9 @@ impl Options {
             Self::with_faults(seed, presets, rng)
         };
         options.presets = presets;
+        if !options.setup.has_streams {
+            options.setup.metadata_delay_us = rng.pick(&[0, 20_000, 100_000]);
+        }
         if presets.rough { options.rougher() } else { options }
     }
 

@@ -20,13 +20,13 @@ impl Options {
             ..Config::default()
         };
         let setup = Setup {
-            spares: 2,
+            spares: 3,
             delay_max_us: rng.pick(&[300, 900, 5_000]),
             has_updates: true,
             config,
             ..Setup::of(rng.pick(&[3, 4, 5]))
         };
-        let races = Some(Profile::draw(rng.below(4), &mut rng));
+        let races = Some(Profile::draw(rng.between(1, 5), &mut rng));
         Self {
             setup: setup.with_purging(),
             races,

@@ -13,6 +13,8 @@ pub enum Maintenance {
     Join,
     /// A member leaves.
     Decommission,
+    /// Spare nodes take the places of several owners in one plan, as when hardware is renewed.
+    Renewal,
     /// The raced keys get other primaries or replicas.
     Rebalance,
     /// The clients pause until tombstones are being purged.
@@ -35,7 +37,7 @@ pub struct Profile {
 impl Profile {
     /// Draws a profile with this many maintenance operations.
     pub fn draw(operations: u64, rng: &mut Rng) -> Self {
-        use Maintenance::{Convert, Decommission, Drain, Join, Purge, Rebalance, Restart};
+        use Maintenance::{Convert, Decommission, Drain, Join, Purge, Rebalance, Renewal, Restart};
         let kinds = [
             Drain,
             Drain,
@@ -48,6 +50,8 @@ impl Profile {
             Decommission,
             Rebalance,
             Rebalance,
+            Renewal,
+            Renewal,
             Purge,
             Convert,
         ];

@@ -36,12 +36,12 @@ impl Run {
         world.alarm(in_us, Alarm::Loss);
     }
 
-    /// Destroys a site or a few members, whatever the ring is doing. The administrators then only recover.
+    /// Destroys a zone, a site or a few members, whatever the ring is doing. The administrators then only recover.
     pub(super) fn strike(&mut self) {
         let world = &mut self.world;
-        let (members, site) = (world.members(), world.rng.index(world.setup.zones));
-        let mut lost = world.members_in(site);
-        if site == 0 || lost.is_empty() || world.rng.chance(600) {
+        let (members, zone) = (world.members(), world.rng.index(world.setup.zones));
+        let mut lost = world.members_in_zone(zone);
+        if lost.is_empty() || world.rng.chance(600) {
             lost = (0..world.rng.between(1, 3)).map(|_| world.rng.pick(&members)).collect();
         }
         if !is_recoverable(world, &lost) {
@@ -118,9 +118,21 @@ fn staying(world: &World, gone: &[usize]) -> Vec<usize> {
 }
 
 fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
-    let (state, left) = (world.current_state(), staying(world, gone).len());
+    let state = world.current_state();
+    let mut left: Vec<_> = staying(world, gone).into_iter().map(|at| world.machine(at).me.node).collect();
+    // Fallbacks are found along the ring, and a new owner does not coordinate (X1).
+    left.retain(|node| state.ring.lists().iter().any(|list| list.contains(node)));
+    let has_coordinators =
+        state.partitions.iter().map(|partition| state.placed(partition)).all(|placed| {
+            left.iter().any(|node| placed.readers().contains(node) || !placed.is_holder(*node))
+        });
     let of_buckets = state.buckets.values().filter_map(|bucket| bucket.w);
-    world.lists().map(|list| quorum_of(state, list).w()).chain(of_buckets).all(|w| usize::from(w) <= left)
+    has_coordinators
+        && world
+            .lists()
+            .map(|list| quorum_of(state, list).w())
+            .chain(of_buckets)
+            .all(|w| usize::from(w) <= left.len())
 }
 
 /// Whether the first site, where the final checks run, keeps the newest metadata and enough machines for any N.

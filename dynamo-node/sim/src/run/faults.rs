@@ -17,8 +17,8 @@ impl Run {
     /// Fires the faults that wait for an event of the latest step.
     pub(super) fn aim_faults(&mut self, scope: &FaultScope) {
         while let Some(moment) = self.world.moments.pop() {
-            if let Some(fault) = self.aims.fire(moment, scope, &mut self.world) {
-                return self.schedule.add(fault, &mut self.world);
+            for fault in self.aims.fire(moment, scope, &mut self.world).into_iter().flatten() {
+                self.schedule.add(fault, &mut self.world);
             }
         }
     }
@@ -51,11 +51,14 @@ impl Run {
             .machines
             .iter()
             .any(|one| one.is_destroyed && world.current_state().members.contains_key(&one.me.node));
-        if self.zone_loss.is_some() && (has_lost || world.machines.iter().any(|machine| machine.lacks_data)) {
-            faults.push(Class::ZoneLoss);
-        } else if has_lost {
-            faults.push(Class::Disaster);
-        }
+        let is_rebuilding =
+            self.zone_loss.is_some() && world.machines.iter().any(|machine| machine.lacks_data);
+        let is_destroyed = |zone| {
+            let members = world.members_in_zone(zone);
+            !members.is_empty() && members.into_iter().all(|at| world.machine(at).is_destroyed)
+        };
+        faults.extend((is_rebuilding || (0..world.setup.zones).any(is_destroyed)).then_some(Class::ZoneLoss));
+        faults.extend(has_lost.then_some(Class::Disaster));
         if faults.is_empty() {
             return;
         }

@@ -1,5 +1,6 @@
 //! Runs planned maintenance as the manual describes it while clients race, and checks the order of their writes.
 
+use dynamo_core::durable::NodeIdentity;
 use dynamo_core::effect::Reply;
 use dynamo_core::input::Input;
 use shared::error::Failure;
@@ -58,10 +59,11 @@ impl Run {
     fn maintain(&mut self, operation: Maintenance) -> Result<(), Violation> {
         let (target, world) = (self.target(), &self.world);
         let state = world.current_state();
-        let mut nodes = world.machines.iter().map(|machine| &machine.me);
-        let spare =
-            nodes.find(|me| !state.members.contains_key(&me.node) && !state.left.contains_key(&me.node));
-        let done = match (operation, spare) {
+        let nodes = world.machines.iter().map(|machine| &machine.me);
+        let spares =
+            nodes.filter(|me| !state.members.contains_key(&me.node) && !state.left.contains_key(&me.node));
+        let join = |spare: &NodeIdentity| Change::Join { node: spare.name.clone(), weight: 2, zone: None };
+        let done = match (operation, spares.clone().next()) {
             (Maintenance::Drain, _) => {
                 self.administer(target, Command::Drain { drain: true })?;
                 let longest_us = self.world.rng.pick(&[5_000, 300_000]);
@@ -74,9 +76,17 @@ impl Run {
                 "raced through a restart"
             }
             (Maintenance::Join, Some(spare)) => {
-                let join = Change::Join { node: spare.name.clone(), weight: 2, zone: None };
-                self.change_ring(&PlanQuery::new(vec![join], None))?;
+                self.change_ring(&PlanQuery::new(vec![join(spare)], None))?;
                 "raced through a join"
+            }
+            (Maintenance::Renewal, Some(_)) => {
+                let leaves = world
+                    .members_in(0)
+                    .into_iter()
+                    .map(|at| Change::Leave { node: world.machine(at).me.name.clone() });
+                let changes = spares.map(join).zip(leaves).flat_map(<[Change; 2]>::from).collect();
+                self.change_ring(&PlanQuery::new(changes, None))?;
+                "raced through a renewal"
             }
             (Maintenance::Decommission, _) if world.members_in(0).len() > usize::from(state.quorum.n()) => {
                 let leave = Change::Leave { node: world.machine(target).me.name.clone() };
@@ -143,7 +153,7 @@ impl Run {
 
     fn change_ring(&mut self, change: &PlanQuery) -> Result<(), Violation> {
         let member = self.target();
-        if matches!(change.changes.as_slice(), [Change::Leave { .. }]) {
+        if matches!(change.changes.as_slice(), [.., Change::Leave { .. }]) {
             self.await_members(member)?;
         }
         // A member that has just restarted learns of waiting nodes by gossip.
@@ -152,7 +162,7 @@ impl Run {
             match run.call(member, TIMEOUT_US, |call| Input::Command(call, author(), stage))? {
                 Some(Reply::Command(Ok(_))) => Ok(true),
                 Some(Reply::Command(Err(Failure::Conflict { .. })))
-                    if matches!(change.changes.as_slice(), [Change::Join { .. }]) =>
+                    if matches!(change.changes.as_slice(), [Change::Join { .. }, ..]) =>
                 {
                     Ok(false)
                 }

@@ -23,8 +23,7 @@ impl Run {
     pub(super) fn lose_a_zone(&mut self) {
         let world = &mut self.world;
         let zone = world.rng.index(world.setup.zones);
-        let mut lost = world.members();
-        lost.retain(|&at| world.setup.zone_of(at) == zone);
+        let lost = world.members_in_zone(zone);
         if lost.is_empty() || !tolerates_loss_of(world, zone) {
             return world.alarm(200_000, Alarm::ZoneLoss);
         }

@@ -78,11 +78,11 @@ impl World {
         }
     }
 
-    /// Lets a node discover the peer at its seed address.
+    /// Lets a node discover one running member, as a list of seeds would.
     pub(super) fn ask_seed(&mut self, position: usize) {
         let active =
             self.current_state().members.iter().filter(|(_, member)| member.status != Status::Joining);
-        let is_seed = |&seed: &usize| seed != position && !self.machine(seed).is_destroyed;
+        let is_seed = |&seed: &usize| seed != position && self.machine(seed).is_running();
         let seed = active.filter_map(|(&node, _)| self.position_of(node)).find(is_seed);
         if let Some(seed) = seed.filter(|&seed| self.peer_incarnation(position, seed).is_some()) {
             let me = &self.machine(seed).me;

@@ -73,8 +73,13 @@ impl World {
         let Ok(bytes) = encode_for(protocol, &envelope) else {
             return self.coverage.count("message that an older release cannot read");
         };
-        if self.setup.has_streams {
+        let mut stalled_us = self.network.stalled_until_us(from, to, &envelope.body);
+        if self.setup.metadata_delay_us > 0 && matches!(envelope.body, Body::Delta(_)) {
+            stalled_us = stalled_us.max(self.now_us + self.rng.below(self.setup.metadata_delay_us));
+        }
+        if self.setup.has_streams && stalled_us <= self.now_us {
             self.records_sent += records(&envelope.body);
+            self.report_backlogs(from);
             return self.enqueue(from, to, &envelope.body, (protocol, bytes));
         }
         // An update must be safe however late it arrives.
@@ -93,7 +98,7 @@ impl World {
         self.report_backlogs(from);
         let Some(sent_us) = sent_us else { return };
         self.bytes_sent += bytes.len() as u64;
-        match self.network.delivery(from, to, sent_us + delay_us, &mut self.rng) {
+        match self.network.delivery(from, to, sent_us.max(stalled_us) + delay_us, &mut self.rng) {
             Delivery::Lost => self.coverage.count("message lost"),
             Delivery::Once(at_us) if at_us > latest_us => self.coverage.count("message lost"),
             Delivery::Once(at_us) => self.deliver_at(to, incarnation, at_us, (protocol, bytes)),

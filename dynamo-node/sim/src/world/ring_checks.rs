@@ -399,8 +399,8 @@ impl World {
     /// Whether a loss or a truncated clock explains why a disk lacks a write.
     fn is_excused(&self, Acknowledged { row, began_us, at_us, .. }: &Acknowledged) -> bool {
         let losses = self.losses_of(row);
-        // A destroyed disk keeps its rows for these checks.
-        losses.machines_since(self.now_us).any(|at| !self.machine(at).is_destroyed)
+        // These checks still see the rows of a destroyed disk, and those that cannot be read.
+        losses.machines_since(self.now_us).any(|at| self.machine(at).was_wiped)
             || losses.overlap(*began_us, *at_us)
             || self.beyond_repair_us(row) <= self.now_us
             || self.truncated_rows.contains(row)

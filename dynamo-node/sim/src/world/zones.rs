@@ -13,6 +13,10 @@ use crate::network::{NetworkFault, Rule, RuleId, Side};
 pub(super) const LAN_ROUND_TRIP_US: u64 = 200;
 
 impl World {
+    pub(crate) fn members_in_zone(&self, zone: usize) -> Vec<usize> {
+        self.members().into_iter().filter(|&at| self.setup.zone_of(at) == zone).collect()
+    }
+
     /// Cuts a zone and its clients off from the others. Returns the rules that do it.
     pub fn cut_off(&mut self, zone: usize) -> [RuleId; 3] {
         self.coverage.count("zone cut off");
@@ -52,8 +56,7 @@ impl World {
     pub(crate) fn nearest(&mut self, zone: usize, token: Token) -> Option<usize> {
         let state = self.current_state();
         let owners = state.placed(state.partitions.of(token)).readers();
-        let mut local = self.members();
-        local.retain(|&at| self.setup.zone_of(at) == zone);
+        let local = self.members_in_zone(zone);
         let owner = local.iter().copied().find(|&at| owners.contains(&self.machine(at).me.node));
         owner.or_else(|| local.get(self.rng.index(local.len())).copied())
     }
