@@ -7,6 +7,7 @@ mod clients;
 mod failover;
 mod fixture;
 mod http;
+mod lasting_faults;
 mod limits;
 mod listings;
 mod mass_deletion;

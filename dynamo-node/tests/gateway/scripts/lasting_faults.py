@@ -1,0 +1,69 @@
+"""One round of the drill in lasting_faults.rs. The arguments are the nodes that are running."""
+
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import redis
+from common import CLUSTER, eventually, http, port, same
+
+NODES = [int(node) for node in sys.argv[1:]]
+ROUND, KNOWN_BUGS = os.environ["ROUND"], os.environ["KNOWN_BUGS"]
+ACKNOWLEDGED = Path("acknowledged.json")
+random.seed(ROUND)
+
+
+def is_ready(node: int) -> bool:
+    return http("GET", "/health/ready", node=node)[0] == 200
+
+
+def put_session(name: str) -> int:
+    return http("PUT", f"/v1/buckets/sessions/keys/{ROUND}-{name}?ttl=1s", b"user", node=random.choice(NODES))[0]
+
+
+def unpurged() -> int:
+    return int(subprocess.check_output(["dynamo-ctl", "status", "--jq", "[.items[].reaping.waiting] | add"]))
+
+
+def peak_mib(node: int) -> int:
+    pid = (CLUSTER / f"node-{node}/pid").read_text().split()[0]
+    return int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) >> 10
+
+
+eventually(lambda: all(map(is_ready, NODES)))
+clients = [redis.Redis(port=port("redis", node), socket_timeout=50, decode_responses=True) for node in NODES]
+written = json.loads(ACKNOWLEDGED.read_text()) if ACKNOWLEDGED.exists() else {}
+# Known bug: expired keys count towards a quota until they are purged, and an absent member blocks that.
+checks_quota = os.environ["IS_HEALTHY"] or "quota" in KNOWN_BUGS
+if os.environ["IS_HEALTHY"]:
+    eventually(lambda: unpurged() == 0)
+
+# At most ten sessions are live, under a quota of 200.
+sessions: Counter[int] = Counter()
+for step in range(300):
+    key, value = f"key-{random.randrange(400)}", random.randbytes(random.choice([8, 2_000])).hex()
+    same(random.choice(clients).set(key, value), True)
+    written[key] = value
+    sessions[put_session(str(step))] += 1
+    assert is_ready(random.choice(NODES))
+    time.sleep(0.1)
+assert all(status < 300 or (status == 507 and not checks_quota) for status in sessions), f"sessions got {sessions}"
+same([key for key, value in written.items() if random.choice(clients).get(key) != value], [])
+ACKNOWLEDGED.write_text(json.dumps(written))
+
+# Known bug: admission control ignores the size of the record that a read loads.
+siblings, readers = (16, 200) if "memory" in KNOWN_BUGS else (random.randint(1, 2), 24)
+document, gateway = f"/v1/buckets/default/keys/{ROUND}", random.choice(NODES)
+for _ in range(siblings):
+    assert http("PUT", document, random.randbytes(1_000_000), node=gateway)[0] < 300
+with ThreadPoolExecutor(readers) as pool:
+    reads = Counter(pool.map(lambda _: http("GET", document, node=gateway)[0], range(readers)))
+assert min(reads) < 500, f"readers got {reads}"
+same({node: peak_mib(node) for node in NODES if peak_mib(node) >= 1024}, {})
