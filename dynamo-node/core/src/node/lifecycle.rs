@@ -51,8 +51,9 @@ impl Node {
     /// Whether to record data loss along with `newer`: either it is already known, or `newer` assigns this
     /// node partitions that it never received, which reveals a wipe.
     pub(super) fn lacks_data_under(&self, newer: &ClusterMetadata) -> bool {
+        let serves = |metadata: &ClusterMetadata| metadata.state.served_by(self.me.node).next().is_some();
         match self.durable_state.submitted() {
-            None => newer.state.served_by(self.me.node).next().is_some(),
+            None => serves(newer),
             Some(persisted) if self.metadata.is_some() => {
                 let (caught_up, is_filled) =
                     (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
@@ -61,7 +62,9 @@ impl Node {
                     || (flaw!(self.config, abstention_is_data_loss) && caught_up.voting.lacks_votes())
                     || caught_up.is_wiped_under(&newer.state, self.me.node, persisted.storage_id, is_filled)
             }
-            Some(persisted) => persisted.lacks_data,
+            Some(persisted) if flaw!(self.config, trusts_first_version) => persisted.lacks_data,
+            // The first version is still being written, so nothing has been received under it.
+            Some(persisted) => persisted.lacks_data || (serves(newer) && !serves(&persisted.metadata)),
         }
     }
 

@@ -97,6 +97,44 @@ fn wiped_member_detects_data_loss_despite_stale_metadata() {
     );
 }
 
+#[test]
+fn a_wipe_is_recorded_if_new_metadata_arrives_while_stale_metadata_is_written() {
+    let records_loss = |t: &mut Cluster| {
+        t.hold(|_, to, body| to == JOINER && matches!(body, Body::Delta(_)));
+        let operation = join(t);
+        t.advance(2_000);
+        let admission = t.world.current_state().version;
+        let version = |body: &Body| match body {
+            Body::Delta(Delta { metadata: Some(metadata), .. }) => Some(metadata.state.version),
+            _ => None,
+        };
+        t.hold(move |from, to, body| {
+            (from, to) == (1, JOINER) && version(body).is_some_and(|it| it <= admission)
+        });
+        assert!(t.await_operation(operation));
+        t.node(JOINER).stop();
+        t.node(JOINER).start();
+        t.settle();
+
+        t.node(JOINER).wipe();
+        t.hold(|_, _, body| matches!(body, Body::Delta(_)));
+        t.node(JOINER).start();
+        t.advance(2_000);
+        t.node(JOINER).slow_down(500);
+        t.hold(move |_, to, body| to == JOINER && version(body).is_none_or(|it| it > admission));
+        t.advance(5);
+        t.hold(move |_, to, body| to == JOINER && version(body).is_none());
+        let newest = t.world.current_state().version;
+        let stored = |t: &Cluster| t.world.machine(JOINER - 1).disk.persisted.clone();
+        assert!(t.until(|t| stored(t).is_some_and(|stored| stored.metadata.state.version == newest)));
+        stored(t).unwrap().lacks_data
+    };
+    assert_eq!(
+        sound_and_flawed(with_spare(), |flaws| flaws.trusts_first_version = true, records_loss),
+        [true, false]
+    );
+}
+
 /// It quarantines what a cancelled join has left behind, and does not vote in that partition until it is transferred.
 #[test]
 fn a_joiner_that_abstains_does_not_record_a_data_loss() {
