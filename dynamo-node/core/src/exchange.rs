@@ -101,6 +101,8 @@ pub(crate) struct ExchangeProgress {
     pub(crate) bytes: u64,
     /// Records that a new owner requested and the peer did not send.
     pub(crate) missing: u64,
+    /// Whether a record could not be merged, because the local row is unreadable.
+    pub(crate) is_unmerged: bool,
 }
 
 /// A partition whose exchange has finished.

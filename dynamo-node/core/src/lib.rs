@@ -86,3 +86,5 @@ mod transfer;
 pub mod update;
 pub mod version;
 mod view;
+
+pub use admin::recovery::Recovery;

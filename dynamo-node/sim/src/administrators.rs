@@ -89,9 +89,14 @@ enum AdminAction {
     Commit {
         insist: bool,
     },
-    /// Plans these changes for a cluster that has lost its majority.
-    PlanOverride(Vec<Change>),
-    Override(Vec<Change>),
+    /// Gets the plan of a cluster that has lost its majority.
+    PlanOverride {
+        insist: bool,
+    },
+    Override {
+        changes: Vec<Change>,
+        insist: bool,
+    },
     Configure(Name, Box<BucketConfigPatch>),
     Clear,
     Cancel(OperationId),
@@ -193,14 +198,21 @@ impl Administrators {
         match reply {
             Reply::Query(Ok(Report::Plan(plan))) => {
                 administrator.plan = Some(plan.id);
-                if let Some(AdminAction::PlanOverride(_)) = administrator.queue.front() {
-                    administrator.queue.push_back(AdminAction::Override(plan.changes.clone()));
+                // The operator reads an override before confirming it.
+                let is_expected = plan.changes.iter().all(|change| gone(world).contains(change.node()))
+                    && plan.blockers.iter().all(|blocker| blocker.code != "replicas");
+                if let Some(&AdminAction::PlanOverride { insist }) =
+                    administrator.queue.front().filter(|_| is_expected)
+                {
+                    administrator
+                        .queue
+                        .push_back(AdminAction::Override { changes: plan.changes.clone(), insist });
                 }
                 let stays = plan.shares.iter().filter(|share| share.weight_after > 0);
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
                 self.done(world, number);
-                if healthy < replication::planned_factor(world, plan) {
+                if !self.is_cleaning_up && healthy < replication::planned_factor(world, plan) {
                     // The combined staged changes would leave too few healthy members, so discard them.
                     self.start_over(number);
                 }
@@ -211,9 +223,9 @@ impl Administrators {
                 }
                 match administrator.queue.front() {
                     Some(AdminAction::Chore(Chore::FinishUpgrade)) => {
-                        world.coverage.count("upgrade finished")
+                        world.coverage.count("upgrade finished");
                     }
-                    Some(AdminAction::Override(_)) => world.coverage.count("lost majority overridden"),
+                    Some(AdminAction::Override { .. }) => world.coverage.count("lost majority overridden"),
                     Some(AdminAction::Configure(..)) => world.coverage.count("bucket in use reconfigured"),
                     _ => {}
                 }
@@ -252,9 +264,9 @@ impl Administrators {
             AdminAction::Stage(changes) => Some(Command::stage(changes, None)),
             AdminAction::StageReplicas(changes, replicas) => Some(Command::stage(changes, Some(replicas))),
             AdminAction::Rebalance(change) => Some(Command::Stage(PlanQuery::reassigning(change))),
-            AdminAction::Plan | AdminAction::PlanOverride(_) | AdminAction::Interrupt(_) => None,
-            AdminAction::Override(changes) => {
-                Some(Command::Commit(Commit { plan, insist: true, without_majority: Some(changes) }))
+            AdminAction::Plan | AdminAction::PlanOverride { .. } | AdminAction::Interrupt(_) => None,
+            AdminAction::Override { changes, insist } => {
+                Some(Command::Commit(Commit { plan, insist, without_majority: Some(changes) }))
             }
             AdminAction::Configure(name, patch) => {
                 Some(Command::ConfigureBucket { name, expects: BucketExpects::Present, patch })
@@ -270,12 +282,10 @@ impl Administrators {
                 Some(Command::Limit { bytes_per_second: Some(bytes), partitions_at_once: Some(partitions) })
             }
         };
-        let unstaged =
-            if let AdminAction::PlanOverride(changes) = action { changes.clone() } else { Vec::new() };
         let at = pick_machine(world);
         let call = world.ask(at, |call| match command {
             Some(command) => Input::Command(call, author, command),
-            None => Input::Query(call, Query::Plan(PlanQuery::new(unstaged, None))),
+            None => Input::Query(call, Query::Plan(PlanQuery::new(Vec::new(), None))),
         });
         world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {action:?}"));
         let timeout_us = world.rng.between(500_000, 9_000_000);
@@ -351,6 +361,12 @@ fn is_member(world: &World, at: usize) -> bool {
 
 fn lost(world: &World) -> Vec<Name> {
     names(world, |at| is_member(world, at) && world.machine(at).is_destroyed)
+}
+
+/// Also the members that say that they have left, by a version that may have been destroyed.
+fn gone(world: &World) -> Vec<Name> {
+    let has_left = |at| world.machine(at).node.as_deref().is_some_and(dynamo_core::node::Node::has_left);
+    names(world, |at| is_member(world, at) && (world.machine(at).is_destroyed || has_left(at)))
 }
 
 fn healthy(world: &World) -> Vec<Name> {

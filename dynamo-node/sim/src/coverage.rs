@@ -89,6 +89,7 @@ pub const REQUIRED: &[&str] = &[
     "node frozen",
     "old copy swept",
     "older context used",
+    "operation superseded",
     "outcome unknown",
     "outdated record refused",
     "partition set aside after a restore",

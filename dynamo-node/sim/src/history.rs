@@ -62,6 +62,8 @@ pub struct WriteEntry {
     pub has_duplicates: bool,
     /// The most copies of its key that were lost together after it began.
     pub lost_copies: u8,
+    /// Whether a member still had it after others were destroyed.
+    pub has_survived: bool,
     pub deletes: bool,
     /// When its value expires, if clocks are correct.
     pub expires_us: Option<u64>,

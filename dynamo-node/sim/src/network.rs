@@ -26,6 +26,7 @@ impl fmt::Debug for Hold {
 pub struct Side(u64);
 
 impl Side {
+    pub(crate) const MACHINES_MAX: usize = u64::BITS as usize;
     pub const ALL: Self = Self(u64::MAX);
 
     pub fn of(machines: impl IntoIterator<Item = usize>) -> Self {

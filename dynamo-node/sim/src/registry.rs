@@ -39,7 +39,9 @@ pub struct Registry {
     pub(crate) states: Vec<Arc<ClusterMetadata>>,
     /// The versions that some node has begun to store.
     pub(crate) written: BTreeSet<VersionId>,
-    /// Former members.
+    /// The clocks of the records and hints that each member had synced when others were destroyed.
+    pub(crate) surviving: Vec<(usize, Row, VectorClock)>,
+    /// Former members, and those declared lost.
     pub(crate) former: BTreeSet<NodeId>,
     /// When each operation was first seen running.
     pub(crate) begun: BTreeMap<OperationId, u64>,

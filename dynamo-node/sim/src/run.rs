@@ -57,9 +57,6 @@ const STORM_EVENTS: u64 = 100_000;
 /// How long a ring change may take after healing.
 const RING_CHANGE_TIMEOUT_US: u64 = 120_000_000;
 
-/// An operation that lost nodes may be blocking gets this long for each step, unless that is a violation.
-const BLOCKED_US: u64 = 12_000_000;
-
 /// How often the features and faults that overlap are recorded.
 const SAMPLE_US: u64 = 50_000;
 
@@ -152,14 +149,7 @@ impl Run {
         }
         // A delayed write can still create a short-lived hint, so wait for all messages before checking.
         self.await_late_messages(3_000_000)?;
-        if let Err(violation) = self.await_stable_ring() {
-            self.check_histories(&[]);
-            if violation.check == Check::WayOut && !self.options.presets.known_bugs {
-                self.world.coverage.count("known bug: lost nodes blocked a ring change");
-                return Ok(());
-            }
-            return Err(violation);
-        }
+        self.await_stable_ring()?;
         self.await_resolved(Check::Addresses, World::member_with_stale_address)?;
         self.converge()?;
         if self.options.is_thorough {
@@ -191,7 +181,7 @@ impl Run {
             self.converge()?;
         }
         self.world.collect_counters();
-        self.check_histories(&self.stored_writes());
+        self.check_histories();
         Ok(())
     }
 
@@ -389,12 +379,7 @@ impl Run {
         administrators.start_cleanup();
         let began_us = self.world.now_us;
         while let Some((check, open)) = self.ring_instability() {
-            let is_idle = self.world.now_us > began_us.max(self.world.stable_since_us) + BLOCKED_US;
-            let is_late = self.world.now_us > began_us + RING_CHANGE_TIMEOUT_US;
-            if self.may_be_blocked() && (is_late || (is_idle && !self.options.presets.known_bugs)) {
-                return Err(self.violation(Check::WayOut, open));
-            }
-            if is_late {
+            if self.world.now_us > began_us + RING_CHANGE_TIMEOUT_US {
                 return Err(self.violation(check, open));
             }
             self.pause(500_000)?;
@@ -406,11 +391,15 @@ impl Run {
     fn ring_instability(&mut self) -> Option<(Check, String)> {
         let world = &mut self.world;
         let unstable = |message| Some((Check::RingRests, message));
-        if let Some(lost) = world.machines.iter().position(|machine| machine.is_destroyed) {
+        for lost in (0..world.machines.len()).filter(|&at| world.machine(at).is_destroyed).collect::<Vec<_>>()
+        {
             let node = world.machine(lost).me.node;
             if world.current_state().members.contains_key(&node) {
                 let name = &world.machine(lost).me.name;
-                return unstable(format!("{name} is lost and still a member; {}", describe_progress(world)));
+                return Some((
+                    Check::WayOut,
+                    format!("{name} is lost and still a member; {}", describe_progress(world)),
+                ));
             }
             if world.registry.former.contains(&node) {
                 world.revive(lost);

@@ -214,6 +214,7 @@ impl Workload {
                     request: id,
                     has_duplicates: false,
                     lost_copies: 0,
+                    has_survived: false,
                     deletes: *deletes,
                     expires_us,
                     purged_us: None,
@@ -432,6 +433,11 @@ impl Workload {
             write_entry.purged_us = write_entry
                 .expires_us
                 .and_then(|expires_us| world.purged_as_expired_us(&row, at_us, expires_us));
+            write_entry.has_survived = world
+                .observer
+                .dots
+                .get(&write_entry.request)
+                .is_some_and(|dots| world.has_survived(&row, dots));
             write_entry.lost_copies = world.normalise_loss(world.losses_of(&row).copies(at_us, u64::MAX));
         }
         for (request, write) in &self.requests {

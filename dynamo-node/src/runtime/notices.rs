@@ -40,7 +40,7 @@ impl Runtime {
                 tracing::info!(version, operation, "cluster metadata applied");
             }
             Notice::Forked { node } => {
-                tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's");
+                tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's, so it counts as down; see `dynamo-ctl doctor`");
             }
             Notice::Liveness { node, liveness } => {
                 tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");

@@ -114,6 +114,9 @@ pub struct NodeReport {
     /// With local quorums: the node refuses data requests, because its site is being added or removed.
     #[serde(default, with = "InfoSince::<5>")]
     pub is_site_incomplete: bool,
+    /// The members whose cluster metadata has diverged from this node's. It exchanges no records with them.
+    #[serde(default, with = "InfoSince::<6>")]
+    pub diverged: Vec<String>,
 }
 
 /// A set or map, and the limits of its bucket.

@@ -13,8 +13,10 @@ mod command;
 pub(crate) mod plan;
 pub(crate) mod proposals;
 pub(crate) mod rebalance;
+pub(crate) mod recovery;
 mod replicas;
 pub(crate) mod staging;
+pub(crate) mod stall;
 mod upgrade;
 
 use shared::error::Failure;

@@ -97,11 +97,14 @@ pub(crate) type Decision = Arc<ClusterMetadata>;
 impl Proposals {
     /// Queues an administrator's request.
     pub(crate) fn submit(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, command: Command) {
-        if self.queue.len() >= QUEUED_MAX {
+        // Without a majority, each command ahead of an override would first have to time out.
+        let is_override = matches!(command, Command::Commit(Commit { without_majority: Some(_), .. }));
+        if self.queue.len() >= QUEUED_MAX + usize::from(is_override) {
             let node = cx.name();
             return cx.reply(call, Reply::Command(Err(Failure::Busy { node })));
         }
-        self.queue.push_back(Proposal::Command { call, author, command, tried: Vec::new() });
+        let place = if is_override { 0 } else { self.queue.len() };
+        self.queue.insert(place, Proposal::Command { call, author, command, tried: Vec::new() });
     }
 
     /// Proposes an internal change, unless the queue is busy. `warning` is the warning to log if it gets no
@@ -198,6 +201,9 @@ impl Proposals {
             // An override needs every reachable voter. A majority of only those would guarantee nothing.
             let voters = &mut voter_set.voters;
             voters.retain(|&voter| view.members.is_up(voter) && next.members.contains_key(&voter));
+            if voters.is_empty() {
+                voters.extend(next.voters().filter(|&joiner| view.members.is_up(joiner)));
+            }
             voter_set.needed = voters.len();
         }
         let tried = Attempt { version: Base { version_id: next.version_id(), hash }, done };

@@ -9,11 +9,11 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
-use super::upgrade;
+use super::stall::Stalls;
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
+use crate::state::ClusterState;
 use crate::state::transition::{Cleanup, Participants};
-use crate::state::{ClusterState, Status};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -36,6 +36,7 @@ pub(crate) struct Rebalance {
     step_ms: u64,
     /// Since when this node has accepted the end of the ring change without learning it.
     ending_since: Option<Instant>,
+    pub(crate) stalls: Stalls,
 }
 
 impl Rebalance {
@@ -53,6 +54,7 @@ impl Rebalance {
         from: NodeId,
         mut progress: Progress,
     ) {
+        self.stalls.on_report(cx.now.monotonic, from, &progress);
         let version = view.version_of(from);
         // A late report may belong to an earlier admission. Recording its storage id would invalidate the
         // node's votes.
@@ -73,14 +75,6 @@ impl Rebalance {
             self.idle_polls = 0;
         }
         self.reports.insert(from, report);
-    }
-
-    /// Why the ring change is stalled, if this node knows.
-    pub(crate) fn stalled(&self, view: View<'_>) -> Option<String> {
-        let reported = self.reports.iter().find_map(|(&node, (_, progress))| {
-            progress.stalled.as_ref().map(|reason| format!("{}: {reason}", view.state().name_of(node)))
-        });
-        reported.or_else(|| blocking_node(view)).or_else(|| upgrade::outdated_joiner(view))
     }
 
     /// Polls the participants, and drafts the next step if one is due. `own_progress` returns this node's progress.
@@ -212,35 +206,4 @@ fn participants(state: &ClusterState) -> BTreeSet<NodeId> {
     let joint = transition.moves.values().filter(|moving| moving.phase == Phase::Joint);
     let filling = joint.flat_map(|moving| moving.next.iter().copied());
     filling.chain(transition.dropping.keys().copied()).collect()
-}
-
-/// Describes a down node that blocks the ring change, if there is one.
-fn blocking_node(view: View<'_>) -> Option<String> {
-    let state = view.state();
-    let transition = state.transition.as_ref()?;
-    // A member that stays may drop its old copies later.
-    let joint = transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Joint);
-    let filling = joint.flat_map(|(&partition, moving)| {
-        let placed = state.placed(partition);
-        let owners = placed.readers();
-        let new = moving.next.iter().filter(move |&&node| placed.must_fill(node));
-        let missing = owners.iter().filter(|&&node| !view.members.is_not_down(node));
-        // A write is on W owners: with fewer than W missing, the others have all of them.
-        let are_needed = missing.clone().count() >= usize::from(state.min_write_quorum(owners));
-        let is_kept =
-            |node: &&NodeId| state.members.get(node).is_some_and(|member| member.status != Status::Lost);
-        new.chain(missing.filter(move |_| are_needed).filter(is_kept)).copied()
-    });
-    let leaving = transition.dropping.keys().copied().filter(|&node| state.is_leaving(node));
-    let down = filling.chain(leaving).find(|&node| !view.members.is_not_down(node))?;
-    let name = state.name_of(down);
-    let is_joiner = !transition.origin.contains_key(&down);
-    Some(if is_joiner {
-        format!("{name} is down; start it, or cancel the operation with `op cancel`")
-    } else {
-        format!(
-            "{name} is down; start it, or if it is lost, cancel the operation and stage `node remove \
-             {name}`"
-        )
-    })
 }

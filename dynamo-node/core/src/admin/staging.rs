@@ -1,16 +1,17 @@
 //! Stages, clears and commits ring changes in the next metadata version.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::error::Failure;
 use shared::id::{NodeId, OperationId};
 use shared::wire::admin::Commit;
 use shared::wire::balance::StagedReassignment;
-use shared::wire::plan::{Author, Blocker, Change, Staged};
+use shared::wire::plan::{Author, Blocker, Change, Plan, Staged};
 use shared::wire::replication::{PlanQuery, StagedReplicas};
 use shared::wire::status::Liveness;
 
 use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
+use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
 use crate::state::transition::PlannedChange;
@@ -37,7 +38,8 @@ pub(super) fn stage(
     }
     let observations = Observations::of(view, cx.me.node, cx.now);
     let staged: Vec<Change> = next.staged.iter().map(|staged| staged.change.clone()).collect();
-    plan::check_with(&mut observations.planner_input(view.state()), &staged, new)?;
+    let base = Base::of(view.state(), staged.iter().chain(changes));
+    plan::check_with(&mut observations.input_for(&base), &staged, new)?;
     upgrade::check_joiners(view, cx, changes)?;
     let mut numbers = Vec::new();
     for change in changes {
@@ -112,7 +114,10 @@ pub(super) fn commit(
     commit: &Commit,
 ) -> Result<OperationId, Failure> {
     let state = view.state();
-    if let Some(transition) = &state.transition {
+    let staged: Vec<Change> = state.staged.iter().map(|staged| staged.change.clone()).collect();
+    let changes = commit.without_majority.clone().unwrap_or(staged);
+    let base = Base::of(state, &changes);
+    if let Some(transition) = state.transition.as_ref().filter(|_| base.stopped.is_none()) {
         let reason = format!(
             "operation {} is in progress, and only one can run at a time; nothing was committed: wait \
              for it or cancel it",
@@ -121,10 +126,11 @@ pub(super) fn commit(
         return Err(Failure::Conflict { reason });
     }
     let observations = Observations::of(view, cx.me.node, cx.now);
-    let input = observations.planner_input(state);
-    let staged: Vec<Change> = state.staged.iter().map(|staged| staged.change.clone()).collect();
-    let changes = commit.without_majority.clone().unwrap_or(staged);
-    let Target { members, lost, ring, plan, .. } = plan::make(&input, &changes)?;
+    let mut input = observations.input_for(&base);
+    if commit.without_majority.is_some() && !has_majority(view) {
+        (input.replicas, input.reassignments) = (None, Vec::new());
+    }
+    let Target { members, lost, ring, replicas, plan, .. } = plan::make(&input, &changes)?;
     if plan.id != commit.plan {
         let reason = format!(
             "plan {} is stale: the staged changes or the ring have changed (the current plan is {}, \
@@ -134,6 +140,7 @@ pub(super) fn commit(
         return Err(Failure::Conflict { reason });
     }
     refuse_blockers(&plan.blockers, commit.insist)?;
+    check_handovers(view, &lost)?;
     // An upgrade may have finished since the changes were staged.
     upgrade::check_joiners(view, cx, &changes)?;
     if plan.moves.is_empty()
@@ -149,7 +156,7 @@ pub(super) fn commit(
         next.lineage = cx.entropy.draw_u64();
     }
     let operation = OperationId(cx.entropy.draw_u64());
-    next.begin(PlannedChange {
+    next.take_over(PlannedChange {
         operation,
         plan: plan.id,
         changes,
@@ -157,12 +164,71 @@ pub(super) fn commit(
         wall_ms: cx.now.wall.0,
         target: members,
         ring,
-        replicas: input.replicas.unwrap_or(state.quorum.n()),
+        replicas,
         replicas_moved: plan.replicas_moved,
         accepts_loss: commit.insist,
         lost,
     });
     Ok(operation)
+}
+
+/// The plan of further changes on top of the staged ones.
+///
+/// Without a majority, what is staged cannot be cleared, so it must not stand in the way of an override. If nothing
+/// else would bring the majority back, the plan is the one that declares the down members lost.
+pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Result<Plan, Failure> {
+    let (state, observations) = (view.state(), Observations::of(view, cx.me.node, cx.now));
+    let preview = |staged: Vec<Change>| {
+        let base = Base::of(state, staged.iter().chain(&new.changes));
+        let mut input = observations.input_for(&base);
+        if !has_majority(view) {
+            (input.replicas, input.reassignments) = (None, Vec::new());
+        }
+        plan::preview(input, staged, new)
+    };
+    let plan = preview(state.staged.iter().map(|staged| staged.change.clone()).collect());
+    if has_majority(view) {
+        return plan;
+    }
+    if *new != PlanQuery::default() {
+        return plan.or_else(|_| preview(Vec::new()));
+    }
+    let is_complete = |plan: &Plan| {
+        let is_declared =
+            |name| plan.changes.iter().any(|change| declares_loss(change) && change.node() == name);
+        state.members.iter().all(|(&node, member)| {
+            view.members.is_not_down(node) || state.is_lost(node) || is_declared(&member.name)
+        })
+    };
+    match Recovery::of(view, cx.now).filter(|_| !plan.as_ref().is_ok_and(is_complete)) {
+        Some(recovery) => {
+            let mut plan = preview(recovery.changes)?;
+            let warning =
+                "the majority is down, so this plan declares the down members lost, whatever is staged";
+            plan.warnings.insert(0, warning.to_owned());
+            Ok(plan)
+        }
+        None => plan,
+    }
+}
+
+fn declares_loss(change: &Change) -> bool {
+    matches!(change, Change::Remove { .. } | Change::Replace { .. })
+}
+
+/// Refuses to supersede an operation while one of its handovers lacks its fence.
+fn check_handovers(view: View<'_>, lost: &BTreeSet<NodeId>) -> Result<(), Failure> {
+    let state = view.state();
+    let describe = |node| {
+        let remedy = if view.members.is_up(node) { "try again" } else { "start it, or declare it lost too" };
+        format!("{} has yet to confirm a handover of the running operation: {remedy}", state.name_of(node))
+    };
+    let awaited = state.awaited_for_takeover(|node| lost.contains(&node), |node| view.version_of(node));
+    if awaited.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Blocked { reasons: awaited.into_iter().map(describe).collect() })
+    }
 }
 
 fn refuse_blockers(blockers: &[Blocker], is_forced: bool) -> Result<(), Failure> {
@@ -178,6 +244,22 @@ fn refuse_blockers(blockers: &[Blocker], is_forced: bool) -> Result<(), Failure>
         return Ok(());
     }
     Err(Failure::Blocked { reasons })
+}
+
+/// The metadata that some changes are planned from.
+pub(super) struct Base<'a> {
+    state: &'a ClusterState,
+    /// With the running operation stopped, if the changes supersede it.
+    stopped: Option<ClusterState>,
+}
+
+impl<'a> Base<'a> {
+    pub(super) fn of<'c>(state: &'a ClusterState, changes: impl IntoIterator<Item = &'c Change>) -> Self {
+        let supersedes = state.transition.is_some() && changes.into_iter().any(declares_loss);
+        let mut stopped = supersedes.then(|| state.clone());
+        stopped.iter_mut().for_each(ClusterState::stop_operation);
+        Self { state, stopped }
+    }
 }
 
 /// A snapshot of this node's observations, in the form that the planner needs.
@@ -205,10 +287,16 @@ impl Observations {
         Self { waiting, observed }
     }
 
+    pub(super) fn input_for<'a>(&'a self, base: &'a Base<'_>) -> PlannerInput<'a> {
+        let superseded = base.stopped.as_ref().map(|_| base.state);
+        PlannerInput { superseded, ..self.planner_input(base.stopped.as_ref().unwrap_or(base.state)) }
+    }
+
     pub(crate) fn planner_input<'a>(&'a self, state: &'a ClusterState) -> PlannerInput<'a> {
         let mut lists = BTreeMap::new();
         for list in state.ring.lists() {
-            let rules = || ListRules { n: state.factor_of(list), min_quorum: state.min_quorum(list) };
+            let rules =
+                || ListRules { n: state.factor_of(list), min_write_quorum: state.min_write_quorum(list) };
             lists.entry(list.len()).or_insert_with(rules);
         }
         PlannerInput {
@@ -228,6 +316,7 @@ impl Observations {
             waiting: &self.waiting,
             observed: &self.observed,
             limits: state.limits,
+            superseded: None,
             moving: state.transition.as_ref().map(|transition| transition.operation),
         }
     }

@@ -223,7 +223,13 @@ impl Exchange {
         }
     }
 
-    /// Invalidates the result for a partition whose local copy is being quarantined, or has missed a record.
+    /// Invalidates the result for a partition in which a record could not be merged.
+    pub(super) fn miss_record(&mut self, partition: PartitionId) {
+        self.progress.is_unmerged = true;
+        self.forget(partition);
+    }
+
+    /// Invalidates the result for a partition whose local copy is being quarantined.
     pub(super) fn forget(&mut self, partition: PartitionId) {
         self.invalidated.insert(partition);
     }

@@ -346,7 +346,7 @@ impl AntiEntropy {
                     if let Some(exchange) =
                         exchange.filter(|exchange| is_rebuilding || exchange.purpose.is_transfer())
                     {
-                        exchange.forget(partition);
+                        exchange.miss_record(partition);
                     }
                 }
                 return self.synced(cx, view, &step, Durability::Synced).unwrap_or_default();

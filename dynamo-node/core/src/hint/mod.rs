@@ -202,8 +202,7 @@ impl Hints {
         let names: Vec<String> = owners.map(|(&owner, _)| view.state().name_of(owner)).collect();
         let names = names.join(", ");
         Some(format!(
-            "it holds {count} hints for {names}, and too few other nodes are reachable to take them; \
-             start {names}, or if permanently lost, cancel the operation and stage `node remove`"
+            "it holds {count} hints for {names}, and too few other nodes are reachable to take them"
         ))
     }
 

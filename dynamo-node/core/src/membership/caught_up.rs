@@ -422,7 +422,7 @@ impl CaughtUp {
 
     /// Whether these exchanges complete a partition's catch-up.
     ///
-    /// One with gaps does not count, unless every other owner has sent what it can read. Waiting longer would
+    /// One with gaps does not count, unless every other owner is lost or has sent what it can read. Waiting longer would
     /// deadlock, because a corrupt record is repaired only from intact owners.
     fn is_enough(&self, state: &ClusterState, partition: PartitionId, exchanges: &Exchanges) -> bool {
         let sources = self.sources(state, partition);
@@ -434,8 +434,10 @@ impl CaughtUp {
         let owners =
             if flaw!(self, counts_remote_exchanges) { state.quorum.n().into() } else { sources.len() };
         let done = || sources.iter().filter_map(|node| exchanges.get(node));
+        let lost =
+            sources.iter().filter(|&&node| state.is_lost(node) && !exchanges.contains_key(&node)).count();
         let complete = done().filter(|coverage| **coverage == Coverage::Complete).count();
-        complete >= self.needed(state, partition, owners) || done().count() + 1 >= owners
+        complete >= self.needed(state, partition, owners) || done().count() + lost + 1 >= owners
     }
 
     /// The owners that count for catch-up. A site's own writes are all that its reads must see (rule P20).

@@ -54,6 +54,8 @@ pub(crate) struct Members {
     pub(crate) remote: BTreeSet<NodeId>,
     /// Caches [`ClusterState::is_site_incomplete`].
     pub(crate) is_site_incomplete: bool,
+    /// The members whose metadata has diverged. They count as down.
+    pub(crate) diverged: BTreeSet<NodeId>,
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
     pub(crate) backlogs: Backlogs,
@@ -165,6 +167,7 @@ impl Members {
         let site = state.site_of(self.me);
         self.remote = state.members.keys().copied().filter(|&node| state.site_of(node) != site).collect();
         self.is_site_incomplete = state.is_site_incomplete(self.me);
+        self.diverged.retain(|&node| !state.is_lost(node));
         self.responses.retain(|node| state.members.contains_key(&node));
         self.apply_distances();
     }

@@ -12,7 +12,7 @@ use shared::wire::cluster::Program;
 
 use crate::context::Context;
 use crate::durable::NodeIdentity;
-use crate::effect::{Effect, Notice};
+use crate::effect::Effect;
 use crate::membership::Members;
 use crate::message::{ActorSummary, Body, Delta, Digest, NodeInfo};
 use crate::state::consensus::Base;
@@ -202,10 +202,6 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
         // The peer may be a member in a newer version.
         return theirs.state.is_some() && relation == Relation::TheirsIsNewer;
     }
-    if relation == Relation::Forked {
-        cx.publish(Notice::Forked { node: from });
-        return false;
-    }
     let newer = (relation == Relation::OursIsNewer).then(|| Arc::clone(metadata));
     let ours = known.actors.counts();
     let (missing, wants_counts) = match &theirs.actors {
@@ -230,7 +226,10 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
 
 /// The eviction notice for a node that is not a member in `state`.
 pub(crate) fn eviction_notice(state: &ClusterState, node: NodeId) -> Body {
-    Body::EvictionNotice { version: state.version, is_permanent: state.left.contains_key(&node) }
+    Body::EvictionNotice {
+        version: state.version,
+        is_permanent: state.left.contains_key(&node) || state.is_expelled(node),
+    }
 }
 
 /// Returns `newer` if it supersedes the local metadata and lists this node as a member.

@@ -165,6 +165,7 @@ impl Node {
         match notice {
             EvictionNotice::Left => {
                 self.has_left = true;
+                self.responds_until = now.monotonic.plus_ms(self.config.down_after_ms);
                 cx!(self, now, effects).publish(Notice::Left);
             }
             EvictionNotice::Dismissed { .. } => {

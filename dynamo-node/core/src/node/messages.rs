@@ -16,10 +16,13 @@ use crate::view::View;
 
 impl Node {
     pub(super) fn on_peer_message(&mut self, now: Now, envelope: Envelope, effects: &mut Effects) {
-        let Envelope { from, boot, to, version_id, is_draining, body } = envelope;
-        if to != self.me.node || from == self.me.node {
+        if envelope.to != self.me.node
+            || envelope.from == self.me.node
+            || self.is_shunned(now, &envelope, effects)
+        {
             return;
         }
+        let Envelope { from, boot, version_id, is_draining, body, .. } = envelope;
         if (Boot(1)..boot).contains(&self.members.liveness.boot_of(from)) {
             self.members.on_restart(from);
         }
@@ -124,6 +127,9 @@ impl Node {
     fn learn(&mut self, now: Now, metadata: Arc<ClusterMetadata>, effects: &mut Effects) {
         let submitted = self.durable_state.submitted().map(|persisted| &persisted.metadata);
         if let Some(newer) = gossip::accept_if_newer(&self.me, metadata, submitted) {
+            if newer.state.is_expelled(self.me.node) {
+                return self.evict(now, EvictionNotice::Left, effects);
+            }
             let lacks_data = self.lacks_data_under(&newer);
             let mut cx = cx!(self, now, effects);
             self.durable_state.adopt(&mut cx, newer, lacks_data, Origin::Decided);

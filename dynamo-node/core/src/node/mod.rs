@@ -9,6 +9,7 @@ mod control;
 mod invariants;
 mod lifecycle;
 mod messages;
+mod outsiders;
 mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -86,6 +87,8 @@ pub struct Node {
     metadata: Option<Arc<ClusterMetadata>>,
     base: Option<Base>,
     has_left: bool,
+    /// Until when a node that has just left still refuses its peers' requests, instead of ignoring them.
+    responds_until: Instant,
     connected: BTreeSet<NodeId>,
     actors: ActorDirectory,
     members: Members,
@@ -172,6 +175,7 @@ impl Node {
             me: me.node,
             remote: BTreeSet::new(),
             is_site_incomplete: false,
+            diverged: BTreeSet::new(),
             liveness: LivenessTable::default(),
             distances: Distances::default(),
             backlogs: Backlogs::default(),
@@ -214,6 +218,7 @@ impl Node {
                 .persisted
                 .as_ref()
                 .is_some_and(|persisted| persisted.eviction_notice == Some(EvictionNotice::Left)),
+            responds_until: Instant::default(),
             connected: BTreeSet::new(),
             actors,
             members,
@@ -310,6 +315,16 @@ impl Node {
     /// Whether any member is far, in which case reads are forwarded to a near owner.
     pub fn has_far_links(&self) -> bool {
         self.members.quorum_rtt_ms() > 0
+    }
+
+    /// What this node advises if the members that it sees as down are lost for good.
+    pub fn recovery(&self, now: Now) -> Option<crate::Recovery> {
+        crate::Recovery::of(view!(self)?, now)
+    }
+
+    /// Why the running operation waits, and what ends the wait.
+    pub fn stall(&self, now: Now) -> Option<String> {
+        self.rebalance.stalls.describe(view!(self)?, now)
     }
 
     /// When the node needs its next [`Input::Tick`]. Always later than the last tick.
@@ -496,6 +511,7 @@ impl Node {
         if self.proposals.is_idle() {
             let hints_stored = cx.counters.hints_kept;
             let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
+            self.rebalance.stalls.tick(&mut cx, view, own_progress);
             let accepted = acceptor::accepted(&self.durable_state, view.base)
                 .filter(|_| !flaw!(cx.config, forgets_last_step));
             let repeated = self.rebalance.repeat_last_step(now.monotonic, view, accepted);

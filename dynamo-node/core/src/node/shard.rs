@@ -393,6 +393,7 @@ impl Node {
         to == self.me.node
             && !self.has_left
             && self.base.is_some_and(|base| version_id == Some(base.version_id))
+            && !self.members.diverged.contains(&from)
             && self.members.liveness.is_known(from, boot, version_id, is_draining)
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn overview(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) 
         partitions: state.partitions.count(),
         nodes: nodes(cx, view),
         staged: state.staged.clone(),
-        operations: operations(view, rebalance),
+        operations: operations(cx, view, rebalance),
         limits: state.limits,
         history: state.history.clone(),
         revoked: state.revoked.values().cloned().collect(),
@@ -69,14 +69,10 @@ pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     bytes.checked_div(held).unwrap_or(0)
 }
 
-fn operations(view: View<'_>, rebalance: &Rebalance) -> Vec<Operation> {
+fn operations(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) -> Vec<Operation> {
     let state = view.state();
     let running = state.transition.as_ref().map(|transition| Operation {
-        stalled: if state.limits.is_paused {
-            Some("transfers are paused; run `transfer resume` to continue".to_owned())
-        } else {
-            rebalance.stalled(view)
-        },
+        stalled: rebalance.stalls.describe(view, cx.now),
         ..transition.describe()
     });
     running.into_iter().chain(state.operations.iter().cloned()).collect()

@@ -14,7 +14,7 @@ use shared::wire::repair::RepairStatus;
 
 use crate::admin::plan;
 use crate::admin::rebalance::Rebalance;
-use crate::admin::staging::Observations;
+use crate::admin::staging::{self, Observations};
 use crate::anti_entropy::AntiEntropy;
 use crate::context::Context;
 use crate::effect::Reply;
@@ -99,11 +99,7 @@ fn report(
             };
             Report::Tokens(state.access_tokens.values().map(with_options).collect())
         }
-        (Query::Plan(query), _) => {
-            let observations = Observations::of(view, me, cx.now);
-            let input = observations.planner_input(state);
-            Report::Plan(Box::new(plan::preview(input, staged(), &query)?))
-        }
+        (Query::Plan(query), _) => Report::Plan(Box::new(staging::preview(cx, view, &query)?)),
         (Query::Propose { objective, moves_max }, _) => {
             let observations = Observations::of(view, me, cx.now);
             let input = observations.planner_input(state);

@@ -6,11 +6,13 @@
 
 mod compat;
 pub mod consensus;
+mod fences;
 pub(crate) mod invariants;
 pub mod packed;
 pub mod quorums;
 pub mod replication;
 mod sites;
+mod takeover;
 pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -281,10 +283,12 @@ impl ClusterState {
     /// move back to owners that are down.
     pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
         let is_cancelled = self.transition.as_ref().is_some_and(|transition| transition.is_cancelled);
+        let is_unwanted =
+            || self.transition.as_ref().is_some_and(|transition| !transition.target.contains_key(&node));
         let owns_any = || self.ring.lists().iter().any(|list| list.contains(&node));
         let leaves = |member: &Member| match member.status {
             Status::Leaving => !is_cancelled,
-            Status::Joining => is_cancelled && !owns_any(),
+            Status::Joining => (is_cancelled || is_unwanted()) && !owns_any(),
             _ => false,
         };
         self.members.get(&node).is_none_or(leaves)

@@ -121,12 +121,6 @@ impl ClusterState {
         self.bucket_quorum(list, bucket).w().max(self.quorum_of(list).w())
     }
 
-    /// How many old owners must reject the previous phase before the next may be used, so that a stale
-    /// coordinator can reach neither R nor W (rule P14).
-    pub fn fence(&self, old_owners: &[NodeId]) -> usize {
-        (old_owners.len() + 1).saturating_sub(usize::from(self.min_quorum(old_owners)))
-    }
-
     /// The smallest quorum on a list over the cluster and all buckets. An R with R+W<=N is ignored, since it
     /// gives no guarantee for a fence to preserve.
     pub fn min_quorum(&self, list: &[NodeId]) -> u8 {
@@ -185,6 +179,13 @@ pub(super) mod tests {
             buckets: (1..).zip(buckets).map(bucket).collect(),
         }
         .into()
+    }
+
+    impl ClusterState {
+        /// How many owners of one site make a fence.
+        fn fence(&self, owners: &[NodeId]) -> usize {
+            owners.len() + 1 - usize::from(self.min_quorum(owners))
+        }
     }
 
     fn list(length: u64) -> Vec<NodeId> {

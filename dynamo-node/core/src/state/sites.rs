@@ -40,10 +40,12 @@ impl ClusterState {
         self.by_site(list).find(is_local).unwrap_or_default()
     }
 
-    /// Whether a member's site lacks a partition, or is about to lose one. It then refuses data requests.
+    /// Whether a member's site is being added, lacks a partition, or is about to lose one. It then refuses data requests.
     pub fn is_site_incomplete(&self, node: NodeId) -> bool {
         let moves = self.transition.iter().flat_map(|transition| transition.moves.values());
         let mut lists = self.ring.lists().iter().chain(moves.map(|moving| &moving.next));
-        self.has_sites() && lists.any(|list| self.in_site_of(node, list).is_empty())
+        self.has_sites()
+            && (self.is_in_new_site(self.transition.as_ref(), node)
+                || lists.any(|list| self.in_site_of(node, list).is_empty()))
     }
 }

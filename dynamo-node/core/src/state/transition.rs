@@ -15,7 +15,6 @@ use shared::wire::plan::{Author, Change};
 
 use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KEPT, Status, packed};
 use crate::ring::Ring;
-use crate::ring::phase::Placed;
 
 /// A partition that is moving or queued to move.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,38 +103,6 @@ pub enum Cleanup {
 }
 
 impl ClusterState {
-    /// How many old owners of a partition must have stored its phase before the next may be used.
-    pub fn fence_of(&self, placed: &Placed<'_>) -> usize {
-        self.cap_to_survivors(placed, self.fence(placed.current), self.accepts_loss())
-    }
-
-    /// How many old owners a new owner must repair from, to get every write that W of them hold.
-    pub fn required_sources(&self, placed: &Placed<'_>) -> usize {
-        let written = usize::from(self.min_write_quorum(placed.current));
-        let enough = (placed.current.len() + 1).saturating_sub(written).max(1);
-        self.cap_to_survivors(placed, enough, self.accepts_loss())
-    }
-
-    /// Whether enough old owners have stored the present phase of a partition.
-    pub fn is_fenced(&self, placed: &Placed<'_>, version_of: impl Fn(NodeId) -> u64) -> bool {
-        let up_to_date = placed.current.iter().filter(|&&node| version_of(node) >= placed.epoch);
-        up_to_date.count() >= self.fence_of(placed)
-    }
-
-    /// Whether a node was declared lost, or is not a member.
-    pub fn is_lost(&self, node: NodeId) -> bool {
-        self.members.get(&node).is_none_or(|member| member.status == Status::Lost)
-    }
-
-    fn accepts_loss(&self) -> bool {
-        self.transition.as_ref().is_some_and(|transition| transition.accepts_loss)
-    }
-
-    fn cap_to_survivors(&self, placed: &Placed<'_>, enough: usize, accepts_loss: bool) -> usize {
-        let left = placed.current.iter().filter(|&&node| !self.is_lost(node)).count();
-        if accepts_loss { enough.min(left) } else { enough }
-    }
-
     /// Starts a ring change. `self` is the next version.
     pub fn begin(&mut self, change: PlannedChange) {
         let origin = self.members.clone();
@@ -209,6 +176,14 @@ impl ClusterState {
         if transition.is_cancelled {
             return conflict(format!("operation {operation} is already being cancelled"));
         }
+        if let Some(lost) = self.members.values().find(|member| member.status == Status::Lost) {
+            let reason = format!(
+                "operation {operation} cannot be cancelled, because {} was declared lost and cannot return; nothing was \
+                 changed: if the operation is stalled, `op show {operation}` names the way out",
+                lost.name
+            );
+            return Err(Failure::Refused { reason });
+        }
         transition.is_cancelled = true;
         // Joiners may hold acknowledged hints, which they must hand off before they are dismissed.
         let joiners = self.members.iter().filter(|(_, member)| member.status == Status::Joining);
@@ -226,16 +201,16 @@ impl ClusterState {
         has_changed |= self.hand_over(&mut transition, participants);
         has_changed |= self.start_moves(&mut transition, participants);
         let before = transition.dropping.len();
-        let members = &self.members;
         // Wait for a leaving node even if it is down, since it may hold the only copy of a write. A node that
         // stays only has a surplus copy, which it can drop later.
         let is_cancelled = transition.is_cancelled;
-        let is_leaving = |node: &NodeId| {
-            !is_cancelled && members.get(node).is_some_and(|member| member.status == Status::Leaving)
-        };
+        let target = &transition.target;
+        let is_leaving = |node: &NodeId| !is_cancelled && !target.contains_key(node);
         transition.dropping.retain(|&node, &mut since| match (participants.cleanup)(node, since) {
             Cleanup::Done => false,
-            Cleanup::AwaitingOwners => is_leaving(&node),
+            Cleanup::AwaitingOwners => {
+                is_leaving(&node) || self.may_hold_last_copy(node, participants.is_down)
+            }
             // Wait until other nodes can accept the hints. A cancelled operation ends anyway, and their
             // holder stays a member.
             Cleanup::UndeliverableHints => true,
@@ -261,11 +236,9 @@ impl ClusterState {
             transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Handover)
         {
             let placed = self.placed_by(partition, self.epochs.get(&partition), Some(moving));
-            let up_to_date =
-                placed.current.iter().filter(|&&node| (participants.version_of)(node) >= placed.epoch);
-            let fence = self.fence(placed.current);
-            let fence = self.cap_to_survivors(&placed, fence, transition.accepts_loss);
-            if up_to_date.count() >= fence {
+            if self.has_fence(Some(transition), placed.current, |node| {
+                (participants.version_of)(node) >= placed.epoch
+            }) {
                 settled.push(partition);
             }
         }
@@ -306,21 +279,23 @@ impl ClusterState {
     }
 
     /// Advances a cancellation. Partitions not yet handed over stay in place. The others move back, unless a
-    /// node that would receive them is down.
+    /// node that the move needs is down.
     fn roll_back(&mut self, transition: &mut Transition, participants: &Participants<'_>) -> bool {
-        let mut has_changed = false;
-        transition.settled.retain(|&partition, first| {
-            let (owners, is_up) =
-                (self.ring.owners(partition), |node: &NodeId| !(participants.is_down)(*node));
-            let can_go_back = if self.is_resize(owners, first) {
-                first.iter().all(is_up)
-                    && owners.iter().filter(|node| is_up(node)).count() >= self.fence(owners)
-            } else {
-                first.iter().all(|node| owners.contains(node) || is_up(node))
-            };
-            has_changed |= !can_go_back;
-            can_go_back
-        });
+        let is_up = |node: NodeId| !(participants.is_down)(node);
+        let must_stay = |(partition, first): &(&PartitionId, &Vec<NodeId>)| {
+            let owners = self.ring.owners(**partition);
+            // An incomplete site must not be left behind: its nodes would vote.
+            if owners.iter().any(|&node| self.is_in_new_site(Some(transition), node)) {
+                return false;
+            }
+            let resizes = self.is_resize(owners, first);
+            !first.iter().all(|node| is_up(*node) || (!resizes && owners.contains(node)))
+                || !self.has_fence(Some(transition), owners, is_up)
+        };
+        let given_up: Vec<PartitionId> =
+            transition.settled.iter().filter(must_stay).map(|(&partition, _)| partition).collect();
+        let mut has_changed = !given_up.is_empty();
+        transition.settled.retain(|partition, _| given_up.binary_search(partition).is_err());
         let goes_back = |partition: &PartitionId, moving: &Moving| {
             transition.settled.get(partition).is_some_and(|first| *first == moving.next)
         };
@@ -387,7 +362,9 @@ impl ClusterState {
                 }
             }
         } else {
-            for (&node, member) in self.members.iter().filter(|(node, _)| !after.contains_key(node)) {
+            // The joiners of a superseded operation are only dismissed.
+            let members = self.members.iter().filter(|(_, member)| member.status != Status::Joining);
+            for (&node, member) in members.filter(|(node, _)| !after.contains_key(node)) {
                 self.left.insert(node, member.name.clone());
             }
         }
@@ -419,7 +396,7 @@ impl ClusterState {
 
     /// Trims a cancelled operation's history entry to the partitions that stayed moved, and removes it if
     /// nothing changed. If its former lists were already discarded, only the membership decides.
-    fn trim_cancelled_history(&mut self, operation: OperationId, is_membership_unchanged: bool) {
+    pub(super) fn trim_cancelled_history(&mut self, operation: OperationId, is_membership_unchanged: bool) {
         let ring = &self.ring;
         self.history.retain_mut(|change| {
             if change.operation != Some(operation) {

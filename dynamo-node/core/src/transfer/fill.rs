@@ -30,6 +30,8 @@ pub(super) struct Fill {
     tried: BTreeMap<NodeId, Instant>,
     /// Old owners that listed records but did not send them, with the count from the last attempt.
     unreadable: BTreeMap<NodeId, u64>,
+    /// Whether the last exchange met a local row that cannot be read.
+    has_unreadable_row: bool,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
     pub(super) received: ExchangeProgress,
@@ -54,6 +56,7 @@ impl Fill {
             fenced: BTreeSet::new(),
             tried: BTreeMap::new(),
             unreadable: BTreeMap::new(),
+            has_unreadable_row: false,
             is_whole: false,
             source: None,
             received: ExchangeProgress::default(),
@@ -66,6 +69,7 @@ impl Fill {
     pub(super) fn compared_with(&mut self, peer: NodeId) {
         self.compared.insert(peer);
         self.unreadable.remove(&peer);
+        self.has_unreadable_row = false;
     }
 
     /// Records the progress of an exchange.
@@ -73,6 +77,7 @@ impl Fill {
         if progress.missing > 0 {
             self.unreadable.insert(peer, progress.missing);
         }
+        self.has_unreadable_row |= progress.is_unmerged;
         self.received.records += progress.records;
         self.received.bytes += progress.bytes;
     }
@@ -119,14 +124,15 @@ impl Fill {
         let stays = placed.current.contains(&me);
         let is_intact = caught_up.validity(partition) != ReadValidity::LostData
             && !caught_up.voting.lacks_votes_in(partition);
-        let own = usize::from(stays && is_intact);
-        let counted = self.compared.intersection(&self.fenced).count() + own;
-        let enough = if flaw!(options, fences_a_majority) {
-            majority_of(placed.current.len())
-        } else {
-            state.required_sources(placed)
+        let counts = |node| {
+            (node == me && is_intact) || (self.compared.contains(&node) && self.fenced.contains(&node))
         };
-        if (lacking.is_empty() && counted >= enough)
+        let is_enough = if flaw!(options, fences_a_majority) {
+            placed.current.iter().filter(|&&node| counts(node)).count() >= majority_of(placed.current.len())
+        } else {
+            state.has_sources(placed.current, counts)
+        };
+        if (lacking.is_empty() && is_enough)
             || flaw!(options, fills_nothing)
             || (stays && flaw!(options, stayers_skip_filling))
         {
@@ -136,10 +142,11 @@ impl Fill {
             return None;
         }
         if lacking.is_empty() {
+            let missing = placed.current.iter().filter(|&&node| !counts(node) && !state.is_lost(node));
+            let names: Vec<String> = missing.map(|&node| state.name_of(node)).collect();
             let reason = format!(
-                "only {} of the {enough} required source replicas are reachable and have stored the \
-                 new ring",
-                (sources.len() + own).min(counted)
+                "too few source replicas are reachable, intact and have stored the new ring; it waits for {}",
+                names.join(", ")
             );
             self.set_stage(TransferStage::Stalled { reason }, now);
             return None;
@@ -175,10 +182,14 @@ impl Fill {
                 let name = view.state().name_of(source);
                 let reason = format!(
                     "{name} cannot read {records} of its records; they will be repaired once enough \
-                     other replicas are reachable"
+                     other replicas are reachable, as `dynamo-ctl repair status` shows"
                 );
                 TransferStage::Stalled { reason }
             }
+            _ if self.has_unreadable_row => TransferStage::Stalled {
+                reason: "it cannot read one of its own records; that will be repaired once all other replicas are \
+                         reachable, as `dynamo-ctl repair status` shows".to_owned(),
+            },
             _ => TransferStage::Filling,
         }
     }

@@ -94,7 +94,8 @@ fn a_node_survives_corrupted_messages() {
         }
     }
     assert!(injected > 500, "most changes still decode: {injected}");
-    fixture.run_for(1_000);
+    // A corrupt digest makes its sender look diverged until the next one.
+    fixture.run_for(10_000);
     fixture.put(1, "other", "bread");
     assert_eq!(fixture.get(3, "other"), ["bread"]);
 }

@@ -102,7 +102,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         node.peers = vec![any(seed)];
         (node.peers[0].purge_blocker, node.peers[0].queue, config.no_primary_zones) = (None, None, None);
         (node.peers[0].outlier, node.peers[0].remote_site, node.peers[0].hinted_ms) = (None, None, 0);
-        (node.is_site_incomplete, config.local_quorums) = (false, None);
+        (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, node.large_collections) = Default::default();

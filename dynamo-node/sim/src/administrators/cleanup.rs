@@ -2,15 +2,13 @@
 
 use std::collections::VecDeque;
 
-use shared::id::Name;
+use dynamo_core::state::Member;
+use shared::id::{Name, NodeId};
 use shared::wire::plan::Change;
 
-use super::{AdminAction, has_staged, healthy, lost, names, tuning, waiting};
+use super::{AdminAction, gone, has_staged, tuning};
 use crate::rng::Rng;
 use crate::world::World;
-
-/// How long an operation may run before the operator cancels it because a node is lost.
-const CANCEL_AFTER_US: u64 = 10_000_000;
 
 pub(super) fn remove_or_replace(
     rng: &mut Rng,
@@ -39,39 +37,17 @@ pub(super) fn remove_or_replace(
     }
 }
 
-/// Replaces or removes the lost nodes of each site. A site that cannot keep N nodes is retired.
-fn declare_lost(world: &mut World, n: usize) -> Vec<Change> {
-    let mut changes = Vec::new();
-    for site in 0..world.setup.zones.max(1) {
-        let local = names(world, |at| world.setup.site_of(at) == site);
-        let [lost, healthy, waiting] = [lost, healthy, waiting]
-            .map(|all| all(world).into_iter().filter(|name| local.contains(name)).collect::<Vec<_>>());
-        if site > 0 && healthy.len() + waiting.len() < n {
-            changes.extend(lost.into_iter().map(|node| Change::Remove { node }));
-            changes.extend(healthy.into_iter().map(|node| Change::Leave { node }));
-        } else if !lost.is_empty() {
-            changes.extend(remove_or_replace(&mut world.rng, &lost, &healthy, &waiting, n));
-        }
-    }
-    changes
-}
-
 /// The actions that the cluster still needs.
 pub(super) fn next_actions(
     world: &mut World,
     restores_replicas: bool,
     has_faults: bool,
 ) -> VecDeque<AdminAction> {
-    let state = world.current_state();
-    let (limits, n) = (state.limits, state.quorum.n());
-    if world.has_lost_majority() {
-        // During a network partition, both sides could be overridden.
-        let may_override = state.transition.is_none() && !has_faults;
-        return may_override
-            .then(|| AdminAction::PlanOverride(declare_lost(world, n.into())))
-            .into_iter()
-            .collect();
+    if !world.are_losses_declared() {
+        return follow_advice(world, has_faults).unwrap_or_default();
     }
+    let state = world.current_state();
+    let limits = state.limits;
     if limits.is_paused {
         return [AdminAction::Pause(false)].into();
     }
@@ -79,31 +55,55 @@ pub(super) fn next_actions(
     if limits.bytes_per_second != 0 || takes_too_long {
         return [AdminAction::Limit(0, 64)].into();
     }
-    let has_lost = !lost(world).is_empty();
-    if !has_lost && (!restores_replicas || tuning::reset(world).is_some()) {
+    if state.transition.is_some() {
+        return VecDeque::new();
+    }
+    if !restores_replicas || tuning::reset(world).is_some() {
         return tuning::reset(world).into_iter().collect();
     }
+    let clear = has_staged(world).then_some(AdminAction::Clear);
+    clear.into_iter().chain([AdminAction::Plan, AdminAction::Commit { insist: true }]).collect()
+}
+
+/// The operator knows only which machines are gone. It asks any member, and acts if the advice names just those.
+fn follow_advice(world: &mut World, has_faults: bool) -> Option<VecDeque<AdminAction>> {
+    let (asked, gone) = (super::pick_machine(world), gone(world));
+    let prefers_cancelling = world.rng.chance(500);
+    let machine = world.machine(asked);
+    let (node, now) = (machine.node.as_ref()?, machine.now(world.now_us));
+    let (advice, state) = (node.recovery(now)?, &node.metadata()?.state);
+    let is_named = |name: &Name| advice.changes.iter().any(|change| change.node() == name);
+    let is_right = |(&id, member): (&NodeId, &Member)| {
+        state.is_lost(id) || is_named(&member.name) == gone.contains(&member.name)
+    };
+    if !state.members.iter().all(is_right) {
+        return None;
+    }
     if let Some(transition) = &state.transition {
-        let began_us = world.registry.begun.get(&transition.operation).copied().unwrap_or(0);
-        let may_cancel = world.now_us > began_us + CANCEL_AFTER_US
-            && !world.are_losses_declared()
-            && !transition.is_cancelled;
-        return may_cancel.then_some(AdminAction::Cancel(transition.operation)).into_iter().collect();
+        // An operation that does not say that it waits has to end by itself.
+        let Some(stall) = node.stall(now) else {
+            return (state.limits.bytes_per_second != 0).then(|| [AdminAction::Limit(0, 64)].into());
+        };
+        if stall.contains("transfer resume") {
+            return Some([AdminAction::Pause(false)].into());
+        }
+        if stall.contains("op cancel") && prefers_cancelling {
+            return Some([AdminAction::Cancel(transition.operation)].into());
+        }
     }
-    let mut queue: VecDeque<AdminAction> =
-        has_staged(world).then_some(AdminAction::Clear).into_iter().collect();
-    if has_lost {
-        let fits = |n: &u8| usize::from(*n) <= healthy(world).len() + waiting(world).len();
-        // N may have grown after the loss, so that too few machines are left for it.
-        let smaller =
-            world.setup.replication_factors.iter().copied().filter(fits).max().filter(|_| !fits(&n));
-        let changes = declare_lost(world, smaller.unwrap_or(n).into());
-        queue.extend(smaller.and_then(|_| tuning::reset(world)));
-        queue.push_back(match smaller {
-            Some(replicas) => AdminAction::StageReplicas(changes, replicas),
-            None => AdminAction::Stage(changes),
-        });
+    if let Some((name, _)) = advice.unreplaced.first() {
+        let site = world.setup.site_of(world.machines.iter().position(|machine| machine.me.name == *name)?);
+        world.provide_spare(site);
+        return None;
     }
-    queue.extend([AdminAction::Plan, AdminAction::Commit { insist: true }]);
-    queue
+    if !advice.has_majority {
+        // During a network partition, both sides could be overridden.
+        return (!has_faults).then(|| [AdminAction::PlanOverride { insist: advice.may_lose_writes }].into());
+    }
+    let commit = [
+        AdminAction::Stage(advice.changes),
+        AdminAction::Plan,
+        AdminAction::Commit { insist: advice.may_lose_writes },
+    ];
+    Some(advice.must_clear.then_some(AdminAction::Clear).into_iter().chain(commit).collect())
 }

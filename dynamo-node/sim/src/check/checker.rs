@@ -115,16 +115,17 @@ impl<'a> Checker<'a> {
             acknowledged.writes.insert(self.pasts.nth(write));
             acknowledged.superseded.union_with(self.pasts.before(write));
         };
-        let RunConditions { n, wiped, disks_wiped, restored, backup_us, .. } = self.conditions;
+        let RunConditions { n, wiped, disks_wiped, restored, backup_us, quorum_min, .. } = self.conditions;
         let [wiped, disks_wiped] = [wiped, disks_wiped].map(|most| most.min(write_entry.lost_copies));
-        self.report.excused += usize::from(owners <= wiped && replicas <= disks_wiped);
-        if owners > wiped {
+        let must_survive = owners > wiped || replicas > disks_wiped || write_entry.has_survived;
+        self.report.excused += usize::from(!must_survive);
+        if owners > wiped && owners >= quorum_min {
             // A restore loses no write that predates the backup, so such a write needs no extra owner.
             let spared = if at_us < backup_us || wiped == 0 { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);
             add(self.acknowledged.entry((write_entry.site, write_entry.test_key, worth)).or_default());
         }
-        if owners > wiped || replicas > disks_wiped {
+        if must_survive {
             add(self.durable_writes.entry(write_entry.test_key).or_default());
         }
     }

@@ -122,7 +122,7 @@ pub enum Check {
     OneTransition,
     /// A ring change completes once all members are up.
     RingRests,
-    /// After any nodes are lost, the advised commands end the ring change that was running.
+    /// After any nodes are lost, the advised commands remove them, whatever operation was running.
     WayOut,
     /// Plain writes succeed while nodes are gone for good, also during a ring change.
     Writable,

@@ -95,7 +95,7 @@ impl Options {
         classes.retain(|_| rng.chance(density));
         classes.extend(self.presets.gray.then_some(Class::Gray));
         classes.extend(self.presets.overload.then_some(Class::Burst));
-        classes.extend(rng.chance(150).then_some(Class::Disaster));
+        classes.extend((rng.chance(150) || self.presets.disaster).then_some(Class::Disaster));
         self.classes = classes;
         if rng.chance(60) {
             // Purges must complete between the backup and the restore, in partitions that hold other keys too.
@@ -139,7 +139,9 @@ impl Options {
     }
 
     fn draw_layout(&mut self, rng: &mut Rng) {
-        if self.presets.sites || (!self.presets.replicas && rng.chance(170)) {
+        if self.presets.sites
+            || (!self.presets.replicas && rng.chance(if self.presets.disaster { 350 } else { 170 }))
+        {
             self.draw_sites(rng);
         } else {
             if self.presets.replicas || (self.admin_workload.is_some() && rng.chance(300)) {

@@ -33,7 +33,10 @@ pub struct Presets {
     /// Impair one node. Alone, it adds no other fault and checks that 99.9% of requests take at most 300 ms.
     #[arg(long)]
     pub gray: bool,
-    /// Also report the known bugs: ring changes that lost nodes block, and TTL renewals that another site undoes.
+    /// Destroy members in each seed, usually during a ring change.
+    #[arg(long)]
+    pub disaster: bool,
+    /// Also report the known bug that another site can undo the renewal of a TTL.
     #[arg(long)]
     pub known_bugs: bool,
 }
@@ -46,6 +49,7 @@ impl Presets {
             || self.typed
             || self.zones
             || self.replicas
+            || self.disaster
             || promises > 1
             || (self.gray && self.sites)
     }
@@ -69,6 +73,7 @@ impl fmt::Display for Presets {
             (self.races, "races"),
             (self.overload, "overload"),
             (self.gray, "gray"),
+            (self.disaster, "disaster"),
             (self.known_bugs, "known-bugs"),
         ];
         flags.iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, flag)| write!(f, " --{flag}"))

@@ -1,6 +1,7 @@
 //! Faults that never heal: members are destroyed, and plain writes must still succeed.
 
 use dynamo_core::state::Status;
+use shared::wire::cluster::Phase;
 
 use super::Run;
 use crate::administrators::Administrators;
@@ -11,7 +12,7 @@ use crate::event::Alarm;
 use crate::world::{World, quorum_of};
 
 impl Run {
-    /// Destroys a member if enough others remain. A later call revives it once it has been removed.
+    /// Destroys a member if enough others remain. A later call revives it once it has been declared lost.
     pub(super) fn lose_a_member(&mut self) {
         let world = &mut self.world;
         let members = world.members();
@@ -44,28 +45,19 @@ impl Run {
         if lost.is_empty() || world.rng.chance(600) {
             lost = (0..world.rng.between(1, 3)).map(|_| world.rng.pick(&members)).collect();
         }
-        if !is_recoverable(world, &lost) {
-            return world.alarm(50_000, Alarm::Disaster);
+        let is_too_calm = world.current_state().transition.as_ref().is_none_or(|change| {
+            !change.moves.is_empty() && change.moves.values().all(|one| one.phase == Phase::Old)
+        });
+        if !is_recoverable(world, &lost) || (is_too_calm && world.rng.chance(990)) {
+            return world.alarm(10_000, Alarm::Disaster);
         }
         world
             .coverage
             .add("members destroyed during a ring change", world.current_state().transition.is_some().into());
         lost.into_iter().for_each(|at| world.destroy(at));
+        world.note_survivors();
         self.administrators.iter_mut().for_each(Administrators::start_cleanup);
         self.had_disaster = true;
-    }
-
-    /// Whether the running operation may be one that lost nodes block for good, which is a known bug. A forced
-    /// removal of all of them must always end, and so must any operation that lacks one node at the usual quorums.
-    pub(super) fn may_be_blocked(&self) -> bool {
-        let (world, state) = (&self.world, self.world.current_state());
-        let has_lost = world.members().into_iter().any(|at| world.machine(at).is_destroyed);
-        let has_w_of_1 = state.buckets.values().any(|bucket| bucket.r == Some(1) || bucket.w == Some(1));
-        has_lost
-            && (self.had_disaster || has_w_of_1)
-            && state.transition.as_ref().is_some_and(|transition| {
-                transition.is_cancelled || !transition.accepts_loss || !world.are_losses_declared()
-            })
     }
 
     /// Writes every key before anything is repaired, with the lost members still missing. If there are none, one
@@ -135,18 +127,13 @@ fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
             .all(|w| usize::from(w) <= left.len())
 }
 
-/// Whether the first site, where the final checks run, keeps the newest metadata and enough machines for any N.
+/// Whether the first site, where the final checks run, keeps a member with the newest metadata.
 fn is_recoverable(world: &World, lost: &[usize]) -> bool {
-    let state = world.current_state();
-    let is_usable = |&at: &usize| {
-        let node = world.machine(at).me.node;
-        let is_leaving = state.members.get(&node).is_some_and(|member| member.status == Status::Leaving);
-        world.setup.site_of(at) == 0 && !lost.contains(&at) && !is_leaving && !state.left.contains_key(&node)
-    };
-    let is_informed = |at: usize| world.machine(at).version_id == Some(state.version_id());
-    let n = world.setup.replication_factors.iter().copied().fold(state.quorum.n(), u8::max);
-    // A staged change may be just about to be committed.
-    state.staged.is_empty()
-        && staying(world, lost).into_iter().any(is_informed)
-        && (0..world.machines.len()).filter(is_usable).count() >= usize::from(n)
+    let version_id = Some(world.current_state().version_id());
+    // The last step of an operation may already have evicted the members that do not stay.
+    let is_moving = world.current_state().transition.as_ref().is_some_and(|change| {
+        change.moves.values().any(|one| one.phase != Phase::Handover) && !change.is_cancelled
+    });
+    let survivors = if is_moving { world.members_in(0) } else { staying(world, lost) };
+    survivors.into_iter().any(|at| !lost.contains(&at) && world.machine(at).version_id == version_id)
 }

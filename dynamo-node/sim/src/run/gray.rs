@@ -53,7 +53,7 @@ impl Run {
         }
         self.check_final_reads()?;
         self.world.collect_counters();
-        self.check_histories(&self.stored_writes());
+        self.check_histories();
         counters().try_for_each(|row| self.check_counter(&row))?;
         load.rewrites.iter().try_for_each(|&writes| self.check_rewrite(writes))
     }

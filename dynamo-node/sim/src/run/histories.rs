@@ -6,8 +6,7 @@ use crate::disk_checks::written;
 use crate::fault::Fault;
 
 impl Run {
-    /// `stored` is what the disks hold after they have converged.
-    pub(super) fn check_histories(&mut self, stored: &[StoredWrite]) {
+    pub(super) fn check_histories(&mut self) {
         if let Some((at_us, message)) = self.workload.forgery.take() {
             self.violations.push(Violation { check: Check::Forgery, at_us, message });
         }
@@ -15,7 +14,7 @@ impl Run {
         self.check_conditional();
         self.check_typed();
         self.workload.settle(&self.world);
-        let report = check(&self.workload.history, self.conditions(), stored);
+        let report = check(&self.workload.history, self.conditions(), &self.stored_writes());
         self.world.coverage.add("read checked against acknowledged writes", report.reads_checked);
         self.world.coverage.add("read held against what its client had seen", report.sessions_checked);
         self.world.coverage.add("listing checked for a live key", report.live_keys_checked);
@@ -49,7 +48,7 @@ impl Run {
         }
     }
 
-    pub(super) fn stored_writes(&self) -> Vec<StoredWrite> {
+    fn stored_writes(&self) -> Vec<StoredWrite> {
         let left = written(&self.world).into_iter().filter_map(|(request, name)| {
             let write = self.workload.write_of(request)?;
             Some(StoredWrite { write, disk: format!("the disk of {name}") })

@@ -23,7 +23,7 @@ impl Run {
     pub(super) fn omits(&mut self, test_key: usize) -> Result<Option<String>, Violation> {
         let Some(test_key) = self.workload.history.test_keys.get(test_key).cloned() else { return Ok(None) };
         let side = owners(&self.world, &test_key);
-        let is_asked = |&at: &usize| side.contains(at) && self.options.setup.site_of(at) == 0;
+        let is_asked = |&at: &usize| side.contains(at) && self.world.setup.site_of(at) == 0;
         for owner in (0..self.world.machines.len()).filter(is_asked).collect::<Vec<_>>() {
             let Some(listed) = self.listed(owner, &test_key)? else { continue };
             self.world.coverage.count("keys listed");

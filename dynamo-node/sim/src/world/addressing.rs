@@ -83,7 +83,10 @@ impl World {
         let active =
             self.current_state().members.iter().filter(|(_, member)| member.status != Status::Joining);
         let is_seed = |&seed: &usize| seed != position && self.machine(seed).is_running();
-        let seed = active.filter_map(|(&node, _)| self.position_of(node)).find(is_seed);
+        let seed = active
+            .chain(&self.current_state().members)
+            .filter_map(|(&node, _)| self.position_of(node))
+            .find(is_seed);
         if let Some(seed) = seed.filter(|&seed| self.peer_incarnation(position, seed).is_some()) {
             let me = &self.machine(seed).me;
             self.note_address(position, me.node, Some(me.address));

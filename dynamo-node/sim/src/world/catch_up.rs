@@ -62,11 +62,13 @@ impl World {
             return;
         };
         let state = &metadata.state;
+        let is_lost = |other| self.machine(other).is_destroyed && state.is_lost(self.machine(other).me.node);
         let wrong = state.served_by(machine.me.node).find(|&partition| {
             let held = machine
                 .peer_snapshots
                 .iter()
-                .filter(|(_, held)| self.holds_all_of(position, partition, held));
+                // Writes that only lost members hold were given up.
+                .filter(|(other, held)| self.holds_all_of(position, partition, held) || is_lost(*other));
             let sources: Vec<NodeId> = held.map(|(other, _)| self.machine(*other).me.node).collect();
             let lists = [
                 machine.ring_at_start.as_ref().unwrap_or(&state.ring).owners(partition),

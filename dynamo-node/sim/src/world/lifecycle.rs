@@ -15,6 +15,7 @@ use crate::event::{Event, Local};
 use crate::fault::Moment;
 use crate::links::Pair;
 use crate::mutant::{self, Mutant};
+use crate::network::Side;
 
 impl World {
     /// Starts a machine's node from its disk.
@@ -66,7 +67,8 @@ impl World {
     /// Installs the newest or the older release. A downgrade needs a disk that the older one can read, and an
     /// upgrade that is not final.
     fn install(&mut self, position: usize) {
-        let goes_back = !self.is_upgraded && self.rng.chance(300);
+        // The operator recovers with the newest release.
+        let goes_back = !self.is_upgraded && self.are_losses_declared() && self.rng.chance(300);
         let persisted = self.machine(position).disk.persisted.as_ref();
         let speaks = self.setup.protocol;
         let older = Program { version: format!("0.{}.0", speaks.number()), speaks };
@@ -185,6 +187,30 @@ impl World {
         machine.was_lost = true;
         self.coverage.count("machine lost for good");
         self.trace.line(self.now_us, Some(position), || "is lost for good".to_owned());
+    }
+
+    /// Starts a new machine in a site, unless the last one has not had the time to be seen.
+    pub(crate) fn provide_spare(&mut self, site: usize) {
+        let position = self.machines.len();
+        if self.machines.last().is_some_and(|last| self.now_us < last.started_us + 1_500_000)
+            || position == Side::MACHINES_MAX
+        {
+            return;
+        }
+        self.setup.spares += 1;
+        self.setup.sites.extend(self.setup.has_local_quorums().then_some(site));
+        let machine = super::new_machine(
+            position,
+            self.metadata.state.cluster,
+            &self.setup,
+            self.mutant,
+            &mut self.rng,
+        );
+        self.machines.push(machine);
+        if self.setup.learns_addresses {
+            self.relocate(position);
+        }
+        self.start(position);
     }
 
     /// Brings a destroyed machine back and starts it.

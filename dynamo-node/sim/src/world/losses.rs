@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::MemoryStore;
+use dynamo_core::version::Dot;
 
 use super::World;
 use crate::machine::Machine;
@@ -75,7 +76,7 @@ impl World {
     /// When a row lost as many copies at once as a quorum writes. No repair brings such a write back.
     pub(crate) fn beyond_repair_us(&self, row: &Row) -> u64 {
         let (losses, n) = (self.losses_of(row), self.setup.smallest_factor());
-        let quorum = self.scale().w().min(n / 2 + 1);
+        let quorum = self.scale().w().min(self.setup.quorum.w()).min(n / 2 + 1);
         let mut times = losses.0.iter().map(|loss| loss.from_us);
         times.find(|&at_us| losses.copies(at_us, at_us) >= quorum).unwrap_or(u64::MAX)
     }
@@ -134,6 +135,51 @@ impl World {
         }) && survivors().all(|Machine { disk, .. }| {
             let mut hints = disk.live.hints.keys().filter_map(|&owner| disk.live.hinted(owner, row));
             !disk.live.damaged.contains(row) && hints.all(|hint| is_covered(&hint))
+        })
+    }
+
+    /// Records what the members hold after a disaster. None of it may be lost.
+    pub(crate) fn note_survivors(&mut self) {
+        let mut surviving = Vec::new();
+        for at in self.members().into_iter().filter(|&at| !self.machine(at).is_destroyed) {
+            let rows = &self.machine(at).disk.durable;
+            let hints = rows.hints.iter().flat_map(|(&owner, hints)| {
+                hints.keys().filter_map(move |row| Some((row.clone(), rows.hinted(owner, row)?)))
+            });
+            surviving.extend(
+                rows.objects
+                    .clone()
+                    .into_iter()
+                    .chain(hints)
+                    .map(|(row, record)| (at, row, record.clock.clone())),
+            );
+        }
+        // An old copy may already be being deleted, if all owners had its contents.
+        let state = self.current_state();
+        surviving.retain(|(at, row, clock)| {
+            let holders = state.placed(state.partitions.of(row.token())).holders();
+            let had = |other| {
+                self.machine(other)
+                    .disk
+                    .durable
+                    .objects
+                    .get(row)
+                    .is_some_and(|held| self.registry.descends(row, &held.clock, clock))
+            };
+            !holders
+                .into_iter()
+                .filter_map(|node| self.position_of(node))
+                .all(|other| other != *at && had(other))
+        });
+        self.registry.surviving = surviving;
+    }
+
+    /// Whether a survivor had one of these dots. A joiner may be dismissed while it is unreachable (rule P14).
+    pub(crate) fn has_survived(&self, row: &Row, dots: &[Dot]) -> bool {
+        self.registry.surviving.iter().filter(|(_, held, _)| held == row).any(|(at, _, clock)| {
+            let is_certain = *at < self.setup.nodes
+                || !self.registry.marked_down_us.contains_key(&self.machine(*at).me.node);
+            is_certain && !self.has_lost(*at, row) && dots.iter().any(|&dot| clock.contains(dot))
         })
     }
 

@@ -167,19 +167,7 @@ impl World {
         let cluster = ClusterId(rng.draw_u128());
         let mut machines = Vec::new();
         for position in 0..setup.nodes + setup.spares {
-            let mut me = identity_at(position, cluster, NodeId(rng.draw()));
-            if setup.zones > 0 {
-                me.zone = name(&format!("z{}", setup.zone_of(position) + 1));
-            }
-            let clock = Clock {
-                monotonic_offset_us: rng.below(1 << 40),
-                drift_ppm: rng.below(300),
-                wall_offset_ms: 0,
-            };
-            let mut disk = Disk::new(setup.lanes, mutant);
-            disk.slowness = setup.disk_slowness;
-            disk.record_us = setup.record_us / DISK_TO_LINK;
-            machines.push(Machine::new(me, disk, clock));
+            machines.push(new_machine(position, cluster, &setup, mutant, &mut rng));
         }
         let founders = machines.iter().take(setup.nodes);
         let members: Vec<_> = founders.map(|machine| machine.me.clone()).collect();
@@ -349,4 +337,23 @@ impl World {
     fn schedule_event(&mut self, machine: usize, incarnation: u64, in_us: u64, what: Local) {
         self.queue.push(self.now_us + in_us, Event::Local { machine, incarnation, what });
     }
+}
+
+fn new_machine(
+    position: usize,
+    cluster: ClusterId,
+    setup: &Setup,
+    mutant: Option<Mutant>,
+    rng: &mut Rng,
+) -> Machine {
+    let mut me = identity_at(position, cluster, NodeId(rng.draw()));
+    if setup.zones > 0 {
+        me.zone = name(&format!("z{}", setup.zone_of(position) + 1));
+    }
+    let clock =
+        Clock { monotonic_offset_us: rng.below(1 << 40), drift_ppm: rng.below(300), wall_offset_ms: 0 };
+    let mut disk = Disk::new(setup.lanes, mutant);
+    disk.slowness = setup.disk_slowness;
+    disk.record_us = setup.record_us / DISK_TO_LINK;
+    Machine::new(me, disk, clock)
 }

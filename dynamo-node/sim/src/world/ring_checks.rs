@@ -30,12 +30,6 @@ impl World {
         members.filter_map(|&member| self.position_of(member)).collect()
     }
 
-    /// Whether too many voters are destroyed for any metadata change.
-    pub(crate) fn has_lost_majority(&self) -> bool {
-        let state = self.current_state();
-        state.voters().filter(|&voter| !self.was_lost(voter)).count() < state.majority()
-    }
-
     /// Whether the metadata knows of every destroyed member.
     pub(crate) fn are_losses_declared(&self) -> bool {
         self.machines
@@ -175,6 +169,10 @@ impl World {
             self.registry.begun.entry(operation).or_insert(self.now_us);
         }
         self.registry.states.push(Arc::clone(metadata));
+        // Lost members that return may agree among themselves, until they learn of the override.
+        if state.ancestors.len() < self.current_state().ancestors.len() {
+            return;
+        }
         self.check_replica_lists(state);
         self.check_no_rejoin(state);
         self.check_handovers(state);
@@ -200,6 +198,9 @@ impl World {
         if let (Some(before), Some(now)) = (before, now)
             && before != now
         {
+            if state.operations.first().is_some_and(|ended| ended.id == before) {
+                return self.coverage.count("operation superseded");
+            }
             let message =
                 format!("operation {now} began in version {} while {before} was under way", state.version);
             self.report_violation(Check::OneTransition, message);
@@ -240,7 +241,10 @@ impl World {
     /// M5: no former member rejoins.
     fn check_no_rejoin(&mut self, state: &ClusterState) {
         self.registry.former.extend(state.left.keys());
-        let again = state.members.keys().find(|node| self.registry.former.contains(node));
+        let (lost, acting): (Vec<NodeId>, Vec<NodeId>) =
+            state.members.keys().partition(|&&node| state.is_lost(node));
+        self.registry.former.extend(lost);
+        let again = acting.iter().find(|node| self.registry.former.contains(node));
         if let Some(again) = again {
             let message = format!("{} is a member again in version {}", state.name_of(*again), state.version);
             self.report_violation(Check::StaysOut, message);

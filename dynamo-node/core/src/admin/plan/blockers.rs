@@ -56,12 +56,30 @@ fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
     })
 }
 
-/// Blocks if fewer than N-min(R,W)+1 owners remain, since those may miss an acknowledged write.
+/// Blocks if W owners of one site are lost, since only they may have held an acknowledged write. If some of them are
+/// merely down, nothing is lost, but the transfer waits.
 fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
-    let is_gone = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
-    let lacking = |before: &[NodeId]| {
-        let left = before.iter().filter(|node| !is_gone(node)).count();
-        left < (before.len() + 1).saturating_sub(usize::from(input.rules(before).min_quorum)).max(1)
+    let is_lost = |node: &NodeId| draft.lost.contains(node);
+    let is_missing = |node: &NodeId| is_lost(node) || !input.is_not_down(*node);
+    too_few_sources(input, movement, is_lost, ["lost", "writes acknowledged only by those nodes may be lost"])
+        .or_else(|| {
+            too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"])
+        })
+}
+
+fn too_few_sources(
+    input: &PlannerInput<'_>,
+    movement: &Movement,
+    is_gone: impl Fn(&NodeId) -> bool,
+    [state, result]: [&str; 2],
+) -> Option<Blocker> {
+    let site = |node| input.members.get(&node).and_then(|member| input.site_of(member));
+    let lacking = |before: &[NodeId]| match input.superseded {
+        Some(state) => state.may_lose_writes(before, |node| is_gone(&node)),
+        None => before.chunk_by(|&one, &other| site(one) == site(other)).any(|owners| {
+            owners.iter().filter(|node| is_gone(node)).count()
+                >= owners.len().min(input.rules(before).min_write_quorum.into())
+        }),
     };
     let short: Vec<_> = movement.moves.iter().filter(|moved| lacking(&moved.before)).collect();
     let owners = short.iter().flat_map(|moved| &moved.before);
@@ -69,8 +87,7 @@ fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> 
     let gone: Vec<String> = gone.into_iter().map(|node| input.name_of(node)).collect();
     let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES_MAX).collect();
     let reason = format!(
-        "too few source replicas remain for {} of the moving partitions ({} lost or down): writes \
-         acknowledged only by those nodes may be lost; bring one of them back",
+        "too few source replicas remain for {} of the moving partitions ({} {state}): {result}; bring one of them back",
         short.len(),
         gone.join(", ")
     );

@@ -74,6 +74,7 @@ impl<'a> Draft<'a> {
         for change in changes {
             draft.add(change)?;
         }
+        super::takeover::inherit(input, &mut draft);
         Ok(draft)
     }
 

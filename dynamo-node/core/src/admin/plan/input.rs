@@ -12,7 +12,7 @@ use shared::wire::status::Liveness;
 
 use crate::load::Load;
 use crate::ring::Ring;
-use crate::state::Member;
+use crate::state::{ClusterState, Member};
 
 /// The cluster metadata and local observations from which a plan is computed.
 #[derive(Debug, Clone)]
@@ -43,6 +43,8 @@ pub(crate) struct PlannerInput<'a> {
     pub(crate) limits: TransferLimits,
     /// The ring change in progress.
     pub(crate) moving: Option<OperationId>,
+    /// The real metadata, if the plan supersedes its operation. The other fields show that operation as stopped.
+    pub(crate) superseded: Option<&'a ClusterState>,
 }
 
 /// The quorums of replica lists of one length.
@@ -50,8 +52,8 @@ pub(crate) struct PlannerInput<'a> {
 pub(crate) struct ListRules {
     /// Their replication factor.
     pub(crate) n: u8,
-    /// The smallest R or W of any bucket that carries a consistency guarantee.
-    pub(crate) min_quorum: u8,
+    /// The smallest W of any bucket.
+    pub(crate) min_write_quorum: u8,
 }
 
 /// A node that is waiting to join, as it describes itself.
@@ -74,7 +76,7 @@ pub(crate) struct Observed {
 impl PlannerInput<'_> {
     /// The quorums of one of the ring's lists.
     pub(super) fn rules(&self, list: &[NodeId]) -> ListRules {
-        self.lists.get(&list.len()).copied().unwrap_or(ListRules { n: self.quorum.n(), min_quorum: 1 })
+        self.lists.get(&list.len()).copied().unwrap_or(ListRules { n: self.quorum.n(), min_write_quorum: 1 })
     }
 
     /// Without a local observation, a member is suspect. A waiting node is up, since some member has seen it
@@ -83,6 +85,11 @@ impl PlannerInput<'_> {
         let default_liveness =
             if self.waiting.contains_key(&node) { Liveness::Up } else { Liveness::Suspect };
         self.observed.get(&node).map_or(default_liveness, |observed| observed.liveness)
+    }
+
+    /// A member's site. Without local quorums, all have the same.
+    pub(super) fn site_of<'m>(&self, member: &'m Member) -> Option<&'m Name> {
+        self.local_quorums.then_some(&member.zone)
     }
 
     pub(super) fn is_not_down(&self, node: NodeId) -> bool {

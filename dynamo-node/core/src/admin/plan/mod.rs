@@ -14,6 +14,7 @@ mod propose;
 mod rejection;
 mod sites;
 mod survey;
+mod takeover;
 mod warnings;
 mod weights;
 mod zone_loss;
@@ -24,6 +25,7 @@ mod tests;
 pub(crate) use check::check_with;
 pub(crate) use input::{ListRules, Observed, PlannerInput, WaitingNode};
 pub(crate) use propose::propose;
+pub(crate) use takeover::indispensable;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +54,8 @@ pub(crate) struct Target {
     pub(crate) lost: BTreeSet<NodeId>,
     /// The final replica lists.
     pub(crate) ring: Ring,
+    /// The final replication factor.
+    pub(crate) replicas: u8,
     /// The summary for operators, with estimates.
     pub(crate) plan: Plan,
 }
@@ -72,8 +76,8 @@ pub(crate) fn make(input: &PlannerInput<'_>, changes: &[Change]) -> Result<Targe
     }
     let ring = ring.without_primaries(|node| arrange::is_excluded(input, &draft, node));
     let plan = plan(input, changes, &draft, &ring, &ideals);
-    let Draft { members, joining, leaving, lost, .. } = draft;
-    Ok(Target { members, joining, leaving, lost, ring, plan })
+    let Draft { members, joining, leaving, lost, quorum, .. } = draft;
+    Ok(Target { members, joining, leaving, lost, ring, replicas: quorum.n(), plan })
 }
 
 /// The plan of further changes on top of the staged ones.
@@ -117,7 +121,10 @@ fn plan(
         skew_before_permille: survey::skew_permille(input.ring, &survey::ideals_before(input)),
         skew_after_permille: survey::skew_permille(after, ideal_millireplicas),
         blockers: blockers::blockers(input, draft, &movement),
-        warnings: warnings::warnings(input, draft, &movement, after),
+        warnings: takeover::warning(input, draft)
+            .into_iter()
+            .chain(warnings::warnings(input, draft, &movement, after))
+            .collect(),
         moves: movement.moves,
     }
 }
@@ -126,6 +133,10 @@ fn plan(
 /// canonical order, so the order of staging does not affect the id.
 fn id(input: &PlannerInput<'_>, draft: &Draft<'_>, after: &Ring) -> PlanId {
     let named = (input.cluster, input.ring_version, &draft.steps, after.lists());
-    let hash = blake3::hash(&encode_oldest(&named).1);
+    let hash = blake3::hash(&match input.superseded.and_then(|state| state.transition.as_ref()) {
+        // Other partitions may go on moving while the operator reads the plan.
+        Some(old) => encode_oldest(&(old.operation, old.is_cancelled, &draft.steps)).1,
+        None => encode_oldest(&named).1,
+    });
     PlanId(u64::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
 }

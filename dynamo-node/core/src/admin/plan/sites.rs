@@ -63,7 +63,8 @@ pub(super) fn check(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Result<(), R
         let is_in_zone = |node| input.members.get(node).is_some_and(|member| member.zone == **zone);
         input.ring.lists().iter().all(|list| list.iter().any(is_in_zone))
     };
-    if !after.iter().any(is_complete) {
+    let mut survivors = input.members.iter().filter(|(node, _)| !draft.lost.contains(node));
+    if !after.iter().any(is_complete) && survivors.any(|(_, member)| is_complete(&&member.zone)) {
         return refuse(
             "one complete site must stay, to serve requests",
             "add the new site first, and remove the old one in a second plan",

@@ -18,7 +18,14 @@ impl Get {
     /// Whether the merge contains every acknowledged write. Any N-W+1 intact owners other than the corrupt
     /// one include one of the W that stored it.
     fn has_all_writes(&self, view: View<'_>) -> bool {
-        self.intact_owners.len() > self.owners_without_a_write(view)
+        self.intact_owners.len() > self.owners_without_a_write(view) || self.has_all_survivors(view)
+    }
+
+    /// Whether owners were declared lost, and all the others but the corrupt one are intact. No more can be read.
+    fn has_all_survivors(&self, view: View<'_>) -> bool {
+        let (owners, intact) = (&self.list.readers, self.intact_owners.len());
+        let lost = owners.iter().filter(|&&owner| view.state().is_lost(owner)).count();
+        self.is_for_repair && lost > 0 && intact > 0 && intact + lost + 1 >= owners.len()
     }
 
     /// Like [`Self::has_all_writes`], for a corrupt hint. Its recipient may be among the owners read, so one
@@ -42,7 +49,7 @@ impl Get {
             usize::from(state.factor_of(&self.list.readers)).max(self.list.readers.len()).div_ceil(2);
         self.is_for_repair
             && owners().all(is_read)
-            && (merged.votes.is_none() || self.intact_owners.len() >= needed)
+            && (merged.votes.is_none() || self.intact_owners.len() >= needed || self.has_all_survivors(view))
     }
 
     /// N-W: how many owners may lack an acknowledged write. W is the lower of the cluster's and the bucket's.

@@ -109,8 +109,9 @@ impl Fixture {
     }
 
     pub(super) fn input(&self) -> PlannerInput<'_> {
-        let rules = ListRules { n: self.quorum.n(), min_quorum: self.quorum.r().min(self.quorum.w()) };
+        let rules = ListRules { n: self.quorum.n(), min_write_quorum: self.quorum.w() };
         PlannerInput {
+            superseded: None,
             cluster: ClusterId(7),
             ring_version: 3,
             quorum: self.quorum,

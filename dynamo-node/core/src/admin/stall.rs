@@ -1,0 +1,117 @@
+//! Says for which nodes the running operation waits, why, and what ends the wait. Every tool shows this text.
+
+use std::collections::BTreeMap;
+
+use shared::id::NodeId;
+use shared::wire::cluster::Phase;
+
+use super::recovery::{Recovery, has_majority};
+use super::upgrade;
+use crate::context::Context;
+use crate::message::{Body, Progress, Transfer};
+use crate::state::transition::Transition;
+use crate::time::{Instant, Now};
+use crate::view::View;
+
+/// How often a stalled node tells the others, and for how long they believe it.
+const ANNOUNCE_MS: u64 = 1_000;
+const REMEMBER_MS: u64 = 3 * ANNOUNCE_MS;
+
+/// The reasons that only a participant can know, such as a corrupt row.
+#[derive(Debug, Default)]
+pub(crate) struct Stalls {
+    reported: BTreeMap<NodeId, (Instant, String)>,
+    next_announcement: Instant,
+}
+
+impl Stalls {
+    pub(crate) fn on_report(&mut self, now: Instant, from: NodeId, progress: &Progress) {
+        self.reported.retain(|&node, (at, _)| node != from && now.since_ms(*at) < REMEMBER_MS);
+        self.reported.extend(progress.stalled.clone().map(|reason| (from, (now, reason))));
+    }
+
+    /// Tells the members why this node is stalled, if it is. The rebalance coordinator polls for that.
+    pub(crate) fn tick(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        own_progress: impl FnOnce() -> Progress,
+    ) {
+        let now = cx.now.monotonic;
+        if view.state().transition.is_none() || now < self.next_announcement {
+            return;
+        }
+        self.next_announcement = now.plus_ms(ANNOUNCE_MS);
+        // It has no storage id, so it must not complete a transfer (rule P7).
+        let progress = Progress { filled: Vec::new(), ..own_progress() };
+        self.on_report(now, cx.me.node, &progress);
+        if progress.stalled.is_some() {
+            let coordinator = view.state().voters().find(|&voter| view.members.is_up(voter));
+            for peer in view.members.liveness.up().filter(|&peer| Some(peer) != coordinator) {
+                cx.send(peer, Body::Transfer(Transfer::Progress(progress.clone())));
+            }
+        }
+    }
+
+    pub(crate) fn describe(&self, view: View<'_>, now: Now) -> Option<String> {
+        let state = view.state();
+        let transition = state.transition.as_ref()?;
+        if state.limits.is_paused && has_majority(view) {
+            return Some("transfers are paused; run `dynamo-ctl transfer resume` to continue".to_owned());
+        }
+        let reported = self.reported.iter().find(|(_, (at, _))| now.monotonic.since_ms(*at) < REMEMBER_MS);
+        let reported = reported.map(|(&node, (_, reason))| format!("{}: {reason}", state.name_of(node)));
+        let is_down = |node: &NodeId| !view.members.is_not_down(*node) && !state.is_expelled(*node);
+        let down: Vec<NodeId> = state.members.keys().copied().filter(is_down).collect();
+        let why = match (need_for(view, transition, &down), reported) {
+            (Some(need), Some(reported)) => format!("{need} ({reported})"),
+            (Some(need), None) => need.to_owned(),
+            (None, Some(reported)) => reported,
+            (None, None) => return upgrade::outdated_joiner(view),
+        };
+        let Some(recovery) = Recovery::of(view, now) else { return Some(why) };
+        let mut names: Vec<String> = down.iter().map(|&node| state.name_of(node)).collect();
+        names.sort();
+        let (are, them) = if down.len() == 1 { ("is", "it") } else { ("are", "them") };
+        let may_cancel = !transition.is_cancelled
+            && down.iter().all(|&node| state.is_joining(node))
+            && !state.members.keys().any(|&node| state.is_lost(node));
+        let way_out = if may_cancel {
+            format!("run `dynamo-ctl op cancel {}`", transition.operation)
+        } else {
+            format!("if lost for good, {recovery}")
+        };
+        Some(format!("{} {are} down, and {why}; start {them}, or {way_out}", names.join(", ")))
+    }
+}
+
+/// Why the operation cannot end without these members.
+fn need_for(view: View<'_>, transition: &Transition, down: &[NodeId]) -> Option<&'static str> {
+    let state = view.state();
+    if down.is_empty() {
+        return None;
+    }
+    if !has_majority(view) {
+        return Some("too few members are left to agree on the next step");
+    }
+    for &partition in transition.moves.keys() {
+        let placed = state.placed(partition);
+        let can_fence = |node| !down.contains(&node) || view.version_of(node) >= placed.epoch;
+        let lacks_sources =
+            placed.phase == Phase::Joint && !state.has_sources(placed.current, |node| !down.contains(&node));
+        if down.iter().any(|&node| placed.must_fill(node)) {
+            return Some("a new owner has yet to receive its partitions");
+        }
+        if lacks_sources
+            || (placed.phase != Phase::Old && !state.has_fence(Some(transition), placed.current, can_fence))
+        {
+            return Some("too few old owners are left to hand a partition over");
+        }
+    }
+    let is_awaited =
+        |node| state.is_leaving(node) || state.may_hold_last_copy(node, |owner| down.contains(&owner));
+    let mut leavers = transition.dropping.keys().filter(|&&node| is_awaited(node));
+    leavers
+        .any(|node| down.contains(node) || transition.moves.is_empty())
+        .then_some("a former owner has yet to hand all its data to the new ones")
+}

@@ -1,0 +1,87 @@
+//! Which old owners a moving partition has to wait for (rule P14).
+//!
+//! Quorums are counted within each site, so fences and sources are too. Nobody waits for a member that was declared
+//! lost, because the others no longer listen to it.
+
+use shared::id::NodeId;
+
+use super::transition::Transition;
+use super::{ClusterState, Status};
+use crate::ring::phase::Placed;
+
+impl ClusterState {
+    /// Whether enough old owners have stored the present phase of a partition.
+    pub fn is_fenced(&self, placed: &Placed<'_>, version_of: impl Fn(NodeId) -> u64) -> bool {
+        self.has_fence(self.transition.as_ref(), placed.current, |node| version_of(node) >= placed.epoch)
+    }
+
+    /// Whether the owners that count leave a stale coordinator neither R nor W.
+    pub(crate) fn has_fence(
+        &self,
+        transition: Option<&Transition>,
+        list: &[NodeId],
+        counts: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        self.intersects(transition, list, self.min_quorum(list), counts)
+    }
+
+    /// Whether the owners that count hold every write that W of the list hold.
+    pub(crate) fn has_sources(&self, list: &[NodeId], counts: impl Fn(NodeId) -> bool) -> bool {
+        self.intersects(self.transition.as_ref(), list, self.min_write_quorum(list), counts)
+    }
+
+    /// Whether every `quorum` owners of a site include one that counts, or else all its survivors count.
+    fn intersects(
+        &self,
+        transition: Option<&Transition>,
+        list: &[NodeId],
+        quorum: u8,
+        counts: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        self.serving_sites(transition, list).all(|owners| {
+            let survivors = || owners.iter().copied().filter(|&node| !self.is_lost(node));
+            let needed = (owners.len() + 1).saturating_sub(quorum.into()).max(1);
+            survivors().filter(|&node| counts(node)).count() >= needed.min(survivors().count())
+        })
+    }
+
+    /// Whether some acknowledged write may be only on these owners.
+    pub(crate) fn may_lose_writes(&self, list: &[NodeId], is_gone: impl Fn(NodeId) -> bool) -> bool {
+        self.serving_sites(self.transition.as_ref(), list).any(|owners| {
+            owners.iter().filter(|&&node| is_gone(node)).count()
+                >= owners.len().min(self.min_write_quorum(list).into())
+        })
+    }
+
+    /// Whether a joiner's old copies must reach the owners before its operation ends, because a write quorum is down.
+    pub(crate) fn may_hold_last_copy(&self, node: NodeId, is_down: impl Fn(NodeId) -> bool) -> bool {
+        self.is_joining(node) && self.ring.lists().iter().any(|list| self.may_lose_writes(list, &is_down))
+    }
+
+    /// The owners of each site, except one that is being added. That has served no request yet.
+    fn serving_sites<'a>(
+        &self,
+        transition: Option<&Transition>,
+        list: &'a [NodeId],
+    ) -> impl Iterator<Item = &'a [NodeId]> {
+        self.by_site(list)
+            .filter(move |owners| !owners.iter().any(|&node| self.is_in_new_site(transition, node)))
+    }
+
+    /// Whether a member's site is being added.
+    pub(crate) fn is_in_new_site(&self, transition: Option<&Transition>, node: NodeId) -> bool {
+        let site = self.site_of(node).zip(transition);
+        site.is_some_and(|(site, transition)| transition.origin.values().all(|member| member.zone != *site))
+    }
+
+    /// Whether a node was declared lost, or is not a member.
+    pub fn is_lost(&self, node: NodeId) -> bool {
+        self.members.get(&node).is_none_or(|member| member.status == Status::Lost)
+    }
+
+    /// Whether a member may never act again. Only releases before 0.6 could cancel its removal.
+    pub(crate) fn is_expelled(&self, node: NodeId) -> bool {
+        self.transition.as_ref().is_some_and(|transition| !transition.is_cancelled)
+            && self.members.get(&node).is_some_and(|member| member.status == Status::Lost)
+    }
+}

@@ -1,0 +1,116 @@
+//! Members are declared lost while the ring changes.
+
+use dynamo_core::message::{Body, Transfer};
+use dynamo_sim::Cluster;
+use dynamo_sim::scenario::RequestOptions;
+use shared::error::Failure;
+use shared::id::Name;
+use shared::wire::admin::Commit;
+use shared::wire::control::Command;
+use shared::wire::operation::OperationState;
+use shared::wire::plan::Change;
+
+use super::KEY;
+
+fn name(number: usize) -> Name {
+    format!("n{number}").parse().expect("a plain name")
+}
+
+fn remove(number: usize) -> Change {
+    Change::Remove { node: name(number) }
+}
+
+fn has_left(t: &Cluster, number: usize) -> bool {
+    t.world.machine(number - 1).node.as_deref().is_some_and(dynamo_core::node::Node::has_left)
+}
+
+fn stall(t: &Cluster, number: usize) -> String {
+    let machine = t.world.machine(number - 1);
+    machine.node.as_ref().and_then(|node| node.stall(machine.now(t.now_ms() * 1_000))).unwrap_or_default()
+}
+
+#[test]
+fn a_removal_supersedes_a_decommission_in_every_phase() {
+    for after_ms in (0..900).step_by(150) {
+        let t = &mut Cluster::of(6);
+        let keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
+        for key in &keys {
+            t.node(1).put(key, "milk");
+        }
+        t.advance(100);
+        t.limit(1, 1);
+        let leave = t.change(1, vec![Change::Leave { node: name(6) }]).unwrap();
+        t.advance(after_ms);
+        (2..=3).for_each(|node| t.node(node).stop());
+        t.advance(8_000);
+        assert!(stall(t, 1).contains("`dynamo-ctl node remove n2`"), "{}", stall(t, 1));
+        assert!(matches!(t.change(1, vec![remove(2), remove(3)]), Err(Failure::Blocked { .. })));
+        let removal = t.commit_staged(1, true).unwrap();
+        assert!(t.await_operation(removal));
+        assert_eq!((t.operation(leave), t.members()), (OperationState::Cancelled, vec![1, 4, 5]));
+        assert!(keys.iter().all(|key| t.node(4).get(key) == ["milk"]));
+    }
+}
+
+#[test]
+fn a_lost_member_that_returns_during_its_removal_is_evicted() {
+    let t = &mut Cluster::of(4);
+    t.node(4).stop();
+    t.advance(8_000);
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let removal = t.change(1, vec![remove(4)]).unwrap();
+    t.advance(500);
+    t.node(4).start();
+    assert!(t.node(4).write(KEY, Some("milk"), RequestOptions::default()).is_err());
+    t.advance(3_000);
+    assert!(has_left(t, 4));
+    assert_eq!(t.operation_at(1, removal), OperationState::Running);
+}
+
+#[test]
+fn neither_staged_changes_nor_queued_commands_block_an_override() {
+    let t = &mut Cluster::of(6);
+    t.admin(1, Command::stage(vec![Change::Weight { node: name(6), weight: 2 }], Some(5))).unwrap();
+    t.advance(500);
+    (4..=6).for_each(|node| t.node(node).stop());
+    t.advance(8_000);
+    let commit =
+        Commit { plan: t.plan(1), insist: true, without_majority: Some((4..=6).map(remove).collect()) };
+    let queued = (0..20).map(|_| (1, Command::Limit { bytes_per_second: Some(0), partitions_at_once: None }));
+    let results = t.admins(queued.chain([(1, Command::Commit(commit))]));
+    assert!(results.iter().filter(|result| result.is_err()).count() <= 1, "{results:?}");
+    assert!(t.until(|t| t.members() == [1, 2, 3]));
+}
+
+#[test]
+fn every_member_says_that_a_transfer_waits_for_a_corrupt_row() {
+    let t = &mut Cluster::of(5);
+    t.node(1).put(KEY, "milk");
+    t.advance(100);
+    let owners = t.owners(KEY);
+    // The repair of the row needs these responses.
+    t.hold(|_, _, body| matches!(body, Body::ReadReply { .. }));
+    owners.iter().for_each(|&node| t.node(node).corrupt(KEY));
+    t.change(1, vec![Change::Leave { node: name(owners[0]) }]).unwrap();
+    t.advance(30_000);
+    for node in 1..=5 {
+        assert!(
+            stall(t, node).contains("cannot read") && stall(t, node).contains("`dynamo-ctl "),
+            "{}",
+            stall(t, node)
+        );
+    }
+}
+
+#[test]
+fn a_node_that_has_left_does_not_count_towards_a_majority() {
+    let t = &mut Cluster::of(4);
+    let decider = t.first_voter();
+    let [leaver, survivor] = [decider % 4 + 1, (decider + 1) % 4 + 1];
+    t.change(decider, vec![Change::Leave { node: name(leaver) }]).unwrap();
+    t.hold(|_, _, body| matches!(body, Body::Delta(delta) if delta.metadata.as_ref().is_some_and(|last| last.state.transition.is_none())));
+    assert!(t.until(|t| has_left(t, leaver)));
+    t.node(decider).stop();
+    t.advance(20_000);
+    assert!(stall(t, survivor).contains("too few members are left"), "{}", stall(t, survivor));
+}
