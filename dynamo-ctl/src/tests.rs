@@ -111,7 +111,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
     });
     let waited = fixture.run("op wait --progress plain").await;
     assert_eq!(waited.code, 0, "{waited:?}");
-    assert!(waited.err.contains("operation 0123456789abcdef  80.0%  running"), "{waited:?}");
+    assert!(waited.err.contains("operation 0123456789abcdef  50.0%  running"), "{waited:?}");
     assert!(waited.err.contains("  node-1 -> node-4  80.0%  1/2"), "{waited:?}");
     assert!(waited.out.contains("ended at 2026-11-22T12:00:05Z after 5s\n"), "{waited:?}");
 }

@@ -35,6 +35,9 @@ pub struct OperationForm {
     id: OperationId,
     #[serde(skip)]
     took_ms: Option<u64>,
+    /// The partitions that are done, and their share.
+    #[serde(skip)]
+    done: (u32, Option<u64>),
 }
 
 impl OperationForm {
@@ -56,6 +59,7 @@ impl OperationForm {
             settled: operation.settled,
             dropping: operation.dropping.iter().map(|node| name_of(view, *node)).collect(),
             stalled: operation.stalled.clone(),
+            done: (operation.partitions_done(), operation.progress_permille()),
             id: operation.id,
             took_ms: operation.ended_ms.map(|ended_ms| ended_ms.saturating_sub(operation.started_ms)),
         }
@@ -116,8 +120,8 @@ impl OperationForm {
     }
 
     fn progress(&self) -> String {
-        let moved = u64::from(self.handed_over) + u64::from(self.settled);
-        match (moved * 1000).checked_div(self.partitions.into()) {
+        let (moved, permille) = self.done;
+        match permille {
             Some(permille) => format!("{} ({moved} of {})", percent(permille), self.partitions),
             None => "nothing to move".to_owned(),
         }

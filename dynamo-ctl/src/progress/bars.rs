@@ -201,7 +201,7 @@ mod tests {
         tracker.record_transfers(OPERATION, &[transfer(600)]);
         bars.show(&tracker.report(0, &operation(), &view(), None));
         let drawn = terminal.text();
-        assert!(drawn.contains("operation        [================>   ]  80%  running"), "{drawn}");
+        assert!(drawn.contains("operation        [==========>         ]  50%  running"), "{drawn}");
         assert!(drawn.contains("node-1 -> node-4 [================>   ]  80%  1/2  600B"), "{drawn}");
         assert_eq!(bars.parts.len(), 1);
 

@@ -161,9 +161,8 @@ impl Tracker {
         });
         let pairs = pairs.collect();
         self.whole.note(now_ms, &whole);
-        let moved = moved(operation);
-        let by_count = u64::from(moved) * 1000 / u64::from(operation.partitions.max(1));
-        let by_bytes = (whole.partitions > 0 && !is_cancelled(operation)).then(|| whole.permille());
+        let moved = operation.partitions_done();
+        let has_estimate = whole.partitions > 0 && !is_cancelled(operation);
         let stalled = stalled(operation, view);
         let time_left_ms = self.whole.copied.left_ms(u64::from(whole.partitions) * PROGRESS_SCALE);
         Report {
@@ -175,11 +174,11 @@ impl Tracker {
             partitions_moving: operation.joint,
             bytes: whole.bytes,
             bytes_per_second: self.whole.bytes.per_second(),
-            time_left_ms: time_left_ms.filter(|_| stalled.is_none() && by_bytes.is_some()),
+            time_left_ms: time_left_ms.filter(|_| stalled.is_none() && has_estimate),
             permille: if operation.state == OperationState::Done {
                 1000
             } else {
-                by_bytes.unwrap_or(by_count)
+                operation.progress_permille().unwrap_or(0)
             },
             stalled,
             dropping: operation.dropping.iter().map(|node| name_of(view, *node)).collect(),
@@ -187,15 +186,6 @@ impl Tracker {
             pairs,
         }
     }
-}
-
-/// The number of partitions that need no further transfer.
-fn moved(operation: &Operation) -> u32 {
-    let Operation { partitions, waiting, joint, handed_over, settled, .. } = operation;
-    if is_cancelled(operation) {
-        return partitions.saturating_sub(waiting + joint + handed_over + settled);
-    }
-    handed_over + settled
 }
 
 fn is_cancelled(operation: &Operation) -> bool {
@@ -335,7 +325,9 @@ mod tests {
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 0, 1, 999)]);
         let filled = Transfer { stage: TransferStage::Filled, ..transfer(5000) };
         tracker.record_transfers(OPERATION, &[filled]);
-        assert_eq!(tracker.report(0, &operation(), &view(), None).permille, 1000);
+        let report = tracker.report(0, &operation(), &view(), None);
+        assert_eq!(report.pairs[0].permille, 1000);
+        assert_eq!(Some(report.permille), operation().progress_permille(), "as in `op list`");
     }
 
     #[test]

@@ -153,7 +153,7 @@ impl OperationRow {
     /// The operation's progress at the displayed time.
     fn of(scene: &Scene<'_>, operation: &Operation, measured: Option<&Activity>) -> Self {
         let elapsed_ms = scene.at_ms.saturating_sub(operation.started_ms);
-        let done_share = share(operation.done_permille().unwrap_or(0), 1000);
+        let done_share = share(operation.progress_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
         #[expect(
             clippy::cast_possible_truncation,

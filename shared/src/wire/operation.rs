@@ -65,6 +65,22 @@ impl Operation {
     pub fn done_permille(&self) -> Option<u64> {
         ((u64::from(self.handed_over) + u64::from(self.settled)) * 1000).checked_div(self.partitions.into())
     }
+
+    /// The progress that every tool shows, in thousandths. `None` if no partition moves.
+    pub fn progress_permille(&self) -> Option<u64> {
+        (u64::from(self.partitions_done()) * 1000).checked_div(self.partitions.into())
+    }
+
+    /// The number of partitions that need no further transfer. In a cancellation, those that need not move back.
+    pub fn partitions_done(&self) -> u32 {
+        if matches!(self.state, OperationState::Cancelling | OperationState::Cancelled) {
+            // One that is moving back also counts as settled.
+            return self
+                .partitions
+                .saturating_sub(self.settled.max(self.waiting + self.joint + self.handed_over));
+        }
+        self.handed_over + self.settled
+    }
 }
 
 /// One node's progress in moving one partition.

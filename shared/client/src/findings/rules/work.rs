@@ -59,7 +59,7 @@ fn operation(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
                 .with_evidence(done(operation)),
         );
     } else {
-        let (id, permille) = (operation.id, operation.done_permille().unwrap_or(0));
+        let (id, permille) = (operation.id, operation.progress_permille().unwrap_or(0));
         let state =
             if operation.state == OperationState::Cancelling { "is being cancelled" } else { "is running" };
         let replicas = snapshot.replication.as_ref().and_then(|report| report.operations.get(&id));
@@ -87,7 +87,8 @@ fn is_moving(snapshot: &ClusterSnapshot) -> bool {
 }
 
 fn done(operation: &Operation) -> String {
-    format!("{} of {} partitions handed off", operation.handed_over + operation.settled, operation.partitions)
+    let done = if operation.state == OperationState::Cancelling { "back in place" } else { "handed off" };
+    format!("{} of {} partitions {done}", operation.partitions_done(), operation.partitions)
 }
 
 fn transfers(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
