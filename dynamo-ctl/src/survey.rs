@@ -6,7 +6,7 @@ use std::time::Duration;
 use dynamo_client::Answers;
 use dynamo_client::findings::deployment::Deployment;
 use dynamo_client::findings::{
-    ClusterSnapshot, Criteria, Diagnosis, Observed, Severity, Step, Viewpoint, absence,
+    Check, ClusterSnapshot, Criteria, Diagnosis, Observed, Severity, Step, Viewpoint, absence,
 };
 use dynamo_client::observe::Collector;
 use dynamo_client::shell::quoted;
@@ -100,7 +100,20 @@ pub(crate) fn outline(findings: &[Diagnosis]) -> Vec<String> {
         .iter()
         .any(|finding| !finding.is_past())
         .then(|| "  run `dynamo-ctl doctor` for suggested fixes".to_owned());
-    findings.iter().map(line).chain(pointer).collect()
+    let way_out = |finding: &Diagnosis| {
+        let text = match finding.code {
+            Check::Stalled => finding.evidence.first().map(String::as_str),
+            Check::Diverged => Some(finding.advice),
+            _ => None,
+        };
+        text.map(|text| format!("{}  {text}", if finding.is_symptom { "    " } else { "" }))
+    };
+    findings
+        .iter()
+        .flat_map(|finding| [Some(line(finding)), way_out(finding)])
+        .chain([pointer])
+        .flatten()
+        .collect()
 }
 
 /// Adds recovery steps to an error that prevents any query: no node is reachable, or certificates

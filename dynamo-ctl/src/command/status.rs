@@ -219,12 +219,14 @@ impl Reported {
 /// Whether a finding makes the cluster degraded.
 fn degrades(finding: &Diagnosis) -> bool {
     use Check::{
-        AllDown, CongestedLink, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum,
-        Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
+        AllDown, CongestedLink, CutOff, Diverged, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses,
+        ShortQuorum, Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
     let is_outage = matches!(finding.code, AllDown | Down | CutOff | Unreachable | ZoneDown | ZoneIsolated);
-    let is_impaired =
-        matches!(finding.code, CongestedLink | EmptyMember | OldState | Refill | Refuses | Twin | Uncompared);
+    let is_impaired = matches!(
+        finding.code,
+        CongestedLink | Diverged | EmptyMember | OldState | Refill | Refuses | Twin | Uncompared
+    );
     !finding.is_past() && (is_outage || is_impaired || matches!(finding.code, NoQuorum | ShortQuorum))
 }
 

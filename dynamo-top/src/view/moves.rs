@@ -105,10 +105,11 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
     let rest = canvas.line(area, &line, role);
     let progress = format!("   partitions: {settled}/{all} done, {over} handed off, {joint} streaming");
     let rest = if operation.state == "done" { rest } else { canvas.line(rest, &progress, role) };
-    match &operation.stalled {
-        Some(reason) => canvas.line(rest, &format!("   stalled: {reason}"), Role::Warn),
-        None => rest,
-    }
+    let Some(reason) = &operation.stalled else { return rest };
+    let (label, role) = if operation.is_over { ("", role) } else { ("stalled: ", Role::Warn) };
+    // The reason ends with the commands to run.
+    let lines = super::findings::wrap_text(&format!("{label}{reason}"), area.width.saturating_sub(3));
+    lines.iter().fold(rest, |rest, line| canvas.line(rest, &format!("   {line}"), role))
 }
 
 fn transfer(transfer: &TransferRow) -> Vec<Cell> {

@@ -428,3 +428,9 @@ groups:
         annotations:
           summary: "With replicas per zone, writes have been waiting for a site for a long time. While it is unreachable, hints and tombstones fill the other sites' disks."
           runbook: dynamo-ctl explain site-lag
+      - alert: DynamoDiverged
+        expr: max by (cluster, node, severity) (dynamo_finding{code="diverged",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Some members have cluster metadata of another history, so the two sides exchange no records."
+          runbook: dynamo-ctl explain diverged

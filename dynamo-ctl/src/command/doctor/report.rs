@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::findings::{Diagnosis, Severity, Step};
+use dynamo_client::findings::{Check, Diagnosis, Severity, Step};
 
 use crate::output::{Format, Shape};
 use crate::prelude::*;
@@ -139,6 +139,9 @@ fn paragraph(rows: &[FindingRow]) -> Vec<String> {
     let mut details = if is_past { Vec::new() } else { cause.evidence.clone() };
     for symptom in symptoms {
         details.push(format!("- {}  [{}]", symptom.what, symptom.code));
+        // It names the commands that end the wait.
+        let reason = symptom.evidence.first().filter(|_| symptom.code == Check::Stalled.as_str());
+        details.extend(reason.map(|reason| format!("  {reason}")));
         details.extend(
             symptom
                 .advice

@@ -5,6 +5,7 @@ pub(super) mod stop;
 
 use std::collections::BTreeSet;
 
+use dynamo_client::findings::Check;
 use dynamo_client::health::sites::Sites;
 use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
 use shared::token::PartitionId;
@@ -50,6 +51,8 @@ struct Scenario {
     bucket: Option<Name>,
     nodes: Vec<NodeFacts>,
     ring: RingView,
+    /// The sides already exchange nothing, although they may not yet have marked each other as down.
+    is_diverged: bool,
 }
 
 /// The state of one member.
@@ -94,6 +97,7 @@ impl Subcommand for Health {
             sites: survey.snapshot.sites(),
             bucket: self.bucket.clone(),
             nodes: facts(&survey, &lost),
+            is_diverged: survey.findings.iter().any(|finding| finding.code == Check::Diverged),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
         let mut document = report::document(&scenario, &scenario.partitions());

@@ -140,7 +140,11 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
     let (voters_up, voters) = voters(nodes);
     HealthHead {
         health: match (unavailable, whole) {
-            (0, whole) if whole == all.len() && all.iter().all(|partition| partition.full.is_empty()) => {
+            (0, whole)
+                if whole == all.len()
+                    && !scenario.is_diverged
+                    && all.iter().all(|partition| partition.full.is_empty()) =>
+            {
                 "healthy"
             }
             (0, _) => "degraded",
@@ -354,6 +358,7 @@ mod tests {
             }
         };
         Scenario {
+            is_diverged: false,
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
             sites: Sites::default(),

@@ -12,10 +12,11 @@ fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     use Check::{
         AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, CongestedLink, Connections, CutOff,
-        Descriptors, Disk, Down, EmptyMember, Failures, Gateway, Hints, HotKey, HotRange, Late, LossyLink,
-        ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses,
-        RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SiteLag, SlowReplica,
-        Stalled, StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown, ZoneIsolated,
+        Descriptors, Disk, Diverged, Down, EmptyMember, Failures, Gateway, Hints, HotKey, HotRange, Late,
+        LossyLink, ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill,
+        Refuses, RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SiteLag,
+        SlowReplica, Stalled, StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown,
+        ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -50,6 +51,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
             StalledTransfer | StalledRepair | Failures | Objective,
         )
         | (ZoneDown | ZoneIsolated, Stalled)
+        | (Diverged, Down | CutOff | OldState | NoQuorum | ShortQuorum | Uncompared | Hints | Failures)
         | (ZoneDown | ZoneIsolated | CongestedLink, SiteLag)
         | (AllDown, Down | NoQuorum)
         | (SiblingLimit, ManySiblings | Failures)

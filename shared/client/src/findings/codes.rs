@@ -327,6 +327,10 @@ checks! {
         "With replicas per zone, writes have been waiting for a site for a long time. While it is unreachable, hints and tombstones fill the other sites' disks.",
         "`dynamo-ctl status` shows the hints, queueing delay and loss between zones, and `status -o wide` the free disk space.",
         "Restore the link, add bandwidth or write less. For a site that will not return, see `dynamo-sites`(7).";
+    Diverged "diverged":
+        "Some members have cluster metadata of another history, so the two sides exchange no records.",
+        "The finding names both sides. `dynamo-ctl status --from all` shows what each of them holds.",
+        "Choose the side to keep. Stop the other side's nodes, move their data directories aside, and start them again.";
 }
 
 impl fmt::Display for Check {

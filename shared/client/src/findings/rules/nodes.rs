@@ -14,6 +14,7 @@ use crate::shell::quoted;
 const DISCOVERY_GRACE_MS: u64 = 10_000;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
+    findings.extend(diverged(snapshot));
     for node in &snapshot.nodes {
         findings.extend(cloned_node(snapshot, node));
         match &node.observed {
@@ -84,6 +85,30 @@ fn declared_lost(snapshot: &ClusterSnapshot, node: &Member) -> Diagnosis {
         "it is still in the preference lists of {}",
         count(node.replicas.into(), "partition")
     ))
+}
+
+/// One finding for both sides. Which of them has the right data is for the operator to say.
+fn diverged(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
+    let mut others =
+        snapshot.responding().map(|(_, report)| &report.diverged).max_by_key(|names| names.len())?.clone();
+    let side =
+        snapshot.responding().filter(|(_, report)| report.diverged.iter().any(|name| others.contains(name)));
+    let mut side: Vec<String> = side.map(|(node, _)| node.name.to_string()).collect();
+    if side.is_empty() {
+        return None;
+    }
+    side.sort();
+    others.sort();
+    let what = format!(
+        "the cluster metadata of {} has diverged from that of {}",
+        abbreviate(&side),
+        abbreviate(&others)
+    );
+    Some(
+        Diagnosis::new(Severity::Critical, Check::Diverged, what, "status --from all")
+            .with_evidence("they exchange no records, and each side may hold writes that the other lacks")
+            .advise("choose the side to keep; stop the other side's nodes, move their data directories aside, and start them again"),
+    )
 }
 
 /// Missing or outdated cluster metadata.
