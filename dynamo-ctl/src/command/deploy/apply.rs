@@ -7,7 +7,7 @@ use shared::wire::settings::BucketConfig;
 use super::bootstrap::Bootstrap;
 use super::bucket::patch;
 use super::declared;
-use super::difference::{Action, BucketChange, Difference, ExtraBucket, Row};
+use super::difference::{Action, BucketChange, Difference, ExtraBucket, Row, lost_members};
 use super::file::ClusterFile;
 use super::ring_change::RingChange;
 use crate::command::bucket::convert;
@@ -26,7 +26,8 @@ use crate::prelude::*;
 /// you select another.
 ///
 /// Nodes and buckets that are not in the file stay, unless you give --remove and confirm with the cluster's name. `default` and the
-/// Redis databases are left alone unless the file lists them.
+/// Redis databases are left alone unless the file lists them. A removed node that is down is declared lost, also during a ring
+/// change, unless that could lose acknowledged writes.
 ///
 /// The cluster records what each file declares. A bucket with keys is deleted, and an omitted cluster setting is reset, only if an
 /// earlier file declared it. Otherwise its row shows the command that would. A listed bucket's omitted settings are always reset.
@@ -170,7 +171,9 @@ impl Apply {
             .map(|operation| operation.id)
         {
             app.output.note(&format!("operation {running} is still changing the ring"));
-            if !self.dry_run {
+            // It may be waiting for them, and their removal supersedes it.
+            let declares_loss = self.remove && lost_members(file, &members).next().is_some();
+            if !self.dry_run && !declares_loss {
                 follow(app, members, running, &self.how).await?;
                 members = Members::find(app).await?;
             }

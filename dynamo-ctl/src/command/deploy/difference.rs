@@ -7,6 +7,7 @@ use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 use shared::wire::settings::{BucketConfig, ClusterConfig};
+use shared::wire::status::Liveness;
 
 use super::bucket::{describe, is_implicit};
 use super::declared::{self, SETTINGS, Wanted, values};
@@ -262,7 +263,16 @@ impl Difference {
     }
 
     fn compare_members(&mut self, file: &ClusterFile, members: &Members, removes: bool) {
-        let staying = || members.members().filter(|member| member.status != Status::Leaving);
+        let lost: Vec<&Name> = lost_members(file, members).filter(|_| removes).collect();
+        for &node in &lost {
+            self.add(Action::Remove, "node", node, "it is down, and is declared lost for good".to_owned());
+            self.ring.changes.push(Change::Remove { node: node.clone() });
+        }
+        let staying = || {
+            members
+                .members()
+                .filter(|member| member.status != Status::Leaving && !lost.contains(&&member.name))
+        };
         for (name, entry) in &file.nodes {
             let (node, zone, weight) = (name.clone(), entry.zone(), entry.weight());
             let Some(member) = staying().find(|member| member.name == *name) else {
@@ -385,4 +395,10 @@ impl Difference {
             self.add(action, object, name, changed.join(", "));
         }
     }
+}
+
+/// The members that are down and no longer in the file. They cannot hand over their data.
+pub(super) fn lost_members<'a>(file: &ClusterFile, members: &'a Members) -> impl Iterator<Item = &'a Name> {
+    let down = members.members().filter(|member| member.liveness == Some(Liveness::Down));
+    down.map(|member| &member.name).filter(|name| !file.nodes.contains_key(*name))
 }

@@ -8,8 +8,11 @@ use crate::prelude::*;
 /// Cancel a running operation.
 ///
 /// Partitions not yet handed off stay with their current owners, and partial copies are deleted. Partitions
-/// already handed off move back, unless the receiving node is down. To undo a finished operation, stage the
-/// opposite change.
+/// already handed off move back, unless a node that this needs is down. To undo a finished operation, stage
+/// the opposite change.
+///
+/// An operation that replaces or removes a member cannot be cancelled, because a lost member never returns. If
+/// it waits for another dead node, declare that one lost too.
 ///
 /// A cancelled change of the replication factor leaves N, R and W as they were. Partitions that cannot move
 /// back keep the new factor, as `cluster show` reports, until the next `plan commit`.

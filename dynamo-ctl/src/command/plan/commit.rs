@@ -2,7 +2,7 @@
 
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::Commit;
-use shared::wire::replication::ReplicationReport;
+use shared::wire::replication::{PlanQuery, ReplicationReport};
 use shared::wire::status::Liveness;
 
 use crate::command::op::wait::{WaitArgs, wait};
@@ -34,14 +34,14 @@ const RISKS: [&str; 4] = [
 /// some blockers.
 ///
 /// The cluster runs the plan as an operation, which continues after this command exits. Follow it with `op
-/// wait`, or cancel it with `op cancel`.
+/// wait`, or cancel it with `op cancel`. A plan that replaces or removes a member supersedes a running operation.
 ///
 /// If a majority of the members is permanently lost, the rest cannot agree on any change. --without-majority
 /// commits with the reachable members and forks the cluster metadata into a new lineage. A returning member
 /// adopts this metadata and keeps its data; a removed node cannot rejoin. This risks split brain: if the lost
 /// members are still running, both sides accept writes, and if they have also changed their metadata, there
-/// are two clusters until you wipe one. You must confirm with the cluster's name. Use --file if nothing was
-/// staged before the majority was lost.
+/// are two clusters until you wipe one. You must confirm with the cluster's name. The plan declares every
+/// member that is down lost, and replaces those that N needs with waiting nodes. Use --file for another plan.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
 pub(super) struct PlanCommit {
@@ -62,7 +62,7 @@ pub(super) struct PlanCommit {
     /// Force the commit after a majority of the members is permanently lost.
     #[arg(long, conflicts_with = "yes")]
     without_majority: bool,
-    /// The plan to commit without a majority; `-` for standard input [default: the staged plan].
+    /// The plan to commit without a majority; `-` for standard input [default: declare the down members lost].
     #[arg(long, value_name = "FILE", requires = "without_majority")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -96,7 +96,7 @@ impl Subcommand for PlanCommit {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut members = Members::find(app).await?;
-        if let (Some(read), None) = (self.plan, &self.file) {
+        if let (Some(read), None) = (self.plan.filter(|_| !self.without_majority), &self.file) {
             check_still_staged(read, &members.view, &members.replication().await?)?;
         }
         let plan = self.plan_after_suspects_settle(&mut members).await?;
@@ -111,10 +111,11 @@ impl Subcommand for PlanCommit {
         self.consent(&mut app.output, &members.view, &plan).await?;
         let (version, operation) = match self.commit(app, &members, id, &plan).await {
             // Planning a large ring stalls a node, so its peers may briefly suspect it at the moment of the
-            // commit. Retry once.
-            Err(Stop::Problem(refused)) if refused.exit == Exit::Refused && !self.insist => {
+            // commit, and an operation that is superseded may just have handed a partition over. Retry once.
+            Err(Stop::Problem(refused)) if refused.exit == Exit::Refused => {
+                tokio::time::sleep(POLL_INTERVAL).await;
                 let again = self.plan_after_suspects_settle(&mut members).await?;
-                if report::blocked(&again, false).is_some() || again.plan != plan.plan {
+                if report::blocked(&again, self.insist).is_some() || again.plan != plan.plan {
                     return Err(Stop::Problem(refused));
                 }
                 self.commit(app, &members, id, &plan).await?
@@ -151,7 +152,15 @@ impl PlanCommit {
     }
 
     async fn chosen(&self, members: &Members) -> Result<PlanFile, Problem> {
-        let Some(path) = &self.file else { return staged_plan(members).await };
+        let Some(path) = &self.file else {
+            if self.without_majority {
+                let recovery = plan_with(members, PlanQuery::default()).await?;
+                if !recovery.plan.changes.is_empty() {
+                    return Ok(recovery);
+                }
+            }
+            return staged_plan(members).await;
+        };
         let plan = file::read(path).await?.plan;
         file::check(&plan, &members.view)?;
         let changes = file::changes(&plan)?;
