@@ -4,6 +4,9 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
+#[path = "commands/way_out/ring_change.rs"]
+mod ring_change;
+
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -399,4 +402,23 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
         assert_eq!(releases.ctl("get first --r 3", 0).text(), "kept");
         releases.check_features_of_0_3(&cluster, "downgraded");
     }
+}
+
+#[test]
+#[ignore = "DYNAMO_RELEASED names the directory of release 0.5"]
+fn a_stuck_ring_change_ends_once_the_survivors_are_upgraded() {
+    let Releases { lab, new, .. } = Releases::open();
+    let mut change = ring_change::RingChange::prepare(lab, 6, None);
+    change.ctl("node leave node-6");
+    change.commit_and_kill(&[2, 3]);
+    change.eventually("op cancel $(dynamo-ctl op list -o name)");
+    change.lab.install(new.as_deref());
+    for node in [1, 4, 5, 6] {
+        change.cluster.terminate(node);
+        change.cluster.restart(node);
+    }
+    let advice = change.advice(&[2, 3]);
+    change.follow(&advice);
+    change.assert_recovers(4);
+    change.ctl(&format!("upgrade finish --confirm={}", change.cluster.profile()));
 }

@@ -43,3 +43,4 @@ mod space;
 mod systemd;
 mod terminal;
 mod types;
+mod way_out;
