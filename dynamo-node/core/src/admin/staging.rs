@@ -202,7 +202,10 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
     };
     match Recovery::of(view, cx.now).filter(|_| !plan.as_ref().is_ok_and(is_complete)) {
         Some(recovery) => {
-            let mut plan = preview(recovery.changes)?;
+            let mut plan = match preview(recovery.changes) {
+                Err(_) if !state.staged.is_empty() => return plan,
+                recovery => recovery?,
+            };
             let warning =
                 "the majority is down, so this plan declares the down members lost, whatever is staged";
             plan.warnings.insert(0, warning.to_owned());
