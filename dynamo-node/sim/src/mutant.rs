@@ -90,8 +90,6 @@ pub enum Mutant {
     ForgetsHintsOfLeavers,
     /// P9: tombstones are purged after a delay, even with members down.
     ReapsOnATimer,
-    /// P9: tombstones are purged while hints or old copies remain.
-    ReapsOverLeftovers,
     /// P9: a store accepts records that were read before its purge epoch.
     StampsIgnored,
     /// P9: a restored store does not notice that it has missed purges.
@@ -220,7 +218,6 @@ impl Mutant {
         (Self::DropsEarly, "drops-early", &[Check::OldCopyLast]),
         (Self::ForgetsHintsOfLeavers, "forgets-hints-of-leavers", &[Check::HintHome]),
         (Self::ReapsOnATimer, "reaps-on-a-timer", &[Check::StaysDeleted]),
-        (Self::ReapsOverLeftovers, "reaps-over-leftovers", &[Check::StaysDeleted]),
         (Self::StampsIgnored, "stamps-ignored", &[Check::StaysDeleted]),
         (Self::RestoresUnnoticed, "restores-unnoticed", &[Check::StaysDeleted]),
         (Self::ReadsLagBehind, "reads-lag-behind", &[Check::Session]),

@@ -30,7 +30,6 @@ impl Mutant {
         matches!(
             self,
             Self::ReapsOnATimer
-                | Self::ReapsOverLeftovers
                 | Self::StampsIgnored
                 | Self::RestoresUnnoticed
                 | Self::GarbageForgotten
@@ -89,9 +88,9 @@ impl Mutant {
             }
             Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
             Self::NeverWaitsLonger => {
-                options.setup.record_us = 60_000;
+                options.setup.record_us = 100_000;
                 options.setup.config.handoff_window = 64;
-                options.client_workload.keys = 24;
+                options.client_workload.keys = 48;
             }
             Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => options.setup.disk_slowness = 30,
             Self::ActorReused => {
@@ -175,7 +174,6 @@ impl Mutant {
             | Self::ScansOneReplica
             | Self::ScanOmitsTombstones => &[Class::Loss, Class::Split],
             Self::ReapsOnATimer => &[Class::Split, Class::Kill, Class::Freeze],
-            Self::ReapsOverLeftovers => &[Class::OwnersAway, Class::Rift],
             Self::StampsIgnored => &[Class::Stragglers],
             Self::RestoresUnnoticed => &[Class::Restore],
             Self::PlainVectors

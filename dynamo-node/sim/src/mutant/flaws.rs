@@ -18,7 +18,6 @@ impl Mutant {
             Self::DropsEarly => flaws.drops_early = true,
             Self::ForgetsHintsOfLeavers => flaws.forgets_hints_of_leavers = true,
             Self::ReapsOnATimer => flaws.purges_on_a_timer = true,
-            Self::ReapsOverLeftovers => flaws.purges_over_leftovers = true,
             Self::OwnClockDecides => flaws.trusts_own_clock = true,
             Self::NeverWaitsLonger => flaws.never_waits_longer = true,
             Self::IgnoresPending => flaws.ignores_pending = true,

@@ -101,3 +101,27 @@ fn a_purged_tombstone_does_not_return_from_a_distant_zone() {
     setup.config.repair_interval_ms = 100;
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.repairs_during_purges = true, returns), [false, true]);
 }
+
+#[test]
+fn a_tombstone_outlasts_an_older_hint() {
+    let returns = |t: &mut Cluster| {
+        let ([first, _, absent], fallback) = (super::owners(t), t.others(KEY)[0]);
+        t.node(absent).stop();
+        t.advance(8_000);
+        let context = t.node(first).put(KEY, "milk").context;
+        t.advance(100);
+        t.hold(move |from, _, body| from == fallback && is_record(body));
+        t.node(absent).start();
+        t.advance(3_000);
+        t.node(first)
+            .write(KEY, None, RequestOptions { context, w: Some(3), ..RequestOptions::default() })
+            .unwrap();
+        t.advance(30_000);
+        t.lose_held();
+        super::release_all(t);
+        t.advance(60_000);
+        t.node(absent).get(KEY) == ["milk"]
+    };
+    let setup = Setup::of(4).with_purging();
+    assert_eq!(sound_and_flawed(setup, |flaws| flaws.purges_over_leftovers = true, returns), [false, true]);
+}
