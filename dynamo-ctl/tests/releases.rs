@@ -411,7 +411,6 @@ fn a_stuck_ring_change_ends_once_the_survivors_are_upgraded() {
     let mut change = ring_change::RingChange::prepare(lab, 6, None);
     change.ctl("node leave node-6");
     change.commit_and_kill(&[2, 3]);
-    change.eventually("op cancel $(dynamo-ctl op list -o name)");
     change.lab.install(new.as_deref());
     for node in [1, 4, 5, 6] {
         change.cluster.terminate(node);
@@ -419,6 +418,6 @@ fn a_stuck_ring_change_ends_once_the_survivors_are_upgraded() {
     }
     let advice = change.advice(&[2, 3]);
     change.follow(&advice);
-    change.assert_recovers(4);
+    change.assert_recovers(3);
     change.ctl(&format!("upgrade finish --confirm={}", change.cluster.profile()));
 }
