@@ -139,12 +139,9 @@ impl Rebalance {
         let transition = state.transition.as_ref().filter(|transition| !transition.is_cancelled);
         let transition = transition.filter(|_| !flaw!(cx.config, ignores_idle_joiners)).into_iter();
         transition.flat_map(|transition| transition.target.keys().copied()).filter(move |node| {
-            let mut moves = state.transition.iter().flat_map(|transition| transition.moves.values());
-            state.is_joining(*node)
-                && view.members.is_not_down(*node)
+            is_idle_joiner(state, *node)
+                && (view.members.is_not_down(*node) || !state.storage_ids.contains_key(node))
                 && self.reports.get(node).is_none_or(|(_, progress)| progress.storage_id.is_none())
-                && !moves.any(|moving| moving.next.contains(node))
-                && state.held_by(*node).next().is_none()
         })
     }
 
@@ -191,13 +188,21 @@ impl Rebalance {
         }
         let is_done =
             next.transition.is_none() && state.transition.as_ref().is_some_and(|change| !change.is_cancelled);
-        let is_new = |&node: &NodeId| is_done && state.is_joining(node) && view.members.is_not_down(node);
+        let is_new = |&node: &NodeId| is_done && state.is_joining(node);
         cx.check(
             "a new voter's storage id is recorded (P12)",
             next.voters().filter(is_new).all(|node| next.storage_ids.contains_key(&node)),
         );
         Some(next)
     }
+}
+
+/// Whether the node joins without getting a partition.
+pub(super) fn is_idle_joiner(state: &ClusterState, node: NodeId) -> bool {
+    let mut moves = state.transition.iter().flat_map(|transition| transition.moves.values());
+    state.is_joining(node)
+        && !moves.any(|moving| moving.next.contains(&node))
+        && state.held_by(node).next().is_none()
 }
 
 /// The nodes to poll: new owners that are receiving data, and nodes with old copies to drop.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 
+use super::rebalance::is_idle_joiner;
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
@@ -107,6 +108,14 @@ fn need_for(view: View<'_>, transition: &Transition, down: &[NodeId]) -> Option<
         {
             return Some("too few old owners are left to hand a partition over");
         }
+    }
+    let is_unconfirmed = |node: &NodeId| {
+        transition.target.contains_key(node)
+            && is_idle_joiner(state, *node)
+            && !state.storage_ids.contains_key(node)
+    };
+    if !transition.is_cancelled && down.iter().any(is_unconfirmed) {
+        return Some("a new member has yet to confirm that it has joined");
     }
     let is_awaited =
         |node| state.is_leaving(node) || state.may_hold_last_copy(node, |owner| down.contains(&owner));

@@ -1,8 +1,8 @@
 //! Members are declared lost while the ring changes.
 
 use dynamo_core::message::{Body, Transfer};
-use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
+use dynamo_sim::{Cluster, Setup};
 use shared::error::Failure;
 use shared::id::Name;
 use shared::wire::admin::Commit;
@@ -113,4 +113,18 @@ fn a_node_that_has_left_does_not_count_towards_a_majority() {
     t.node(decider).stop();
     t.advance(20_000);
     assert!(stall(t, survivor).contains("too few members are left"), "{}", stall(t, survivor));
+}
+
+/// It would raise the majority, and its own vote would not count.
+#[test]
+fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
+    let t = &mut Cluster::with_setup(Setup { partitions: 8, spares: 1, ..Setup::calm(3) });
+    let mut changes: Vec<Change> =
+        (1..=3).map(|node| Change::Weight { node: name(node), weight: 100 }).collect();
+    changes.push(Change::Join { node: name(4), weight: 1, zone: None });
+    t.hold(|from, _, body| from == 4 && matches!(body, Body::Transfer(_)));
+    let join = t.change_insisting(1, changes).unwrap();
+    t.node(4).stop();
+    t.advance(20_000);
+    assert!(stall(t, 1).contains(&format!("`dynamo-ctl op cancel {join}`")), "{}", stall(t, 1));
 }
