@@ -58,7 +58,15 @@ impl Node {
             Body::Digest(digest) => self.on_digest(now, from, &digest, effects),
             Body::Delta(delta) => self.on_delta(now, delta, effects),
             Body::EvictionNotice { version, is_permanent } => {
-                self.on_eviction_notice(now, version, is_permanent, effects);
+                // Versions of different lineages cannot be compared.
+                let is_overridden =
+                    is_permanent && version_id.is_some_and(|theirs| self.is_overridden(from, theirs));
+                self.on_eviction_notice(
+                    now,
+                    if is_overridden { u64::MAX } else { version },
+                    is_permanent,
+                    effects,
+                );
             }
             Body::AskHints { incarnation } => self.on_ask_hints(now, from, (boot, incarnation), effects),
             body => self.route_member_message(now, from, body, effects),

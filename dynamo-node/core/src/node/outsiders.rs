@@ -1,5 +1,7 @@
 //! Keeps out the members that must not take part: those declared lost, and those whose metadata has diverged.
 
+use shared::id::NodeId;
+
 use super::{Effects, Node, Notice, Now, cx, known};
 use crate::effect::Effect;
 use crate::message::{Body, Envelope};
@@ -7,6 +9,16 @@ use crate::metadata::gossip::{self, GossipState, Relation};
 use crate::state::VersionId;
 
 impl Node {
+    /// Whether this peer has metadata from an override that this node has not adopted. Two sides that have removed each
+    /// other do not qualify, or both would stop.
+    pub(super) fn is_overridden(&self, peer: NodeId, theirs: VersionId) -> bool {
+        self.metadata.as_ref().map(|metadata| &metadata.state).is_some_and(|state| {
+            !state.left.contains_key(&peer)
+                && theirs.lineage != state.lineage
+                && state.ancestors.iter().all(|at| at.lineage != theirs.lineage)
+        })
+    }
+
     /// Whether to drop a message. It then does not show that its sender is alive either.
     pub(super) fn is_shunned(&mut self, now: Now, envelope: &Envelope, effects: &mut Effects) -> bool {
         let Envelope { from, version_id, ref body, .. } = *envelope;

@@ -195,7 +195,11 @@ impl World {
 
     pub(super) fn note(&mut self, position: usize, notice: &Notice) {
         match notice {
-            Notice::Forked { .. } => {
+            // A lost member may decide versions before it learns of the override, which then evicts it.
+            Notice::Forked { .. }
+                if !self.registry.former.contains(&self.machine(position).me.node)
+                    && !self.current_state().is_lost(self.machine(position).me.node) =>
+            {
                 self.report_contract_violation(
                     position,
                     "met a state of another lineage; there is only one here",

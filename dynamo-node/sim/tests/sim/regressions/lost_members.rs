@@ -128,3 +128,23 @@ fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
     t.advance(20_000);
     assert!(stall(t, 1).contains(&format!("`dynamo-ctl op cancel {join}`")), "{}", stall(t, 1));
 }
+
+#[test]
+fn a_lost_majority_is_evicted_although_it_has_decided_more_versions() {
+    let t = &mut Cluster::of(7);
+    (4..=7).for_each(|node| t.node(node).stop());
+    t.advance(8_000);
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let changes: Vec<Change> = (4..=7).map(remove).collect();
+    let commit =
+        Commit { plan: t.plan_of(1, changes.clone()), insist: true, without_majority: Some(changes) };
+    t.admin(1, Command::Commit(commit)).unwrap();
+    t.advance(1_000);
+    t.split(&[1, 2, 3]);
+    (4..=7).for_each(|node| t.node(node).start());
+    t.advance(8_000);
+    (1..=10).for_each(|partitions_at_once| t.limit(4, partitions_at_once));
+    t.heal();
+    t.advance(10_000);
+    assert!((1..=7).all(|node| has_left(t, node) == (node > 3)));
+}
