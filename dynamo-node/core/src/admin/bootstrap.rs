@@ -227,6 +227,8 @@ impl Bootstrap {
         let answer = match current {
             Some(current) if *current == *metadata => BootstrapMessage::Adopted { op },
             Some(_) => self.promise(cx, op, current),
+            // The first copy is still being synced. Storing it again would discard any vote since.
+            None if durable_state.submitted().is_some() => return,
             None if self.promised.is_some_and(|(promised, _)| promised == op) => {
                 let origin = Origin::Bootstrapped { initiator, op };
                 return durable_state.adopt(cx, Arc::new(*metadata), false, origin);

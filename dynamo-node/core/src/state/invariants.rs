@@ -44,7 +44,7 @@ impl ClusterState {
             new.epoch > old.epoch || (new.epoch == old.epoch && is_same())
         });
         [
-            ("metadata versions only grow (M1)", self.version > before.version || self == before),
+            ("metadata versions only grow (M1)", self.version > before.version),
             ("the protocol version never falls", self.protocol >= before.protocol),
             (
                 "a removed node stays removed (M5)",
