@@ -285,6 +285,9 @@ impl Administrators {
         let at = pick_machine(world);
         let call = world.ask(at, |call| match command {
             Some(command) => Input::Command(call, author, command),
+            None if matches!(action, AdminAction::PlanOverride { .. }) => {
+                Input::Query(call, Query::Plan(PlanQuery::overriding()))
+            }
             None => Input::Query(call, Query::Plan(PlanQuery::new(Vec::new(), None))),
         });
         world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {action:?}"));

@@ -110,11 +110,13 @@ pub fn split_query(protocol: Protocol, query: &Query) -> Option<(Look, Option<Qu
         Query::Settings => (Look::Map, Some(Query::Tuning)),
         Query::Buckets => (Look::Map, Some(Query::BucketOptions)),
         Query::Tokens => (Look::Tokens(()), Some(Query::TokenOptions)),
-        Query::Plan(PlanQuery { changes, replicas: None, reassignments, assumes_local_quorums: false })
-            if reassignments.is_empty() =>
-        {
-            (Look::Plan { changes: changes.clone() }, None)
-        }
+        Query::Plan(PlanQuery {
+            changes,
+            replicas: None,
+            reassignments,
+            assumes_local_quorums: false,
+            ..
+        }) if reassignments.is_empty() => (Look::Plan { changes: changes.clone() }, None),
         query => (Look::common_from(query.clone())?, None),
     };
     Some((look, rest.filter(|_| protocol.supports(Feature::ControlRequests))))

@@ -102,12 +102,22 @@ pub struct PlanQuery {
     #[doc(hidden)]
     #[serde(default, with = "DemandSince::<5>")]
     pub assumes_local_quorums: bool,
+    /// Asks for the plan to commit without a majority. Older nodes return the staged one.
+    #[doc(hidden)]
+    #[serde(default, with = "InfoSince::<6>")]
+    pub is_override: bool,
 }
 
 impl PlanQuery {
     /// Creates a query.
     pub fn new(changes: Vec<Change>, replicas: Option<u8>) -> Self {
         Self { changes, replicas, ..Self::default() }
+    }
+
+    /// Creates a query for the plan to commit without a majority.
+    #[doc(hidden)]
+    pub fn overriding() -> Self {
+        Self { is_override: true, ..Self::default() }
     }
 
     /// Creates a query for one change of partitions' owners.

@@ -154,7 +154,7 @@ impl PlanCommit {
     async fn chosen(&self, members: &Members) -> Result<PlanFile, Problem> {
         let Some(path) = &self.file else {
             if self.without_majority {
-                let recovery = plan_with(members, PlanQuery::default()).await?;
+                let recovery = plan_with(members, PlanQuery::overriding()).await?;
                 if !recovery.plan.changes.is_empty() {
                     return Ok(recovery);
                 }

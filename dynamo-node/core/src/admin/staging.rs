@@ -174,23 +174,25 @@ pub(super) fn commit(
 
 /// The plan of further changes on top of the staged ones.
 ///
-/// Without a majority, what is staged cannot be cleared, so it must not stand in the way of an override. If nothing
-/// else would bring the majority back, the plan is the one that declares the down members lost.
+/// Without a majority, what is staged cannot be cleared, so it must not stand in the way of an override. The plan of
+/// an override declares every down member lost.
 pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Result<Plan, Failure> {
     let (state, observations) = (view.state(), Observations::of(view, cx.me.node, cx.now));
+    let nothing = PlanQuery::default();
     let preview = |staged: Vec<Change>| {
         let base = Base::of(state, staged.iter().chain(&new.changes));
         let mut input = observations.input_for(&base);
-        if !has_majority(view) {
+        if !has_majority(view) && *new != nothing {
             (input.replicas, input.reassignments) = (None, Vec::new());
         }
-        plan::preview(input, staged, new)
+        plan::preview(input, staged, if new.is_override { &nothing } else { new })
     };
     let plan = preview(state.staged.iter().map(|staged| staged.change.clone()).collect());
-    if has_majority(view) {
+    // Voters that lost their disks look like a majority, so an override is planned for them too.
+    if *new == nothing || (has_majority(view) && !(new.is_override && state.staged.is_empty())) {
         return plan;
     }
-    if *new != PlanQuery::default() {
+    if !new.is_override {
         return plan.or_else(|_| preview(Vec::new()));
     }
     let is_complete = |plan: &Plan| {
@@ -206,8 +208,7 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
                 Err(_) if !state.staged.is_empty() => return plan,
                 recovery => recovery?,
             };
-            let warning =
-                "the majority is down, so this plan declares the down members lost, whatever is staged";
+            let warning = "this plan declares the down members lost, whatever is staged";
             plan.warnings.insert(0, warning.to_owned());
             Ok(plan)
         }

@@ -158,7 +158,15 @@ impl Cluster {
     /// # Panics
     /// If planning fails.
     pub fn plan_of(&mut self, number: usize, changes: Vec<Change>) -> PlanId {
-        match self.call(number - 1, |call| Input::Query(call, Query::Plan(PlanQuery::new(changes, None)))) {
+        self.plan_for(number, PlanQuery::new(changes, None))
+    }
+
+    /// Requests a plan.
+    ///
+    /// # Panics
+    /// If planning fails.
+    pub fn plan_for(&mut self, number: usize, query: PlanQuery) -> PlanId {
+        match self.call(number - 1, |call| Input::Query(call, Query::Plan(query))) {
             Some(Reply::Query(Ok(Report::Plan(plan)))) => plan.id,
             other => panic!("whoever asked for a plan was answered with {other:?}"),
         }

@@ -1,14 +1,16 @@
 //! Members are declared lost while the ring changes.
 
 use dynamo_core::message::{Body, Transfer};
+use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
-use dynamo_sim::{Cluster, Setup};
+use dynamo_sim::setup::Setup;
 use shared::error::Failure;
 use shared::id::Name;
 use shared::wire::admin::Commit;
 use shared::wire::control::Command;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 use super::KEY;
 
@@ -72,10 +74,15 @@ fn neither_staged_changes_nor_queued_commands_block_an_override() {
     let t = &mut Cluster::of(6);
     t.admin(1, Command::stage(vec![Change::Weight { node: name(6), weight: 2 }], Some(5))).unwrap();
     t.advance(500);
+    let staged = t.plan(1);
     (4..=6).for_each(|node| t.node(node).stop());
     t.advance(8_000);
-    let commit =
-        Commit { plan: t.plan(1), insist: true, without_majority: Some((4..=6).map(remove).collect()) };
+    assert_eq!(t.plan(1), staged);
+    let commit = Commit {
+        plan: t.plan_for(1, PlanQuery::overriding()),
+        insist: true,
+        without_majority: Some((4..=6).map(remove).collect()),
+    };
     let queued = (0..20).map(|_| (1, Command::Limit { bytes_per_second: Some(0), partitions_at_once: None }));
     let results = t.admins(queued.chain([(1, Command::Commit(commit))]));
     assert!(results.iter().filter(|result| result.is_err()).count() <= 1, "{results:?}");
@@ -118,7 +125,7 @@ fn a_node_that_has_left_does_not_count_towards_a_majority() {
 /// It would raise the majority, and its own vote would not count.
 #[test]
 fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
-    let t = &mut Cluster::with_setup(Setup { partitions: 8, spares: 1, ..Setup::calm(3) });
+    let t = &mut Cluster::with_setup(Setup { partitions: 8, spares: 1, ..Setup::of(3) });
     let mut changes: Vec<Change> =
         (1..=3).map(|node| Change::Weight { node: name(node), weight: 100 }).collect();
     changes.push(Change::Join { node: name(4), weight: 1, zone: None });
