@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use shared::wire::node::FailingOperation;
 
@@ -13,7 +14,14 @@ use crate::warnings::HAS_FINDING;
 
 /// By operation, which completes "the node cannot ...".
 #[derive(Debug, Default)]
-pub(crate) struct Failing(Mutex<BTreeMap<String, FailingOperation>>);
+pub(crate) struct Failing {
+    operations: Mutex<BTreeMap<String, FailingOperation>>,
+    /// When each operation that can never succeed last failed.
+    refusals: Mutex<BTreeMap<&'static str, Instant>>,
+}
+
+/// For how long a refusal is reported.
+const REFUSAL_LIFETIME: Duration = Duration::from_mins(1);
 
 impl Failing {
     /// Records the result of an attempt.
@@ -29,6 +37,12 @@ impl Failing {
         if self.record(operation, error, false) {
             tracing::warn!(name: HAS_FINDING, %error, "cannot {operation}");
         }
+    }
+
+    /// Like [`Self::failed`], for an operation that is fixed by no longer attempting it.
+    pub(crate) fn refused(&self, operation: &'static str, remedy: &str) {
+        self.refusals.lock().unwrap_or_else(PoisonError::into_inner).insert(operation, Instant::now());
+        self.failed(operation, &remedy);
     }
 
     /// Records a failure without logging it. Returns whether the error is new.
@@ -51,10 +65,14 @@ impl Failing {
     }
 
     pub(crate) fn list(&self) -> Vec<FailingOperation> {
+        let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+        for (operation, _) in refusals.extract_if(.., |_, at| at.elapsed() > REFUSAL_LIFETIME) {
+            self.lock().remove(operation);
+        }
         self.lock().values().cloned().collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, FailingOperation>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.operations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

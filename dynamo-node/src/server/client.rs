@@ -80,11 +80,14 @@ fn decode(
         verb if is_reader && !only_reads(verb) => Err(Failure::NotAuthorised {
             reason: "the certificate's role is reader, which may not write".to_owned(),
         }),
-        verb if may_change_site(server, protocol) && !matches!(verb, Verb::Map { .. }) => Err(Failure::Refused {
+        verb if may_change_site(server, protocol) && !matches!(verb, Verb::Map { .. }) => {
+            server.failing.refused("serve clients older than release 0.5, which cannot stay in one site", "upgrade them; `dynamo-ctl client list` shows them, and this clears a minute after their last request");
+            Err(Failure::Refused {
             reason: "this cluster has several sites with local quorums, and the client is too old to stay in one; \
                      nothing was read or written: upgrade the client to release 0.5"
                 .to_owned(),
-        }),
+        })
+        }
         _ => Ok(request),
     }
 }

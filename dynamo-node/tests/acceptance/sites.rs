@@ -21,7 +21,6 @@ fn both_sites_serve_during_a_cut_and_converge_after_it() {
     let mut fixture =
         Fixture::of(&["--zones", "2", "--replicas-per-zone", "3", "--latency", "20ms", "--partitions", "16"]);
     assert_locks_are_reported(&fixture);
-    assert_old_clients_are_refused(&fixture);
     let clients = SITES.map(|(zone, n, _)| {
         fixture.cluster.place_clients(zone);
         // The first address decides, even if another responds sooner.
@@ -29,6 +28,7 @@ fn both_sites_serve_during_a_cut_and_converge_after_it() {
         connect(&fixture, n, Settings::default())
     });
     fixture.await_healthy();
+    assert_old_clients_are_refused(&fixture);
 
     fixture.cluster.cut("b");
     fixture.cluster.terminate(5);
@@ -82,6 +82,10 @@ fn assert_old_clients_are_refused(fixture: &Fixture) {
     let client = connect(fixture, 1, settings);
     let error = fixture.runtime.block_on(dataset::get(&client, &fixture.bucket, "cart")).unwrap_err();
     assert!(error.to_string().contains("upgrade the client"), "{error}");
+    let is_reported =
+        |status: NodeReport| status.failing.iter().any(|failing| failing.operation.contains("older than"));
+    let reports = fixture.observer.fetch_all::<NodeReport>(fixture.cluster.addresses(), &Query::Node);
+    assert!(fixture.runtime.block_on(reports).into_iter().any(|(_, report)| report.is_ok_and(is_reported)));
 }
 
 fn assert_conditions_are_refused(gateway: Gateway, zone: &str) {
