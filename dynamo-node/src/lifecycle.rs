@@ -39,6 +39,10 @@ pub(crate) enum Unready {
     RefusesWrites(String),
     #[error("catching up: {compared} of {owned} partitions done")]
     CatchingUp { compared: u32, owned: u32 },
+    #[error("catching up with other sites: {0} hints left for this node")]
+    BehindSites(u64),
+    #[error("checking whether access tokens were revoked while it was down")]
+    RefusesTokens,
 }
 
 /// What decides whether a node keeps its clients.
@@ -66,6 +70,7 @@ pub(crate) struct Lifecycle {
     is_outdated: OnceLock<Arc<AtomicBool>>,
     standing: watch::Sender<Standing>,
     has_sentinel_clients: AtomicBool,
+    refuses_tokens: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -102,6 +107,7 @@ impl Lifecycle {
             is_outdated: OnceLock::new(),
             standing: watch::Sender::new(Standing { reach: Reach::NotMember, is_relieved: false }),
             has_sentinel_clients: AtomicBool::new(false),
+            refuses_tokens: AtomicBool::new(false),
         }
     }
 
@@ -113,7 +119,12 @@ impl Lifecycle {
 
     /// Why the readiness check fails.
     pub(crate) fn unready(&self) -> Option<Unready> {
-        self.out_of_service().or_else(|| self.state().replica.clone())
+        let tokens = self.refuses_tokens.load(Relaxed).then_some(Unready::RefusesTokens);
+        self.out_of_service().or_else(|| self.state().replica.clone()).or(tokens)
+    }
+
+    pub(crate) fn set_refuses_tokens(&self, refuses: bool) {
+        self.refuses_tokens.store(refuses, Relaxed);
     }
 
     /// Like [`Self::unready`], but ignores the local replica: while that is behind or full, requests are served from the others.
@@ -240,8 +251,13 @@ impl Lifecycle {
     pub(crate) fn set_replica(&self, status: &NodeReport) {
         let (compared, owned) = (status.partitions_compared, status.partitions_owned);
         let catching_up = (compared < owned).then_some(Unready::CatchingUp { compared, owned });
-        self.state().replica =
-            status.store.refuses_writes.clone().map(Unready::RefusesWrites).or(catching_up);
+        self.state().replica = status
+            .store
+            .refuses_writes
+            .clone()
+            .map(Unready::RefusesWrites)
+            .or(catching_up)
+            .or(status.awaited_hints.map(Unready::BehindSites));
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

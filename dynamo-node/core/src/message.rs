@@ -151,6 +151,9 @@ pub enum Body {
         count: u64,
         /// The receiver's highest boot number known to the sender, and the first incarnation id seen with it.
         your_incarnation: Option<(Boot, u64)>,
+        /// Whether a receiver in another site should stay unready after its start.
+        #[serde(with = "InfoSince::<6>")]
+        is_awaited: bool,
     },
     /// Tells the receiver that it is not a member as of this metadata version.
     EvictionNotice {

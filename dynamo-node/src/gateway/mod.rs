@@ -92,6 +92,10 @@ impl Gateway {
                 Err(error) => return Err((address, error)),
             }
         }
+        if !gateway.listeners.is_empty() {
+            server.lifecycle.set_refuses_tokens(true);
+            tokio::spawn(Arc::clone(&backend).finish_starting());
+        }
         gateway.listeners.spawn(redis::seek_relief(backend));
         server.services.get_or_init(|| config.services());
         Ok(gateway)

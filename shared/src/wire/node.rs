@@ -117,6 +117,9 @@ pub struct NodeReport {
     /// The members whose cluster metadata has diverged from this node's. It exchanges no records with them.
     #[serde(default, with = "InfoSince::<6>")]
     pub diverged: Vec<String>,
+    /// While the node waits for other sites to deliver the writes from before its start: the hints that they hold for it.
+    #[serde(default, with = "InfoSince::<6>")]
+    pub awaited_hints: Option<u64>,
 }
 
 /// A set or map, and the limits of its bucket.

@@ -3,7 +3,7 @@
 mod report;
 pub(super) mod stop;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::findings::Check;
 use dynamo_client::health::sites::Sites;
@@ -22,8 +22,8 @@ use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 /// of a partition's replicas. A write needs W, including fallback nodes (sloppy quorum) unless the bucket is
 /// strict. With replicas per zone, this must hold in every zone that has a node up.
 ///
-/// Exits 0 if every partition is fully replicated, 10 if some replicas are down or reject writes but every
-/// partition is available, and 11 if reads or writes fail in any partition.
+/// Exits 0 if every partition is fully replicated, 10 if some replicas are down, reject writes or are behind
+/// another site but every partition is available, and 11 if reads or writes fail in any partition.
 ///
 /// --if-lost simulates losing more nodes or whole zones, and shows which partitions would stay available and
 /// which would have no replica left. If a node and a zone have the same name, it means the node.
@@ -53,6 +53,8 @@ struct Scenario {
     ring: RingView,
     /// The sides already exchange nothing, although they may not yet have marked each other as down.
     is_diverged: bool,
+    /// The hints that other sites hold for each live node that is behind.
+    backlog: BTreeMap<NodeId, u64>,
 }
 
 /// The state of one member.
@@ -98,6 +100,7 @@ impl Subcommand for Health {
             bucket: self.bucket.clone(),
             nodes: facts(&survey, &lost),
             is_diverged: survey.findings.iter().any(|finding| finding.code == Check::Diverged),
+            backlog: backlog(&survey),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
         let mut document = report::document(&scenario, &scenario.partitions());
@@ -149,6 +152,25 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
         node
     });
     members.collect()
+}
+
+/// A late acknowledgement leaves a hint for a moment, which is no backlog.
+const BACKLOG_AGE_MIN_MS: u64 = 5_000;
+
+fn backlog(survey: &Survey) -> BTreeMap<NodeId, u64> {
+    let reports = || {
+        survey.snapshot.nodes.iter().filter_map(|member| Some((member.node, member.observed.as_ref().ok()?)))
+    };
+    let behind = reports().filter_map(|(node, own)| {
+        let links = reports().flat_map(|(_, report)| &report.peers).filter(|link| {
+            link.node == node
+                && link.remote_site.is_some()
+                && (own.awaited_hints.is_some() || link.hinted_ms >= BACKLOG_AGE_MIN_MS)
+        });
+        let hints: u64 = links.map(|link| link.hints).sum();
+        (hints > 0).then_some((node, hints))
+    });
+    behind.collect()
 }
 
 fn partition_health(

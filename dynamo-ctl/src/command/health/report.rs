@@ -57,6 +57,8 @@ pub(super) struct HealthHead {
     /// Live nodes that reject writes, with the reason.
     refusing_writes: BTreeMap<String, String>,
     zones: Vec<Zone>,
+    /// By node, the writes that other sites have yet to deliver to it.
+    backlog: BTreeMap<String, u64>,
     /// The findings of `doctor`, in the same order.
     pub(super) findings: Vec<String>,
 }
@@ -116,7 +118,9 @@ pub(super) fn document(scenario: &Scenario, all: &[PartitionHealth]) -> Document
 
 fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
     let of = |is: &dyn Fn(&PartitionHealth) -> bool| all.iter().filter(|partition| is(partition)).count();
-    let whole = of(&PartitionHealth::is_whole);
+    let whole = of(&|partition| {
+        partition.is_whole() && !partition.owners.iter().any(|owner| scenario.backlog.contains_key(owner))
+    });
     let unavailable = of(&PartitionHealth::is_unavailable);
     let nodes = &scenario.nodes;
     let down =
@@ -157,6 +161,7 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
         bucket: scenario.bucket.as_ref().map(ToString::to_string),
         partitions: all.len(),
         whole,
+        backlog: scenario.backlog.iter().map(|(&node, &hints)| (scenario.name_of(node), hints)).collect(),
         readable: of(&|partition| partition.reads == Service::Owners),
         writable: of(&|partition| partition.writes == Service::Owners),
         writable_by_fallbacks: of(&|partition| partition.writes == Service::Fallbacks),
@@ -274,6 +279,11 @@ fn lines(head: &HealthHead, scope: &str) -> Vec<String> {
         of(head.writable),
         of(head.whole)
     ));
+    if !head.backlog.is_empty() {
+        let nodes: Vec<&String> = head.backlog.keys().collect();
+        let hints = count(head.backlog.values().sum(), "write");
+        lines.push(format!("! other sites have yet to deliver {hints} to {}", join_truncated(&nodes, 6)));
+    }
     if head.without_copy > 0 {
         let partitions = count(head.without_copy as u64, "partition");
         lines.push(if head.if_lost.is_empty() {
@@ -359,6 +369,7 @@ mod tests {
         };
         Scenario {
             is_diverged: false,
+            backlog: BTreeMap::new(),
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
             sites: Sites::default(),

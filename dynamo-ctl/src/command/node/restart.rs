@@ -12,6 +12,9 @@ use super::drain::{check_may_stop, drain, start_failure};
 use crate::consent::announce;
 use crate::poll::Poller;
 use crate::prelude::*;
+
+/// How long after its start a node may wait for other sites before the next one is restarted.
+const SITE_BACKLOG_WAIT_MS: u64 = 60_000;
 use crate::survey::STATUS_TIMEOUT;
 
 const STEP_TIMEOUT: Duration = Duration::from_mins(10);
@@ -326,6 +329,10 @@ pub(in crate::command) async fn readiness(members: &Members, node: NodeId) -> Re
             "{} of its {} partitions have caught up",
             own.partitions_compared, own.partitions_owned
         ));
+    }
+    // Lag between sites must not stop a rolling restart.
+    if let Some(hints) = own.awaited_hints.filter(|_| own.uptime_ms < SITE_BACKLOG_WAIT_MS) {
+        return Err(format!("other sites have yet to deliver {} to it", count(hints, "write")));
     }
     Ok(own.clone())
 }

@@ -18,6 +18,7 @@ use crate::backoff::Backoff;
 use crate::context::Context;
 use crate::effect::Notice;
 use crate::ids::OpId;
+use crate::membership::BACKLOG_MIN;
 use crate::message::Body;
 use crate::pending::{HandoffStep, Pending};
 use crate::state::ClusterState;
@@ -28,9 +29,8 @@ use crate::view::View;
 use discard::Discard;
 use handoff::Handoff;
 
-/// From this many hints, their owner in another site is told to wait for them. A few that are stuck must not stop its
-/// anti-entropy.
-const BACKLOG_MIN: u64 = 8;
+/// A restarted site stops waiting for hints that this many passes have failed to deliver.
+const PASSES_MAX: u8 = 3;
 
 /// The hinted handoff state of a node.
 #[derive(Debug, Default)]
@@ -62,8 +62,8 @@ pub(crate) struct Hints {
     /// The last finished `hint drop` for each owner.
     finished_drops: BTreeMap<NodeId, Discard>,
     has_counted: bool,
-    /// Until when another site is known to hold a backlog of hints for this node.
-    backlog_until: Instant,
+    /// The passes since each owner's start that ended or got nowhere. A whole one counts as [`PASSES_MAX`].
+    passes: BTreeMap<NodeId, u8>,
 }
 
 impl Hints {
@@ -128,6 +128,7 @@ impl Hints {
             HandoffStep::Page { owner }
             | HandoffStep::Delete { owner, .. }
             | HandoffStep::Merge { owner, .. } => {
+                self.count_passes(*owner, 1);
                 self.end(now, *owner, Some("the store failed to read or write some hints"));
             }
         }
@@ -223,6 +224,7 @@ impl Hints {
     pub(crate) fn returned(&mut self, owner: NodeId) {
         self.backoff.succeeded(owner);
         self.returned.insert(owner);
+        self.passes.remove(&owner);
         // Hints may have been stored since the last count.
         self.counted_at = None;
     }
@@ -233,16 +235,27 @@ impl Hints {
         self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
-    /// Records how many hints a node of another site holds for this one. It reports once per `retry_after_ms`.
-    pub(crate) fn on_remote_count(&mut self, cx: &Context<'_>, count: u64) {
-        if count >= BACKLOG_MIN {
-            self.backlog_until = cx.now.monotonic.plus_ms(3 * cx.config.retry_after_ms);
-        }
+    /// Starts over for an owner in another site, which is unready until a pass has covered all its hints.
+    pub(crate) fn restarted(&mut self, owner: NodeId) {
+        self.passes.remove(&owner);
+        self.handoffs.retain(|&node, handoff| node != owner || handoff.discard().is_some());
     }
 
-    /// Whether anti-entropy with other sites should wait. It would fill their link with the same records.
-    pub(crate) fn awaits_backlog(&self, now: Instant) -> bool {
-        now < self.backlog_until
+    fn count_passes(&mut self, owner: NodeId, count: u8) {
+        let passes = self.passes.entry(owner).or_default();
+        *passes = passes.saturating_add(count);
+    }
+
+    /// Whether a member should wait for this node's hints. Those for its whole site count, since it reads from all of it.
+    fn is_awaited_by(&self, view: View<'_>, member: NodeId) -> bool {
+        let is_behind = |&owner: &NodeId| {
+            view.state().site_of(owner) == view.state().site_of(member)
+                && (owner == member || view.members.is_up(owner))
+                && self.passes.get(&owner).is_none_or(|&passes| passes < PASSES_MAX)
+        };
+        view.members.is_remote(member)
+            && self.hinted_owners.iter().any(is_behind)
+            && view.members.can_stand_in_for(view.state(), member)
     }
 
     /// Aborts stalled handoffs, refreshes the counts, and starts the handoffs that can proceed.
@@ -267,6 +280,9 @@ impl Hints {
         let stuck = self.handoffs.iter().filter(|(owner, handoff)| is_stuck(**owner, handoff));
         for owner in stuck.map(|(&owner, _)| owner).collect::<Vec<_>>() {
             self.backoff.timed_out(owner);
+            if self.handoffs.get(&owner).is_some_and(|handoff| handoff.is_at_end || handoff.delivered == 0) {
+                self.count_passes(owner, 1);
+            }
             self.end(cx.now, owner, Some("timed out waiting for other replicas to acknowledge"));
         }
         if self.counted_at.is_none_or(|counted| now >= counted.plus_ms(retry_after_ms)) {
@@ -317,8 +333,9 @@ impl Hints {
             } else {
                 view.members.incarnations.report_for(member, view.members.liveness.boot_of(member))
             };
-            cx.send(member, Body::HintsHeld { count, your_incarnation });
-            if count == 0 {
+            let is_awaited = self.is_awaited_by(view, member);
+            cx.send(member, Body::HintsHeld { count, your_incarnation, is_awaited });
+            if count == 0 && !is_awaited {
                 self.asked.remove(&member);
             }
         }
@@ -336,6 +353,9 @@ impl Hints {
                 (handoff.delivered > 0, handoff.discard().is_none() && is_whole);
             let undeliverable = handoff.undeliverable;
             self.end(cx.now, owner, None);
+            if view.members.is_up(owner) {
+                self.count_passes(owner, if is_delivered && delivered_any { PASSES_MAX } else { 1 });
+            }
             if is_delivered {
                 self.undeliverable.insert(owner, undeliverable);
                 self.last_pass.insert(owner, routing_version(view.state()));

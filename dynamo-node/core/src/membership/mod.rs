@@ -13,6 +13,7 @@ pub(crate) mod liveness;
 mod probing;
 mod responses;
 mod send_times;
+mod site_backlog;
 mod timeouts;
 pub(crate) mod unknown_epochs;
 mod voting;
@@ -28,6 +29,7 @@ pub(crate) use liveness::LivenessTable;
 pub(crate) use probing::Schedule;
 pub(crate) use responses::Responses;
 pub(crate) use send_times::SendTimes;
+pub(crate) use site_backlog::{BACKLOG_MIN, SiteBacklog};
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
 
@@ -39,7 +41,7 @@ use shared::wire::frame::Traffic;
 
 use crate::context::Context;
 use crate::load::Load;
-use crate::message::Backlog;
+use crate::message::{Backlog, Body};
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -63,6 +65,7 @@ pub(crate) struct Members {
     pub(crate) schedule: Schedule,
     pub(crate) send_times: SendTimes,
     pub(crate) caught_up: CaughtUp,
+    pub(crate) site_backlog: SiteBacklog,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
     pub(crate) unknown_epochs: UnknownEpochs,
@@ -220,7 +223,17 @@ impl Members {
     /// Polls each live member until it holds no hints for this node (rule P7).
     pub(crate) fn request_hint_counts(&mut self, cx: &mut Context<'_>) {
         if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
-            self.liveness.up().for_each(|member| self.caught_up.request_hint_count(cx, member));
+            self.site_backlog
+                .awaited
+                .retain(|node, _| self.remote.contains(node) && self.liveness.is_not_down(*node));
+            for member in self.liveness.up() {
+                if self.site_backlog.awaited.contains_key(&member) {
+                    let incarnation = cx.ids.incarnation();
+                    cx.send(member, Body::AskHints { incarnation });
+                } else {
+                    self.caught_up.request_hint_count(cx, member);
+                }
+            }
         }
     }
 

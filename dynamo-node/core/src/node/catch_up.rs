@@ -22,7 +22,8 @@ impl Node {
         for demand in self.repairs.tick(&mut cx, view, is_free) {
             self.anti_entropy.demand(&mut cx, view, demand);
         }
-        let ahead = view.members.remote.iter().filter(|_| self.hints.awaits_backlog(now.monotonic));
+        let ahead =
+            view.members.remote.iter().filter(|_| view.members.site_backlog.is_reported(now.monotonic));
         self.anti_entropy.defer(self.hints.first_handoffs().chain(ahead.copied()));
         self.anti_entropy.tick(&mut cx, view);
     }

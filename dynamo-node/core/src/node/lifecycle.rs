@@ -32,6 +32,7 @@ impl Node {
         let lacks_data = persisted.lacks_data || lost_now;
         let state = &persisted.metadata.state;
         self.members.caught_up.begin(state, self.me.node, lacks_data);
+        self.members.site_backlog.begin(state, self.me.node);
         if lacks_data || state.is_joining(self.me.node) {
             self.members.unknown_epochs.begin(state);
         }
@@ -83,6 +84,7 @@ impl Node {
             match origin {
                 Origin::Decided if flaw!(self.config, trusts_first_version) => {
                     self.members.caught_up.begin(state, me, lacks_data);
+                    self.members.site_backlog.begin(state, me);
                 }
                 Origin::Decided => {
                     self.members.caught_up.begin_empty(state, me, lacks_data);

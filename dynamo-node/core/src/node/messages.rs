@@ -184,6 +184,9 @@ impl Node {
             );
             // It ignored any request from before it knew this node, and votes wait for its response.
             self.members.caught_up.request_hint_count(&mut cx, from);
+            if self.members.is_remote(from) {
+                self.hints.restarted(from);
+            }
         }
         self.hints.asked_by(&mut cx, from);
     }
@@ -202,10 +205,10 @@ impl Node {
             Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
             }
             Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
-            Body::HintsHeld { count, your_incarnation } => {
+            Body::HintsHeld { count, your_incarnation, is_awaited } => {
                 let version = view.version_of(from);
                 if view.members.is_remote(from) {
-                    self.hints.on_remote_count(&cx, count);
+                    self.members.site_backlog.on_report(&cx!(self, now, effects), from, count, is_awaited);
                 }
                 if let Some((boot, incarnation)) = your_incarnation {
                     let is_reused = boot == self.boot && incarnation != self.ids.incarnation();

@@ -36,7 +36,7 @@ use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
     Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Responses,
-    Schedule, SendTimes, UnknownEpochs, WaitingNodes,
+    Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
@@ -183,6 +183,7 @@ impl Node {
             schedule: Schedule::default(),
             send_times: SendTimes::default(),
             caught_up: CaughtUp::default(),
+            site_backlog: SiteBacklog::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
             unknown_epochs: UnknownEpochs::default(),

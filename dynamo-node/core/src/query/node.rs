@@ -40,6 +40,7 @@ pub(super) fn status(
             .sum(),
     });
     report.is_site_incomplete = members.is_site_incomplete;
+    report.awaited_hints = members.site_backlog.awaited_hints();
     report.diverged = members.diverged.iter().map(|&node| view.state().name_of(node)).collect();
     report.whoami = whoami(cx, Some(view));
     report.uptime_ms = now.since_ms(sources.started);

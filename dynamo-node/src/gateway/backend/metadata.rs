@@ -121,6 +121,15 @@ impl Backend {
         !self.metadata.was_confirmed.load(Relaxed) && self.metadata.started.elapsed() < STARTUP_TIMEOUT
     }
 
+    /// Keeps the node unready while it would refuse every access token.
+    pub(in crate::gateway) async fn finish_starting(self: Arc<Self>) {
+        let has_tokens = || self.metadata().map_or(true, |metadata| !metadata.state.access_tokens.is_empty());
+        while self.is_starting() && has_tokens() && self.confirm_metadata().await.is_err() {
+            sleep(Duration::from_millis(100)).await;
+        }
+        self.lifecycle().set_refuses_tokens(false);
+    }
+
     /// Waits until this node knows every change that was decided before the call. A failure is retryable.
     pub(in crate::gateway) async fn confirm_metadata(&self) -> Result<(), Failure> {
         let called = Instant::now();

@@ -35,14 +35,23 @@ pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosi
 
 fn behind(snapshot: &ClusterSnapshot, site: &str, links: &[Inbound<'_>]) -> Option<Diagnosis> {
     let lagging = || links.iter().map(|(.., link)| link).filter(|link| is_lag(link));
-    let age_ms =
-        lagging().map(|link| link.hinted_ms).max().filter(|ms| *ms > snapshot.criteria.hints_age_ms)?;
+    let is_unready = |node| {
+        snapshot.responding().any(|(member, report)| member.node == node && report.awaited_hints.is_some())
+    };
+    let is_returning = lagging().any(|link| is_unready(link.node));
+    let age_ms = lagging()
+        .map(|link| link.hinted_ms)
+        .max()
+        .filter(|ms| is_returning || *ms > snapshot.criteria.hints_age_ms)?;
     let hints = count(lagging().map(|link| link.hints).sum(), "hint");
     let what = format!("zone {site} has been behind for {}: other sites hold {hints} for it", time(age_ms));
     let finding = Diagnosis::new(Severity::Warning, Check::SiteLag, what, "status")
         .since(snapshot.now_ms.checked_sub(age_ms))
         .with_evidence(
             "its clients read older data, and writes that have not crossed are lost with their site",
+        )
+        .with_all_evidence(
+            is_returning.then(|| "its restarted nodes are unready until they have caught up".to_owned()),
         );
     Some(
         finding.advise(
