@@ -136,4 +136,8 @@ pub struct Flaws {
     pub lists_share_no_nodes: bool,
     /// Anti-entropy with a far owner goes on while it has yet to purge its tombstones (rule P9).
     pub repairs_during_purges: bool,
+    /// With several sites, an update stores an expiry, and a string's TTL changes are ordered by their number (rule P21).
+    pub updates_as_one_site: bool,
+    /// With several sites, GETSET and GETDEL reset a counter (rule P21).
+    pub resets_taken_counters: bool,
 }

@@ -152,7 +152,14 @@ fn configure_bucket(name: &Name, expects: BucketExpects, patch: &BucketConfigPat
         ($($name:ident),*) => { $(settings.extend(patch.$name.map(|to| (stringify!($name).into(), json!(to))));)* };
     }
     add!(r, w, strict, durability, conflict_policy, value_bytes_max, time_to_live_ms, siblings_max);
-    add!(quota_bytes, quota_keys, linearizable, collection_entries_max, collection_bytes_max);
+    add!(
+        quota_bytes,
+        quota_keys,
+        linearizable,
+        collection_entries_max,
+        collection_bytes_max,
+        local_conditions
+    );
     let (verb, expects) = match expects {
         BucketExpects::Absent => ("create", "absent"),
         BucketExpects::Present => ("change", "present"),

@@ -56,6 +56,10 @@ pub struct Update {
     #[serde(with = "InfoSince::<4>")]
     #[doc(hidden)]
     pub reservation: Option<u64>,
+    /// With several sites, its preconditions need only hold in this one. They then serve a transaction that has no conditions.
+    #[serde(with = "InfoSince::<6>")]
+    #[doc(hidden)]
+    pub is_local: bool,
 }
 
 /// The quorums of a convergent update. Those that are not set are the bucket's.
@@ -86,6 +90,7 @@ impl Update {
             allows_resets: false,
             aborts_at_limit: false,
             reservation: None,
+            is_local: false,
         }
     }
 

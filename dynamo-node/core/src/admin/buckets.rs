@@ -50,6 +50,9 @@ pub(super) fn set(
     let id = existing.map_or_else(|| unused_id(entropy, next), Ok)?;
     let before = next.bucket_config(id).unwrap_or_else(|| BucketConfig::new(name.clone()));
     let after = patch.apply(&before);
+    if let Some(error) = after.local_conditions_error() {
+        return refuse(format!("{error}; nothing was changed"));
+    }
     next.set_bucket(id, after.clone());
     super::replicas::check_mixed(next)?;
     if !is_new && after.linearizable != before.linearizable {
@@ -59,12 +62,13 @@ pub(super) fn set(
     Ok((id, is_new))
 }
 
-/// A member that misses the conversion of a bucket would go on accepting plain writes.
-pub(super) fn check_all_up(view: View<'_>) -> Result<(), Failure> {
+/// A member that misses the conversion of a bucket would go on accepting plain writes, and one that misses the end of
+/// local conditions would go on granting locks.
+pub(super) fn check_all_up(view: View<'_>, change: &str) -> Result<(), Failure> {
     let down = view.state().members.iter().find(|(node, _)| !view.members.is_up(**node));
     down.map_or(Ok(()), |(_, member)| {
         let name = &member.name;
-        let reason = format!("a bucket cannot become linearizable while {name} is unreachable; nothing was changed: retry when all nodes are up");
+        let reason = format!("a bucket cannot {change} while {name} is unreachable; nothing was changed: retry when all nodes are up");
         Err(Failure::Refused { reason })
     })
 }
@@ -165,6 +169,11 @@ fn check(state: &ClusterState, patch: &BucketConfigPatch) -> Result<(), Failure>
                 "collection limits cannot change until the cluster's upgrade is finished; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`",
             );
         }
+    }
+    if patch.local_conditions == Some(true) && !state.protocol.supports(Feature::SiteFailover) {
+        return refuse(
+            "local conditions need a finished upgrade to release 0.6; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`",
+        );
     }
     patch.siblings_max.flatten().map_or(Ok(()), super::cluster::check_sibling_limit)
 }

@@ -53,7 +53,10 @@ pub(super) fn draft(
         Command::ConfigureBucket { name, expects, patch } => {
             let (id, is_new) = buckets::set(cx.entropy, next, name, *expects, patch)?;
             if !is_new && next.is_linearizable(id) && !view.state().is_linearizable(id) {
-                buckets::check_all_up(view)?;
+                buckets::check_all_up(view, "become linearizable")?;
+            }
+            if view.state().has_local_conditions(id) && !next.has_local_conditions(id) {
+                buckets::check_all_up(view, "turn off local conditions")?;
             }
             Done::BucketSet { version, id, is_new }
         }

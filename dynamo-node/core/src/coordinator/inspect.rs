@@ -115,7 +115,8 @@ fn stored(view: View<'_>, record: &Record, wall: Timestamp) -> Stored {
     stored.data_type =
         current.typed_contents(wall).map(|(data_type, _)| data_type).or(stored.contents.data_type());
     stored.base = record.siblings.iter().map(|(&dot, sibling)| shown(view, dot, sibling)).collect();
-    stored.entries = record.entries().iter().map(|entry| contribution(view, entry)).collect();
+    stored.entries =
+        record.at(Timestamp(0)).entries().iter().map(|entry| contribution(view, entry)).collect();
     stored.ttl = record
         .typed
         .as_ref()

@@ -48,24 +48,9 @@ pub(super) fn get_response(
 
 /// The unexpired siblings of a record, or the synthetic sibling of a typed key.
 pub(super) fn siblings_of(view: View<'_>, record: &Record, wall: Timestamp) -> Vec<client::Sibling> {
-    let record = record.at(wall);
-    if let Some(synthetic) = record.synthetic_sibling(wall) {
-        return vec![synthetic];
-    }
-    let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(wall));
-    let mut siblings: Vec<client::Sibling> = live.map(|(&dot, sibling)| shown(view, dot, sibling)).collect();
-    // Users refer to siblings by number, so a new one goes last.
-    siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
-    siblings
+    record.shown(wall, |dot, at| view.entry(dot, at))
 }
 
 pub(super) fn shown(view: View<'_>, dot: Dot, sibling: &Sibling) -> client::Sibling {
-    client::Sibling {
-        value: sibling.content.value().cloned(),
-        dot: view.entry(dot, sibling.stamp.wall),
-        wall_ms: sibling.stamp.wall.0,
-        expires_ms: sibling.expires.map(|expires| expires.0),
-        policy: sibling.policy,
-        circumstances: sibling.circumstances,
-    }
+    sibling.shown(view.entry(dot, sibling.stamp.wall))
 }

@@ -3,6 +3,7 @@
 //! The buffer is shared with the storage engine. A replica copies it once, out of the network frame.
 
 use std::fmt;
+use std::sync::Arc;
 
 use byteview::ByteView;
 use serde::de::{DeserializeOwned, Visitor};
@@ -10,23 +11,22 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::wire::NotAMessage;
 use shared::wire::protocol::{Protocol, decode_first, with_plain};
 
-use super::{Record, RecordHash};
+use super::{Record, RecordHash, Typed};
 
 /// The canonical bytes are the four fields of the first release, then each optional part that is present, behind its tag
 /// and in the order of the tags. A plain record therefore has the same bytes and hash in every release.
 const VOTES_TAG: u8 = 1;
 const TYPED_TAG: u8 = 2;
+const CROSS_SITE_TAG: u8 = 3;
 
 impl Record {
     /// Calls `read` with the canonical bytes.
     pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
         let Self { clock, siblings, superseded, lww_floor, votes, typed } = self;
         let plain = (clock, siblings, superseded, lww_floor);
-        match (votes, typed) {
-            (None, None) => with_plain(&plain, read),
-            (Some(votes), None) => with_plain(&(plain, VOTES_TAG, votes), read),
-            (None, Some(typed)) => with_plain(&(plain, TYPED_TAG, typed), read),
-            (Some(votes), Some(typed)) => with_plain(&(plain, VOTES_TAG, votes, TYPED_TAG, typed), read),
+        match votes {
+            None => with_typed(&plain, typed.as_deref(), read),
+            Some(votes) => with_typed(&(plain, VOTES_TAG, votes), typed.as_deref(), read),
         }
     }
 
@@ -39,11 +39,24 @@ impl Record {
         if let [TYPED_TAG, part @ ..] = rest {
             (record.typed, rest) = decode_part(part)?;
         }
+        if let ([CROSS_SITE_TAG, part @ ..], Some(typed)) = (rest, &mut record.typed) {
+            (Arc::make_mut(typed).cross_site, rest) = decode_first(Protocol::FIRST, "record", part)?;
+        }
         if rest.is_empty() {
             Ok(record)
         } else {
             Err(NotAMessage::Trailing { what: "record", bytes: rest.len() })
         }
+    }
+}
+
+fn with_typed<R>(front: &impl Serialize, typed: Option<&Typed>, read: impl FnOnce(&[u8]) -> R) -> R {
+    let Some(Typed { entries, ttl, changed, cross_site }) = typed else { return with_plain(front, read) };
+    let front = (front, TYPED_TAG, (entries, ttl, changed));
+    if cross_site.is_empty() {
+        with_plain(&front, read)
+    } else {
+        with_plain(&(front, CROSS_SITE_TAG, cross_site), read)
     }
 }
 

@@ -36,7 +36,7 @@ impl Record {
     /// The record's garbage index entry. It depends only on the record.
     pub fn garbage(&self) -> Option<Garbage> {
         let first = match self.active_typed() {
-            Some(_) => self.expires(),
+            Some(_) => self.hidden_until().map(|(stamp, _)| stamp.wall).or_else(|| self.expires()),
             None => self.expiring_siblings().map(|(_, from)| from).min(),
         };
         let is_long = self.clock.len() > SPARE_ENTRIES_MAX;
@@ -119,7 +119,8 @@ impl Record {
 
     fn owning_actors(&self) -> BTreeSet<Actor> {
         let mut owners = BTreeSet::new();
-        owners.extend(self.dots().map(|dot| dot.actor));
+        let of_sites = self.typed.iter().flat_map(|typed| typed.cross_site.dots());
+        owners.extend(self.dots().chain(of_sites).map(|dot| dot.actor));
         owners
     }
 

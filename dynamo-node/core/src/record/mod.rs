@@ -39,7 +39,7 @@ pub use merge::Losses;
 pub use mint::{Bounds, Minted, RecordTooLarge, Write};
 pub use summary::Summary;
 pub(crate) use typed::Author;
-pub use typed::{Applied, Entry, Item, Read, Ttl, Typed, UpdateBatch};
+pub use typed::{Applied, Entry, Item, Read, SiteContext, Ttl, Typed, UpdateBatch};
 pub use votes::{Ballot, Motion, Proposal, Votes};
 
 /// The context of a typed key omits the entries of a longer clock that no put needs.

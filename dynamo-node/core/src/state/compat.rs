@@ -43,6 +43,7 @@ impl ClusterState {
     pub fn bucket_config(&self, id: BucketId) -> Option<BucketConfig> {
         let mut config = BucketConfig::from_parts(self.buckets.get(&id)?.clone(), self.options_of(id));
         config.collection_limits = self.collection_limits_of(id);
+        config.local_conditions = self.local_conditions.contains(&id);
         Some(config)
     }
 
@@ -61,6 +62,7 @@ impl ClusterState {
         if config.collection_limits != CollectionLimits::DEFAULT {
             self.collection_limits.insert(id, config.collection_limits);
         }
+        self.local_conditions.extend(config.local_conditions.then_some(id));
         let (bucket, options) = config.into_parts();
         self.buckets.insert(id, bucket);
         if options != BucketOptions::default() {
@@ -72,5 +74,6 @@ impl ClusterState {
         self.buckets.remove(&id);
         self.collection_limits.remove(&id);
         self.bucket_options.remove(&id);
+        self.local_conditions.remove(&id);
     }
 }

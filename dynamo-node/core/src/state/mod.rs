@@ -171,6 +171,9 @@ pub struct ClusterState {
     /// Whether N, R and W apply within each zone (rule P20).
     #[serde(with = "DemandSince::<5>")]
     pub local_quorums: bool,
+    /// The buckets with that setting. Use [`Self::has_local_conditions`].
+    #[serde(with = "DemandSince::<6>")]
+    pub local_conditions: BTreeSet<BucketId>,
 }
 
 /// The number of finished operations in the metadata: enough for a busy week, at little cost.
@@ -248,6 +251,7 @@ impl From<InitialState> for ClusterState {
             no_primary_zones: BTreeSet::new(),
             declarations: Declarations::default(),
             local_quorums: false,
+            local_conditions: BTreeSet::new(),
             collection_limits: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),

@@ -3,7 +3,8 @@
 //! Each zone is a site. A replica list has N owners from every site, grouped in the order of the zones' names. Without
 //! local quorums, the whole cluster is one site.
 
-use shared::id::{Name, NodeId};
+use shared::id::{BucketId, Name, NodeId};
+use shared::wire::Feature;
 
 use super::ClusterState;
 
@@ -16,6 +17,16 @@ impl ClusterState {
     /// Whether there is more than one site.
     pub fn has_sites(&self) -> bool {
         self.local_quorums && self.has_several_zones()
+    }
+
+    /// Whether several sites update the bucket's keys without waiting for each other, by rule P21.
+    pub fn merges_across_sites(&self, bucket: BucketId) -> bool {
+        self.has_sites() && self.protocol.supports(Feature::SiteFailover) && self.is_convergent(bucket)
+    }
+
+    /// Whether each site evaluates the bucket's conditions by itself. A single site keeps using consensus.
+    pub fn has_local_conditions(&self, bucket: BucketId) -> bool {
+        self.local_conditions.contains(&bucket) && self.merges_across_sites(bucket)
     }
 
     pub(crate) fn has_several_zones(&self) -> bool {

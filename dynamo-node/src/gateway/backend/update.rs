@@ -40,6 +40,11 @@ impl Backend {
         self.metadata().is_ok_and(|metadata| metadata.state.is_ordered(bucket.id))
     }
 
+    /// Whether several sites update the bucket without waiting for each other (rule P21).
+    pub(in crate::gateway) fn merges_across_sites(&self, bucket: Bucket) -> bool {
+        self.metadata().is_ok_and(|metadata| metadata.state.merges_across_sites(bucket.id))
+    }
+
     /// The environment for evaluating operations in the gateway. `None` is a bucket that does not exist yet.
     pub(in crate::gateway) fn environment(
         &self,

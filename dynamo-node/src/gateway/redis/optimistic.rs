@@ -73,6 +73,8 @@ struct QueueId {
     credential: Credential,
     /// A pause ends the queue along with the connections of its jobs.
     epoch: u64,
+    /// The jobs are transactions without conditions, which need no other site.
+    is_local: bool,
 }
 
 /// The queues that have a running task.
@@ -126,6 +128,8 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
             eval.load().await?;
         }
     }
+    let is_plain = |call: &Call| call.operation.is_convergent() || call.operation.is_plain_write();
+    let is_unconditional = expected.is_none() && steps.iter().all(|step| step.call().is_some_and(is_plain));
     let (deadline, held) = (Instant::now() + TIMEOUT, backend.memory.buffers.charge());
     let job = Arc::new(Job {
         bucket: database.name.clone(),
@@ -146,7 +150,14 @@ async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Opti
     }
     let bucket = database.bucket_to_write().await?;
     let (reply, replied) = oneshot::channel();
-    let id = QueueId { bucket: bucket.id, key: key.clone(), credential, epoch: database.caller.epoch.number };
+    let is_local = is_unconditional && backend.merges_across_sites(bucket);
+    let id = QueueId {
+        bucket: bucket.id,
+        key: key.clone(),
+        credential,
+        epoch: database.caller.epoch.number,
+        is_local,
+    };
     let start = || {
         let (backend, id, epoch) = (Arc::clone(backend), id.clone(), database.caller.epoch.clone());
         tokio::spawn(async move {
@@ -208,6 +219,7 @@ async fn commit(
     let update = |operations, reservation| {
         let mut update = Update::new(bucket.id, id.key.clone(), operations);
         (update.returns_contents, update.is_all_or_nothing, update.reservation) = (true, true, reservation);
+        update.is_local = id.is_local;
         update
     };
     let (held, mut reservation) = (backend.memory.buffers.charge(), None);

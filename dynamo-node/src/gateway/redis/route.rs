@@ -23,7 +23,7 @@ pub(super) enum Mode {
     Convergent,
     /// Like `Convergent`, and also for SET, DEL and GETEX.
     Plain,
-    /// Like `Convergent`, but all calls abort if one hits a limit.
+    /// Like `Convergent`, but all calls abort if one hits a limit. With several sites, it is also like `Plain`.
     Transaction,
     /// A majority.
     Conditional,
@@ -50,7 +50,7 @@ impl Database {
         if !command.reads_first() && !returns_old(operation) {
             let reply = self.evaluate(key, call, None)?;
             self.apply(key, command, None, false).await.map(|()| reply)
-        } else if self.backend.is_ordered(bucket) {
+        } else if self.backend.is_ordered(bucket) || self.backend.merges_across_sites(bucket) {
             self.update_one(bucket, key, call, Mode::Plain).await
         } else {
             Box::pin(self.read_then_write(bucket, key, call, command)).await
@@ -146,7 +146,13 @@ impl Database {
             Mode::Conditional => update,
             Mode::IfVersion(version) => update.only_if(version.into()),
         };
-        update.allows_resets = matches!(mode, Mode::Plain);
+        update.allows_resets = match mode {
+            Mode::Transaction => {
+                update.operations.iter().any(Operation::is_plain_write)
+                    && self.backend.merges_across_sites(bucket)
+            }
+            _ => matches!(mode, Mode::Plain),
+        };
         let aborts_at_limit = matches!(mode, Mode::Transaction | Mode::IfVersion(_));
         update.aborts_at_limit = aborts_at_limit;
         let updated = self.backend.update(update).await?;

@@ -24,7 +24,7 @@ impl CollectionSize {
     /// `None` unless the record is a set or a map.
     pub(crate) fn of(row: &Row, record: &Record) -> Option<Self> {
         let (entries, bytes) = record.collection_size()?;
-        Some(Self { row: row.clone(), entries, bytes, expires_ms: record.expires().map(|time| time.0) })
+        Some(Self { row: row.clone(), entries, bytes, expires_ms: record.visible_until().map(|time| time.0) })
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) fn usage_of(row: &Row, record: &Record) -> Usage {
         return Usage::default();
     }
     let bytes = row.key().as_bytes().len() + record.value_bytes();
-    Usage::new(1, bytes as u64, record.expires().is_some().into())
+    Usage::new(1, bytes as u64, record.visible_until().is_some().into())
 }
 
 /// The counters of one store shard.

@@ -83,11 +83,14 @@ pub(super) fn warnings(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Vec<Strin
     let added = after.difference(&before).map(|zone| {
         format!(
             "zone {zone} becomes a site: locks, scripts and other conditional operations will need {all}, and stop \
-             while one is unreachable"
+             while one is unreachable, unless their bucket has `--local-conditions`"
         )
     });
     let removed = before.difference(&after).map(|zone| {
         format!("zone {zone} refuses data requests as soon as this is committed: move its clients first")
     });
-    added.chain(removed).collect()
+    let old_clients = (before.len() == 1 && after.len() > 1).then(|| {
+        "Rust clients and `dynamo-ctl` older than release 0.5 will be refused: upgrade them first".to_owned()
+    });
+    added.chain(old_clients).chain(removed).collect()
 }

@@ -107,7 +107,8 @@ impl Order {
 
 /// In a converted bucket, the grants exclude plain writes by members that have yet to learn of the conversion.
 fn needs_grants(view: View<'_>, row: &Row) -> bool {
-    view.state().is_ordered(row.bucket()) || view.state().is_converted(row.bucket())
+    let (state, bucket) = (view.state(), row.bucket());
+    state.is_ordered(bucket) || state.is_converted(bucket) || state.has_local_conditions(bucket)
 }
 
 fn rows_in<'a, T>(

@@ -105,12 +105,19 @@ impl<'a> Draft<'a> {
             update::evaluate(update, &siblings, waiter.environment(self.view, &self.row, self.latest))?;
         let writes = change.is_some();
         if let Some(mut change) = change {
-            change.is_reset |= self.is_plain_string(&change);
             let author = self.author(cx, waiter);
+            let is_take = author.has_sites
+                && !flaw!(author, resets_taken_counters)
+                && self.record.is_taken_by(update, &change, self.earliest);
+            change.is_reset |= self.is_plain_string(&change);
             if change.is_reset {
                 self.exclude_plain_writes(author);
             }
-            self.record.apply(change, author);
+            if is_take {
+                self.record.take(change, author)
+            } else {
+                self.record.apply(change, author)
+            };
             self.written();
             updated.version = Version::of_siblings(&siblings_of(self.view, &self.record, self.earliest));
         }
@@ -195,6 +202,7 @@ impl<'a> Draft<'a> {
             request: waiter.identity.id,
             wall: waiter.backdated_ms().map_or(self.latest, Timestamp),
             policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
+            has_sites: self.view.state().merges_across_sites(self.row.bucket()),
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         }

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use shared::error::Failure;
 use shared::wire::conditional::{RoundPhase, RoundStep};
 use shared::wire::rpc::Answer;
-use shared::wire::update::Updated;
+use shared::wire::update::{Update, Updated};
 
 use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, is_queue_full, trace};
@@ -18,7 +18,7 @@ use crate::coordinator::put::Put;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
-use crate::record::{Read, UpdateBatch};
+use crate::record::{Read, SiteContext, UpdateBatch};
 use crate::row::Row;
 use crate::store::{Outcome, StoreFailure, WriteResult};
 use crate::time::Instant;
@@ -214,8 +214,18 @@ impl Converge {
                 .extract_if(.., |waiter| waiter.needs_read())
                 .for_each(|waiter| waiter.fail(cx, view, &self.row, failure)),
         }
-        if read.as_ref().is_some_and(|(record, _)| record.is_decided_string(cx.cluster_time)) {
-            for mut waiter in self.batch.extract_if(.., |waiter| waiter.update().is_some_and(copies_value)) {
+        let (state, bucket) = (view.state(), self.row.bucket());
+        if !state.has_local_conditions(bucket) {
+            let is_decided =
+                read.as_ref().is_some_and(|(record, _)| record.is_decided_string(cx.cluster_time));
+            // The setting or the sites may have changed while a conditional update waited.
+            let needs_consensus = |update: &Update| {
+                let stays_local =
+                    update.may_converge() || (update.is_local && state.merges_across_sites(bucket));
+                !stays_local || (is_decided && copies_value(update))
+            };
+            for mut waiter in self.batch.extract_if(.., |waiter| waiter.update().is_some_and(needs_consensus))
+            {
                 waiter.is_convergent = false;
                 self.queue.push_back(waiter);
             }
@@ -232,12 +242,19 @@ impl Converge {
     ) -> (OpId, Step) {
         let op = cx.ids.operation();
         let Some(first) = self.batch.first() else { return (op, Step::Done) };
+        let has_sites =
+            view.state().merges_across_sites(self.row.bucket()) && !flaw!(cx.config, updates_as_one_site);
         let batch = UpdateBatch {
             updates: self.batch.iter().filter_map(Waiter::update).cloned().collect(),
             read,
             read_failure,
             request: first.identity.id,
             environment: first.environment(view, &self.row, cx.cluster_time),
+            sites: has_sites.then(|| SiteContext {
+                are_in_sync: view.members.are_sites_in_sync(cx.now.monotonic),
+                secret: view.metadata.secret.clone(),
+                token: self.row.token(),
+            }),
             #[cfg(feature = "flaws")]
             flaws: cx.config.flaws,
         };

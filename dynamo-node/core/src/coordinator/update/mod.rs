@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::level::Durability;
 use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
@@ -106,7 +107,19 @@ pub(super) fn is_update(verb: &Verb) -> bool {
 /// The quorums of an update that runs without consensus.
 pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
     let (Verb::Update(update) | Verb::TraceUpdate(update)) = verb else { return None };
-    update.convergent.filter(|_| update.may_converge() && view.state().is_convergent(update.bucket))
+    let state = view.state();
+    if update.may_converge() && state.is_convergent(update.bucket) {
+        return update.convergent;
+    }
+    let is_local = state.has_local_conditions(update.bucket)
+        || (update.is_local && state.merges_across_sites(update.bucket));
+    is_local.then(|| {
+        // A synced majority of the site, which later conditions and consensus rounds both intersect (rule P21).
+        let mut quorums = Convergent::default();
+        (quorums.r, quorums.w) = (Some(needed(view)), Some(needed(view)));
+        (quorums.strict, quorums.durability) = (Some(true), Some(Durability::Synced));
+        quorums
+    })
 }
 
 /// The size of the values that a request writes.

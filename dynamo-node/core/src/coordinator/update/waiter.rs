@@ -234,7 +234,7 @@ impl Waiter {
             _ => 0,
         };
         self.stopwatch.answered(cx, row, bytes, evaluated.result.as_ref());
-        if self.is_convergent {
+        if self.is_convergent && self.update().is_some_and(Update::may_converge) {
             return;
         }
         let after_us = cx.now.monotonic.0.saturating_sub(self.stopwatch.began.0);

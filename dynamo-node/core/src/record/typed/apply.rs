@@ -23,6 +23,8 @@ pub(crate) struct Author {
     pub(crate) wall: Timestamp,
     /// The policy of a new base.
     pub(crate) policy: ConflictPolicy,
+    /// Whether other sites write the key concurrently (rule P21).
+    pub(crate) has_sites: bool,
     #[cfg(feature = "flaws")]
     pub(crate) flaws: crate::flaws::Flaws,
 }
@@ -62,7 +64,10 @@ impl Record {
         } else {
             Stamp::at(author.wall).max(seen).next_write(author.request)
         };
-        self.write_ttl(&change, author, stamp);
+        let has_new_ttl = self.write_ttl(&change, author, stamp);
+        if author.has_sites && (has_new_ttl || change.is_reset || change.before.is_none()) {
+            self.begin_lifetime(author.dot, stamp);
+        }
         // What is added while the key lives has to expire with it.
         let stamp = self.expiry_stamp().map_or(stamp, |latest| stamp.min(latest));
         let typed = Arc::make_mut(self.typed.get_or_insert_default());
@@ -87,21 +92,27 @@ impl Record {
         Losses { lww: has_loser.into(), ..Losses::default() }
     }
 
-    /// This also clears the TTL that an emptied collection had.
-    fn write_ttl(&mut self, change: &Change, author: Author, stamp: Stamp) {
+    /// This also clears the TTL that an emptied collection had. Returns whether it changed the TTL.
+    fn write_ttl(&mut self, change: &Change, author: Author, stamp: Stamp) -> bool {
         let expires = change.contents.expires_ms().map(Timestamp);
         let is_kept = flaw!(author, keeps_emptied_ttl) && change.before.is_none() && expires.is_none();
-        if change.contents != Contents::Absent && expires != self.expires() && !is_kept {
-            let ttl = Ttl { stamp, dot: author.dot, expires, overrides: self.reset_stamp() };
-            Arc::make_mut(self.typed.get_or_insert_default()).ttl = Some(ttl);
+        if change.contents == Contents::Absent || expires == self.expires() || is_kept {
+            return false;
         }
+        // Another site may have a newer value. That cannot be partly purged while this one is still here.
+        let renews_string =
+            author.has_sites && self.siblings.values().any(|base| base.content != Content::Tombstone);
+        let overrides = if renews_string { Some(stamp) } else { self.reset_stamp() };
+        Arc::make_mut(self.typed.get_or_insert_default()).ttl =
+            Some(Ttl { stamp, dot: author.dot, expires, overrides });
+        true
     }
 }
 
 impl Typed {
     /// A total keeps its first stamp. With a new one, it would carry counts past a reset that its actor has not seen.
     fn increment(&mut self, by: i128, author: Author, stamp: Stamp) {
-        match self.entries.iter_mut().find(|entry| entry.dot.actor == author.dot.actor) {
+        match self.entries.iter_mut().rfind(|entry| entry.dot.actor == author.dot.actor) {
             Some(Entry { item: Item::Total(total), dot, stamp: first }) => {
                 (*total, *dot) = (total.saturating_add(by), author.dot);
                 if flaw!(author, restamps_totals) {

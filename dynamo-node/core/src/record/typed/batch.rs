@@ -5,14 +5,18 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
+use shared::token::Token;
+use shared::wire::client::ClockEntry;
 use shared::wire::types::DataType;
-use shared::wire::update::{Contents, Operation, Update, Updated};
+use shared::wire::update::{Contents, Operation, Update, Updated, Version};
 
 use super::super::{Content, Losses, Record};
 use super::Author;
+use super::lifetime::Retention;
 use crate::time::Timestamp;
-use crate::update::{self, Change, Draft, Environment};
+use crate::update::{self, Change, Draft, Environment, Evaluation};
 use crate::version::actor::Minter;
+use crate::version::context::{self, Secret};
 use crate::version::{Actor, Dot, Stamp};
 
 /// The merged result of a quorum read, and the purge epoch that preceded it.
@@ -31,9 +35,21 @@ pub struct UpdateBatch {
     pub request: RequestId,
     /// The time and the bucket's settings.
     pub environment: Environment,
+    /// `None` unless there are several sites.
+    pub sites: Option<SiteContext>,
     /// Deliberate bugs, for the simulator only.
     #[cfg(feature = "flaws")]
     pub flaws: crate::flaws::Flaws,
+}
+
+/// What a batch needs with several sites (rule P21).
+#[derive(Debug, Clone, PartialEq)]
+pub struct SiteContext {
+    /// Whether every other site responds, and none reports a backlog.
+    pub are_in_sync: bool,
+    /// These seal the contexts that conditional updates return.
+    pub secret: Secret,
+    pub token: Token,
 }
 
 /// What a batch did to a record.
@@ -41,10 +57,21 @@ pub struct UpdateBatch {
 pub struct Applied {
     /// One result for each update.
     pub results: Vec<Result<Updated, Failure>>,
-    /// The dot of the write, if any update changed the key.
+    /// The dot of the last write, if any update changed the key.
     pub minted: Option<Dot>,
     /// Whether it dropped a type that had lost to a concurrent one.
     pub losses: Losses,
+}
+
+/// A change that has been evaluated.
+struct Edit {
+    /// The copy that it was evaluated on, if a deadline had passed.
+    expired: Option<Record>,
+    change: Change,
+    /// Whether unread owners may have extended that deadline.
+    is_in_doubt: bool,
+    /// See [`Record::is_taken_by`].
+    is_take: bool,
 }
 
 impl UpdateBatch {
@@ -56,6 +83,7 @@ impl UpdateBatch {
             read_failure: None,
             request,
             environment,
+            sites: None,
             #[cfg(feature = "flaws")]
             flaws: crate::flaws::Flaws::default(),
         }
@@ -63,53 +91,134 @@ impl UpdateBatch {
 
     /// Runs the updates on a record that already includes what was read.
     pub fn apply(&self, record: &mut Arc<Record>, minter: &mut Minter, fresh: Actor) -> Applied {
-        let wall = Timestamp(self.environment.now_ms);
-        // An expiry is stored only together with a change.
-        let mut current = Arc::clone(record);
-        if current.expires().is_some_and(|at| at <= wall) {
-            let expired = Arc::make_mut(&mut current);
-            expired.expire(wall);
-            if let Some((_, dot)) = expired.lww_floor.filter(|_| flaw!(self, resets_at_now)) {
-                expired.reset_to((Stamp::at(wall), dot));
+        let mut applied = Applied::default();
+        let sites_of = |update: &Update| self.sites.as_ref().filter(|_| !update.may_converge());
+        for updates in self.updates.chunk_by(|one, next| sites_of(one).or(sites_of(next)).is_none()) {
+            let mut commit = |record: &mut Arc<Record>, edit| {
+                let dot = minter.next(record.clock.get(minter.actor), fresh);
+                applied.losses.lww += self.commit(record, edit, dot).lww;
+                applied.minted = Some(dot);
+            };
+            match updates.first().and_then(|first| Some((first, sites_of(first)?))) {
+                Some((update, sites)) => {
+                    applied.results.push(self.run_conditional(update, sites, record, &mut commit));
+                }
+                None => applied.results.extend(self.run_convergent(updates, record, &mut commit)),
             }
         }
+        applied
+    }
+
+    fn wall(&self) -> Timestamp {
+        Timestamp(self.environment.now_ms)
+    }
+
+    /// A copy without what has expired, if anything has. An expiry is stored only together with a change.
+    fn expired(&self, record: &Record) -> Option<Record> {
+        let mut expired = record.expires().is_some_and(|at| at <= self.wall()).then(|| record.clone())?;
+        expired.expire(self.wall());
+        if let Some((_, dot)) = expired.lww_floor.filter(|_| flaw!(self, resets_at_now)) {
+            expired.reset_to((Stamp::at(self.wall()), dot));
+        }
+        Some(expired)
+    }
+
+    fn run_convergent(
+        &self,
+        updates: &[Update],
+        record: &mut Arc<Record>,
+        commit: impl FnOnce(&mut Arc<Record>, Edit),
+    ) -> Vec<Result<Updated, Failure>> {
+        let (wall, expired) = (self.wall(), self.expired(record));
         // The owners that were not read may have extended the TTL, and a stored expiry would erase the collection there.
-        let doubt =
-            self.read_failure.as_ref().filter(|_| !Arc::ptr_eq(record, &current)).and_then(|failure| {
+        let doubt = self
+            .read_failure
+            .as_ref()
+            .filter(|_| expired.is_some() && self.sites.is_none())
+            .and_then(|failure| {
                 Some((
                     record.typed_contents(wall).map(|(held, _)| held).filter(|held| held.is_collection())?,
                     failure,
                 ))
             });
-        let mut draft = Draft::new(current.contents(wall), self.environment);
-        let results: Vec<_> = self.updates.iter().map(|update| evaluate(update, &mut draft, doubt)).collect();
+        let mut draft = Draft::new(expired.as_ref().unwrap_or(record).contents(wall), self.environment);
+        let results: Vec<_> = updates.iter().map(|update| evaluate(update, &mut draft, doubt)).collect();
         let mut change = draft.into_change();
         // Deleting a missing key leaves a tombstone too, which beats an earlier write that is still a hint.
-        if self.updates.iter().zip(&results).any(|(update, result)| result.is_ok() && deletes(update)) {
+        let has_deleted = |(update, result): (&Update, &Result<Updated, Failure>)| {
+            deletes(update) && result.as_ref().is_ok_and(|updated| !is_aborted(update, updated))
+        };
+        if updates.iter().zip(&results).any(has_deleted) {
             change.get_or_insert_default().is_reset = true;
         }
-        let Some(change) = change else { return Applied { results, ..Applied::default() } };
-        let unexpired =
-            doubt.filter(|_| !change.is_reset).map(|_| (Arc::clone(record), change.names.clone()));
-        *record = current;
-        let dot = minter.next(record.clock.get(minter.actor), fresh);
+        if let Some(change) = change {
+            commit(record, Edit { expired, change, is_in_doubt: doubt.is_some(), is_take: false });
+        }
+        results
+    }
+
+    /// A conditional update that is local to the site is written by itself, since the next one may check its version.
+    fn run_conditional(
+        &self,
+        update: &Update,
+        sites: &SiteContext,
+        record: &mut Arc<Record>,
+        commit: impl FnOnce(&mut Arc<Record>, Edit),
+    ) -> Result<Updated, Failure> {
+        let wall = self.wall();
+        let entry = |dot: Dot, at: Timestamp| ClockEntry {
+            actor: dot.actor.0,
+            node: None,
+            counter: dot.counter,
+            wall_ms: at.0,
+        };
+        let Evaluation { mut updated, change } =
+            update::evaluate(update, &record.shown(wall, entry), self.environment)?;
+        if let Some(change) = change {
+            let expired = self.expired(record);
+            let is_take = !flaw!(self, resets_taken_counters)
+                && expired.as_ref().unwrap_or(record).is_taken_by(update, &change, wall);
+            commit(record, Edit { expired, change, is_in_doubt: false, is_take });
+            updated.version = Version::of_siblings(&record.shown(wall, entry));
+        }
+        updated.context = context::seal(&sites.secret, sites.token, record.at(wall).past()).ok();
+        Ok(updated)
+    }
+
+    fn commit(&self, record: &mut Arc<Record>, edit: Edit, dot: Dot) -> Losses {
+        let Edit { expired, change, is_in_doubt, is_take } = edit;
+        let keeps_expired = (is_in_doubt || self.sites.is_some()) && (is_take || !change.is_reset);
+        let before = expired.map(|expired| std::mem::replace(record, Arc::new(expired)));
+        let unexpired = before.filter(|_| keeps_expired).map(|before| (before, change.names.clone()));
         let author = Author {
             dot,
             request: self.request,
-            wall,
+            wall: self.wall(),
             policy: ConflictPolicy::Lww,
+            has_sites: self.sites.is_some(),
             #[cfg(feature = "flaws")]
             flaws: self.flaws,
         };
         let superseded = self.has_unread_put(record).then(|| record.superseded.clone());
-        let losses = self.write(Arc::make_mut(record), change, author);
+        let record = Arc::make_mut(record);
+        let losses = if is_take { record.take(change, author) } else { self.write(record, change, author) };
         if let Some(superseded) = superseded {
-            Arc::make_mut(record).superseded = superseded;
+            record.superseded = superseded;
         }
-        if let Some((before, names)) = unexpired {
-            Arc::make_mut(record).undo_expiry(&before, &names);
+        match (unexpired, &self.sites) {
+            (Some((before, names)), Some(sites)) => {
+                let collection_bytes_max = self.environment.collection_limits.bytes_max(u64::MAX);
+                record.hide_expired(
+                    &before,
+                    &names,
+                    dot,
+                    Retention { are_sites_in_sync: sites.are_in_sync, collection_bytes_max },
+                );
+            }
+            (Some((before, names)), None) => record.undo_expiry(&before, &names),
+            (None, _) => {}
         }
-        Applied { results, minted: Some(dot), losses }
+        losses
     }
 
     /// Whether the value was put after the quorum read. That read may have missed a write that outranks both the put
@@ -121,10 +230,11 @@ impl UpdateBatch {
             && record.siblings.iter().all(|(&dot, sibling)| sibling.is_under_lww() && !is_read(dot))
     }
 
-    /// A plain string stays one when a plain write changes its TTL.
+    /// A plain string stays one when a plain write changes its TTL. Between sites, the TTL register orders those by time.
     fn write(&self, record: &mut Record, change: Change, author: Author) -> Losses {
-        let is_plain =
-            record.active_typed().is_none() && self.updates.iter().any(|update| update.allows_resets);
+        let is_plain = self.sites.is_none()
+            && record.active_typed().is_none()
+            && self.updates.iter().any(|update| update.allows_resets);
         match change {
             Change {
                 contents: Contents::Value(value, expires_ms), is_reset: false, increment: None, ..
@@ -139,6 +249,11 @@ impl UpdateBatch {
 
 fn deletes(update: &Update) -> bool {
     update.allows_resets && !update.is_all_or_nothing && update.operations.contains(&Operation::Delete)
+}
+
+fn is_aborted(update: &Update, updated: &Updated) -> bool {
+    update.aborts_at_limit
+        && updated.results.iter().any(|result| result.as_ref().is_err_and(|error| error.is_limit()))
 }
 
 /// While the expiry of a collection of this type is in doubt, an update fails if it needs that expiry to be stored. A new

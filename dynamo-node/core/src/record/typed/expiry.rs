@@ -28,9 +28,15 @@ impl Deadline {
 }
 
 impl Record {
-    /// When the key next expires. Entries that were added after that, without seeing it, outlive it.
+    /// When the key next expires. Entries that were added after that, without seeing it, outlive it. It is zero
+    /// while entries are hidden.
     pub fn expires(&self) -> Option<Timestamp> {
         self.deadline().map(|deadline| deadline.at)
+    }
+
+    /// Like [`Self::expires`], for the entries that are not hidden.
+    pub fn visible_until(&self) -> Option<Timestamp> {
+        self.at(Timestamp(0)).expires()
     }
 
     /// The deadline that leaves a typed key without a value; zero if it has none now.
@@ -82,7 +88,10 @@ impl Record {
         let typed = Arc::make_mut(self.typed.get_or_insert_default());
         typed.entries.extend(expired.cloned());
         typed.entries.sort_by(|one, other| one.id().cmp(&other.id()));
-        typed.ttl = before.typed.as_ref().and_then(|typed| typed.ttl);
+        if let Some(before) = &before.typed {
+            typed.ttl = typed.ttl.max(before.ttl);
+            typed.add_offsets(before.cross_site.offsets.iter().copied());
+        }
         *self = Self { clock: self.clock.clone(), typed: self.typed.take(), ..before.clone() };
     }
 
@@ -94,6 +103,9 @@ impl Record {
     }
 
     fn deadline(&self) -> Option<Deadline> {
+        if let Some(reset) = self.hidden_until() {
+            return Some(Deadline { at: Timestamp(0), reset });
+        }
         let ttl = self.typed.as_ref().and_then(|typed| typed.ttl);
         let of_ttl = ttl.and_then(|ttl| Some(Deadline::new(ttl.expires?, ttl.stamp, ttl.dot)));
         of_ttl.into_iter().chain(self.base_deadline()).min()

@@ -13,9 +13,15 @@ use crate::update::{Draft, Environment};
 #[derive(Debug, Clone)]
 enum Step {
     Update(Vec<Operation>),
-    Put { value: Option<&'static str>, ttl_ms: Option<u64>, reads: bool },
+    Put {
+        value: Option<&'static str>,
+        ttl_ms: Option<u64>,
+        reads: bool,
+    },
     Merge(Index),
     Restart,
+    /// From now on, the replica has other sites.
+    AddSite,
 }
 
 fn operation() -> impl Strategy<Value = Operation> {
@@ -30,6 +36,8 @@ fn operation() -> impl Strategy<Value = Operation> {
         expiry().prop_map(|expiry| Operation::Expire(expiry, TtlCondition::Always)),
         prop_oneof![
             Just(Operation::Delete),
+            Just(Operation::TAKE),
+            select(vec!["0", "7"]).prop_map(site_tests::swap),
             name().prop_map(Operation::Append),
             name().prop_map(|field| Operation::IncrementField(field, 1)),
             any::<u64>().prop_map(|seed| Operation::PopMembers { count: 2, seed }),
@@ -47,6 +55,7 @@ fn history() -> impl Strategy<Value = Vec<(usize, u64, Step)>> {
         1 => put.prop_map(|(value, ttl_ms, reads)| Step::Put { value, ttl_ms, reads }),
         4 => any::<Index>().prop_map(Step::Merge),
         1 => Just(Step::Restart),
+        1 => Just(Step::AddSite),
     ];
     vec((0..3_usize, 0..20_u64, step), 1..40)
 }
@@ -62,6 +71,7 @@ fn states(history: &[(usize, u64, Step)]) -> Vec<Arc<Record>> {
                 replica.put(now_ms, *value, ttl_ms.map(|ms| now_ms + ms), *reads);
             }
             Step::Merge(index) => replica.merge(index.get::<Arc<Record>>(&states)),
+            Step::AddSite => replica.sites = Replica::in_site(0).sites,
             Step::Restart => replica.restart(),
         }
         states.push(Arc::clone(&replica.record));
@@ -123,8 +133,9 @@ proptest! {
         history in history(),
         operations in vec(operation(), 1..5),
         now_ms in 0..150_u64,
+        has_sites in any::<bool>(),
     ) {
-        let mut replica = Replica::new(4);
+        let mut replica = if has_sites { Replica::in_site(4) } else { Replica::new(4) };
         states(&history).iter().for_each(|state| replica.merge(state));
         let before = replica.contents(now_ms);
         let mut expected = draft(before.clone(), now_ms);

@@ -11,11 +11,15 @@
 //! | `batch` | evaluates convergent updates |
 //! | `apply` | writes the effect of an update |
 //! | `expiry` | turns a deadline into a reset |
+//! | `lifetime` | hides expired entries that another site may have renewed |
+//! | `take` | collects a counter that another site is incrementing |
 //! | `value` | what a reader finds |
 
 mod apply;
 mod batch;
 mod expiry;
+mod lifetime;
+mod take;
 mod value;
 
 use std::cmp::Ordering;
@@ -23,6 +27,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use shared::key::Value;
+use shared::wire::protocol::DemandSince;
 use shared::wire::types::DataType;
 
 use super::Record;
@@ -30,7 +35,7 @@ use crate::time::Timestamp;
 use crate::version::{Dot, Stamp, VectorClock};
 
 pub(crate) use apply::Author;
-pub use batch::{Applied, Read, UpdateBatch};
+pub use batch::{Applied, Read, SiteContext, UpdateBatch};
 
 /// The approximate size of an entry, excluding its name and value.
 const ENTRY_BYTES: usize = 24;
@@ -45,6 +50,26 @@ pub struct Typed {
     pub ttl: Option<Ttl>,
     /// The time of the latest update. It only serves to display and to tell versions apart.
     pub changed: Stamp,
+    #[serde(with = "DemandSince::<6>")]
+    pub(super) cross_site: CrossSite,
+}
+
+/// What only clusters with several sites write (rule P21).
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct CrossSite {
+    lifetimes: Vec<lifetime::Lifetime>,
+    offsets: Vec<take::Offset>,
+}
+
+impl CrossSite {
+    pub(super) fn is_empty(&self) -> bool {
+        self.lifetimes.is_empty() && self.offsets.is_empty()
+    }
+
+    /// The dots that merging looks up in the clock.
+    pub(super) fn dots(&self) -> impl Iterator<Item = Dot> {
+        self.lifetimes.iter().map(|lifetime| lifetime.dot)
+    }
 }
 
 /// One contribution to a typed key.
@@ -102,28 +127,38 @@ impl Entry {
     fn id(&self) -> (DataType, Option<&Value>, Dot) {
         (self.item.data_type(), self.item.name(), self.dot)
     }
+
+    fn bytes(&self) -> usize {
+        ENTRY_BYTES
+            + match &self.item {
+                Item::Total(_) => 0,
+                Item::Field(field, value) => field.len() + value.len(),
+                Item::Member(member) => member.len(),
+            }
+    }
 }
 
 impl Typed {
     /// Whether it has no effect on the base.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.ttl.is_none()
+        self.entries.is_empty() && self.ttl.is_none() && self.cross_site.is_empty()
     }
 
     /// The highest stamp, which a put must exceed to reset everything.
     pub(crate) fn latest(&self) -> Option<(Stamp, Dot)> {
+        self.stamps().max()
+    }
+
+    fn stamps(&self) -> impl Iterator<Item = (Stamp, Dot)> {
         let entries = self.entries.iter().map(|entry| (entry.stamp, entry.dot));
-        entries.chain(self.ttl.map(|ttl| (ttl.stamp, ttl.dot))).max()
+        let lifetimes = self.cross_site.lifetimes.iter().map(|lifetime| (lifetime.stamp, lifetime.dot));
+        let offsets = self.cross_site.offsets.iter().map(|offset| (offset.stamp, offset.dot));
+        entries.chain(self.ttl.map(|ttl| (ttl.stamp, ttl.dot))).chain(lifetimes).chain(offsets)
     }
 
     /// The approximate size of the entries.
     pub(super) fn bytes(&self) -> usize {
-        let bytes = |entry: &Entry| match &entry.item {
-            Item::Total(_) => 0,
-            Item::Field(field, value) => field.len() + value.len(),
-            Item::Member(member) => member.len(),
-        };
-        self.entries.iter().map(|entry| ENTRY_BYTES + bytes(entry)).sum()
+        self.entries.iter().map(Entry::bytes).sum()
     }
 
     pub(super) fn broken_invariant(&self, clock: &VectorClock) -> Option<&'static str> {
@@ -144,9 +179,11 @@ impl Record {
     /// The members or fields of a set or map, and their size as the limits count it.
     pub fn collection_size(&self) -> Option<(u64, u64)> {
         let (mut entries, mut bytes) = (0, 0);
+        let hidden = self.hidden_until().map(|(stamp, _)| stamp);
         // Concurrent writes of one name are adjacent.
         for same in self.entries().chunk_by(|one, next| one.item.name() == next.item.name()) {
             bytes += match &same.last()?.item {
+                _ if same.iter().all(|entry| Some(entry.stamp) <= hidden) => continue,
                 Item::Total(_) => continue,
                 Item::Field(field, value) => field.len() + value.len(),
                 Item::Member(member) => member.len(),
@@ -175,7 +212,10 @@ impl Record {
         let entries = merged_entries(self, other);
         let ttl = parts().filter_map(|typed| typed.ttl).max();
         let changed = parts().map(|typed| typed.changed).max().unwrap_or_default();
-        self.typed = Some(Arc::new(Typed { entries, ttl, changed }));
+        let cross_site = CrossSite { lifetimes: lifetime::merged(self, other), offsets: Vec::new() };
+        let mut merged = Typed { entries, ttl, changed, cross_site };
+        merged.add_offsets(parts().flat_map(|typed| &typed.cross_site.offsets).copied());
+        self.typed = Some(Arc::new(merged));
     }
 
     /// Applies the second merge rule.
@@ -183,12 +223,12 @@ impl Record {
         let Some(typed) = &self.typed else { return };
         let reset = self.reset_stamp();
         let is_reset = |stamp: Stamp| Some(stamp) <= reset;
-        let stamps = typed.entries.iter().map(|entry| entry.stamp);
-        if stamps.chain(typed.ttl.map(|ttl| ttl.stamp)).any(is_reset)
-            && let Some(typed) = self.typed.as_mut().map(Arc::make_mut)
-        {
+        let has_reset = typed.stamps().any(|(stamp, _)| is_reset(stamp));
+        if has_reset && let Some(typed) = self.typed.as_mut().map(Arc::make_mut) {
             typed.entries.retain(|entry| !is_reset(entry.stamp));
             typed.ttl.take_if(|ttl| is_reset(ttl.stamp));
+            typed.cross_site.lifetimes.retain(|lifetime| !is_reset(lifetime.stamp));
+            typed.cross_site.offsets.retain(|offset| !is_reset(offset.stamp));
         }
     }
 }
@@ -215,5 +255,7 @@ fn merged_entries(left: &Record, right: &Record) -> Vec<Entry> {
 
 #[cfg(test)]
 mod laws;
+#[cfg(test)]
+mod site_tests;
 #[cfg(test)]
 mod tests;

@@ -28,11 +28,18 @@ pub(super) const ENVIRONMENT: Environment = Environment {
 pub(super) struct Replica {
     pub(super) record: Arc<Record>,
     minter: Minter,
+    pub(super) sites: Option<SiteContext>,
 }
 
 impl Replica {
     pub(super) fn new(actor: u64) -> Self {
-        Self { record: Arc::default(), minter: Minter::new(Actor(actor)) }
+        Self { record: Arc::default(), minter: Minter::new(Actor(actor)), sites: None }
+    }
+
+    /// A node in one of several sites, which are cut apart.
+    pub(super) fn in_site(actor: u64) -> Self {
+        let sites = SiteContext { are_in_sync: false, secret: Secret([0; 32]), token: Token(0) };
+        Self { sites: Some(sites), ..Self::new(actor) }
     }
 
     pub(super) fn restart(&mut self) {
@@ -50,7 +57,8 @@ impl Replica {
         operations: Vec<Operation>,
     ) -> Vec<Result<Output, OperationError>> {
         let batch = UpdateBatch {
-            updates: vec![Update::new(BucketId(1), Key::new("key").unwrap(), operations)],
+            updates: vec![Update::new(BucketId(1), Key::new("key").unwrap(), operations).or_convergent()],
+            sites: self.sites.clone(),
             ..UpdateBatch::new(self.request(), Environment { now_ms, ..ENVIRONMENT })
         };
         batch.apply(&mut self.record, &mut self.minter, Actor(0)).results.remove(0).unwrap().results
@@ -93,7 +101,7 @@ impl Replica {
         self.record.at(Timestamp(now_ms)).contents(Timestamp(now_ms))
     }
 
-    fn read(&self, now_ms: u64) -> String {
+    pub(super) fn read(&self, now_ms: u64) -> String {
         let text = |value: &Value| String::from_utf8_lossy(value.as_bytes()).into_owned();
         let entry = |(name, value): (&Value, Option<&Value>)| {
             value.map_or_else(|| text(name), |value| format!("{}={}", text(name), text(value)))
@@ -105,7 +113,7 @@ impl Replica {
         }
     }
 
-    fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.record.to_canonical_bytes().len()
     }
 }

@@ -10,13 +10,45 @@ use shared::wire::protocol::with_plain;
 use shared::wire::types::{Collection, DataType};
 use shared::wire::update::Contents;
 
-use super::super::{Content, Record};
-use super::{Entry, Item, Typed};
+use super::super::{Content, Record, Sibling};
+use super::{Item, Typed};
 use crate::time::Timestamp;
 use crate::update::number;
-use crate::version::Actor;
+use crate::version::{Actor, Dot};
+
+impl Sibling {
+    /// As clients get it.
+    pub(crate) fn shown(&self, dot: ClockEntry) -> client::Sibling {
+        client::Sibling {
+            value: self.content.value().cloned(),
+            dot,
+            wall_ms: self.stamp.wall.0,
+            expires_ms: self.expires.map(|expires| expires.0),
+            policy: self.policy,
+            circumstances: self.circumstances,
+        }
+    }
+}
 
 impl Record {
+    /// The unexpired siblings, or the synthetic sibling of a typed key.
+    pub(crate) fn shown(
+        &self,
+        wall: Timestamp,
+        entry: impl Fn(Dot, Timestamp) -> ClockEntry,
+    ) -> Vec<client::Sibling> {
+        let record = self.at(wall);
+        if let Some(synthetic) = record.synthetic_sibling(wall) {
+            return vec![synthetic];
+        }
+        let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(wall));
+        let mut siblings: Vec<_> =
+            live.map(|(&dot, sibling)| sibling.shown(entry(dot, sibling.stamp.wall))).collect();
+        // Users refer to siblings by number, so a new one goes last.
+        siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
+        siblings
+    }
+
     /// What operations see. Deadlines up to `wall` must have been applied.
     pub(crate) fn contents(&self, wall: Timestamp) -> Contents {
         self.typed_contents(wall).map_or_else(|| self.base(wall), |(_, contents)| contents)
@@ -53,7 +85,7 @@ impl Record {
         let typed = self.active_typed()?;
         let expires_ms = self.expires().map(|at| at.0);
         let counter = |base: i64| {
-            let sum = typed.sum()?.saturating_add(base.into());
+            let sum = typed.count(base)?;
             Some((DataType::Counter, Contents::Value(sum.to_string().into(), expires_ms)))
         };
         match self.base(wall) {
@@ -84,11 +116,6 @@ impl Record {
 }
 
 impl Typed {
-    fn sum(&self) -> Option<i128> {
-        let total = |entry: &Entry| if let Item::Total(total) = entry.item { Some(total) } else { None };
-        self.entries.iter().map_while(total).reduce(i128::saturating_add)
-    }
-
     fn collection(&self) -> Option<Collection> {
         let of_name =
             self.entries.chunk_by(|one, next| one.id().0 == next.id().0 && one.id().1 == next.id().1);
