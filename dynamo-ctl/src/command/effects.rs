@@ -70,6 +70,9 @@ pub(super) async fn of(members: &Members, changes: &[[Settings<'_>; 2]]) -> Vec<
         {
             found.push("reads and writes will fail while any site is cut off".to_owned());
         }
+        if before.1.local_conditions && !after.1.local_conditions {
+            found.push("conditional writes and scripts will fail while any site is cut off".to_owned());
+        }
         let [old, new] = [before, after].map(|settings| settings.demand(members.view.quorum.n()));
         match by_quorums.iter().find(|(known, _)| *known == (old, new)) {
             Some((_, known)) => found.extend_from_slice(known),

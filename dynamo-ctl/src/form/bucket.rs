@@ -25,6 +25,7 @@ pub enum Source {
 
 /// A bucket's effective settings and their sources.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "output fields")]
 pub struct BucketForm {
     pub bucket: String,
     pub id: String,
@@ -62,6 +63,7 @@ pub struct BucketForm {
     /// At most the value limit.
     pub collection_bytes_max: u64,
     pub collection_bytes_max_from: Source,
+    pub local_conditions: bool,
 }
 
 fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
@@ -118,6 +120,7 @@ impl BucketForm {
             collection_entries_max_from: source(limits.entries),
             collection_bytes_max: limits.bytes_max(value_bytes_max),
             collection_bytes_max_from: source(limits.bytes),
+            local_conditions: bucket.local_conditions,
         }
     }
 
@@ -195,6 +198,7 @@ impl BucketForm {
         let mut rows: Vec<_> =
             settings.map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)]).collect();
         let usage = [
+            ("local-conditions", self.local_conditions.then(|| "true".to_owned())),
             ("quota", self.quota()),
             ("keys", self.figure(self.keys)),
             ("expiring", self.figure(self.expiring_keys)),
@@ -217,6 +221,10 @@ impl BucketForm {
             |((name, was, _), (_, is, from))| vec![name.to_owned(), becomes(&was, &is), variant_name(&from)],
         );
         let mut rows: Vec<Vec<String>> = rows.collect();
+        if before.local_conditions || self.local_conditions {
+            let [was, is] = [before, self].map(|form| form.local_conditions.to_string());
+            rows.push(vec!["local-conditions".to_owned(), becomes(&was, &is)]);
+        }
         if before.quota().or(self.quota()).is_some() {
             let [was, is] = [before, self].map(|form| form.quota().unwrap_or("none".to_owned()));
             rows.push(vec!["quota".to_owned(), becomes(&was, &is)]);

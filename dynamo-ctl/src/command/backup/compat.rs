@@ -13,19 +13,23 @@ struct StoredBucket {
     options: BucketOptions,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     collection_limits: Option<CollectionLimits>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    local_conditions: bool,
 }
 
 pub(super) fn write_bucket<S: Serializer>(bucket: &BucketConfig, to: S) -> Result<S::Ok, S::Error> {
     let (settings, options) = bucket.clone().into_parts();
     let collection_limits =
         Some(bucket.collection_limits).filter(|limits| *limits != CollectionLimits::DEFAULT);
-    StoredBucket { settings, options, collection_limits }.serialize(to)
+    StoredBucket { settings, options, collection_limits, local_conditions: bucket.local_conditions }
+        .serialize(to)
 }
 
 pub(super) fn read_bucket<'de, D: Deserializer<'de>>(from: D) -> Result<BucketConfig, D::Error> {
     let stored = StoredBucket::deserialize(from)?;
     let mut bucket = BucketConfig::from_parts(stored.settings, stored.options);
     bucket.collection_limits = stored.collection_limits.unwrap_or_default();
+    bucket.local_conditions = stored.local_conditions;
     Ok(bucket)
 }
 
@@ -39,5 +43,6 @@ pub(super) fn bucket_config(entry: &Bucket, reported: Option<&BucketConfig>) -> 
     let options = reported.map(|config| config.clone().into_parts().1);
     let mut bucket = BucketConfig::from_parts(entry.clone(), options.unwrap_or_default());
     bucket.collection_limits = reported.map(|config| config.collection_limits).unwrap_or_default();
+    bucket.local_conditions = reported.is_some_and(|config| config.local_conditions);
     bucket
 }

@@ -86,6 +86,7 @@ pub(super) fn bucket_flags(current: &BucketConfig, saved: &BucketConfig) -> Opti
             flag("siblings-max", bucket.siblings_max, "default"),
             flag("collection-entries-max", bucket.collection_limits.entries, "default"),
             flag("collection-bytes-max", bucket.collection_limits.bytes, "default"),
+            format!("--local-conditions={}", bucket.local_conditions),
             [flag("quota-bytes", quota.bytes, "none"), flag("quota-keys", quota.keys, "none")].join(" "),
         ]
     };

@@ -127,6 +127,8 @@ impl<'a> Destination<'a> {
             patch.collection_entries_max = wanted.collection_limits.entries.map(Some);
             patch.collection_bytes_max = wanted.collection_limits.bytes.map(Some);
         }
+        patch.local_conditions =
+            (wanted.local_conditions && self.members.supports(Feature::SiteFailover)).then_some(true);
         patch.linearizable = wanted.linearizable.then_some(true);
         if let Err(stop) = self.change(app, BucketExpects::Absent, patch).await {
             // An application's first write to a Redis database may have created it meanwhile.

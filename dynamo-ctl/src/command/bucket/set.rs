@@ -73,6 +73,14 @@ impl Subcommand for BucketSet {
         require_support(&members, &patch)?;
         let old = before.map_or_else(|| BucketConfig::new(self.bucket.clone()), |(_, bucket)| bucket.clone());
         let (id, new) = (before.map(|(id, _)| *id), patch.apply(&old));
+        if let Some(error) = new.local_conditions_error() {
+            let hint = if new.linearizable {
+                "keep locks and sessions in separate buckets"
+            } else {
+                "add `--conflicts lww`, or `--local-conditions=false`"
+            };
+            return Err(Problem::refused(format!("{error}; nothing was changed")).with_hint(hint).into());
+        }
         if let Some(id) = id.filter(|_| new.linearizable && !old.linearizable) {
             convert::check(app, &members, id, &old).await?;
         }
@@ -147,6 +155,9 @@ pub(crate) fn require_support(members: &Members, patch: &BucketConfigPatch) -> R
         members
             .require(Feature::CollectionLimits, "collection limits need a finished upgrade to release 0.4")?;
     }
+    if patch.local_conditions.is_some() {
+        members.require(Feature::SiteFailover, "local conditions need a finished upgrade to release 0.6")?;
+    }
     if (patch.quota_bytes, patch.quota_keys, patch.linearizable) == (None, None, None) {
         return Ok(());
     }
@@ -194,6 +205,9 @@ pub(crate) fn warnings(old: Option<&BucketConfig>, new: &BucketConfig, cluster: 
             "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost"
                 .into(),
         );
+    }
+    if new.local_conditions && !old.is_some_and(|old| old.local_conditions) {
+        warnings.push("with local conditions, each site can grant the same lock, and of two sites' concurrent changes to one value only the later is kept".into());
     }
     let for_writes =
         |bucket: &BucketConfig| (bucket.conflict_policy, bucket.time_to_live_ms, bucket.value_bytes_max);

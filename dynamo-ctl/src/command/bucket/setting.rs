@@ -76,6 +76,10 @@ pub(super) struct Settings {
     /// last-writer-wins bucket is converted in place, if all nodes are up and hold no hints. This cannot be undone.
     #[arg(long, conflicts_with_all = ["r", "w", "sloppy", "durability", "conflicts"])]
     linearizable: bool,
+    /// With replicas per zone, evaluate conditions and scripts within each site, so that they work during a cut.
+    /// Each site can then grant the same lock. `--local-conditions=false` turns it off.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    local_conditions: Option<bool>,
 }
 
 impl Settings {
@@ -97,6 +101,7 @@ impl Settings {
             Policy::Siblings => ConflictPolicy::Siblings,
             Policy::Lww => ConflictPolicy::Lww,
         });
+        patch.local_conditions = self.local_conditions;
         patch.linearizable = self.linearizable.then_some(true);
         patch
     }

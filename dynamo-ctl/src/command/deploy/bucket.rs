@@ -16,6 +16,7 @@ use crate::prelude::*;
 pub(super) struct BucketEntry {
     conflicts: Option<ConflictPolicy>,
     linearizable: Option<bool>,
+    local_conditions: Option<bool>,
     pub(super) r: Option<u8>,
     pub(super) w: Option<u8>,
     strict: Option<bool>,
@@ -76,6 +77,7 @@ impl BucketEntry {
     pub(super) fn of(bucket: &BucketConfig) -> Self {
         let limits = Self {
             linearizable: bucket.linearizable.then_some(true),
+            local_conditions: bucket.local_conditions.then_some(true),
             ttl: bucket.time_to_live_ms.map(exact_duration),
             value_max: bucket.value_bytes_max.map(Size::of),
             siblings_max: bucket.siblings_max,
@@ -129,6 +131,10 @@ impl BucketEntry {
                 (self.r, self.w, self.strict, self.durability);
             bucket.conflict_policy = self.conflicts.unwrap_or_else(|| default_policy(name));
         }
+        bucket.local_conditions = self.local_conditions.unwrap_or(false);
+        if let Some(error) = bucket.local_conditions_error() {
+            return Err(("local_conditions", error.to_owned()));
+        }
         let ttl = self.ttl.as_deref().map(units::duration).transpose().map_err(|error| ("ttl", error))?;
         bucket.time_to_live_ms = ttl.map(in_ms);
         bucket.value_bytes_max = self
@@ -174,7 +180,7 @@ pub(super) fn patch(before: &BucketConfig, after: &BucketConfig) -> BucketConfig
     changed!(r: r, w: w, strict: strict, durability: durability, conflict_policy: conflict_policy, linearizable: linearizable);
     changed!(value_bytes_max: value_bytes_max, time_to_live_ms: time_to_live_ms, siblings_max: siblings_max);
     changed!(collection_entries_max: collection_limits.entries, collection_bytes_max: collection_limits.bytes);
-    changed!(quota_bytes: quota.bytes, quota_keys: quota.keys);
+    changed!(quota_bytes: quota.bytes, quota_keys: quota.keys, local_conditions: local_conditions);
     patch
 }
 

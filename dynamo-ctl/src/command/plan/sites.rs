@@ -28,7 +28,7 @@ pub(super) async fn affected_buckets(members: &Members, plan: &Plan) -> Result<O
         reports.into_iter().filter_map(|(_, report)| report.ok()).flat_map(|report| report.buckets).collect();
     let buckets = members.buckets().await?.into_iter();
     let mut names: Vec<Name> = buckets
-        .filter(|(id, bucket)| bucket.linearizable || used.contains(id))
+        .filter(|(id, bucket)| bucket.linearizable || (used.contains(id) && !bucket.local_conditions))
         .map(|(_, bucket)| bucket.name)
         .collect();
     names.sort();
