@@ -15,6 +15,7 @@ use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::Feature;
 use shared::wire::Protocol;
+use shared::wire::settings::BucketConfig;
 
 use crate::administrators::Tuning;
 use crate::machine::name;
@@ -29,6 +30,9 @@ pub const LWW: BucketId = BucketId(0x1a57);
 
 /// A bucket that exists if administrators change settings.
 pub(crate) const TUNED: BucketId = BucketId(0x70ed);
+
+/// With sites, the bucket of the typed workload. Administrators turn its local conditions on and off.
+pub(crate) const LOCAL: BucketId = BucketId(0x10ca);
 
 /// The members of a large cluster.
 pub(crate) const LARGE: usize = 30;
@@ -88,6 +92,8 @@ pub struct Setup {
     pub has_streams: bool,
     /// What administrators change in buckets that are in use.
     pub tuning: Option<Tuning>,
+    /// A last-writer-wins bucket that starts with local conditions, if the protocol allows them.
+    pub local_conditions: Option<BucketId>,
 }
 
 impl Setup {
@@ -117,6 +123,7 @@ impl Setup {
             has_updates: false,
             has_streams: false,
             tuning: None,
+            local_conditions: None,
         }
     }
 
@@ -312,6 +319,12 @@ impl Setup {
         if has_linearizable && let Some(mut bucket) = state.bucket_config(LINEARIZABLE) {
             bucket.linearizable = true;
             state.set_bucket(LINEARIZABLE, bucket);
+        }
+        if let Some(id) = self.local_conditions {
+            let mut bucket = state.bucket_config(id).unwrap_or_else(|| BucketConfig::new(name("local")));
+            bucket.conflict_policy = ConflictPolicy::Lww;
+            bucket.local_conditions = self.protocol.supports(Feature::SiteFailover);
+            state.set_bucket(id, bucket);
         }
         ClusterMetadata { state, secret: Secret(rng.draw_seed()) }
     }

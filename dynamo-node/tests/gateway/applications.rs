@@ -13,7 +13,7 @@ const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
     && python3 -c 'import redis, openapi_spec_validator' \
     && node -e 'require(\"redis\"), require(\"ioredis\")'";
 
-const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, dogpile.cache, flask, flask_caching, \
+pub(crate) const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, dogpile.cache, flask, flask_caching, \
     flask_session, limits, redis' && node -e 'require(\"keyv\")'";
 
 /// The first program in this language on the man page, with the cluster's addresses.

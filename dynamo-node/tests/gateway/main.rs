@@ -16,5 +16,6 @@ mod one_order;
 mod overload;
 mod pipelines;
 mod rolling_restart;
+mod sites;
 mod transactions;
 mod write_order;

@@ -2,10 +2,12 @@
 
 use shared::id::Name;
 use shared::map::ConflictPolicy;
+use shared::wire::Feature;
 use shared::wire::settings::BucketConfigPatch;
 
 use super::AdminAction;
 use crate::machine::name;
+use crate::setup::LOCAL;
 use crate::world::World;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +19,13 @@ pub enum Tuning {
 }
 
 pub(super) fn choose_next(world: &mut World) -> Option<AdminAction> {
+    let state = world.current_state();
+    let local = state.bucket_config(LOCAL).filter(|_| state.protocol.supports(Feature::SiteFailover));
+    if let Some(bucket) = local.filter(|_| world.rng.chance(300)) {
+        let mut patch = Box::<BucketConfigPatch>::default();
+        patch.local_conditions = Some(!bucket.local_conditions);
+        return Some(AdminAction::Configure(bucket.name, patch));
+    }
     let tuning = world.setup.tuning.filter(|_| world.rng.chance(250))?;
     let (n, rng) = (world.current_state().quorum.n(), &mut world.rng);
     if tuning == Tuning::Policy {

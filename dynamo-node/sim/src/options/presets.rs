@@ -36,9 +36,6 @@ pub struct Presets {
     /// Destroy members in each seed, usually during a ring change.
     #[arg(long)]
     pub disaster: bool,
-    /// Also report the known bug that another site can undo the renewal of a TTL.
-    #[arg(long)]
-    pub known_bugs: bool,
 }
 
 impl Presets {
@@ -56,7 +53,7 @@ impl Presets {
 
     /// Whether they leave every draw open.
     pub fn are_open(self) -> bool {
-        Self { rough: false, known_bugs: false, ..self } == Self::default()
+        Self { rough: false, ..self } == Self::default()
     }
 }
 
@@ -74,7 +71,6 @@ impl fmt::Display for Presets {
             (self.overload, "overload"),
             (self.gray, "gray"),
             (self.disaster, "disaster"),
-            (self.known_bugs, "known-bugs"),
         ];
         flags.iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, flag)| write!(f, " --{flag}"))
     }

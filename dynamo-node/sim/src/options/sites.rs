@@ -6,6 +6,8 @@ use super::{Options, Overload};
 use crate::fault::Class;
 use crate::races::Maintenance;
 use crate::rng::Rng;
+use crate::setup::LOCAL;
+use crate::typed::{Shape, Usage};
 use crate::wan::Wan;
 
 /// The members of each site.
@@ -62,5 +64,9 @@ impl Options {
         self.setup.wan = Some(Wan::draw(rng)).filter(|_| self.presets.zones || rng.chance(800));
         self.client_workload.clients = self.client_workload.clients.max(self.setup.zones + 1);
         self.classes.extend([Class::ZoneCut, Class::ZoneCrash].into_iter().filter(|_| rng.chance(500)));
+        if let Some(typed) = self.typed.as_mut().filter(|_| rng.chance(600)) {
+            self.setup.local_conditions = Some(LOCAL);
+            typed.kinds.push((rng.pick(&[Usage::Lock, Usage::Edits]), Shape::Counter));
+        }
     }
 }

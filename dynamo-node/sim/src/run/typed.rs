@@ -111,17 +111,16 @@ impl Run {
                 conditions: self.conditions(),
                 losses: world.losses_of(&key.row).clone(),
                 beyond_repair_us: world.beyond_repair_us(&key.row),
+                always_had_sites: world.current_state().merges_across_sites(key.row.bucket())
+                    && world
+                        .registry
+                        .states
+                        .iter()
+                        .all(|known| known.state.merges_across_sites(key.row.bucket())),
                 void_us: world.void_us(&key.row),
                 clock_jumped_us: world.exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
             };
-            let spans_sites = key.entries.iter().any(|entry| entry.site > 0);
-            for violation in check(key, &limits, &mut self.world.coverage) {
-                if violation.check == Check::Renewal && spans_sites && !self.options.presets.known_bugs {
-                    self.world.coverage.count("known bug: another site undid a renewal");
-                } else {
-                    self.violations.push(violation);
-                }
-            }
+            self.violations.extend(check(key, &limits, &mut self.world.coverage));
         }
     }
 }

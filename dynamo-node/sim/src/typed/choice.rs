@@ -3,11 +3,12 @@
 use shared::key::Value;
 use shared::quorum::Quorum;
 use shared::wire::client::Got;
-use shared::wire::update::{Contents, Expiry, Operation, TtlCondition, Version};
+use shared::wire::update::{Contents, Expiry, Operation, SetCondition, TtlCondition, Version};
 
 use super::element::{SHARED, amount, backup, collection, number, text};
 use super::{Command, KeyHistory, Quorums, Shape, Usage};
 use crate::rng::Rng;
+use crate::setup::LOCAL;
 
 /// Most TTLs pass within a run, and the last does not.
 const TTLS_MS: [u64; 5] = [20, 20, 300, 1_500, 3_000_000];
@@ -36,6 +37,7 @@ impl Chooser<'_> {
             Usage::Cart => (self.shop(), self.any_quorums()),
             Usage::Window => (self.count(), Quorums { is_strict: true, ..self.any_quorums() }),
             Usage::Sliding => (self.renew(), majority),
+            Usage::Lock => (self.lock(), majority),
             Usage::Restore => (self.restore(), majority),
             Usage::Sequential => (self.anything(), majority),
             // A linearizable bucket must not honour a request for a weak quorum.
@@ -115,6 +117,16 @@ impl Chooser<'_> {
         Command::Update { operations, is_convergent: true, version: None }
     }
 
+    fn lock(&mut self) -> Command {
+        let (value, expiry) = (text(self.position()), Some(Expiry::Never));
+        self.update(vec![Operation::Set {
+            value,
+            expiry,
+            condition: SetCondition::Absent,
+            returns_old: false,
+        }])
+    }
+
     fn shop(&mut self) -> Command {
         let operation = match (self.key.shape, self.position()) {
             (Shape::Set | Shape::Map, 5) => removal(self.key.shape, SHARED.map(text).into()),
@@ -135,6 +147,7 @@ impl Chooser<'_> {
                 names.push(text(self.rng.pick(&SHARED)));
                 removal(shape, names)
             }
+            (Shape::Counter, 8..11) if self.key.row.bucket() == LOCAL => Operation::TAKE,
             (Shape::Set, 10) if self.conditional_per_mille > 0 => self.pop(),
             (Shape::Map, 10) if self.conditional_per_mille > 0 => {
                 Operation::IncrementField(text(position), position.try_into().expect("a small number"))

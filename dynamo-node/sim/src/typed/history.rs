@@ -115,6 +115,9 @@ pub(crate) struct Entry {
     pub(crate) response: Response,
     /// Whether it began after the replicas had converged.
     pub(crate) is_final: bool,
+    /// Whether its coordinator may have had metadata with local conditions, or from before release 0.6.
+    pub(crate) may_be_local: bool,
+    pub(crate) may_predate_failover: bool,
 }
 
 impl Entry {
@@ -127,6 +130,8 @@ impl Entry {
             ended_us: u64::MAX,
             response: Response::Unknown,
             is_final: false,
+            may_be_local: false,
+            may_predate_failover: false,
         }
     }
 
@@ -164,6 +169,7 @@ impl KeyHistory {
         self.entries.len() < requests_max
             && match self.usage {
                 Usage::Edits | Usage::Resets => true,
+                Usage::Lock => self.entries.len() < requests_max / 4,
                 Usage::Cart | Usage::Window | Usage::Restore => {
                     !failed_first && self.entries.len() < requests_max / 2
                 }

@@ -19,6 +19,7 @@ use shared::error::Failure;
 use shared::id::RequestId;
 use shared::key::Key;
 use shared::token::PartitionId;
+use shared::wire::Feature;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::update::Operation;
 
@@ -111,7 +112,11 @@ impl Clients {
 
     fn create(&mut self, world: &World, usage: Usage, shape: Shape) -> Option<usize> {
         let (key, partitions) = (self.keys.len(), world.current_state().partitions);
-        let bucket = if usage == Usage::Linearizable { world.linearizable_bucket()? } else { LWW };
+        let bucket = if usage == Usage::Linearizable {
+            world.linearizable_bucket()?
+        } else {
+            world.setup.local_conditions.unwrap_or(LWW)
+        };
         let row = |suffix| Row::new(bucket, Key::new(format!("typed-{key}-{suffix}")).expect("a short key"));
         let target = self.target.filter(|_| key.is_multiple_of(2));
         let row = (0..u32::MAX)
@@ -206,8 +211,10 @@ impl Clients {
         };
         let (command, quorums) = chooser.next();
         // The other usages need one order, which only consensus gives across sites.
-        let spans_sites =
-            matches!(key.usage, Usage::Edits | Usage::Resets | Usage::Sliding | Usage::Linearizable);
+        let spans_sites = matches!(
+            key.usage,
+            Usage::Edits | Usage::Resets | Usage::Sliding | Usage::Lock | Usage::Linearizable
+        );
         let machine = if spans_sites {
             let members = world.members();
             world.rng.pick(&members)
@@ -279,6 +286,11 @@ impl Clients {
             }
             Next::Done(result) => Response::of(result),
         };
+        let known = world.registry.states.iter().map(|known| &known.state).chain([world.current_state()]);
+        for state in known.filter(|state| state.version >= sending.oldest_version) {
+            entry.may_be_local |= state.has_local_conditions(row.bucket());
+            entry.may_predate_failover |= !state.protocol.supports(Feature::SiteFailover);
+        }
         if !matches!(entry.response, Response::Unknown) {
             entry.ended_us = world.now_us;
             let counted =

@@ -27,6 +27,8 @@ pub enum Usage {
     Window,
     /// A session or cart of one user, whose requests renew its TTL. As a counter, it stays a plain string.
     Sliding,
+    /// SET NX from every site, with no release.
+    Lock,
     /// One addition, and then concurrent restores of the same backup.
     Restore,
     /// Any operations, one at a time, with overlapping quorums.

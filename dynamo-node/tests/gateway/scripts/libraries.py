@@ -1,5 +1,6 @@
-"""Unmodified Python and JavaScript libraries work through nodes 1 and 3."""
+"""Unmodified Python and JavaScript libraries work through two nodes: 1 and 3, or those in NODES."""
 
+import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -16,7 +17,7 @@ from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import caches
 from dogpile.cache import make_region
 
-PORTS = [port("redis", 1), port("redis", 3)]
+PORTS = [port("redis", int(node)) for node in os.environ.get("NODES", "1 3").split()]
 URLS = [f"redis://127.0.0.1:{number}?socket_timeout=50" for number in PORTS]
 clients = [redis.Redis(port=number, retry=None, socket_timeout=50) for number in PORTS]
 limiters = [limits.strategies.FixedWindowRateLimiter(limits.storage.RedisStorage(url)) for url in URLS]

@@ -10,6 +10,8 @@ use crate::typed::Entry;
 
 pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Vec<Finding> {
     let steps = entries.iter().enumerate().map(|(position, entry)| Step::of(position, entry, entries));
+    let steps =
+        steps.map(|step| Step { resets: step.resets || (step.takes && !limits.always_had_sites), ..step });
     let history = History { steps: steps.collect(), limits };
     let reads = || history.steps.iter().filter(|step| step.found.is_some());
     vec![

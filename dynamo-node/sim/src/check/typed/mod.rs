@@ -1,6 +1,7 @@
 //! Checks a key of the typed workload against what its usage guarantees (rule P18).
 
 mod exact;
+mod lock;
 mod merged;
 mod model;
 mod races;
@@ -32,6 +33,8 @@ pub(crate) struct Limits {
     pub(crate) void_us: u64,
     /// When a clock first jumped.
     pub(crate) clock_jumped_us: u64,
+    /// Whether rule P21 applied throughout. A single site resets a counter that is taken.
+    pub(crate) always_had_sites: bool,
 }
 
 /// A failed check, when it failed, and why.
@@ -120,6 +123,7 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits, coverage: &mut Covera
             merged::check(&entries, limits, coverage)
         }
         Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, coverage)],
+        Usage::Lock => vec![lock::check(&entries, limits, coverage)],
         Usage::Sliding => vec![sliding::check(&entries, limits, coverage)],
         Usage::Sequential => vec![exact::check_sequential(&entries, limits, coverage)],
         Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, coverage)],

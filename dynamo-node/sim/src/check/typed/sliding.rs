@@ -10,6 +10,10 @@ use crate::typed::Entry;
 
 /// Until the deadline of a renewal, the key keeps that deadline or a later one, and all that the renewal saw.
 pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
+    // Until an upgrade is finished, sites behave as in release 0.5.
+    if entries.iter().any(|entry| entry.may_predate_failover) && entries.iter().any(|entry| entry.site > 0) {
+        return None;
+    }
     let steps: Vec<Step<'_>> =
         entries.iter().enumerate().map(|(at, entry)| Step::of(at, entry, entries)).collect();
     let mut pairs = steps.iter().flat_map(|read| steps.iter().map(move |renewal| (renewal, read)));

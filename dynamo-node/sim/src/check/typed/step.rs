@@ -10,6 +10,7 @@ use crate::typed::{Command, Entry, Response};
 
 /// A request. If its outcome is unknown, the effects are those that it may have.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent effects")]
 pub(super) struct Step<'a> {
     pub(super) entry: &'a Entry,
     /// Its position in the history, which is also the name of its marker.
@@ -23,6 +24,8 @@ pub(super) struct Step<'a> {
     /// Whether it may have popped an unknown member.
     pub(super) removes_any: bool,
     pub(super) resets: bool,
+    /// Whether it is a GETDEL.
+    pub(super) takes: bool,
     pub(super) changes_ttl: bool,
     pub(super) deadline: Option<Deadline>,
 }
@@ -38,6 +41,7 @@ impl<'a> Step<'a> {
             removed: Vec::new(),
             removes_any: false,
             resets: false,
+            takes: false,
             changes_ttl: false,
             deadline: None,
         };
@@ -78,6 +82,10 @@ impl<'a> Step<'a> {
             (Operation::RemoveMembers(names) | Operation::RemoveFields(names), _)
             | (Operation::PopMembers { .. }, Some(Output::Members(names))) => self.remove(names),
             (Operation::PopMembers { .. }, None) => self.removes_any = true,
+            (Operation::GetAndExpire(_), _) => {
+                (self.takes, self.removes_any) = (true, output.is_none());
+                self.removed.extend(self.view.iter().flat_map(View::keys));
+            }
             (Operation::Delete, _) => self.resets = true,
             (Operation::Put(_, expiry), _) => self.replace([self.marker], *expiry),
             (Operation::Replace(collection, expiry), _) => {

@@ -1,6 +1,7 @@
 //! Local quorums (rule P20). Nodes are numbered site by site, so the first site has nodes 1 to 3.
 
 mod changes;
+mod failover;
 mod requests;
 
 use dynamo_core::flaws::Flaws;

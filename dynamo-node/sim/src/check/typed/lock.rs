@@ -1,0 +1,29 @@
+//! Checks a lock that every site tries to take, while its bucket's local conditions are turned on and off.
+
+use shared::wire::update::Output;
+
+use super::{Finding, Limits};
+use crate::check::Check;
+use crate::coverage::Coverage;
+use crate::typed::{Entry, Response};
+
+/// A second winner is excused only by a local request that was concurrent, or by being local in another site.
+pub(super) fn check(entries: &[Entry], limits: &Limits, coverage: &mut Coverage) -> Finding {
+    let has_won = |(_, entry): &(usize, &Entry)| matches!(&entry.response, Response::Updated(results) if *results == [Ok(Output::Flag(true))]);
+    let winners = || entries.iter().enumerate().filter(has_won);
+    coverage.add(
+        "lock granted with local conditions",
+        winners().filter(|(_, entry)| entry.may_be_local).count() as u64,
+    );
+    let mut pairs = winners()
+        .flat_map(|one| winners().filter(move |other| other.0 > one.0).map(move |other| (one, other)));
+    pairs.find_map(|((one, first), (other, second))| {
+        // Consensus reads a majority of every site.
+        let site = if first.may_be_local && second.may_be_local { second.site } else { first.site };
+        let is_excluded = !(first.may_be_local || second.may_be_local)
+            || limits.precedes(first, &Entry { site, ..second.clone() });
+        is_excluded.then(|| {
+            (Check::Linearizable, second.ended_us, format!("requests {one} and {other} both got the lock"))
+        })
+    })
+}
