@@ -50,6 +50,9 @@ fn an_older_node_gets_the_whole_command_or_nothing() {
             // A cluster with an older node cannot have had it on.
             after.local_quorums.take_if(|is_on| !*is_on);
         }
+        if let Command::Stage(query) = &mut command {
+            query.is_override = false;
+        }
         Some(command)
     };
     let (mut sent, mut refused) = (0, 0);
@@ -105,7 +108,8 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
-        (bucket.collection_limits, node.large_collections) = Default::default();
+        (bucket.collection_limits, bucket.local_conditions, node.large_collections, node.awaited_hints) =
+            Default::default();
 
         for (query, report) in [
             (Query::Buckets, Report::Buckets([(id, bucket)].into())),
