@@ -22,6 +22,7 @@ use crate::lifecycle::Lifecycle;
 use crate::observe::backups::Backups;
 use crate::observe::usage::UsageService;
 use crate::pauses::Pauses;
+use crate::record_memory::RecordMemory;
 use crate::tls_state::TlsState;
 
 /// Checks whether the process would start with its current files, given the settings that it last read. It blocks.
@@ -60,6 +61,7 @@ pub(crate) struct ServerContext {
     /// Checks take turns: they bind the same ports, and a hung disk must not hold a thread for each.
     pub(crate) start_check: OnceLock<Arc<Mutex<RestartCheck>>>,
     pub(crate) usage: Arc<UsageService>,
+    pub(crate) records: Arc<RecordMemory>,
     pub(crate) failing: Arc<Failing>,
     pub(crate) tls: TlsState,
     /// What the gateway serves, for comparison with other nodes.
@@ -86,6 +88,7 @@ impl ServerContext {
             configuration: watch::Sender::default(),
             start_check: OnceLock::new(),
             usage: Arc::default(),
+            records: Arc::default(),
             failing: auditor.failing(),
             tls: TlsState::default(),
             services: OnceLock::new(),

@@ -256,6 +256,7 @@ impl Daemon {
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
         server.pauses.start().map_err(|error| StartError::Interrupted(error.to_string()))?;
         server.lifecycle.watch_outdated(opened.store.outdated_flag());
+        opened.store.limit_memory(&server.records);
         server.tls.set(&credentials, gateway_tls.certificate.as_ref());
         process::prepare();
         server.backups.load(&config.data_dir);

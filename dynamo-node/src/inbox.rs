@@ -21,13 +21,14 @@ use shared::id::NodeId;
 use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::plan::Author;
 use shared::wire::protocol::{TooOld, encode_for};
-use shared::wire::rpc::{Request, Verb};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
 use crate::audit::PendingEntry;
 use crate::clients::Operation;
 use crate::completions::Completions;
+use crate::record_memory::RecordMemory;
 use crate::store::Completion;
 
 /// The maximum number of events fed to the core before its effects are executed.
@@ -111,18 +112,30 @@ pub(crate) enum ReplyTo {
 }
 
 impl ReplyTo {
-    pub(crate) fn send(self, reply: Reply) {
-        match (self, reply) {
-            (Self::Client(responder, operation), Reply::Client(mut response)) => {
+    /// Responds to a data request. The gateway accounts for its own replies.
+    pub(crate) fn respond(self, mut response: Response, memory: &RecordMemory) {
+        match self {
+            Self::Client(responder, operation) => {
                 let timing = response.timing.take();
-                send_response_counted(responder, &response, |bytes| {
-                    operation.end_request(&response.result, timing, bytes);
-                });
+                let encoded = encode_for(responder.protocol(), &response);
+                operation.end_request(&response.result, timing, encoded.as_deref().map_or(0, <[u8]>::len));
+                send_encoded(responder, encoded.map(|payload| memory.charge_reply(payload)));
             }
-            (Self::Batch(task, operation), Reply::Client(response)) => {
+            Self::Batch(task, operation) => {
                 operation.end_request(&response.result, response.timing, 0);
+                if let Ok(Answer::Got(got)) = &mut response.result {
+                    for value in got.siblings.iter_mut().flat_map(|sibling| &mut sibling.value) {
+                        value.0 = memory.charge_reply(std::mem::take(&mut value.0));
+                    }
+                }
                 _ = task.send(Reply::Client(response));
             }
+            other => other.send(Reply::Client(response)),
+        }
+    }
+
+    pub(crate) fn send(self, reply: Reply) {
+        match (self, reply) {
             (Self::Link(responder) | Self::Client(responder, _), reply) => match reply {
                 Reply::Client(response) => send_response(responder, &response),
                 Reply::Query(result) => send_response(responder, &result),

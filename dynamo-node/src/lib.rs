@@ -59,6 +59,7 @@ mod peers;
 pub mod pid_file;
 mod preflight;
 mod prometheus;
+mod record_memory;
 mod reload;
 mod runtime;
 mod seeds;

@@ -12,6 +12,14 @@ pub(crate) enum Busy {
     Store,
     Key,
     Late,
+    Memory,
+}
+
+pub(crate) const NO_MEMORY: &str = "too many large records are in memory";
+
+/// Whether a request was refused for [`Busy::Memory`]. That ends as soon as a few others have finished.
+pub(crate) fn lacks_memory(failure: &Failure) -> bool {
+    matches!(failure, Failure::Busy { node } if node.contains(NO_MEMORY))
 }
 
 impl Busy {
@@ -22,6 +30,7 @@ impl Busy {
             Self::Link => "its link to a replica is full",
             Self::Store => "its disk cannot keep up with the writes",
             Self::Key => "too many updates are waiting for this key",
+            Self::Memory => NO_MEMORY,
             Self::Late => "the request waited too long to start",
         };
         Failure::busy(cx.me.name.as_str(), cause)

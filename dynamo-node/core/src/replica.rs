@@ -193,6 +193,10 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
             }
             cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }
+        // Older coordinators ignore this, and ask again.
+        ReplicaStep::Read { to, op, .. } if matches!(failure, StoreFailure::NoMemory) => {
+            cx.send(to, Body::NotStored { op, reason: failure.to_string() });
+        }
         ReplicaStep::Read { to, op, validity, .. } => {
             // The epoch is meaningless without a record.
             cx.send(

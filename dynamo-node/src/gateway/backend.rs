@@ -130,7 +130,7 @@ pub(super) fn unexpected_response() -> Failure {
 impl Backend {
     pub(super) fn new(config: GatewayConfig, server: Arc<ServerContext>, seed: u64) -> Self {
         Self {
-            memory: Memory::new(config.memory_bytes_max),
+            memory: Memory::new(config.memory_bytes_max, Arc::clone(&server.records)),
             stats: Stats::new(super::redis::command_count()),
             watches: Watches::default(),
             scripts: Scripts::new(),
@@ -203,13 +203,16 @@ impl Backend {
     }
 
     async fn read(&self, get: Get, is_poll: bool) -> Result<Got, Failure> {
-        let reserved = self.memory.reserve_read().await;
-        let _reserved = reserved.ok_or_else(|| self.busy("the gateway has reached its memory limit"))?;
-        let mut request = self.new_request(Verb::Get(get));
-        (request.options.is_poll, request.options.reads_collections) = (is_poll, true);
-        let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
-        self.memory.record_read(&got);
-        Ok(got)
+        let attempt = || async {
+            let mut request = self.new_request(Verb::Get(get.clone()));
+            (request.options.is_poll, request.options.reads_collections) = (is_poll, true);
+            let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
+            Ok(got)
+        };
+        self.memory
+            .read(attempt)
+            .await
+            .ok_or_else(|| self.busy("the gateway has reached its memory limit"))?
     }
 
     pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {

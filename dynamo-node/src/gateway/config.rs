@@ -65,6 +65,7 @@ pub struct GatewayConfig {
     pub connections_max: usize,
     /// Memory for the requests, replies and remembered contexts of all connections together. At the limit, requests wait and are then
     /// refused, and clients that do not read their replies are disconnected. Values below 16 MiB count as 16 MiB.
+    /// A quarter of it also limits the large records that reads hold, even on a node without these ports.
     ///
     /// Default 256 MiB: enough for a command of 64 MiB. It is reduced under a cgroup memory limit.
     pub memory_bytes_max: u64,

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use bytes::Bytes;
 use dynamo_core::message::{Body, Envelope, expiry_ms};
 use dynamo_transport::{Connection, Urgency};
 use shared::id::NodeId;
@@ -76,7 +77,8 @@ impl Peers {
         let is_queued = match bundles.add(protocol, envelope) {
             Ok(Some(long)) => {
                 let urgency = urgency_of(body, long.len());
-                self.shared_connection(to).is_some_and(|link| self.overflow.send(link, long, urgency))
+                self.shared_connection(to)
+                    .is_some_and(|link| self.overflow.send(link, self.charged(body, long), urgency))
             }
             added => added.is_ok(),
         };
@@ -122,7 +124,16 @@ impl Peers {
         let urgency = urgency_of(&envelope.body, payload.len());
         // Priorities hold only within one connection.
         let shared = self.shared_connection(envelope.to).filter(|_| urgency.traffic != Traffic::Control);
-        self.overflow.send(shared.unwrap_or(connection), payload, urgency)
+        self.overflow.send(shared.unwrap_or(connection), self.charged(&envelope.body, payload), urgency)
+    }
+
+    /// A response that waits for the link holds back further reads, which would only be dropped.
+    fn charged(&self, body: &Body, payload: Bytes) -> Bytes {
+        if matches!(body, Body::ReadReply { .. } | Body::Forwarded { .. }) {
+            self.server.records.charge_reply(payload)
+        } else {
+            payload
+        }
     }
 }
 

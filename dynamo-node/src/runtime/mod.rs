@@ -377,7 +377,7 @@ impl Runtime {
             }
             (call, Reply::Client(response)) => {
                 if let Some(worker) = self.workers.get_mut(Worker::index_of(call)) {
-                    worker_of(worker).reply(call, response);
+                    worker_of(worker).reply(call, response, &self.server.records);
                 }
             }
             (call, Reply::Query(result)) => {

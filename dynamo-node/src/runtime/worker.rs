@@ -21,6 +21,7 @@ use crate::inbox::{BATCH_MAX, ClientCall, Inbox, NodeEvent, ReplyTo, ShardEvent}
 use crate::observe::telemetry::Recorder;
 use crate::observe::telemetry::recorder::Second;
 use crate::peers::Outbox;
+use crate::record_memory::RecordMemory;
 use crate::store::Store;
 
 /// A call id is a sequence number times this, plus the worker's index.
@@ -146,7 +147,7 @@ impl Worker {
                         });
                         let input = self.call(runtime, call);
                         match refusal {
-                            Some(response) => self.reply(self.last_call, response),
+                            Some(response) => self.reply(self.last_call, response, &runtime.server.records),
                             None => drop(self.handle(runtime, now, input)),
                         }
                     }
@@ -200,7 +201,9 @@ impl Worker {
                 match effect {
                     Effect::Send(envelope) => runtime.peers.enqueue(&envelope, &mut self.outbox),
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
-                    Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
+                    Effect::Reply(call, Reply::Client(response)) => {
+                        self.reply(call, response, &runtime.server.records)
+                    }
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
                     Effect::Reply(..) | Effect::SetAddress(..) => {
@@ -219,12 +222,12 @@ impl Worker {
     }
 
     /// Sends a response to a client.
-    pub(super) fn reply(&mut self, call: CallId, response: Response) {
+    pub(super) fn reply(&mut self, call: CallId, response: Response, memory: &RecordMemory) {
         if let Err(failure) = &response.result {
             tracing::debug!(call = call.0, code = failure.code(), %failure, "request failed");
         }
         if let Some(to) = self.calls.remove(&call) {
-            to.send(Reply::Client(response));
+            to.respond(response, memory);
         }
     }
 }

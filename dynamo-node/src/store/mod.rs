@@ -59,6 +59,7 @@ pub use error::OpenError;
 pub use format::sizes::RangeSize;
 pub(crate) use usage::UsageReader;
 
+use crate::record_memory::RecordMemory;
 use index::merkle;
 use state::StoreState;
 use write::queue::TaskQueue;
@@ -121,7 +122,12 @@ impl Store {
 
     /// Answers a query from memory. On `None`, submit it instead.
     pub fn query_cached(&self, query: &StoreQuery) -> Option<Found> {
-        self.state.query_cached(query)
+        self.state.charge_read(query, self.state.query_cached(query)?).ok()
+    }
+
+    /// From now on, requests for large records fail while they would exceed this budget.
+    pub(crate) fn limit_memory(&self, memory: &Arc<RecordMemory>) {
+        self.state.memory.get_or_init(|| Arc::clone(memory));
     }
 
     /// A cheap summary from counters. Disk figures are up to a second old.

@@ -93,6 +93,7 @@ impl Store {
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
             wants_seal: AtomicBool::new(false),
+            memory: OnceLock::new(),
             poison: OnceLock::new(),
             missing: OnceLock::new(),
             is_outdated: Arc::default(),

@@ -24,6 +24,7 @@ use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
 use super::recovery::corruption_log::CorruptionLog;
 use super::recovery::repair::Repair;
+use crate::record_memory::RecordMemory;
 
 /// Writes stall when the active memtables reach this multiple of their limit.
 const MEMTABLES_MAX: u64 = 2;
@@ -53,6 +54,8 @@ pub(super) struct StoreState {
     pub(super) scheduler: Scheduler,
     /// Requests an early flush, so that deleted space can be reclaimed.
     pub(super) wants_seal: AtomicBool,
+    /// Unset until the node serves requests.
+    pub(super) memory: OnceLock<Arc<RecordMemory>>,
     /// Why the store has failed, if it has. Only a restart recovers from that.
     pub(super) poison: OnceLock<String>,
     /// The first file that was found removed or replaced. From then on the store is read-only, and leaves

@@ -24,3 +24,10 @@ fn a_quota_stops_writes_on_every_interface_until_keys_are_deleted() {
     lab.require(REDIS_PY);
     script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "8"]), "quota");
 }
+
+#[test]
+fn readers_of_a_huge_conflict_stay_within_a_container() {
+    let lab = Lab::new();
+    lab.require("type python3");
+    script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "huge_conflict");
+}

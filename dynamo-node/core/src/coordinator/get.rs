@@ -4,6 +4,7 @@
 mod digests;
 mod for_update;
 mod hedge_targets;
+mod memory;
 mod repair;
 mod responses;
 
@@ -33,7 +34,7 @@ use crate::record::{Record, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::small::{NodeMap, NodeSet};
-use crate::store::{Found, Outcome, StoreQuery};
+use crate::store::{Found, Outcome, StoreFailure, StoreQuery};
 use crate::tally::{Tally, Verdict};
 use crate::time::Instant;
 use crate::view::View;
@@ -84,9 +85,10 @@ pub(super) struct Get {
     newest_epoch: u64,
     stopwatch: Stopwatch,
     log: TraceLog,
-    /// The nodes that reported a placement mismatch, and when to retry them.
+    /// The nodes that reported a placement mismatch or had no memory, and when to retry them.
     misplaced: NodeSet,
     retry_at: Option<Instant>,
+    memory_refusals: u8,
     /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
     resend: ResendTimer,
@@ -156,6 +158,7 @@ impl Get {
             log,
             misplaced: NodeSet::default(),
             retry_at: None,
+            memory_refusals: 0,
             hedge_at: None,
             resend: ResendTimer::new(deadline, 0),
             deadline,
@@ -282,6 +285,7 @@ impl Get {
         }
         if self.retry_at.is_some_and(|retry_at| now >= retry_at) {
             self.retry_at = None;
+            self.offer_known_hash(cx.me.node);
             let misplaced = std::mem::take(&mut self.misplaced);
             self.send_reads(cx, view, op, |node| misplaced.contains(&node));
         }
@@ -341,6 +345,14 @@ impl Get {
                 // theirs.
                 self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
                 self.read_remote(cx, view, op);
+            }
+            Event::StoreFailed(StoreFailure::NoMemory) => return self.refuse_for_memory(cx, view),
+            Event::NotStored { from, .. } if self.caller.is_none() => self.tally.discount(from),
+            Event::NotStored { from, reason } if self.tally.awaits(from) => {
+                self.log.failed(cx.now, from, &reason);
+                if !self.ask_again_later(cx, view, from) {
+                    return self.refuse_for_memory(cx, view);
+                }
             }
             Event::StoreFailed(failure) => {
                 self.local_read_failed(cx, &failure);

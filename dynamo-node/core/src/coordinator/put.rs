@@ -26,6 +26,7 @@ use super::spread::Spread;
 use super::stopwatch::Stopwatch;
 use super::trace::TraceLog;
 use super::{Event, RequestParams, Step};
+use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
@@ -473,7 +474,10 @@ impl Put {
             cx.corrupt_rows.push(self.row.clone());
         }
         let failure = match failure {
-            _ if self.is_repeated => Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 },
+            _ if self.is_repeated || self.record.is_some() => {
+                Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }
+            }
+            StoreFailure::NoMemory => Busy::Memory.failure(cx),
             StoreFailure::Full(reason) => Failure::Full { node, reason },
             StoreFailure::Corrupt(reason) | StoreFailure::Broken(reason) => {
                 Failure::StoreFailed { node, reason }

@@ -95,7 +95,9 @@ impl Retries {
             }
             Failure::Busy { .. } if left_ms < FINISH_MS => false,
             // A write that may have begun should finish.
-            Failure::Busy { .. } if !self.is_pipelined && self.unknown.is_none() => {
+            Failure::Busy { .. }
+                if !self.is_pipelined && self.unknown.is_none() && !crate::busy::lacks_memory(&failure) =>
+            {
                 self.pauses < 3 && left_ms + BUSY_RETRY_MS > self.request.timeout_ms.into()
             }
             Failure::Busy { .. } if self.pauses >= 2 => return Next::Again(BUSY_PAUSE_MS),

@@ -81,6 +81,7 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailur
     }
     let vote = match failure {
         StoreFailure::Outdated { raised, .. } => KeyVote::Outdated(raised),
+        StoreFailure::NoMemory => KeyVote::Failed(Busy::Memory.failure(cx)),
         StoreFailure::Full(reason) => KeyVote::Failed(Failure::Full { node: cx.name(), reason }),
         failure => KeyVote::Failed(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() }),
     };

@@ -58,6 +58,9 @@ pub enum StoreFailure {
     /// The disk's low-water mark or the hint limit is reached.
     #[error("{0}")]
     Full(String),
+    /// Other requests hold too many large records. Nothing was changed.
+    #[error("{}", crate::busy::NO_MEMORY)]
+    NoMemory,
     /// The store failed as a whole.
     #[error("{0}")]
     Broken(String),

@@ -3,10 +3,10 @@
 //! | share | holds | when it is full |
 //! |---|---|---|
 //! | 5/8, `buffers` | input, queued and running requests, unread replies | see [`Priority`] |
-//! | 1/4, `reads` | the expected results of running gets | gets wait in order |
+//! | 1/4, `records` | large records, also those of other clients | see [`RecordMemory`] |
 //! | 1/8, `contexts` | the contexts that Redis connections remember | connections forget their oldest |
 //!
-//! There is no deadlock: every wait has a timeout, a running get waits for no memory, and a reply is always accepted. If replies
+//! There is no deadlock: every wait has a timeout, a running get waits for no memory, and a result that does not fit is read again. If replies
 //! overdraw `buffers`, new gets wait. A lasting wait declares a shortage, and connections whose clients lag then free what they hold.
 
 mod buffer;
@@ -17,13 +17,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use shared::key::VALUE_BYTES_MAX_DEFAULT;
+use shared::error::Failure;
 use shared::wire::client::Got;
-use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, timeout_at};
 
 pub(super) use self::buffer::Buffer;
 pub(super) use self::pipeline::{CONCURRENCY_MAX, Claim, Job, Pipeline};
+use crate::record_memory::{LARGE_BYTES, RecordMemory};
 
 /// A request of this size is never refused, and no connection is evicted for holding this much.
 pub(super) const SMALL_BYTES: usize = 16 << 10;
@@ -31,8 +32,8 @@ pub(super) const SMALL_BYTES: usize = 16 << 10;
 /// A connection that holds more gets [`Priority::Low`] for optional allocations.
 const FAIR_BYTES: usize = 256 << 10;
 
-/// The least that a get reserves, since its result may be larger than any recent one.
-const READ_BYTES_MIN: usize = 128 << 10;
+/// The gets that read again at once after their results did not fit.
+const REREADS_MAX: usize = 4;
 
 const BUDGET_BYTES_MIN: usize = 16 << 20;
 
@@ -58,20 +59,18 @@ pub(super) const EVICTED: &str = "the client left replies unread while the gatew
 pub(super) struct Memory {
     pub(super) buffers: Arc<Pool>,
     pub(super) contexts: Arc<Pool>,
-    /// One permit is one byte.
-    reads: Arc<Semaphore>,
-    /// A decaying maximum of the sizes of recent results.
-    read_bytes: AtomicUsize,
+    records: Arc<RecordMemory>,
+    rereads: Semaphore,
     limit: AtomicUsize,
 }
 
 impl Memory {
-    pub(super) fn new(bytes: u64) -> Self {
+    pub(super) fn new(bytes: u64, records: Arc<RecordMemory>) -> Self {
         let memory = Self {
             buffers: Pool::new(0),
             contexts: Pool::new(0),
-            reads: Arc::new(Semaphore::new(0)),
-            read_bytes: AtomicUsize::new(VALUE_BYTES_MAX_DEFAULT),
+            records,
+            rereads: Semaphore::new(REREADS_MAX),
             limit: AtomicUsize::new(0),
         };
         memory.set_limit(bytes);
@@ -84,51 +83,46 @@ impl Memory {
 
     /// Changes the budget. Memory in use above a lower one is not handed out again.
     pub(super) fn set_limit(&self, bytes: u64) {
-        let limit =
-            usize::try_from(bytes).unwrap_or(usize::MAX).clamp(BUDGET_BYTES_MIN, Semaphore::MAX_PERMITS);
+        let limit = usize::try_from(bytes).unwrap_or(usize::MAX).max(BUDGET_BYTES_MIN);
         self.buffers.limit.store(limit / 8 * 5, Relaxed);
         self.contexts.limit.store(limit / 8, Relaxed);
-        let (before, after) = (self.limit.swap(limit, Relaxed) / 4, limit / 4);
-        self.reads.add_permits(after.saturating_sub(before));
-        let excess = before.saturating_sub(after);
-        let in_use = u32::try_from(excess - self.reads.forget_permits(excess)).unwrap_or(u32::MAX);
-        if in_use > 0 {
-            let reads = Arc::clone(&self.reads);
-            tokio::spawn(async move { reads.acquire_many(in_use).await.map(SemaphorePermit::forget) });
-        }
+        self.records.set_limit(limit / 4);
+        self.limit.store(limit, Relaxed);
     }
 
     pub(super) fn used(&self) -> usize {
-        self.buffers.used()
-            + self.contexts.used()
-            + (self.limit() / 4).saturating_sub(self.reads.available_permits())
+        self.buffers.used() + self.contexts.used() + self.records.used()
     }
 
-    /// Waits for memory for the result of a get; `None` after a timeout. A caller that keeps the result charges it to `buffers`.
-    pub(super) async fn reserve_read(&self) -> Option<SemaphorePermit<'_>> {
-        timeout(WAIT_MAX, self.await_read()).await.ok()?
-    }
-
-    /// Updates the size estimate that later gets reserve.
-    pub(super) fn record_read(&self, got: &Got) {
-        let bytes = value_bytes(got);
-        self.read_bytes.update(Relaxed, Relaxed, |before| (before - before / 64).max(bytes));
-    }
-
-    async fn await_read(&self) -> Option<SemaphorePermit<'_>> {
-        let expected = || self.read_bytes.load(Relaxed).clamp(READ_BYTES_MIN, self.limit() / 4);
+    /// Runs a get once its reply fits; `None` after a timeout. A caller that keeps the result charges it to `buffers`.
+    pub(super) async fn read<F>(&self, get: impl Fn() -> F) -> Option<Result<Got, Failure>>
+    where
+        F: Future<Output = Result<Got, Failure>>,
+    {
+        let (mut bytes, mut since, mut turn) = (0, None, None);
         loop {
-            let reserved = self.reads.acquire_many(u32::try_from(expected()).ok()?).await.ok()?;
-            let mut since = None;
-            while self.buffers.used() > self.buffers.limit.load(Relaxed) {
+            while !self.fits(bytes) {
                 self.buffers.keep_waiting(*since.get_or_insert_with(Instant::now)).ok()?;
                 sleep(RETRY_INTERVAL).await;
             }
-            // Results may have become much larger during the wait.
-            if expected() <= 2 * reserved.num_permits() {
-                return Some(reserved);
+            let result = get().await;
+            bytes = result.as_ref().map_or(0, value_bytes);
+            if bytes < LARGE_BYTES || self.fits(bytes) {
+                return Some(result);
+            }
+            drop(result);
+            let since = *since.get_or_insert_with(Instant::now);
+            self.buffers.keep_waiting(since).ok()?;
+            if turn.is_none() {
+                turn = Some(timeout_at(since + WAIT_MAX, self.rereads.acquire()).await.ok()?);
             }
         }
+    }
+
+    /// Large replies leave space for small ones, and for their own encoding.
+    fn fits(&self, bytes: usize) -> bool {
+        let buffers = &self.buffers;
+        buffers.used() + 2 * bytes <= buffers.limit.load(Relaxed) || buffers.has_space(Priority::Low)
     }
 }
 
@@ -305,8 +299,6 @@ impl Drop for Charge {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt;
-
     use super::*;
 
     const MIB: usize = 1 << 20;
@@ -331,26 +323,5 @@ mod tests {
         assert!(!pool.evicts(MIB, long_ago));
         assert_eq!(pool.keep_waiting(long_ago), Err(Exhausted::Busy));
         assert!(!pool.evicts(SMALL_BYTES, long_ago));
-    }
-
-    #[tokio::test]
-    async fn gets_wait_for_their_share_and_while_replies_overdraw_the_buffers() {
-        let memory = Memory::new(32 << 20);
-        let admitted = || std::iter::from_fn(|| memory.reserve_read().now_or_never()).collect::<Vec<_>>();
-        let unread = memory.buffers.charge();
-        unread.set(21 * MIB);
-        assert_eq!(admitted().len(), 0);
-        drop(unread);
-        assert_eq!(admitted().len(), 8);
-        assert_eq!(memory.used(), 0);
-
-        let running = admitted();
-        memory.set_limit(16 << 20);
-        drop(running);
-        tokio::task::yield_now().await;
-        assert_eq!(admitted().len(), 4);
-        assert_eq!(memory.used(), 0);
-        memory.set_limit(64 << 20);
-        assert_eq!(admitted().len(), 16);
     }
 }

@@ -1,5 +1,6 @@
 //! The read path: uncommitted writes first, then the row cache, then the engine.
 
+pub(crate) mod budget;
 mod cache_lookup;
 mod keys;
 pub(super) mod overlay;

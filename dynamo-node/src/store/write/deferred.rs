@@ -89,7 +89,11 @@ impl Deferred {
         // A whole page of records may carry the new epoch, and one read serves them all.
         let raises_epoch =
             matches!(scope, Scope::Fence(partition, Some(_)) if !self.held.raised.contains(&partition));
-        let wanted = cold_reads(&self.readers.state, &task, raises_epoch);
+        // An earlier task is already loading the row, and each reader thread would hold a copy.
+        let is_loading =
+            matches!(scope, Scope::Read(_, row) | Scope::Write(_, row) if self.held.rows.contains(&row));
+        let wanted =
+            if is_loading { Vec::new() } else { cold_reads(&self.readers.state, &task, raises_epoch) };
         let read = (!wanted.is_empty()).then(|| self.readers.prefetch(wanted));
         self.retry(Entry { scope, task: Some(task), read })
     }

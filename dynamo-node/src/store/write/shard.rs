@@ -11,8 +11,8 @@ use dynamo_core::record::Losses;
 use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::repair_leaf;
 use dynamo_core::store::{
-    Change, Corrupt, Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreView, Ticket, WriteResult,
-    answer, needs_free_space, quarantine, raise, run, sweep,
+    Change, Found, HintBody, LaneOp, OpKind, Outcome, StoreFailure, StoreView, Ticket, WriteResult, answer,
+    needs_free_space, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 
@@ -22,6 +22,7 @@ use super::task::{INTERNAL, Task, is_scan};
 use crate::store::StoreState;
 use crate::store::completion::Completion;
 use crate::store::engine::RowWrite;
+use crate::store::read::budget::{use_of_query, use_of_write};
 use crate::store::read::view::ShardView;
 
 pub(crate) struct StoreShard {
@@ -56,7 +57,7 @@ impl StoreShard {
         let (mut waiting, mut tasks) = (self.deferred.take().into_iter(), tasks.into_iter());
         while let Some(task) = waiting
             .find_map(|entry| self.deferred.retry(entry))
-            .or_else(|| tasks.find_map(|task| self.deferred.admit(task)))
+            .or_else(|| tasks.find_map(|task| self.admit_task(task)))
         {
             if self.completions.len() >= COMPLETIONS_MAX || task.may_take_long() {
                 self.dispatch();
@@ -68,6 +69,14 @@ impl StoreShard {
             }
         }
         self.dispatch();
+    }
+
+    fn admit_task(&mut self, task: Task) -> Option<Task> {
+        if lacks_memory(&self.state, &task) {
+            self.fail(task.ticket(), StoreFailure::NoMemory);
+            return None;
+        }
+        self.deferred.admit(task)
     }
 
     /// Resets the minters after a loss, which may have included their versions (rule P1).
@@ -91,7 +100,8 @@ impl StoreShard {
                     (op.durability, op.partition, op.kind.frees_space());
                 let reports_losses_only = matches!(op.kind, OpKind::MergeEncoded { .. });
                 self.change(ticket, durability, |view, minters| {
-                    let (write_result, changes) = match admit(op, view)? {
+                    let (charge, minter) = (use_of_write(&op), minters.get(&partition).copied());
+                    let (mut write_result, changes) = match admit(op, view)? {
                         Admitted::Op(op) => run(op, view, minters)?,
                         Admitted::Skipped(write_result) => (write_result, Vec::new()),
                     };
@@ -100,6 +110,14 @@ impl StoreShard {
                     {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
+                    }
+                    if let Some(Err(failure)) =
+                        charge.map(|charge| state.charge_write(charge, &mut write_result))
+                    {
+                        // Nobody has seen the dot. A new actor for each refusal would grow the partition's clocks.
+                        minters.remove(&partition);
+                        minters.extend(minter.map(|minter| (partition, minter)));
+                        return Err(failure);
                     }
                     let is_reported = !reports_losses_only
                         || write_result.losses != Losses::default()
@@ -139,7 +157,10 @@ impl StoreShard {
                         found = answer(&query, &ShardView::new(state));
                     }
                 }
-                self.answer(ticket, found);
+                self.answer(
+                    ticket,
+                    found.map_err(Into::into).and_then(|found| state.charge_read(&query, found)),
+                );
             }
             Task::Keep(ticket, mut persisted) => {
                 // The new state may no longer show the loss.
@@ -188,10 +209,10 @@ impl StoreShard {
         }
     }
 
-    fn answer(&mut self, ticket: Ticket, found: Result<Found, Corrupt>) {
+    fn answer(&mut self, ticket: Ticket, found: Result<Found, StoreFailure>) {
         match found {
             Ok(found) => self.completions.push(Completion::Applied(ticket, Outcome::Query(found))),
-            Err(damaged) => self.fail(ticket, damaged.into()),
+            Err(failure) => self.fail(ticket, failure),
         }
     }
 
@@ -232,11 +253,17 @@ impl StoreShard {
     }
 }
 
+/// Whether a read is sure to be refused, so that loading its record would be wasted.
+fn lacks_memory(state: &StoreState, task: &Task) -> bool {
+    let (Task::Answer(_, query), Some(memory)) = (task, state.memory.get()) else { return false };
+    use_of_query(query).is_some_and(|(purpose, row)| memory.still_refuses(purpose, row))
+}
+
 /// A failed store refuses everything, and a read-only one everything but queries.
 fn refusal(state: &StoreState, task: &Task) -> Option<StoreFailure> {
     match (state.poison.get(), task) {
         (Some(reason), _) => Some(StoreFailure::Broken(reason.clone())),
-        (None, Task::Answer(..)) => None,
+        (None, Task::Answer(..)) => lacks_memory(state, task).then_some(StoreFailure::NoMemory),
         // Coordinators route around it as they do around a full disk.
         (None, _) => {
             let reason = state.missing_refusal()?;

@@ -58,8 +58,7 @@ assert all(status < 300 or (status == 507 and not checks_quota) for status in se
 same([key for key, value in written.items() if random.choice(clients).get(key) != value], [])
 ACKNOWLEDGED.write_text(json.dumps(written))
 
-# Known bug: admission control ignores the size of the record that a read loads.
-siblings, readers = (16, 200) if "memory" in KNOWN_BUGS else (random.randint(1, 2), 24)
+siblings, readers = 16, 200
 document, gateway = f"/v1/buckets/default/keys/{ROUND}", random.choice(NODES)
 for _ in range(siblings):
     assert http("PUT", document, random.randbytes(1_000_000), node=gateway)[0] < 300

@@ -34,6 +34,11 @@ impl Get {
         self.log.take_events()
     }
 
+    /// Whether it missed its quorum for lack of memory. An update then has to wait, instead of running without the read.
+    pub(in crate::coordinator) fn lacks_memory(&self) -> bool {
+        self.memory_refusals > 0 && self.tally.verdict() != Verdict::Reached
+    }
+
     /// The merged responses, and the failure if there was no quorum.
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
         let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);

@@ -205,6 +205,9 @@ impl Converge {
             self.phase = Phase::Read(get);
             return next;
         }
+        if get.lacks_memory() {
+            return (next.0, self.fail(cx, view, &Busy::Memory.failure(cx)));
+        }
         let (read, failure) = get.into_read();
         self.entries = read.as_ref().map_or(0, |(record, _)| record.entries().len());
         match &failure {

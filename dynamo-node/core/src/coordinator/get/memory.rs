@@ -1,0 +1,46 @@
+//! Handles replicas that have no memory for a large record.
+
+use shared::id::NodeId;
+
+use super::{Get, PLACEMENT_RETRY_MS, Step};
+use crate::busy::Busy;
+use crate::context::Context;
+use crate::view::View;
+
+/// A get that already holds the record asks again this often.
+const REFUSALS_MAX: u8 = 16;
+
+impl Get {
+    /// Fails as `busy`. Asking the other replicas instead would load the same record over the network.
+    pub(super) fn refuse_for_memory(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
+        let failure = Busy::Memory.failure(cx);
+        self.memory_refusals = u8::MAX;
+        self.respond(cx, view, Err(failure));
+        Step::Done
+    }
+
+    /// Schedules another read of this replica. Returns false if the get should be refused instead.
+    pub(super) fn ask_again_later(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId) -> bool {
+        self.misplaced.insert(from);
+        self.retry_at.get_or_insert(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
+        self.memory_refusals = self.memory_refusals.saturating_add(1);
+        let may_answer = |&node: &NodeId| {
+            self.tally.awaits(node) && !self.misplaced.contains(&node) && view.members.is_responsive(node)
+        };
+        self.list.readers.iter().any(may_answer)
+            || (self.merged.is_some() && self.memory_refusals < REFUSALS_MAX)
+    }
+
+    /// Lets the replicas that are asked again confirm a record instead of sending it. No local read can change the hash later.
+    pub(super) fn offer_known_hash(&mut self, me: NodeId) {
+        if self.memory_refusals > 0
+            && self.known.is_none()
+            && !self.list.readers.contains(&me)
+            && !self.tally.awaits(me)
+        {
+            let is_found = self.merged.as_ref().is_some_and(|merged| !merged.clock.is_empty());
+            self.known =
+                self.answers.values().find_map(|hash| *hash).filter(|_| is_found && self.answers.len() == 1);
+        }
+    }
+}
