@@ -179,12 +179,14 @@ pub(super) fn objects(
     limit: usize,
 ) -> Result<ScanChunk, Corrupt> {
     let mut chunk = ScanChunk::empty(Token(0));
+    let mut bytes = 0;
     for range in ranges {
         for stored in store.stored(range.first, range.last, None, limit - chunk.rows)? {
+            bytes += stored.bytes;
             chunk.until = stored.row.token();
             chunk.add(stored);
         }
-        if chunk.rows >= limit {
+        if chunk.rows >= limit || bytes >= Stored::PAGE_BYTES as u64 {
             break;
         }
         chunk.until = range.last;

@@ -61,7 +61,7 @@ pub fn sweep(
     let mut swept = Swept {
         rows: gone.len() as u64,
         bytes: gone.iter().map(|stored| stored.bytes).sum(),
-        more: gone.len() >= limit,
+        more: Stored::is_full_page(&gone, limit),
         next: None,
     };
     if swept.more {

@@ -18,7 +18,7 @@ pub(super) fn verify_page(
 ) -> Result<Found, Corrupt> {
     let limit = limit.max(1);
     let mut stored = store.stored(arc.first, arc.last, after, limit)?;
-    let is_last_page = stored.len() < limit;
+    let is_last_page = !Stored::is_full_page(&stored, limit);
     let begun = after.map(|after| leaf_of(after.token()));
     // Leave the last, partial leaf to the next page, unless it is the only one.
     let partial_leaf = stored.last().map(|stored| leaf_of(stored.row.token())).filter(|_| !is_last_page);

@@ -39,6 +39,16 @@ pub struct Stored {
     pub record: Option<Arc<Record>>,
 }
 
+impl Stored {
+    /// A page ends with the row that reaches this size.
+    pub const PAGE_BYTES: usize = 8 << 20;
+
+    /// Whether more rows may follow this result of [`StoreView::stored`].
+    pub fn is_full_page(page: &[Self], limit: usize) -> bool {
+        page.len() >= limit || page.iter().map(|stored| stored.bytes).sum::<u64>() >= Self::PAGE_BYTES as u64
+    }
+}
+
 /// A view of all applied writes, committed or not.
 ///
 /// Range reads cover the tokens `first..=last`. They return up to `limit` rows in ring order, starting after
@@ -69,7 +79,8 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<(Row, Arc<Record>)>, Corrupt>;
 
-    /// Like [`Self::objects`], but includes corrupt ones, so that a deletion misses none.
+    /// Like [`Self::objects`], but includes corrupt ones, so that a deletion misses none. It may stop at
+    /// [`Stored::PAGE_BYTES`].
     fn stored(
         &self,
         first: Token,

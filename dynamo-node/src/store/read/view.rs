@@ -310,10 +310,13 @@ impl StoreView for ShardView<'_> {
         for (row, last) in self.state.overlaid(&range, |overlay| &overlay.objects) {
             overlaid.insert(row, last.map(|object| (object.bytes, Some(object.record))));
         }
-        let rows = self.state.scan(&range, overlaid, limit, |row, value| {
-            let record = encoding::decode_record(value).map_err(|damaged| self.damaged(row, &damaged)).ok();
-            Ok((encoding::record_bytes(value.len()), record))
-        })?;
+        let size = |(bytes, _): &(u64, _)| usize::try_from(*bytes).unwrap_or(Stored::PAGE_BYTES);
+        let rows =
+            self.state.scan_page(&range, overlaid, (limit, Stored::PAGE_BYTES), size, |row, value| {
+                let record =
+                    encoding::decode_record(value).map_err(|damaged| self.damaged(row, &damaged)).ok();
+                Ok((encoding::record_bytes(value.len()), record))
+            })?;
         let scanned = rows.iter().filter_map(|(row, (_, record))| {
             let record = record.as_ref()?;
             Some(Scanned {
