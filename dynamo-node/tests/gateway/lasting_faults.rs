@@ -1,6 +1,6 @@
 //! A seeded drill for what the simulator cannot see: quotas, readiness and memory while a fault lasts.
 //!
-//! `DYNAMO_DRILL_SEED` chooses the faults and the load. `DYNAMO_KNOWN_BUGS` adds the checks that are known to fail.
+//! `DYNAMO_DRILL_SEED` chooses the faults and the load.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
@@ -25,12 +25,7 @@ enum Fault {
 /// Runs the clients against all nodes but `gone`, which is 0 in a healthy cluster.
 fn check_promises(lab: &Lab, cluster: &Cluster, gone: usize, round: &str) {
     let nodes: Vec<String> = (1..=NODES).filter(|&node| node != gone).map(|node| node.to_string()).collect();
-    let environment = [
-        ("CLUSTER", cluster.directory().to_str().unwrap()),
-        ("ROUND", round),
-        ("IS_HEALTHY", if gone == 0 { "1" } else { "" }),
-        ("KNOWN_BUGS", &std::env::var("DYNAMO_KNOWN_BUGS").unwrap_or_default()),
-    ];
+    let environment = [("CLUSTER", cluster.directory().to_str().unwrap()), ("ROUND", round)];
     let line = format!("python3 -B '{SCRIPTS}/lasting_faults.py' {}", nodes.join(" "));
     let ran = lab.shell_in(lab.path(), &line, &environment);
     assert_eq!(ran.code, 0, "round {round}: {}", ran.stderr);

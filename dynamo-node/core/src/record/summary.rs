@@ -30,12 +30,16 @@ impl Record {
     /// `hash` returns the record's hash, and is called only if that is needed.
     pub fn summary(&self, hash: impl FnOnce() -> RecordHash) -> Summary {
         let is_composite = self.typed.is_some() || self.is_conflict();
-        let expires = if self.active_typed().is_some() {
+        Summary { expires: self.valued_until(), hash: is_composite.then(|| hash().shortened()) }
+    }
+
+    /// From when a reader finds no value; zero for a deleted key.
+    pub fn valued_until(&self) -> Option<Timestamp> {
+        if self.active_typed().is_some() {
             self.last_deadline()
         } else {
             let mut values = self.siblings.values().filter(|sibling| sibling.content != Content::Tombstone);
             values.try_fold(Timestamp(0), |last, sibling| Some(last.max(sibling.expires?)))
-        };
-        Summary { expires, hash: is_composite.then(|| hash().shortened()) }
+        }
     }
 }

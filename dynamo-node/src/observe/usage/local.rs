@@ -21,7 +21,10 @@ impl Sources {
         share.sort_unstable();
         share.dedup();
         share.iter().try_for_each(|&partition| self.check_replica(state, partition))?;
-        let mut usage = self.store.sum(state.partitions, share).await.ok_or_else(|| self.stopping(state))?;
+        let with_quota =
+            state.buckets.keys().copied().filter(|&id| state.options_of(id).quota.is_set()).collect();
+        let mut usage =
+            self.store.sum(state.partitions, share, with_quota).await.ok_or_else(|| self.stopping(state))?;
         let served = state.served_by(self.me).count();
         usage.is_estimate |= (self.health.borrow().caught_up as usize) < served;
         Ok(usage)

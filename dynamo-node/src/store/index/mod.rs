@@ -3,6 +3,7 @@
 pub(super) mod collections;
 pub(super) mod counters;
 pub(super) mod epochs;
+pub(super) mod expired;
 pub(super) mod keys;
 pub(super) mod leaf_log;
 pub(super) mod load;

@@ -9,6 +9,7 @@ use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::usage::Usage;
 
 use super::collections::LargestCollections;
+use super::expired::Expired;
 
 /// Only buckets with keys have an entry.
 pub(crate) type ByBucket = BTreeMap<BucketId, Usage>;
@@ -31,6 +32,7 @@ pub(crate) struct ShardUsage {
     /// The partitions whose counts are only estimates.
     pub(crate) recounts: BTreeMap<PartitionId, Recount>,
     pub(crate) collections: LargestCollections,
+    pub(crate) expired: Expired,
 }
 
 /// A scan in progress. Writes keep the part behind its cursor current.
@@ -56,7 +58,10 @@ impl ShardUsage {
 
     /// Starts or restarts the recount of a token's partition.
     pub(crate) fn invalidate(&mut self, token: Token) {
-        self.recounts.extend(self.partitions.map(|partitions| (partitions.of(token), Recount::default())));
+        if let Some(partition) = self.partitions.map(|partitions| partitions.of(token)) {
+            self.recounts.insert(partition, Recount::default());
+            self.expired.partitions.remove(&partition);
+        }
     }
 }
 

@@ -26,6 +26,7 @@ use crate::store::StoreState;
 use crate::store::engine::blocks::Suspect;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
+use crate::store::index::expired::due_ms;
 use crate::store::index::usage::usage_of;
 use crate::warnings::HAS_FINDING;
 
@@ -162,6 +163,15 @@ impl StoreState {
         }
     }
 
+    /// When the record that an operation replaces would have stopped counting towards a quota.
+    pub(crate) fn replaced_due_ms(&self, row: &Row, read_set: &ReadSet) -> Option<u64> {
+        match (read_set.object(row), read_set.scanned(row)) {
+            (Some(object), _) => due_ms(&object.record),
+            (_, Some(scanned)) => scanned.due_ms,
+            _ => due_ms(&self.read_object(row, false).ok()??.record),
+        }
+    }
+
     /// Whether a row has a quarantined record.
     pub(crate) fn is_quarantined(&self, row: &Row) -> bool {
         match self.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
@@ -203,6 +213,7 @@ pub(crate) struct ReadSet {
 struct Scanned {
     token: Token,
     usage: Usage,
+    due_ms: Option<u64>,
     is_conflict: bool,
 }
 
@@ -322,6 +333,7 @@ impl StoreView for ShardView<'_> {
             Some(Scanned {
                 token: row.token(),
                 usage: usage_of(row, record),
+                due_ms: due_ms(record),
                 is_conflict: record.is_conflict(),
             })
         });

@@ -24,6 +24,18 @@ impl Fixture {
         }
         assert_eq!(self.usage().buckets, scanned);
     }
+
+    /// Checks the usage at a time when every TTL has passed. Returns how many keys that leaves out.
+    fn check_unexpired(&self) -> usize {
+        let (objects, all) = (self.rows().objects, partitions().iter().collect::<Vec<_>>());
+        let buckets = objects.keys().map(dynamo_core::row::Row::bucket).collect();
+        let sum = || self.store.state.sum_unexpired(partitions(), &all, &buckets, u64::MAX / 2).buckets;
+        let lasting = objects.values().filter(|record| record.valued_until().is_none()).count();
+        await_condition("the deadlines", || {
+            sum().values().map(|usage| usage.keys).sum::<u64>() == lasting as u64
+        });
+        objects.values().filter(|record| record.has_value()).count() - lasting
+    }
 }
 
 #[test]
@@ -84,7 +96,8 @@ fn counters_are_exact_after_a_crash_without_a_recount() {
 async fn the_first_query_includes_earlier_writes_without_a_file_and_with_a_stale_one() {
     let (dir, mut script) = (fresh_dir(), Script::new(5));
     let check = async |fixture: &Fixture| {
-        let first = fixture.store.usage().sum(partitions(), partitions().iter().collect()).await.unwrap();
+        let first =
+            fixture.store.usage().sum(partitions(), partitions().iter().collect(), [].into()).await.unwrap();
         fixture.check_usage();
         assert!(!first.buckets.is_empty());
         assert_eq!(first, fixture.usage());
@@ -119,4 +132,19 @@ fn a_recount_takes_only_the_writes_that_its_scan_has_passed() {
     assert_eq!(usage.recounts[&partition].counts[&rows[0].bucket()], Usage::new(2, 10, 0));
     usage.replace(&rows[0], None, Usage::default());
     assert_eq!(usage.recounts[&partition].cursor, None, "an unreadable record restarts it");
+}
+
+#[test]
+fn expired_values_are_left_out_after_any_operation_and_after_a_restart() {
+    let (dir, mut script, mut expired) = (fresh_dir(), Script::new(7), 0);
+    for _ in 0..2 {
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
+        for step in 0..300 {
+            let op = script.any_op();
+            _ = script.model.run(op.clone());
+            _ = fixture.run_any(op);
+            expired += if step % 50 == 0 { fixture.check_unexpired() } else { 0 };
+        }
+    }
+    assert!(expired > 0);
 }

@@ -1,14 +1,17 @@
 //! The thread that answers usage queries, and recounts partitions whose counters may be wrong.
 
 mod collections;
+mod expired;
 mod scan;
 mod snapshot;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
 use dynamo_core::store::Corrupt;
+use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::telemetry::range_of;
 use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
@@ -43,8 +46,10 @@ impl UsageReader {
         &self,
         partitions: Partitions,
         wanted: Vec<PartitionId>,
+        with_quota: BTreeSet<BucketId>,
     ) -> Option<PartitionUsage> {
-        self.run(move |state| state.sum_usage(partitions, &wanted)).await
+        self.run(move |state| state.sum_unexpired(partitions, &wanted, &with_quota, crate::clocks::wall().0))
+            .await
     }
 
     /// The stored bytes of the partitions that the store holds, given in order, and the space above the low-water mark.

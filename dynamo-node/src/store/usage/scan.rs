@@ -32,7 +32,8 @@ struct Page {
 impl StoreState {
     /// Advances one recount by a page. Returns whether it could.
     pub(in crate::store) fn recount_usage(&self) -> bool {
-        (0..self.usage.len()).any(|shard| self.recount_page(shard).is_some())
+        (0..self.usage.len())
+            .any(|shard| self.recount_page(shard).or_else(|| self.count_deadlines(shard)).is_some())
     }
 
     fn next_page(&self, shard: usize) -> Option<Prefetch> {

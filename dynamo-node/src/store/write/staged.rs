@@ -20,6 +20,7 @@ use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::SizeDelta;
 use crate::store::index::collections::CollectionSize;
 use crate::store::index::counters::count;
+use crate::store::index::expired::due_ms;
 use crate::store::index::usage::usage_of;
 use crate::store::index::usage_log;
 use crate::store::read::overlay::{CachedObject, Overlay, PendingHint};
@@ -61,6 +62,15 @@ impl StoreState {
                 let before = self.replaced_usage(row, existed, read_set);
                 let after = record.map_or_else(Usage::default, |record| usage_of(row, record));
                 usage.replace(row, before, after);
+                let partition = usage.partitions.map(|partitions| partitions.of(row.token()));
+                if let Some(deadlines) =
+                    partition.and_then(|partition| usage.expired.covering(partition, row))
+                {
+                    if let Some(before) = before.filter(|before| before.keys > 0) {
+                        deadlines.remove(row.bucket(), self.replaced_due_ms(row, read_set), before);
+                    }
+                    deadlines.add(row.bucket(), record.and_then(due_ms), after);
+                }
                 objects += 1;
                 // After a crash, only a recount finds a collection that has just become one of the largest.
                 before.filter(|_| objects == 1 && !is_large).map(|before| (row.bucket(), before, after))

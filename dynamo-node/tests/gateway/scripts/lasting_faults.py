@@ -4,7 +4,6 @@ import json
 import os
 import random
 import re
-import subprocess
 import sys
 import time
 from collections import Counter
@@ -15,7 +14,7 @@ import redis
 from common import CLUSTER, eventually, http, port, same
 
 NODES = [int(node) for node in sys.argv[1:]]
-ROUND, KNOWN_BUGS = os.environ["ROUND"], os.environ["KNOWN_BUGS"]
+ROUND = os.environ["ROUND"]
 ACKNOWLEDGED = Path("acknowledged.json")
 random.seed(ROUND)
 
@@ -28,10 +27,6 @@ def put_session(name: str) -> int:
     return http("PUT", f"/v1/buckets/sessions/keys/{ROUND}-{name}?ttl=1s", b"user", node=random.choice(NODES))[0]
 
 
-def unpurged() -> int:
-    return int(subprocess.check_output(["dynamo-ctl", "status", "--jq", "[.items[].reaping.waiting] | add"]))
-
-
 def peak_mib(node: int) -> int:
     pid = (CLUSTER / f"node-{node}/pid").read_text().split()[0]
     return int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) >> 10
@@ -40,10 +35,6 @@ def peak_mib(node: int) -> int:
 eventually(lambda: all(map(is_ready, NODES)))
 clients = [redis.Redis(port=port("redis", node), socket_timeout=50, decode_responses=True) for node in NODES]
 written = json.loads(ACKNOWLEDGED.read_text()) if ACKNOWLEDGED.exists() else {}
-# Known bug: expired keys count towards a quota until they are purged, and an absent member blocks that.
-checks_quota = os.environ["IS_HEALTHY"] or "quota" in KNOWN_BUGS
-if os.environ["IS_HEALTHY"]:
-    eventually(lambda: unpurged() == 0)
 
 # At most ten sessions are live, under a quota of 200.
 sessions: Counter[int] = Counter()
@@ -54,7 +45,7 @@ for step in range(300):
     sessions[put_session(str(step))] += 1
     assert is_ready(random.choice(NODES))
     time.sleep(0.1)
-assert all(status < 300 or (status == 507 and not checks_quota) for status in sessions), f"sessions got {sessions}"
+assert all(status < 300 for status in sessions), f"sessions got {sessions}"
 same([key for key, value in written.items() if random.choice(clients).get(key) != value], [])
 ACKNOWLEDGED.write_text(json.dumps(written))
 
