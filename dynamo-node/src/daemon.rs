@@ -430,7 +430,8 @@ async fn open(
     node: NodeId,
     dispatcher: Dispatcher,
 ) -> Result<Opened, StartError> {
-    let (dir, settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
+    let (dir, mut settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
+    settings.purge_interval_ms = config.core.reap_interval_ms;
     let complete = Box::new(move |completions| dispatcher.complete(completions));
     Ok(blocking(move || Store::open(&dir, cluster, node, settings, complete)).await??)
 }

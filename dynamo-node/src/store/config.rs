@@ -41,6 +41,9 @@ pub struct StoreConfig {
     /// The number of processors to size the thread pools for. Not a setting.
     #[serde(skip)]
     pub processors: usize,
+    /// How often tombstone collection deletes records. It follows `reap_interval_ms`, and is not a setting.
+    #[serde(skip)]
+    pub purge_interval_ms: u64,
 }
 
 impl StoreConfig {
@@ -80,6 +83,7 @@ impl Default for StoreConfig {
             cache_bytes: 128 * MIB,
             memtable_bytes: 64 * MIB,
             processors: 2,
+            purge_interval_ms: 0,
         }
     }
 }

@@ -93,6 +93,8 @@ impl Store {
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
             wants_seal: AtomicBool::new(false),
+            has_swept: AtomicBool::new(false),
+            awaits_deletions: AtomicBool::new(false),
             memory: OnceLock::new(),
             poison: OnceLock::new(),
             missing: OnceLock::new(),

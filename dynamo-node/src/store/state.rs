@@ -54,6 +54,10 @@ pub(super) struct StoreState {
     pub(super) scheduler: Scheduler,
     /// Requests an early flush, so that deleted space can be reclaimed.
     pub(super) wants_seal: AtomicBool,
+    /// A partition was removed, and no flush was requested for that yet.
+    pub(super) has_swept: AtomicBool,
+    /// Whether more deletions are likely to follow.
+    pub(super) awaits_deletions: AtomicBool,
     /// Unset until the node serves requests.
     pub(super) memory: OnceLock<Arc<RecordMemory>>,
     /// Why the store has failed, if it has. Only a restart recovers from that.

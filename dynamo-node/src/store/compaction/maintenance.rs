@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
+use super::deletions::{Activity, Deletions};
 use crate::store::StoreState;
 use crate::store::datadir::reserve::{Reserve, check_inodes, free_bytes};
 use crate::store::engine::flush::Flusher;
@@ -25,6 +26,9 @@ const FLUSH_STALL: Duration = Duration::from_secs(30);
 
 /// Deleting this fraction of the memtable limit triggers an early flush.
 const REMOVED_PART: u64 = 8;
+
+/// Deletions have ended after this many passes of tombstone collection without any.
+const QUIET_PASSES: u64 = 3;
 
 /// The minimum time between early flushes while throttled, since each causes compaction.
 const EARLY_FLUSH_INTERVAL: Duration = Duration::from_mins(1);
@@ -66,6 +70,9 @@ impl Maintenance {
     fn watch(&self, flusher: &mut Flusher<'_, '_>) {
         let mut progress = Progress { seen: (0, 0), since: Instant::now() };
         let (mut checked, mut wanted, mut removed_bytes) = (Instant::now(), Instant::now(), 0);
+        let mut deletions = Deletions::new(Duration::from_millis(
+            QUIET_PASSES.saturating_mul(self.state.config.purge_interval_ms),
+        ));
         let (mut wait, mut full_bytes) = (INTERVAL, self.random_flush_size());
         loop {
             if self.wakes.recv_timeout(wait) == Err(RecvTimeoutError::Disconnected) {
@@ -80,7 +87,7 @@ impl Maintenance {
             if is_time {
                 self.state.engine.open_tables();
                 self.state.save_unrecovered();
-                self.notice_removals(&mut removed_bytes);
+                self.notice_removals(&mut deletions, &mut removed_bytes);
             }
             let may_want = is_time && wanted.elapsed() >= self.early_flush_interval();
             if may_want && self.state.wants_seal.load(Relaxed) {
@@ -114,13 +121,24 @@ impl Maintenance {
 
     /// Requests a flush once a large run of deletions has ended. While it lasts, memtables fill by
     /// themselves.
-    fn notice_removals(&self, before: &mut u64) {
-        let state = &self.state;
-        let removed = state.counters.removed_bytes.load(Relaxed);
-        if removed == *before && removed >= state.config.memtable_bytes / REMOVED_PART {
+    fn notice_removals(&self, deletions: &mut Deletions, before: &mut u64) {
+        let (state, needs_space) = (&self.state, self.state.needs_space());
+        let (removed, has_swept) =
+            (state.counters.removed_bytes.load(Relaxed), state.has_swept.load(Relaxed));
+        let is_moving = || {
+            state.repair.persisted().0.is_some_and(|persisted| persisted.metadata.state.transition.is_some())
+        };
+        let expects_sweeps = has_swept && !needs_space && is_moving();
+        let has_removed = std::mem::replace(before, removed) != removed && removed > 0;
+        let activity =
+            Activity { has_removed, is_after_last_sweep: has_swept && !expects_sweeps, needs_space };
+        let have_ended = deletions.have_ended(Instant::now(), activity) && !expects_sweeps;
+        let is_large = has_swept || removed >= state.config.memtable_bytes / REMOVED_PART;
+        if (have_ended && is_large) || (has_swept && needs_space) {
+            state.has_swept.store(false, Relaxed);
             state.wants_seal.store(true, Relaxed);
         }
-        *before = removed;
+        state.awaits_deletions.store(!have_ended, Relaxed);
     }
 
     /// Picks a size between half the limit and the limit. Replicas receive the same writes, so with a fixed

@@ -134,18 +134,18 @@ impl Reclaim {
     /// Runs until the maintenance thread stops.
     pub(crate) fn work(self) {
         let mut pause = INTERVAL;
-        let (mut waste, mut removed_bytes) = (Waste::default(), 0);
+        let (mut waste, mut is_finishing) = (Waste::default(), false);
         while self.closing.recv_timeout(pause) != Err(RecvTimeoutError::Disconnected) {
             let tombstones = self.state.engine.tombstones();
-            let before =
-                std::mem::replace(&mut removed_bytes, self.state.counters.removed_bytes.load(Relaxed));
             let backlog = Backlog {
                 tombstones,
                 records: RangeSize::sum(&self.state.sizes.by_range()).records,
                 wastes_space: waste.check(&self.state, tombstones),
-                awaits_more: removed_bytes != before,
+                awaits_more: !is_finishing && self.state.awaits_deletions.load(Relaxed),
                 is_disk_full: self.state.counters.is_disk_full.load(Relaxed),
             };
+            // The next burst of expiry does not interrupt the work that a sweep has left.
+            is_finishing = !backlog.awaits_more && backlog.is_due();
             pause = if !self.state.has_space() || self.state.is_stopped() {
                 INTERVAL
             } else if backlog.is_due() {

@@ -202,7 +202,7 @@ impl Writer {
             "committed more operations than were staged"
         );
         if batch.ends_sweep {
-            self.state.wants_seal.store(true, Relaxed);
+            self.state.has_swept.store(true, Relaxed);
         }
         self.wake_maintenance(batch.bytes as u64);
         Ok(())
