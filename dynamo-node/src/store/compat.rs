@@ -23,6 +23,11 @@ pub(super) fn leaf_log_protocol() -> Protocol {
     Protocol::numbered(2)
 }
 
+/// The first protocol whose store format has the leaf log's tail.
+pub(super) fn leaf_tail_protocol() -> Protocol {
+    Protocol::numbered(6)
+}
+
 /// The format byte of the node state: that of a record for protocol 1, and the protocol plus one after that, since
 /// 2 denotes a mark.
 pub(super) fn state_format(protocol: Protocol) -> u8 {

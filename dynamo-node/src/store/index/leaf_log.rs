@@ -4,6 +4,9 @@
 //! one entry in a ring of 4,096 slots. Each entry also repeats the page of leaves that belongs to its slot,
 //! so overwriting the oldest entry loses nothing. Entries override format 4 rows, which matter until the ring
 //! is full.
+//!
+//! From format 9 on, a small batch writes only its changes, to a *tail* slot beyond the ring and under the number of the next entry.
+//! That entry is written once there are enough changes for it, and repeats them.
 
 use std::collections::BTreeMap;
 
@@ -33,8 +36,26 @@ pub(crate) struct LeafLog {
     sizes: Box<[RangeSize; RANGES]>,
     /// The number of the next entry, or `None` while format 4 rows are written.
     next: Option<u64>,
+    /// What the tail holds. It is used only if `has_tail`.
+    tail: Tail,
+    has_tail: bool,
     /// A reusable encoding buffer.
     scratch: Vec<u8>,
+}
+
+#[derive(Default)]
+struct Tail {
+    rows: u16,
+    leaves: Vec<u32>,
+    ranges: Vec<u8>,
+}
+
+impl Tail {
+    fn add(&mut self, leaves: &[(u32, u128)], sizes: &[(u8, RangeSize)]) {
+        self.rows += 1;
+        self.leaves.extend(leaves.iter().map(|&(leaf, _)| leaf));
+        self.ranges.extend(sizes.iter().map(|&(range, _)| range));
+    }
 }
 
 /// New values of some leaves and ranges.
@@ -64,7 +85,14 @@ impl Entry {
 impl Default for LeafLog {
     fn default() -> Self {
         let sizes = Box::new([RangeSize::default(); RANGES]);
-        Self { leaves: vec![0; LEAVES as usize].into(), sizes, next: None, scratch: Vec::new() }
+        Self {
+            leaves: vec![0; LEAVES as usize].into(),
+            sizes,
+            next: None,
+            tail: Tail::default(),
+            has_tail: false,
+            scratch: Vec::new(),
+        }
     }
 }
 
@@ -79,6 +107,9 @@ impl LeafLog {
                 read.ok_or_else(|| format!("corrupt index row `{}`", key.escape_ascii()))?;
             }
         }
+        let tail = entries.split_off(&SLOTS);
+        let entries: BTreeMap<u64, Entry> =
+            entries.into_values().map(|entry| (entry.number, entry)).collect();
         let Some((&last, _)) = entries.last_key_value() else { return Ok(leaf_log) };
         let wanted = last.saturating_sub(u64::from(SLOTS) - 1)..=last;
         if !entries.keys().copied().eq(wanted) {
@@ -87,11 +118,18 @@ impl LeafLog {
         for Entry { leaves, sizes, .. } in entries.into_values() {
             leaf_log.set(&leaves, &sizes);
         }
+        for (slot, Entry { number, leaves, sizes }) in tail.into_iter().filter(|(_, row)| row.number > last) {
+            if (slot, number) != (SLOTS + leaf_log.tail.rows, last + 1) {
+                return Err(format!("the Merkle leaf log has a gap after entry {last}"));
+            }
+            leaf_log.set(&leaves, &sizes);
+            leaf_log.tail.add(&leaves, &sizes);
+        }
         Ok(Self { next: Some(last + 1), ..leaf_log })
     }
 
     /// Loads one row. Returns `None` if it is malformed.
-    fn take(&mut self, key: &[u8], value: &[u8], entries: &mut BTreeMap<u64, Entry>) -> Option<()> {
+    fn take(&mut self, key: &[u8], value: &[u8], entries: &mut BTreeMap<u16, Entry>) -> Option<()> {
         if let Some(leaf) = key.strip_prefix(layout::LEAF) {
             let leaf = u32::from_be_bytes(leaf.try_into().ok()?);
             self.set(&[(leaf, u128::from_be_bytes(value.try_into().ok()?))], &[]);
@@ -100,8 +138,8 @@ impl LeafLog {
             self.sizes.chunks_mut(RANGES_PER_ROW).nth(usize::from(row))?.copy_from_slice(&sizes);
         } else {
             let entry = Entry::decode(value)?;
-            let is_in_its_slot = key == layout::leaf_log_key(slot_of(entry.number));
-            is_in_its_slot.then(|| entries.insert(entry.number, entry))?;
+            let slot = u16::from_be_bytes(key.strip_prefix(layout::LEAF_LOG)?.try_into().ok()?);
+            (slot >= SLOTS || slot == slot_of(entry.number)).then(|| entries.insert(slot, entry))?;
         }
         Some(())
     }
@@ -120,6 +158,7 @@ impl LeafLog {
     /// rows.
     pub(crate) fn follow(&mut self, of_store: Protocol) -> Protocol {
         let of_entries = crate::store::compat::leaf_log_protocol();
+        self.has_tail = of_store >= crate::store::compat::leaf_tail_protocol();
         if of_store >= of_entries {
             self.next.get_or_insert(0);
         }
@@ -129,21 +168,36 @@ impl LeafLog {
     /// Applies updates in order. The returned rows must be committed next, in one batch.
     pub(crate) fn change(&mut self, leaves: &[(u32, u128)], sizes: &[(u8, RangeSize)]) -> Rows {
         self.set(leaves, sizes);
-        let (mut leaves, mut ranges) =
-            (leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
-        if self.next.is_none() {
-            return self.plain_rows(leaves, ranges);
-        }
+        let Some(next) = self.next else {
+            return self
+                .plain_rows(leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
+        };
         let mut rows = Rows::new();
+        if leaves.is_empty() && sizes.is_empty() {
+            return rows;
+        }
+        let (slot, mut tail) = (SLOTS + self.tail.rows, std::mem::take(&mut self.tail));
+        tail.add(leaves, sizes);
+        // Half an entry, so that the batch which ends the tail usually fits too.
+        if self.has_tail && next > 0 && tail.leaves.len().max(tail.ranges.len()) <= CHANGES_MAX / 2 {
+            self.tail = tail;
+            let (leaves, ranges) =
+                (leaves.iter().map(|&(leaf, _)| leaf), sizes.iter().map(|&(range, _)| range));
+            return Rows::from([self.encode(slot, next, leaves, ranges)]);
+        }
+        let (mut leaves, mut ranges) = (tail.leaves.chunks(CHANGES_MAX), tail.ranges.chunks(CHANGES_MAX));
         while leaves.len() > 0 || ranges.len() > 0 {
-            rows.extend([self.entry(leaves.by_ref().take(CHANGES_MAX), ranges.by_ref().take(CHANGES_MAX))]);
+            rows.extend([self.entry(leaves.next().unwrap_or_default(), ranges.next().unwrap_or_default())]);
         }
         rows
     }
 
     /// Entries for every slot, which supersede the whole log.
     pub(crate) fn rewrite_all(&mut self) -> Rows {
-        (0..SLOTS).map(|_| self.entry(std::iter::empty(), std::iter::empty())).collect()
+        self.tail = Tail::default();
+        let tail =
+            (SLOTS..).take(CHANGES_MAX).map(|slot| ((Space::Index, layout::leaf_log_key(slot).into()), None));
+        (0..SLOTS).map(|_| self.entry(&[], &[])).chain(tail).collect()
     }
 
     /// These leaves and ranges as format 4 rows, which are valid in every format.
@@ -180,26 +234,37 @@ impl LeafLog {
     }
 
     /// Encodes the next entry: these leaves and ranges, and the page of its slot.
-    fn entry(
-        &mut self,
-        leaves: impl ExactSizeIterator<Item = u32>,
-        ranges: impl ExactSizeIterator<Item = u8>,
-    ) -> RowWrite {
+    fn entry(&mut self, leaves: &[u32], ranges: &[u8]) -> RowWrite {
         let number = self.next.unwrap_or_default();
         self.next = Some(number + 1);
         let slot = slot_of(number);
         let first = u32::from(slot) * PAGE_LEAVES;
         let range = u8::try_from(usize::from(slot) * RANGES / usize::from(SLOTS)).unwrap_or_default();
+        self.encode(
+            slot,
+            number,
+            leaves.iter().copied().chain(first..first + PAGE_LEAVES),
+            ranges.iter().copied().chain([range]),
+        )
+    }
+
+    fn encode(
+        &mut self,
+        slot: u16,
+        number: u64,
+        leaves: impl Iterator<Item = u32>,
+        ranges: impl Iterator<Item = u8> + Clone,
+    ) -> RowWrite {
         let mut row = std::mem::take(&mut self.scratch);
         row.clear();
         row.extend_from_slice(&number.to_be_bytes());
-        row.push(u8::try_from(ranges.len() + 1).expect("an entry has few changes"));
-        for range in ranges.chain([range]) {
+        row.push(u8::try_from(ranges.clone().count()).expect("an entry has few changes"));
+        for range in ranges {
             let size = self.sizes.get(usize::from(range)).copied().unwrap_or_default();
             row.push(range);
             row.extend_from_slice([size.records, size.bytes].map(u64::to_be_bytes).as_flattened());
         }
-        for leaf in leaves.chain(first..first + PAGE_LEAVES) {
+        for leaf in leaves {
             row.extend_from_slice(&leaf.to_be_bytes());
             row.extend_from_slice(&self.leaf(leaf).to_be_bytes());
         }

@@ -51,7 +51,7 @@ fn wrapping_around_loses_no_leaf() {
     let (mut leaf_log, mut script) = (LeafLog::default(), Script::new(1));
     for batch in 0..10_000 {
         leaf_log.follow(if batch < 100 { Protocol::FIRST } else { Protocol::NEWEST });
-        let count = if script.one_in(50) { 200 } else { 1 };
+        let count = if script.one_in(5) { 200 } else { 1 };
         // Few enough leaves that some change repeatedly, and some return to zero.
         let leaf = |_| (u32::try_from(script.draw() % 20_000).unwrap() * 13, u128::from(script.draw() % 4));
         let leaves: Vec<_> = (0..count).map(leaf).collect();
@@ -64,7 +64,15 @@ fn wrapping_around_loses_no_leaf() {
             leaf_log = read;
         }
     }
-    assert_eq!(recount::count_kind(&engine, layout::LEAF_LOG).unwrap(), 4_096);
+    assert!((4_097..=4_160).contains(&recount::count_kind(&engine, layout::LEAF_LOG).unwrap()));
+}
+
+#[test]
+fn a_lone_write_logs_little_more_than_its_leaf() {
+    let mut leaf_log = LeafLog::default();
+    leaf_log.follow(Protocol::NEWEST);
+    let rows = (0..1_000).flat_map(|leaf| leaf_log.change(&[(leaf, 1)], &[(0, RangeSize::default())]));
+    assert!(rows.map(|(_, value)| value.unwrap().len()).sum::<usize>() < 150 * 1_000);
 }
 
 #[test]
@@ -72,7 +80,7 @@ fn a_leaf_log_with_a_gap_is_rebuilt() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     (0..5).for_each(|number| write(&mut fixture, number..number + 1));
-    let second = ((Space::Index, layout::leaf_log_key(1).into()), None);
+    let second = ((Space::Index, layout::leaf_log_key(4_097).into()), None);
     fixture.store.state.commit_synced(Rows::from([second])).unwrap();
     fixture.store.close();
     open(dir.path(), unlimited()).unwrap().check_derived();
