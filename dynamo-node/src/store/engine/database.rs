@@ -9,7 +9,7 @@ use fjall::config::{CompressionPolicy, PartitioningPolicy};
 use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
 
 use super::EngineResult;
-use super::strategy::workers_threshold;
+use super::strategy::{WORKERS_TABLE_BYTES, workers_threshold};
 use super::throttle::{Throttle, ThrottleFactory};
 use super::writeback::TableFiles;
 use crate::store::files;
@@ -45,7 +45,11 @@ impl Database {
         let options = |space| {
             KeyspaceCreateOptions::default()
                 .max_memtable_size(u64::MAX)
-                .compaction_strategy(Arc::new(Leveled::default().with_l0_threshold(workers_threshold(space))))
+                .compaction_strategy(Arc::new(
+                    Leveled::default()
+                        .with_table_target_size(WORKERS_TABLE_BYTES)
+                        .with_l0_threshold(workers_threshold(space)),
+                ))
                 .index_block_partitioning_policy(PartitioningPolicy::all(true))
                 .filter_block_partitioning_policy(PartitioningPolicy::all(true))
                 .data_block_compression_policy(CompressionPolicy::disabled())

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use lsm_tree::{AbstractTree, Config, SeqNo, SequenceNumberCounter};
 
-use super::strategy::workers_threshold;
+use super::strategy::{WORKERS_TABLE_BYTES, workers_threshold};
 use super::{EngineResult, manifest, partitioning};
 use crate::store::format::layout::Space;
 
@@ -29,6 +29,7 @@ pub(super) fn update(database: &Path, cache_bytes: u64) -> EngineResult<()> {
         {
             settings.extend(partitioning::settings(id, &dir, cache_bytes)?);
             settings.push((id, "leveled_l0_threshold", vec![workers_threshold(space)]));
+            settings.push((id, "leveled_target_size", WORKERS_TABLE_BYTES.to_le_bytes().into()));
         }
     }
     Ok(set(database, settings)?)

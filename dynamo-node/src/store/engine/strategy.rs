@@ -12,6 +12,20 @@ use crate::store::format::layout::Space;
 /// The engine's default table size.
 pub(super) const TABLE_BYTES: u64 = 64 * 1024 * 1024;
 
+/// The engine's choice of a compaction is cubic in the tables of a level, and reads can wait for it. So tables grow once a store
+/// would have more than this many. The levels grow with them, which also relieves a store that still has small tables.
+const TABLES_MAX: u64 = 2_048;
+
+/// A compaction rewrites about a dozen tables, and needs the space for them.
+const TABLE_BYTES_MAX: u64 = 4 * TABLE_BYTES;
+
+fn table_bytes(store_bytes: u64) -> u64 {
+    (store_bytes / TABLES_MAX).next_power_of_two().clamp(TABLE_BYTES, TABLE_BYTES_MAX)
+}
+
+/// The table size of the engine's own workers. Their levels are then never smaller than the store's.
+pub(super) const WORKERS_TABLE_BYTES: u64 = TABLE_BYTES_MAX;
+
 /// The usual level 0 threshold, and the size of level 1 in tables.
 pub(crate) const LEVEL0_TABLES: u8 = 3;
 
@@ -44,8 +58,10 @@ pub(super) fn level0_limit(tree: &AnyTree, space: Space, threshold: u8) -> u8 {
 
 /// The strategy for a tree's next compaction.
 pub(super) fn strategy(tree: &AnyTree, space: Space, threshold: u8) -> Leveled {
-    let (leveled, limit) =
-        (Leveled::default().with_table_target_size(TABLE_BYTES), level0_limit(tree, space, threshold));
+    let (leveled, limit) = (
+        Leveled::default().with_table_target_size(table_bytes(tree.disk_space())),
+        level0_limit(tree, space, threshold),
+    );
     if !(threshold.into()..limit.into()).contains(&tree.current_version().l0().table_count()) {
         return leveled.with_l0_threshold(threshold);
     }
@@ -106,6 +122,12 @@ mod tests {
         println!("written and stored: {:?} against {eager:?}", (written, sizes));
         assert!(written < eager.0 * 3 / 4);
         assert!(sizes < eager.1 * 110 / 100);
+    }
+
+    #[test]
+    fn a_store_of_up_to_500_gb_has_few_tables_and_a_small_one_small_tables() {
+        assert!((1..=500).map(|gb| gb * 1_000_000_000).all(|bytes| bytes / table_bytes(bytes) <= TABLES_MAX));
+        assert_eq!(table_bytes(100 << 30), TABLE_BYTES);
     }
 
     #[test]
