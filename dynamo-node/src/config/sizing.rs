@@ -56,7 +56,11 @@ impl Config {
         let spare = memory.saturating_sub(DEFAULT_MEMORY_BUDGET) / 5 / (64 * MIB) * (64 * MIB);
         for (key, bytes, extra) in [
             (["store", "cache_bytes"], &mut self.store.cache_bytes, spare),
-            (["store", "memtable_bytes"], &mut self.store.memtable_bytes, 0),
+            (
+                ["store", "memtable_bytes"],
+                &mut self.store.memtable_bytes,
+                (spare / 12).min(192 * MIB) / (64 * MIB) * (64 * MIB),
+            ),
             (["gateway", "memory_bytes_max"], &mut self.gateway.memory_bytes_max, 0),
         ] {
             if !is_set(&key) {
@@ -125,7 +129,7 @@ mod tests {
                 is_at_risk,
             )
         };
-        assert_eq!(sizes(fitted("", 32, 65_536, None)), (8, 12_928, 64, None));
+        assert_eq!(sizes(fitted("", 32, 65_536, None)), (8, 12_928, 256, None));
         assert_eq!(sizes(fitted("", 1, 1_024, None)), (2, 102, 51, None));
         assert_eq!(sizes(fitted("", 2, 65_536, Some(640))), (2, 64, 32, Some(false)));
         assert_eq!(

@@ -35,8 +35,8 @@ pub struct StoreConfig {
     pub cache_bytes: u64,
     /// The maximum size of the memtables before they are flushed, in bytes.
     ///
-    /// Default 64 MiB: half of that doubles the number of compactions and writes a third more to disk. When
-    /// the disk lags, up to six times this much is held before writes stall.
+    /// Default: 64 MiB, rising to 256 MiB with 13 GiB of memory. Smaller ones cause more compaction, and larger ones take
+    /// longer to replay after a crash. When the disk lags, up to six times this much is held before writes stall.
     pub memtable_bytes: u64,
     /// The number of processors to size the thread pools for. Not a setting.
     #[serde(skip)]
