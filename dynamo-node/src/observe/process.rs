@@ -114,14 +114,21 @@ pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
     let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
     let limits = cgroups.lines().filter_map(|line| {
         let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
-        let (mount, file) = match controllers {
-            "" => ("sys/fs/cgroup", "memory.max"),
-            "memory" => ("sys/fs/cgroup/memory", "memory.limit_in_bytes"),
+        let (mount, files) = match controllers {
+            "" => ("sys/fs/cgroup", ["memory.max", "memory.high"]),
+            // The statistics include the limits of ancestors that a container cannot see.
+            "memory" => ("sys/fs/cgroup/memory", ["memory.limit_in_bytes", "memory.stat"]),
             _ => return None,
         };
-        let limit =
-            |group| fs::read_to_string(root.join(mount).join(group).join(file)).ok()?.trim().parse().ok();
-        Path::new(group).ancestors().filter_map(limit).min()
+        let limit = |file| {
+            let text = fs::read_to_string(root.join(mount).join(file)).ok()?;
+            text.lines().find_map(|line| line.trim_start_matches("hierarchical_memory_limit ").parse().ok())
+        };
+        Path::new(group)
+            .ancestors()
+            .flat_map(|group| files.map(|file| group.join(file)))
+            .filter_map(limit)
+            .min()
     });
     limits.min()
 }
@@ -146,6 +153,11 @@ mod tests {
         assert_eq!(limit("0::/\n", &[("memory.max", "max\n")]), None);
         assert_eq!(limit("0::/\n", &[("memory.max", "5\n")]), Some(5));
         assert_eq!(limit("0::/a/b\n", &[("a/memory.max", "5\n"), ("a/b/memory.max", "9\n")]), Some(5));
+        assert_eq!(limit("0::/\n", &[("memory.max", "9\n"), ("memory.high", "5\n")]), Some(5));
+        assert_eq!(
+            limit("2:memory:/x\n", &[("memory/memory.stat", "rss 1\nhierarchical_memory_limit 7\n")]),
+            Some(7)
+        );
         // Under v1, a container sees the host's path but has its own group mounted.
         assert_eq!(
             limit("3:cpu:/x\n2:memory:/docker/x\n", &[("memory/memory.limit_in_bytes", "7\n")]),
