@@ -34,8 +34,9 @@ pub(super) fn is_outage(error: &io::Error, has_answered: bool) -> bool {
             || (has_answered && error.to_string().contains("invalid list response"));
     };
     let Some(status) = request.status() else { return has_answered };
+    let is_timeout = request.body().is_some_and(|body| body.contains("<Code>RequestTimeout</Code>"));
     // The completion of a multipart upload reports its errors with status 200.
-    matches!(status.as_u16(), 200 | 408 | 429 | 500 | 502..)
+    (is_timeout || matches!(status.as_u16(), 200 | 408 | 429 | 500 | 502..))
         && (has_answered || request.body().is_some_and(|body| body.contains("<Code>")))
 }
 
