@@ -13,6 +13,7 @@ use crate::command::import::apply::{ImportLine, ImportOptions, LineResult};
 use crate::command::import::batches::Batches;
 use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::dump::line::{self, Line};
+use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
 /// A bucket is abandoned after this many failures that are not specific to a key, such as timeouts.
@@ -20,6 +21,9 @@ const OUTAGES_MAX: u64 = 100;
 
 /// Further failed keys of a bucket are named only with --verbose.
 const FAILURES_SHOWN_MAX: u64 = 100;
+
+/// Larger batches cost less per key, and no application is using such a bucket yet.
+const NEW_BUCKET_CONCURRENCY: u16 = 1_024;
 
 type BatchResults = Vec<(LineResult, (Name, Key))>;
 
@@ -31,12 +35,20 @@ pub(super) struct Job<'a> {
     /// Why the bucket was abandoned. Its remaining keys count as failed.
     pub(super) problem: Option<Problem>,
     outages: u64,
+    is_new_bucket: bool,
 }
 
 impl<'a> Job<'a> {
     pub(super) fn new(destination: Destination<'a>, import_options: ImportOptions) -> Self {
         let row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
-        Self { destination, import_options, row, problem: None, outages: 0 }
+        Self {
+            is_new_bucket: destination.id().is_none(),
+            destination,
+            import_options,
+            row,
+            problem: None,
+            outages: 0,
+        }
     }
 
     /// Without --deleted or --overwrite, a restore into the original cluster only compares.
@@ -97,12 +109,17 @@ pub(super) struct Loader<'a> {
     pub(super) client: &'a Client,
     pub(super) value_limit: ValueLimit<'a>,
     pub(super) throttle: Throttle,
-    pub(super) concurrency: u16,
+    pub(super) concurrency: Option<u16>,
 }
 
 impl Loader<'_> {
     pub(super) async fn load(&mut self, app: &mut App, job: &mut Job<'_>) {
-        let mut batches = Batches::new(self.client.clone(), job.import_options.clone(), self.concurrency);
+        let default = if job.is_new_bucket { NEW_BUCKET_CONCURRENCY } else { DEFAULT_CONCURRENCY };
+        let mut batches = Batches::new(
+            self.client.clone(),
+            job.import_options.clone(),
+            self.concurrency.unwrap_or(default),
+        );
         let failed_before = self.throttle.level.failed;
         if let Err(stop) = self.send(app, job, &mut batches).await {
             job.abandon(stop, &mut app.output);

@@ -20,7 +20,6 @@ use crate::command::import::apply::{ImportOptions, LineResult};
 use crate::command::import::policy::{Absent, LineOutcome, Policy};
 use crate::command::import::writes::Purpose;
 use crate::consent::{announce, confirm_or_prompt};
-use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
 /// Restore a backup into a cluster.
@@ -203,7 +202,7 @@ impl Subcommand for Restore {
             client: &client,
             value_limit,
             throttle: Throttle::new("restore", &self.limits, &app.output),
-            concurrency: self.limits.concurrency.unwrap_or(DEFAULT_CONCURRENCY),
+            concurrency: self.limits.concurrency,
         };
         loader.throttle.level.parts = Some((0, manifest.slices().count() as u64));
         for job in &mut jobs {

@@ -17,7 +17,7 @@ pub(crate) struct Limits {
     /// Maximum bytes per second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::byte_rate)]
     rate_bytes: Option<f64>,
-    /// Maximum keys in flight [default: 128; for a backup, up to 2048 across distant zones].
+    /// Maximum keys in flight [default: 128; 1024 to restore a new bucket; for a backup, up to 2048 across distant zones].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) concurrency: Option<u16>,
     /// Progress display on standard error; `auto` shows progress only on a terminal.
