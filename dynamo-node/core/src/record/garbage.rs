@@ -39,10 +39,12 @@ impl Record {
             Some(_) => self.hidden_until().map(|(stamp, _)| stamp.wall).or_else(|| self.expires()),
             None => self.expiring_siblings().map(|(_, from)| from).min(),
         };
-        let is_long = self.clock.len() > SPARE_ENTRIES_MAX;
+        let is_long =
+            self.clock.len() > SPARE_ENTRIES_MAX && self.spare_entries().count() > SPARE_ENTRIES_MAX;
         match self.dead_from() {
+            // A value with a TTL may be renewed forever.
+            from if is_long && from != Some(Timestamp(0)) => Some(Garbage::Clock),
             Some(from) if first.is_none_or(|first| first >= from) => Some(Garbage::Dead { from }),
-            _ if is_long && self.spare_entries().count() > SPARE_ENTRIES_MAX => Some(Garbage::Clock),
             _ => first.map(|from| Garbage::Expired { from }),
         }
     }

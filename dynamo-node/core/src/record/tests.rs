@@ -243,3 +243,13 @@ fn a_tombstone_keeps_truncated_clock_entries() {
         assert_eq!(record.clock.get(Actor(1)), 1);
     }
 }
+
+#[test]
+fn a_key_with_a_ttl_retires_its_clock_entries() {
+    let mut record = Record::default();
+    for run in 1..=20_u64 {
+        let renewal = Write { expires: Some(Timestamp(9_000)), ..write(run.into(), record.past(), "milk") };
+        record.mint(renewal, &mut Minter::new(Actor(run)), Actor(0), &Bounds::NONE).unwrap();
+    }
+    assert_eq!(record.garbage(), Some(Garbage::Clock));
+}
