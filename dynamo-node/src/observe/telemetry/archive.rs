@@ -69,6 +69,9 @@ impl Archive {
     pub fn complete(&mut self, now: Instant, observed: Option<Observed>) {
         let telemetry_bytes = self.bytes();
         if let (Some(sample), Some(observed)) = (&mut self.pending, observed) {
+            let is_member =
+                |node| node == self.node || observed.status.peers.iter().any(|peer| peer.node == node);
+            self.totals.peers.retain(|&node, _| is_member(node));
             self.sampler.observe(now, observed, telemetry_bytes, sample);
         }
         self.finish();
