@@ -189,7 +189,8 @@ impl Workload {
         let site = self.site_of(world, client);
         let (number, verb) = match &job.action {
             ClientAction::Read { is_final } => {
-                let owners_only = job.strict == Some(true) || world.machines.len() == 3;
+                let has_no_fallback = world.machines.len() == 3 && world.setup.quorum.n() >= 3;
+                let owners_only = job.strict == Some(true) || has_no_fallback;
                 let read = self.history.begin_read(Read {
                     site,
                     at_us: world.now_us,
