@@ -247,8 +247,10 @@ impl Converge {
         let Some(first) = self.batch.first() else { return (op, Step::Done) };
         let has_sites =
             view.state().merges_across_sites(self.row.bucket()) && !flaw!(cx.config, updates_as_one_site);
+        let mut updates = Vec::with_capacity(self.batch.len());
+        updates.extend(self.batch.iter().filter_map(Waiter::update).cloned());
         let batch = UpdateBatch {
-            updates: self.batch.iter().filter_map(Waiter::update).cloned().collect(),
+            updates,
             read,
             read_failure,
             request: first.identity.id,
