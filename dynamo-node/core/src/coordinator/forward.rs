@@ -126,6 +126,11 @@ impl Forward {
         (self.caller, Failure::OutcomeUnknown { needed: 1, reached: 0 })
     }
 
+    /// The coordinator whose response it waits for.
+    pub(super) fn awaited(&self) -> Option<NodeId> {
+        self.current
+    }
+
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.try_next(cx, view, op)
     }

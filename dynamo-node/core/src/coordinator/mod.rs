@@ -363,6 +363,14 @@ impl Coordinator {
         matches!(self.operations.get(op.number()), Some(Entry { operation: Operation::Get(get), .. }) if get.is_poll)
     }
 
+    /// The nodes that have yet to answer a forwarded request.
+    pub(crate) fn awaited(&self) -> impl Iterator<Item = NodeId> {
+        self.operations.iter().filter_map(|(_, entry)| match &entry.operation {
+            Operation::Forward(forward) => forward.awaited(),
+            _ => None,
+        })
+    }
+
     /// The number of running and queued operations.
     pub(crate) fn running(&self) -> usize {
         self.operations.len() + self.order.waiting + self.overload.waiting()

@@ -1,5 +1,7 @@
 //! Sends and answers the probes from which `liveness` and `responses` reach their verdicts.
 
+use std::collections::BTreeSet;
+
 use shared::id::NodeId;
 use shared::wire::Feature;
 
@@ -14,6 +16,9 @@ use crate::time::{Instant, LONG_PAUSE_MS};
 /// about the same time, which the handover of a partition needs.
 const ACTIVE_MS: u64 = 3_000;
 const ACTIVE_SPEEDUP: u64 = 6;
+
+/// Peers that do not fit into one of those rounds are spread over this many.
+const ROTATION_ROUNDS: usize = 4;
 
 /// When to probe and to judge.
 #[derive(Debug, Default)]
@@ -54,7 +59,13 @@ pub(crate) struct Failures {
 
 impl Members {
     /// Probes and judges the peers. `disk_ms` is the delay of the local store.
-    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, state: &ClusterState, disk_ms: u64) -> Failures {
+    pub(crate) fn tick(
+        &mut self,
+        cx: &mut Context<'_>,
+        state: &ClusterState,
+        disk_ms: u64,
+        awaited: impl Iterator<Item = NodeId>,
+    ) -> Failures {
         let now = cx.now.monotonic;
         self.backlogs.tick(now);
         let down = self.liveness.tick(cx, &self.distances);
@@ -63,7 +74,7 @@ impl Members {
         }
         self.record_own_delay(cx);
         if now >= self.schedule.next_round {
-            self.send_probes(cx, state);
+            self.send_probes(cx, state, awaited);
             self.record_own_disk(cx, state, disk_ms);
         }
         let subjects = state.members.iter().map(|(&node, member)| Subject {
@@ -117,10 +128,21 @@ impl Members {
     }
 
     /// Probes the peers that have waited longest. In a large cluster, frequent rounds are smaller.
-    fn send_probes(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
+    fn send_probes(
+        &mut self,
+        cx: &mut Context<'_>,
+        state: &ClusterState,
+        awaited: impl Iterator<Item = NodeId>,
+    ) {
         let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
         let (round_ms, probes_max) = if now < self.schedule.active_until {
-            (interval_ms / ACTIVE_SPEEDUP, cx.config.probes_max.div_ceil(4))
+            let (peers, most) = (state.members.len().saturating_sub(1), cx.config.probes_max.div_ceil(4));
+            let probes = if peers <= most {
+                most
+            } else {
+                peers.div_ceil(ROTATION_ROUNDS).clamp(most.div_ceil(2), most)
+            };
+            (interval_ms / ACTIVE_SPEEDUP, probes)
         } else {
             (interval_ms, cx.config.probes_max)
         };
@@ -134,7 +156,12 @@ impl Members {
         };
         let mut due: Vec<_> = self.liveness.last_probes().filter(is_due).collect();
         due.sort_unstable();
-        due.into_iter().take(probes_max).for_each(|(_, node)| self.probe(cx, state, node));
+        let mut later = due.split_off(probes_max.min(due.len()));
+        // A request cannot wait for its silent coordinator's turn in the rotation.
+        later.retain(|&(_, node)| self.liveness.silence_ms(node, now) >= round_ms / 4);
+        let awaited: BTreeSet<NodeId> = awaited.take_while(|_| !later.is_empty()).collect();
+        due.extend(later.into_iter().filter(|(_, node)| awaited.contains(node)));
+        due.into_iter().for_each(|(_, node)| self.probe(cx, state, node));
     }
 
     fn probe(&mut self, cx: &mut Context<'_>, state: &ClusterState, node: NodeId) {

@@ -474,7 +474,8 @@ impl Node {
     /// Finds the members that are down, unresponsive or slow, and tells the operations that wait for them.
     fn detect_failures(&mut self, now: Now, effects: &mut Effects) {
         let (Some(metadata), disk_ms) = (&self.metadata, self.disk_delay_ms(now)) else { return };
-        let failures = self.members.tick(&mut cx!(self, now, effects), &metadata.state, disk_ms);
+        let awaited = self.shards.iter().flat_map(|shard| shard.coordinator.awaited());
+        let failures = self.members.tick(&mut cx!(self, now, effects), &metadata.state, disk_ms, awaited);
         for node in failures.down {
             self.on_peer_unreachable(now, node, effects);
         }

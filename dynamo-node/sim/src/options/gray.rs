@@ -6,7 +6,7 @@ use dynamo_core::ids::ShardCount;
 use super::Options;
 use crate::gray::Profile;
 use crate::rng::Rng;
-use crate::setup::Setup;
+use crate::setup::{LARGE, Setup};
 
 impl Options {
     /// A run on a LAN with the shipped timeouts, and a gray failure.
@@ -28,6 +28,13 @@ impl Options {
             has_streams: true,
             config,
             ..Setup::of(rng.pick(&[3, 3, 3, 4, 5, 5, 6, 7]))
+        };
+        // Large clusters probe their members in rotation. Their runs are slow, so they are rare.
+        let setup = match seed % 64 {
+            23 => Setup { nodes: 10, partitions: 32, ..setup },
+            24 => Setup { nodes: 16, partitions: 32, ..setup },
+            63 => Setup { nodes: LARGE, partitions: 64, ..setup },
+            _ => setup,
         };
         let gray = Some(Profile::draw(setup.nodes, &mut rng));
         let mut options =

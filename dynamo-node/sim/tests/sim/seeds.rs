@@ -41,6 +41,13 @@ fn clients_do_not_notice_one_impaired_node() {
     assert_all_pass([10, 25, 26, 27, 28, 29, 30, 67, 76].map(Options::with_gray_failure));
 }
 
+/// With 16 and 30 nodes. In the first, a cut begins just after the gateway has probed the node.
+#[test]
+#[ignore = "slow"]
+fn large_clusters_meet_the_latency_objective() {
+    assert_all_pass([216, 63].map(Options::with_gray_failure));
+}
+
 #[test]
 fn simultaneous_writes_succeed_or_are_refused() {
     // One seed for each `Arrival`.
