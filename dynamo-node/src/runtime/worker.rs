@@ -202,7 +202,7 @@ impl Worker {
                     Effect::Send(envelope) => runtime.peers.enqueue(&envelope, &mut self.outbox),
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
                     Effect::Reply(call, Reply::Client(response)) => {
-                        self.reply(call, response, &runtime.server.records)
+                        self.reply(call, response, &runtime.server.records);
                     }
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),

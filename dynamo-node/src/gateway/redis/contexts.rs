@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn connections_share_the_budget_and_each_keeps_its_latest_contexts() {
-        let memory = Memory::new(32 << 20);
+        let memory = Memory::new(32 << 20, Arc::default());
         let context = Context::new(vec![0; 500]).unwrap();
         let connections: Vec<_> = (0..20).map(|_| Contexts::new(&memory)).collect();
         for contexts in &connections {

@@ -424,14 +424,11 @@ fn space_of_delivered_hints_is_reclaimed() {
 
 #[test]
 fn a_sweep_loads_a_limited_size_at_once_and_misses_no_row() {
-    use dynamo_core::store::StoreView as _;
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     fill(&mut fixture, &rows(1_500, true));
     let [first, last] = [0, u128::MAX].map(shared::token::Token);
-    let page = crate::store::read::view::ShardView::new(&fixture.store.state)
-        .stored(first, last, None, 2_000)
-        .unwrap();
+    let page = ShardView::new(&fixture.store.state).stored(first, last, None, 2_000).unwrap();
     assert!(page.len() < 1_100);
     sweep_all(&mut fixture, 2_000);
     assert_eq!(fixture.store.status().records, 0);
