@@ -63,7 +63,7 @@ struct KeyHistory {
 }
 
 impl KeyHistory {
-    fn possible_changes(&self) -> Vec<Change> {
+    fn possible_changes(&self, has_sites: bool) -> Vec<Change> {
         let values = self
             .changes
             .values()
@@ -77,7 +77,19 @@ impl KeyHistory {
                 changes_ttl_only: true,
             })
         });
-        self.changes.values().copied().chain(unknown).collect()
+        let renewals = self.renewals_of_unseen_puts().filter(|_| has_sites);
+        self.changes.values().copied().chain(unknown).chain(renewals).collect()
+    }
+
+    /// With several sites, a TTL change may take effect after a put that overlaps it, without having read that put (rule P21).
+    fn renewals_of_unseen_puts(&self) -> impl Iterator<Item = Change> {
+        self.changes.values().filter(|change| change.changes_ttl_only).flat_map(|renewal| {
+            let puts = self.changes.values().filter(|put| !put.changes_ttl_only && put.overlaps(renewal));
+            puts.filter_map(|put| {
+                let result = Some(Stored { ttl: renewal.result?.ttl, ..put.result? });
+                Some(Change { result, acknowledged_us: None, ..*renewal })
+            })
+        })
     }
 
     fn note_update(&mut self, operation: &Operation, result: &Result<Answer, Failure>, ended_us: u64) {
@@ -156,7 +168,10 @@ impl Commands {
             let row = Row::new(LWW, key_of(*key));
             let (losses, end_us) = (world.losses_of(&row), world.beyond_repair_us(&row));
             let is_excused = |began_us, ended_us| ended_us >= end_us || losses.overlap(began_us, ended_us);
-            let (mut changes, mut reads) = (history.possible_changes(), history.reads.clone());
+            let (mut changes, mut reads) = (
+                history.possible_changes(world.setup.sites.iter().any(|&site| site > 0)),
+                history.reads.clone(),
+            );
             let answered =
                 |changes: &[Change]| changes.iter().filter(|change| change.acknowledged_us.is_some()).count();
             let all = reads.len() + answered(&changes);

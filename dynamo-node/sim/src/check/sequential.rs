@@ -30,6 +30,10 @@ pub(crate) struct Observation {
 }
 
 impl Change {
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        !self.is_before(other.began_us) && !other.is_before(self.began_us)
+    }
+
     fn is_before(&self, at_us: u64) -> bool {
         self.acknowledged_us.is_some_and(|acknowledged_us| acknowledged_us < at_us)
     }
