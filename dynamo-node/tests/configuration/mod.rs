@@ -100,7 +100,7 @@ fn entry(table: &str, setting: &Setting, defaults: &toml::Table) -> String {
         setting.about.split_first().unwrap_or_else(|| panic!("{} has no docstring", setting.name));
     let why = match value {
         // It depends on the machine.
-        _ if ["lanes", "cache_bytes"].contains(&setting.name.as_str()) => why.join(" "),
+        _ if ["lanes", "cache_bytes", "memtable_bytes"].contains(&setting.name.as_str()) => why.join(" "),
         Some(toml::Value::Integer(number)) => {
             let spelled = why.iter().any(|paragraph| states_default(paragraph, *number));
             assert!(spelled, "the docstring of {} does not say that its default is {number}", setting.name);
