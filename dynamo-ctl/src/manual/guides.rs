@@ -95,6 +95,13 @@ const GUIDES: &[Guide] = &[
         see_also: "`dynamo-ctl-upgrade`(1), `dynamo-ctl-node-drain`(1)",
     },
     Guide {
+        name: "dynamo-security",
+        summary: "ports, roles, access tokens and what is not protected",
+        file: "security.md",
+        text: include_str!("../../../shared/docs/security.md"),
+        see_also: "`dynamo-ctl-cert`(1), `dynamo-ctl-token`(1), `dynamo-ctl-audit`(1)",
+    },
+    Guide {
         name: "dynamo-authority",
         summary: "renew and revoke certificates, and rotate the CA",
         file: "certificates.md",

@@ -112,6 +112,7 @@ fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
             "dynamo-troubleshooting(7)",
             "dynamo-backup(7)",
             "dynamo-upgrade(7)",
+            "dynamo-security(7)",
             "dynamo-authority(7)",
             "dynamo-node",
             "dynamo-top",

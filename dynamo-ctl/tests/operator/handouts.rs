@@ -22,6 +22,7 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-migration",
         "dynamo-types",
         "dynamo-upgrade",
+        "dynamo-security",
         "dynamo-authority",
     ];
     compare(&folder("completions"), &programs, &manual::completions());
