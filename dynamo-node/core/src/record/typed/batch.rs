@@ -104,7 +104,7 @@ impl UpdateBatch {
                     applied.results.push(self.run_conditional(update, sites, record, &mut commit));
                 }
                 None if applied.results.is_empty() => {
-                    applied.results = self.run_convergent(updates, record, &mut commit)
+                    applied.results = self.run_convergent(updates, record, &mut commit);
                 }
                 None => applied.results.extend(self.run_convergent(updates, record, &mut commit)),
             }
