@@ -3,6 +3,7 @@
 use shared::error::Failure;
 
 use crate::context::Context;
+use crate::store::NO_MEMORY;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Busy {
@@ -14,8 +15,6 @@ pub(crate) enum Busy {
     Late,
     Memory,
 }
-
-pub(crate) const NO_MEMORY: &str = "too many large records are in memory";
 
 /// Whether a request was refused for [`Busy::Memory`]. That ends as soon as a few others have finished.
 pub(crate) fn lacks_memory(failure: &Failure) -> bool {

@@ -8,6 +8,8 @@ use shared::token::{PartitionId, Token};
 use crate::record::Record;
 use crate::time::Timestamp;
 
+pub(crate) const NO_MEMORY: &str = "too many large records are in memory";
+
 /// An inclusive range of tokens, such as a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TokenRange {
@@ -59,7 +61,7 @@ pub enum StoreFailure {
     #[error("{0}")]
     Full(String),
     /// Other requests hold too many large records. Nothing was changed.
-    #[error("{}", crate::busy::NO_MEMORY)]
+    #[error("{}", NO_MEMORY)]
     NoMemory,
     /// The store failed as a whole.
     #[error("{0}")]
