@@ -193,6 +193,15 @@ impl CaughtUp {
                 || before.sites_in(earlier).ne(state.sites_in(readers));
             exchanges.retain(|peer, _| readers.contains(peer) && !is_resized);
         }
+        if self.is_waiting() {
+            // With W=N, a partition catches up without asking a peer, which could have shown that N has since grown.
+            let none = Exchanges::new();
+            for &partition in served.iter().filter(|&&partition| !is_filled(partition)) {
+                if self.is_enough(before, partition, &none) && !self.is_enough(state, partition, &none) {
+                    self.waiting.entry(partition).or_default();
+                }
+            }
+        }
         for partition in gained(&self.served, served.iter().copied()) {
             // If the partition was handed over to an earlier store, that store may have voted as an owner.
             if is_unregistered(state, me, storage_id)
@@ -489,4 +498,54 @@ fn gained(
         while before.next_if(|known| *known < partition).is_some() {}
         before.peek() != Some(&partition)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::id::ClusterId;
+    use shared::level::Durability;
+    use shared::quorum::Quorum;
+    use shared::token::Partitions;
+
+    use super::*;
+    use crate::ring::Ring;
+    use crate::state::{InitialState, Member, Status};
+
+    /// Five nodes own every partition but the first, which has this many owners.
+    fn resizing(owners: u64) -> ClusterState {
+        let lists = [owners, 5, 5, 5, 5, 5, 5, 5].map(|owners| (1..=owners).map(NodeId).collect());
+        let member = Member {
+            name: "n".parse().unwrap(),
+            address: ([127, 0, 0, 1], 1).into(),
+            zone: "z".parse().unwrap(),
+            weight: 1,
+            status: Status::Active,
+        };
+        let mut state = ClusterState::from(InitialState {
+            cluster: ClusterId(1),
+            name: "c".parse().unwrap(),
+            lineage: 1,
+            members: (1..=5).map(|node| (NodeId(node), member.clone())).collect(),
+            partitions: Partitions::new(8).unwrap(),
+            ring: Ring::new(lists.into()),
+            quorum: Quorum::DEFAULT.resized(5).unwrap(),
+            strict: false,
+            durability: Durability::Synced,
+            value_bytes_max: 1_024,
+            buckets: BTreeMap::new(),
+        });
+        state.replication.other_factors.extend([2]);
+        state
+    }
+
+    #[test]
+    fn a_partition_that_gained_owners_during_an_outage_has_to_catch_up() {
+        let (stale, mut caught_up) = (resizing(2), CaughtUp::default());
+        caught_up.begin(&stale, NodeId(1), false);
+        caught_up.settle(&stale, std::iter::empty());
+        assert_eq!(caught_up.validity(PartitionId(0)), ReadValidity::CaughtUp);
+
+        caught_up.metadata_changed([&stale, &resizing(5)], NodeId(1), None, |_| false);
+        assert_eq!(caught_up.validity(PartitionId(0)), ReadValidity::CatchingUp);
+    }
 }
