@@ -64,6 +64,8 @@ pub(crate) struct Hints {
     has_counted: bool,
     /// The passes since each owner's start that ended or got nowhere. A whole one counts as [`PASSES_MAX`].
     passes: BTreeMap<NodeId, u8>,
+    /// When the writes that were in flight at an owner's restart will have become hints.
+    hinted_by: BTreeMap<NodeId, Instant>,
 }
 
 impl Hints {
@@ -235,10 +237,19 @@ impl Hints {
         self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
-    /// Starts over for an owner in another site, which is unready until a pass has covered all its hints.
-    pub(crate) fn restarted(&mut self, owner: NodeId) {
-        self.passes.remove(&owner);
-        self.handoffs.retain(|&node, handoff| node != owner || handoff.discard().is_some());
+    /// An owner in another site is unready until a pass has covered all its hints. After a short outage, the writes that it
+    /// missed are still waiting for its acknowledgement.
+    pub(crate) fn restarted(&mut self, cx: &Context<'_>, owner: NodeId, delay_ms: u64) {
+        // Half as long again allows for large values, and for storing the hints.
+        self.hinted_by.insert(owner, cx.now.monotonic.plus_ms(cx.config.hint_after_ms * 3 / 2 + delay_ms));
+    }
+
+    /// Starts over for the restarted owners that have all their hints by now.
+    fn begin_awaited_passes(&mut self, now: Instant) {
+        for (owner, _) in self.hinted_by.extract_if(.., |_, at| now >= *at) {
+            self.passes.remove(&owner);
+            self.handoffs.retain(|&node, handoff| node != owner || handoff.discard().is_some());
+        }
     }
 
     fn count_passes(&mut self, owner: NodeId, count: u8) {
@@ -254,7 +265,7 @@ impl Hints {
                 && self.passes.get(&owner).is_none_or(|&passes| passes < PASSES_MAX)
         };
         view.members.is_remote(member)
-            && self.hinted_owners.iter().any(is_behind)
+            && (self.hinted_by.contains_key(&member) || self.hinted_owners.iter().any(is_behind))
             && view.members.can_stand_in_for(view.state(), member)
     }
 
@@ -319,6 +330,7 @@ impl Hints {
         self.is_counting = false;
         self.hinted_owners = owners.iter().map(|&(owner, _)| owner).collect();
         self.update_ages(cx.now.monotonic);
+        self.begin_awaited_passes(cx.now.monotonic);
         self.count = (!self.is_count_stale).then(|| owners.iter().map(|&(_, count)| count).sum());
         self.is_count_stale = false;
         let is_behind = |&&(owner, count): &&(NodeId, u64)| {

@@ -185,7 +185,7 @@ impl Node {
             // It ignored any request from before it knew this node, and votes wait for its response.
             self.members.caught_up.request_hint_count(&mut cx, from);
             if self.members.is_remote(from) {
-                self.hints.restarted(from);
+                self.hints.restarted(&cx, from, self.members.measured_delay_ms([from]));
             }
         }
         self.hints.asked_by(&mut cx, from);

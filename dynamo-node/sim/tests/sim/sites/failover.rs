@@ -115,6 +115,18 @@ fn a_restarted_site_is_unready_until_it_has_its_backlog() {
 }
 
 #[test]
+fn a_site_that_restarts_at_once_waits_for_the_writes_in_flight() {
+    let t = &mut Cluster::with_setup(far(&[3, 3], &[]));
+    t.advance(8_000);
+    t.hold(|from, to, body| (from > 3) != (to > 3) && is_replication(body));
+    (1..=3).for_each(|node| _ = t.node(node).put(&format!("key-{node}"), "milk"));
+    (4..=6).for_each(|node| t.node(node).stop());
+    (4..=6).for_each(|node| t.node(node).start());
+    t.advance(6_000);
+    assert_eq!(unready(t), [4, 5, 6]);
+}
+
+#[test]
 fn neither_a_cut_nor_stuck_hints_keep_a_site_unready() {
     let t = &mut behind(&[4, 5, 6]);
     t.split(&[1, 2, 3]);
