@@ -1,4 +1,4 @@
-//! A cluster with its interfaces, and what it has used since it was loaded.
+//! A cluster with its interfaces.
 
 use std::f64::consts::GOLDEN_RATIO;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use dynamo_testkit::machine::Machine;
 use futures_util::future::try_join_all;
 
-use super::figures::{Sample, TableWork};
+use super::figures::Sample;
 use super::threads::{ThreadUsage, Threads};
 use super::{CLIENTS, NODES, Options, VALUE_BYTES};
 use crate::cost::Cost;
@@ -42,9 +42,6 @@ pub(super) struct Cluster {
     pub(super) interfaces: Vec<System>,
     processes: Vec<u32>,
     threads: Threads,
-    /// The usage at the end of the load, and the puts since.
-    loaded: Cost,
-    puts: u64,
     turns: u32,
     /// Dynamo's nodes. Other systems own their servers.
     rig: Option<Rig>,
@@ -57,8 +54,6 @@ impl Cluster {
             processes: system.processes().to_vec(),
             interfaces: vec![system],
             threads: Threads::default(),
-            loaded: Cost::default(),
-            puts: 0,
             turns: 0,
             rig: None,
         }
@@ -89,14 +84,12 @@ impl Cluster {
     /// Writes every key, and takes a store of Dynamo through further compactions.
     pub(super) async fn load(&mut self, keys: u32, overwrites: u32) -> Result<(), BoxError> {
         self.write_all("new keys", keys, |number| number).await?;
-        (self.loaded, self.threads.total) = (Cost::of(&self.processes), ThreadUsage::default());
         if self.rig.is_some() && overwrites > 0 {
             // Multiples of the golden ratio are spread evenly modulo 1.
             self.write_all("overwrites", overwrites, |number| {
                 zipf((f64::from(number) * GOLDEN_RATIO).fract(), keys)
             })
             .await?;
-            self.puts = overwrites.into();
         }
         Ok(())
     }
@@ -138,26 +131,15 @@ impl Cluster {
             Cell { workload: Workload::Ycsb(mix), value_bytes: VALUE_BYTES.into(), in_flight: CLIENTS };
         // Each turn draws other keys, or the caches would hold them all.
         self.turns += 1;
-        let (turn, threads) = self.threads.during(load::run(system, cell, self.turns, duration, rate)).await;
+        let (turn, mut threads) =
+            self.threads.during(load::run(system, cell, self.turns, duration, rate)).await;
         let (mut turn, ended) = (turn?, system.cost());
         warn_of_failures(&system.name, &turn.done);
-        self.puts += turn.done.puts;
-        let tables = self.settle().await.table_cpu;
+        threads.add(self.settle().await);
         let later = Cost::of(&self.processes).since(ended);
-        turn.used.cpu += later.cpu.saturating_sub(tables);
+        turn.used.cpu += later.cpu;
         turn.used.written_bytes += later.written_bytes;
-        Ok(Sample { turn, threads })
-    }
-
-    /// `None` for etcd and Redis, whose turns bear all their work.
-    pub(super) fn table_work(&self) -> Option<TableWork> {
-        let (threads, written) =
-            (self.threads.total, Cost::of(&self.processes).since(self.loaded).written_bytes);
-        self.rig.as_ref().map(|_| TableWork {
-            puts: self.puts,
-            bytes: written.saturating_sub(threads.writer_bytes),
-            threads,
-        })
+        Ok(Sample { turn, threads, turns: Vec::new() })
     }
 }
 

@@ -36,6 +36,8 @@ const MIXES: [u8; 2] = [50, 95];
 /// The chart's loads besides a half, as multiples of etcd's rate.
 const CHART_LOADS: [f64; 5] = [0.25, 0.75, 1.25, 2.0, 3.0];
 
+const FIXED_RATE_TURN: Duration = Duration::from_secs(4);
+
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Number of keys.
@@ -56,11 +58,11 @@ pub(crate) struct Options {
     /// Measure mix A at further rates, and draw latency against load in this SVG file.
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,
-    /// Number of turns at saturation, and of turns twice as long at half of etcd's rate.
-    #[arg(long, value_name = "COUNT", default_value_t = 2, value_parser = count())]
+    /// Number of turns at saturation, and at half of etcd's rate.
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = count())]
     rounds: u32,
-    /// The measured length of a turn.
-    #[arg(long, value_name = "DURATION", default_value = "4s", value_parser = turn)]
+    /// The length of a turn at saturation. Together, the turns should include compactions.
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = turn)]
     duration: Duration,
     #[command(flatten)]
     locations: Locations,
@@ -96,17 +98,11 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
         cluster.load(options.keys, options.overwrites.unwrap_or(options.keys / 2)).await?;
     }
 
+    let short = options.duration.min(FIXED_RATE_TURN);
     // A turn that is not measured fills the caches, and has each Rust client connect to every node.
     for cluster in &mut run.clusters {
         for interface in 0..cluster.interfaces.len() {
-            cluster
-                .turn(
-                    interface,
-                    Mix { get_percent: MIXES[0], keys: options.keys },
-                    options.duration / 2,
-                    None,
-                )
-                .await?;
+            cluster.turn(interface, Mix { get_percent: MIXES[0], keys: options.keys }, short, None).await?;
         }
     }
     summary::begin_turns();
@@ -114,10 +110,10 @@ pub(crate) async fn measure(options: &Options) -> Result<(), BoxError> {
         run.rounds(options.rounds, gets, options.duration, None).await?;
     }
     for gets in MIXES.into_iter().filter(|_| !options.only_dynamo || chart.is_some()) {
-        run.rounds(options.rounds, gets, 2 * options.duration, Some(run.rate(gets, 0.5))).await?;
+        run.rounds(options.rounds, gets, short, Some(run.rate(gets, 0.5))).await?;
     }
     for load in CHART_LOADS.into_iter().filter(|_| chart.is_some()) {
-        run.rounds(1, MIXES[0], options.duration, Some(run.rate(MIXES[0], load))).await?;
+        run.rounds(1, MIXES[0], short, Some(run.rate(MIXES[0], load))).await?;
     }
     summary::print(&run);
     chart.map_or(Ok(()), |mut file| Ok(file.write_all(chart::svg(&run.curves(MIXES[0])).as_bytes())?))
@@ -163,7 +159,7 @@ impl Run {
     }
 
     fn saturation(&self, gets: u8, name: &str) -> Option<f64> {
-        Some(self.sample(gets, None, name)?.figures(None).per_second)
+        Some(self.sample(gets, None, name)?.figures().per_second)
     }
 
     fn names(&self) -> impl Iterator<Item = &str> {

@@ -3,7 +3,7 @@
 use super::cluster::INTERFACES;
 use super::figures::{Figures, Sample};
 use super::{DYNAMO, MIXES, NODES, Run};
-use crate::report::{BEFORE, begin_table, mib, print_line, ratio, rounded, row};
+use crate::report::{BEFORE, begin_table, mib, ratio, rounded, row};
 use crate::system::ETCD;
 
 const COSTS: [&str; 7] = [
@@ -30,12 +30,12 @@ fn latencies(sample: &Sample) -> Vec<String> {
 }
 
 pub(super) fn begin_turns() {
-    begin_table("Turns, as measured", &[&COSTS[..], &LATENCIES, &["load"]].concat());
+    begin_table("Turns", &[&COSTS[..], &LATENCIES, &["load"]].concat());
 }
 
 pub(super) fn print_turn(name: &str, gets: u8, rate: Option<u32>, sample: &Sample) {
     let load = rate.map_or("saturated", |_| "fixed").to_owned();
-    row(&[costs(name, gets, sample.figures(None)), latencies(sample), vec![load]].concat());
+    row(&[costs(name, gets, sample.figures()), latencies(sample), vec![load]].concat());
 }
 
 pub(super) fn print(run: &Run) {
@@ -57,30 +57,31 @@ pub(super) fn print(run: &Run) {
 }
 
 fn sustained(run: &Run, gets: u8, name: &str) -> Option<Figures> {
-    let cluster =
-        run.clusters.iter().find(|cluster| cluster.interfaces.iter().any(|system| system.name == name))?;
-    Some(run.sample(gets, None, name)?.figures(cluster.table_work()))
+    run.sample(gets, None, name).map(Sample::figures)
 }
 
 fn print_sustained(run: &Run) {
-    begin_table(
-        "Sustained, with the mean cost of flushes and compactions",
-        &[&COSTS[..], &["per second, as measured", "memory"]].concat(),
-    );
-    for (gets, name) in MIXES.into_iter().flat_map(|gets| run.names().map(move |name| (gets, name))) {
-        if let Some((sample, figures)) = run.sample(gets, None, name).zip(sustained(run, gets, name)) {
-            let measured = vec![rounded(sample.figures(None).per_second), mib(sample.turn.used.memory_bytes)];
-            row(&[costs(name, gets, figures), measured].concat());
-        }
-    }
-    for (name, work) in run.clusters.iter().filter_map(|cluster| Some((&cluster.name, cluster.table_work()?)))
-    {
-        print_line(&format!(
-            "\n{name}: the mean is over {} puts, in which a node flushed {} times and its compactions wrote {}.",
-            work.puts,
-            ratio(work.threads.flushes, NODES.into()),
-            mib(work.threads.compacted_bytes / u64::from(NODES)),
-        ));
+    let more = [
+        "per second, median (range)",
+        "CPU, median (range)",
+        "flushes per node",
+        "compacted per node",
+        "memory",
+    ];
+    begin_table("All turns at saturation", &[&COSTS[..], &more].concat());
+    for ((gets, _, name), sample) in run.samples.iter().filter(|((_, rate, _), _)| rate.is_none()) {
+        let spread = |figure: fn(&Figures) -> f64| {
+            let [lowest, median, highest] = sample.spread(figure).map(rounded);
+            format!("{median} ({lowest} to {highest})")
+        };
+        let more = vec![
+            spread(|turn| turn.per_second),
+            spread(|turn| turn.cpu_us),
+            ratio(sample.threads.flushes, NODES.into()),
+            mib(sample.threads.compacted_bytes / u64::from(NODES)),
+            mib(sample.turn.used.memory_bytes),
+        ];
+        row(&[costs(name, *gets, sample.figures()), more].concat());
     }
 }
 

@@ -21,7 +21,6 @@ enum Role {
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct ThreadUsage {
     pub(super) writer_cpu: Duration,
-    pub(super) writer_bytes: u64,
     /// Of flushes and compactions.
     pub(super) table_cpu: Duration,
     pub(super) compacted_bytes: u64,
@@ -31,7 +30,6 @@ pub(super) struct ThreadUsage {
 impl ThreadUsage {
     pub(super) fn add(&mut self, other: Self) {
         self.writer_cpu += other.writer_cpu;
-        self.writer_bytes += other.writer_bytes;
         self.table_cpu += other.table_cpu;
         self.compacted_bytes += other.compacted_bytes;
         self.flushes += other.flushes;
@@ -50,7 +48,6 @@ struct Thread {
 pub(super) struct Threads {
     processes: Vec<u32>,
     seen: HashMap<PathBuf, Thread>,
-    pub(super) total: ThreadUsage,
 }
 
 impl Threads {
@@ -89,12 +86,11 @@ impl Threads {
             let bytes = advance(&mut thread.written_bytes, number_after(&read("io"), "write_bytes:"));
             let none = ThreadUsage::default();
             used.add(match role {
-                Role::Writer => ThreadUsage { writer_cpu: cpu, writer_bytes: bytes, ..none },
+                Role::Writer => ThreadUsage { writer_cpu: cpu, ..none },
                 Role::Flush => ThreadUsage { table_cpu: cpu, ..none },
                 Role::Compaction => ThreadUsage { table_cpu: cpu, compacted_bytes: bytes, ..none },
             });
         }
-        self.total.add(used);
         used
     }
 }
