@@ -1,8 +1,9 @@
 //! Starts, reloads and stops a node.
 
+mod error;
+
 use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -14,12 +15,13 @@ use dynamo_core::entropy::Entropy;
 use dynamo_core::ids::ShardCount;
 use dynamo_core::node::Node;
 use dynamo_core::time::Instant;
-use dynamo_transport::{Clock, Credentials, CredentialsError, Endpoint, Identity, LinkError, Role, Settings};
-use shared::id::{Name, NodeId};
+use dynamo_transport::{Clock, Credentials, Endpoint, Identity, LinkError, Role, Settings};
+use shared::id::NodeId;
 use shared::wire::cluster::Program;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
+pub use self::error::{Fault, StartError};
 use crate::audit::Audit;
 use crate::certificate::files::CertificateFiles;
 use crate::certificate::{expiry, renewal};
@@ -27,7 +29,6 @@ use crate::clocks::Clocks;
 use crate::config::{Advertise, Config, Tls};
 use crate::context::ServerContext;
 use crate::control::ReloadRequest;
-use crate::fatal::{Exit, FatalError};
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
 use crate::inbox::{self, Dispatcher, NodeEvent};
 use crate::observe::archiver::Archiver;
@@ -38,7 +39,7 @@ use crate::observe::{process, usage};
 use crate::peers::Peers;
 use crate::reload::LiveConfig;
 use crate::runtime::{Runtime, StopReason, Worker};
-use crate::store::{OpenError, Opened, Store, files};
+use crate::store::{Opened, Store};
 use crate::{clone_check, machine, server};
 
 /// How long in-flight responses get to be sent before connections are closed.
@@ -51,127 +52,6 @@ const DRAIN_MIN: Duration = Duration::from_millis(100);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A startup failure. Any resources already opened are released.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// The node's certificate, key or CA cannot be used.
-    #[error(transparent)]
-    Credentials(#[from] CredentialsError),
-    /// The gateway's certificate or key cannot be used.
-    #[error(transparent)]
-    GatewayCertificate(CredentialsError),
-    /// The advertised host name has no usable address.
-    #[error("cannot advertise {name}: {source}")]
-    Advertise { name: Advertise, source: std::io::Error },
-    /// The certificate is valid, but was not issued to a node.
-    #[error("{path} is not a node certificate: it was issued to {identity}", path = .path.display())]
-    NotANode { path: PathBuf, identity: Box<Identity> },
-    /// The listen address cannot be bound.
-    #[error(transparent)]
-    Address(#[from] LinkError),
-    /// Another process of this node already holds the listen address.
-    #[error("{source}: {name} is already running (pid {pid})")]
-    Running {
-        name: Name,
-        /// The process that has locked the data directory.
-        pid: u32,
-        source: LinkError,
-    },
-    /// The data directory cannot be used.
-    #[error(transparent)]
-    Store(#[from] OpenError),
-    /// The audit log cannot be written.
-    #[error("cannot write the audit log in {path}: {source}", path = .path.display())]
-    Audit {
-        /// The data directory.
-        path: PathBuf,
-        source: std::io::Error,
-    },
-    /// The address for metrics and health checks cannot be bound.
-    #[error("cannot listen for HTTP on {address}: {source}")]
-    Http { address: SocketAddr, source: std::io::Error },
-    /// A gateway address cannot be bound.
-    #[error("cannot bind the gateway to {address}: {source}")]
-    Gateway { address: SocketAddr, source: std::io::Error },
-    /// A node with the same id is running at another address.
-    #[error(
-        "node {name} is already running at {address}; this machine is a clone, or has a copy of its \
-         certificate and data"
-    )]
-    Cloned {
-        name: Name,
-        /// The address of the other instance.
-        address: SocketAddr,
-    },
-    /// The operating system's random number generator failed.
-    #[error("cannot get random bytes from the operating system: {0}")]
-    NoEntropy(#[from] getrandom::Error),
-    /// A thread died during startup.
-    #[error("startup was interrupted: {0}")]
-    Interrupted(String),
-}
-
-/// A fatal error in a running node.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
-    /// The whole store has failed. Acknowledged writes are on disk.
-    #[error("the store has failed: {0}")]
-    Store(String),
-    /// An internal task panicked or exited unexpectedly.
-    #[error("internal error: {0}")]
-    Defect(String),
-}
-
-impl From<StartError> for FatalError {
-    fn from(error: StartError) -> Self {
-        let (exit, hint) = match &error {
-            StartError::Credentials(CredentialsError::Expired { .. }) => (
-                Exit::Configuration,
-                "if the clock is right, run `dynamo-ctl cluster prepare` on the CA host, and install this \
-                 node's new bundle, which keeps its data; without a cluster file, see dynamo-authority(7)",
-            ),
-            StartError::Credentials(_) | StartError::NotANode { .. } => (
-                Exit::Configuration,
-                "check [tls] in the configuration; `dynamo-ctl cert` issues certificates on the CA host",
-            ),
-            StartError::GatewayCertificate(_) => (
-                Exit::Configuration,
-                "check `cert` and `key` in [gateway], or remove both to use the node's certificate",
-            ),
-            StartError::Advertise { .. } => {
-                (Exit::Address, "check DNS and /etc/hosts, or advertise an IP address")
-            }
-            StartError::Address(LinkError::AddressInUse { .. }) => {
-                (Exit::Address, "stop the other process, or change `listen`")
-            }
-            StartError::Running { .. } => (
-                Exit::Address,
-                "if it is suspended, resume it with `kill -CONT`; if it is hung, `kill -9` it and \
-                 restart it",
-            ),
-            StartError::Address(_) => (Exit::Address, "set `listen` to an address of this machine"),
-            StartError::Gateway { .. } => (Exit::Address, "change or remove the address in [gateway]"),
-            StartError::Http { .. } => (Exit::Address, "change or remove `listen` in [http]"),
-            StartError::Store(error) if error.is_out_of_files() => {
-                (Exit::DataDirectory, files::EXHAUSTED_ADVICE)
-            }
-            StartError::Audit { source, .. } if files::are_exhausted(source) => {
-                (Exit::DataDirectory, files::EXHAUSTED_ADVICE)
-            }
-            StartError::Store(_) | StartError::Audit { .. } => {
-                (Exit::DataDirectory, "check `data_dir` in the configuration")
-            }
-            StartError::Cloned { .. } => (
-                Exit::Address,
-                "to move the node here, stop the other instance first; to run both, give this one \
-                 another `data_dir`, and its own certificate (`dynamo-ctl cert issue` on the CA host)",
-            ),
-            StartError::NoEntropy(_) | StartError::Interrupted(_) => (Exit::Failed, "restart the node"),
-        };
-        Self::new(exit, "the node cannot start", &error, hint)
-    }
-}
 
 /// A running node. Dropping it aborts the node like a crash; [`Daemon::stop`] shuts it down gracefully.
 #[derive(Debug)]
@@ -500,6 +380,7 @@ mod tests {
     use shared::id::ClusterId;
 
     use super::*;
+    use crate::fatal::FatalError;
     use crate::store::Completion;
 
     fn config(home: &std::path::Path) -> Config {
