@@ -55,6 +55,8 @@ pub(crate) enum NodeEvent {
     IncomingActive { node: NodeId, connection: Connection },
     /// A node was discovered at a seed address.
     SeedDiscovered { node: NodeId, address: SocketAddr },
+    /// The advertised host name has a new address.
+    Moved(SocketAddr),
     /// Messages from a peer, whose sender and recipient have been validated.
     Messages(Vec<Envelope>),
     /// A status or admin request.

@@ -4,7 +4,7 @@
 //! node. Seeds get no special trust: they need a node certificate of this cluster.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use dynamo_transport::{Endpoint, LinkError};
@@ -51,24 +51,27 @@ impl Connectivity {
 #[derive(Debug)]
 pub(crate) struct Seeds {
     connectivity: watch::Sender<Connectivity>,
+    advertised: watch::Sender<SocketAddr>,
     /// Dropping it stops the tasks.
     _probers: JoinSet<()>,
 }
 
 impl Seeds {
-    /// Starts a probe task per seed. This node's `own` addresses are skipped.
+    /// Starts a probe task per seed. This node's own addresses are skipped.
     pub(crate) fn start(
         seeds: &[Seed],
         me: NodeId,
-        own: [SocketAddr; 2],
+        [advertised, listen]: [SocketAddr; 2],
         endpoint: &Endpoint,
         events: &UnboundedSender<NodeEvent>,
     ) -> Self {
         let (connectivity, watched) = watch::channel(Connectivity::default());
+        let advertised = watch::Sender::new(advertised);
         let prober = |seed: &Seed| Prober {
             seed: seed.clone(),
             me,
-            own,
+            advertised: advertised.subscribe(),
+            listen,
             endpoint: endpoint.clone(),
             connectivity: watched.clone(),
             events: events.clone(),
@@ -76,7 +79,15 @@ impl Seeds {
             last_error: String::new(),
         };
         let distinct: BTreeSet<&Seed> = seeds.iter().collect();
-        Self { _probers: distinct.into_iter().map(|seed| prober(seed).run()).collect(), connectivity }
+        Self {
+            _probers: distinct.into_iter().map(|seed| prober(seed).run()).collect(),
+            connectivity,
+            advertised,
+        }
+    }
+
+    pub(crate) fn set_advertised(&self, address: SocketAddr) {
+        self.advertised.send_replace(address);
     }
 
     /// Replaces the whole connection state.
@@ -100,7 +111,8 @@ impl Seeds {
 struct Prober {
     seed: Seed,
     me: NodeId,
-    own: [SocketAddr; 2],
+    advertised: watch::Receiver<SocketAddr>,
+    listen: SocketAddr,
     endpoint: Endpoint,
     connectivity: watch::Receiver<Connectivity>,
     events: UnboundedSender<NodeEvent>,
@@ -164,7 +176,7 @@ impl Prober {
     /// Returns the node at the seed, and the address where it responded.
     async fn probe(&self) -> Result<(NodeId, SocketAddr), ProbeError> {
         let mut failure = ProbeError::OwnAddress;
-        for address in self.addresses().await?.into_iter().filter(|address| !self.own.contains(address)) {
+        for address in self.addresses().await?.into_iter().filter(|address| !self.is_own(*address)) {
             match identify(&self.endpoint, address).await {
                 Ok(node) if node == self.me => failure = ProbeError::OwnAddress,
                 Ok(node) => return Ok((node, address)),
@@ -172,6 +184,13 @@ impl Prober {
             }
         }
         Err(failure)
+    }
+
+    fn is_own(&self, address: SocketAddr) -> bool {
+        [self.listen, *self.advertised.borrow()].contains(&address)
+            || (self.listen.ip().is_unspecified()
+                && self.listen.port() == address.port()
+                && is_local(address))
     }
 
     async fn addresses(&self) -> Result<Vec<SocketAddr>, ProbeError> {
@@ -219,6 +238,13 @@ impl Prober {
         }
         self.last_error = message;
     }
+}
+
+/// Whether this machine has the IP address. The route to its own address starts there, and finding it sends nothing.
+pub(crate) fn is_local(address: SocketAddr) -> bool {
+    let socket = UdpSocket::bind(if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" });
+    let source = socket.and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
+    address.ip().is_loopback() || source.is_ok_and(|source| source.ip() == address.ip())
 }
 
 pub(crate) async fn identify(endpoint: &Endpoint, address: SocketAddr) -> Result<NodeId, LinkError> {

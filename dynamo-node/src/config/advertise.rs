@@ -24,6 +24,10 @@ impl Advertise {
         target.parse().or_else(|_| self.choose(&target.to_socket_addrs()?.collect::<Vec<_>>(), listen))
     }
 
+    pub(crate) fn is_address(&self) -> bool {
+        format!("{}:0", self.host).parse::<SocketAddr>().is_ok()
+    }
+
     fn choose(&self, found: &[SocketAddr], listen: SocketAddr) -> io::Result<SocketAddr> {
         let is_dual_stack = listen.is_ipv6() && listen.ip().is_unspecified();
         // Debian maps a machine's own name to 127.0.1.1, where every peer would dial itself.

@@ -1,5 +1,6 @@
 //! Starts, reloads and stops a node.
 
+mod address;
 mod error;
 
 use std::collections::HashMap;
@@ -21,12 +22,14 @@ use shared::wire::cluster::Program;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
+pub(crate) use self::address::advertised;
+use self::address::{await_advertised, follow};
 pub use self::error::{Fault, StartError};
 use crate::audit::Audit;
 use crate::certificate::files::CertificateFiles;
 use crate::certificate::{expiry, renewal};
 use crate::clocks::Clocks;
-use crate::config::{Advertise, Config, Tls};
+use crate::config::{Config, Tls};
 use crate::context::ServerContext;
 use crate::control::ReloadRequest;
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
@@ -50,8 +53,6 @@ const DRAIN_MIN: Duration = Duration::from_millis(100);
 
 /// How long to wait for the remote ends to acknowledge that connections are closing.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-
-const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A running node. Dropping it aborts the node like a crash; [`Daemon::stop`] shuts it down gracefully.
 #[derive(Debug)]
@@ -151,6 +152,9 @@ impl Daemon {
         let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?);
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
         tokio::spawn(expiry::watch(gateway.watch_tls(), Clock::system()));
+        if let Some(name) = config.advertise {
+            tokio::spawn(follow(name, endpoint.local_addr(), address, server.dispatcher.control.clone()));
+        }
         Ok(Self {
             gateway,
             config: live,
@@ -265,34 +269,6 @@ pub(crate) fn credentials(tls: &Tls) -> Result<(Credentials, NodeId), StartError
     match identity.node {
         Some(node) if identity.role == Role::Node => Ok((credentials, node)),
         _ => Err(StartError::NotANode { path: tls.cert.clone(), identity: Box::new(identity.clone()) }),
-    }
-}
-
-/// The address to advertise. May block on DNS.
-pub(crate) fn advertised(
-    advertise: Option<&Advertise>,
-    listen: SocketAddr,
-) -> Result<SocketAddr, StartError> {
-    let Some(name) = advertise else { return Ok(listen) };
-    name.resolve(listen).map_err(|source| StartError::Advertise { name: name.clone(), source })
-}
-
-/// An orchestrator may publish a name only after its container has started.
-async fn await_advertised(
-    advertise: Option<&Advertise>,
-    listen: SocketAddr,
-) -> Result<SocketAddr, StartError> {
-    let mut logged = String::new();
-    loop {
-        let advertise = advertise.cloned();
-        match blocking(move || advertised(advertise.as_ref(), listen)).await? {
-            Ok(address) => return Ok(address),
-            Err(error) if std::mem::replace(&mut logged, error.to_string()) != logged => {
-                tracing::warn!("{error}; waiting for the name to resolve");
-            }
-            Err(_) => {}
-        }
-        tokio::time::sleep(RESOLVE_INTERVAL).await;
     }
 }
 

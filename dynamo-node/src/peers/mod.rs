@@ -56,12 +56,14 @@ pub(crate) struct Peers {
     incoming: BTreeMap<NodeId, Connection>,
     dropped: AtomicU64,
     overflow: Overflow,
-    seeds: Seeds,
+    pub(crate) seeds: Seeds,
 }
 
 #[derive(Debug)]
 struct Peer {
     address: watch::Sender<SocketAddr>,
+    /// What the core last said. `address` differs if the peer was found at a seed instead.
+    announced: SocketAddr,
     redial: Arc<Notify>,
     dialer: AbortHandle,
     link: Link,
@@ -104,6 +106,10 @@ impl Peer {
         }
     }
 
+    fn dial_at(&self, address: SocketAddr) {
+        self.address.send_if_modified(|known| std::mem::replace(known, address) != address);
+    }
+
     fn is_up(&self) -> bool {
         matches!(self.link, Link::Up(_))
     }
@@ -142,8 +148,11 @@ impl Peers {
         if node == self.me {
             return;
         }
-        if let Some(peer) = self.table.get(&node) {
-            peer.address.send_if_modified(|known| std::mem::replace(known, address) != address);
+        if let Some(peer) = self.table.get_mut(&node) {
+            // A peer whose DNS is behind keeps announcing its old address, which must not end a working connection.
+            if std::mem::replace(&mut peer.announced, address) != address || !peer.is_up() {
+                peer.dial_at(address);
+            }
         } else {
             let peer = self.start(node, address);
             self.table.insert(node, peer);
@@ -152,8 +161,10 @@ impl Peers {
 
     /// Handles a node discovered at a seed address. Ignored if the node is already connected.
     pub(crate) fn on_discovered(&mut self, node: NodeId, address: SocketAddr) {
-        if !self.table.get(&node).is_some_and(Peer::is_up) {
-            self.add_peer(node, address);
+        match self.table.get(&node) {
+            Some(peer) if peer.is_up() => {}
+            Some(peer) => peer.dial_at(address),
+            None => self.add_peer(node, address),
         }
     }
 
@@ -333,8 +344,8 @@ impl Peers {
         }
     }
 
-    fn start(&self, node: NodeId, address: SocketAddr) -> Peer {
-        let (address, addresses) = watch::channel(address);
+    fn start(&self, node: NodeId, announced: SocketAddr) -> Peer {
+        let (address, addresses) = watch::channel(announced);
         let redial = Arc::new(Notify::new());
         let dialer = Dialer {
             node,
@@ -348,6 +359,7 @@ impl Peers {
         let link = Link::Connecting(Mutex::default());
         Peer {
             address,
+            announced,
             redial,
             dialer,
             link,

@@ -262,6 +262,10 @@ impl Runtime {
             NodeEvent::IncomingOpened(node) => self.peers.on_incoming_opened(node),
             NodeEvent::IncomingActive { node, connection } => self.peers.on_incoming_active(node, connection),
             NodeEvent::SeedDiscovered { node, address } => self.peers.on_discovered(node, address),
+            NodeEvent::Moved(address) => {
+                self.node.set_address(address);
+                self.peers.seeds.set_advertised(address);
+            }
             NodeEvent::CertificateRenewed(certificate) => {
                 self.monitor.machine.certificate = certificate;
                 self.broadcast_machine();

@@ -301,6 +301,11 @@ impl Node {
         self.shards.iter().any(|shard| shard.coordinator.has_turns())
     }
 
+    /// Advertises another address from the next gossip round on.
+    pub fn set_address(&mut self, address: std::net::SocketAddr) {
+        self.me.address = address;
+    }
+
     /// Adopts reloaded settings. The caller changes only those that are safe to change at run time.
     pub fn reconfigure(&mut self, mut config: Config) {
         self.admission.set_node_min_percent(config.background_percent_min);
