@@ -45,9 +45,10 @@ impl Members {
     }
 
     async fn ask(observer: Observer) -> Result<Self, Stop> {
-        let (view, answered) = observer.newest_cluster(observer.addresses()).await?;
+        let seeds = observer.current_addresses();
+        let (view, answered) = observer.newest_cluster(&seeds).await?;
         peer_cache(view.cluster).meet(lookup::serving(&view.nodes).map(|node| node.address));
-        let order = order(answered.clone(), observer.addresses(), &view);
+        let order = order(answered.clone(), &seeds, &view);
         Ok(Self { view, observer, order, responders: answered })
     }
 
@@ -60,6 +61,7 @@ impl Members {
 
     /// Fetches the view again from all known nodes, so that any of them may have failed.
     pub async fn refresh(&mut self) -> Result<(), Problem> {
+        self.order = order(self.order.clone(), &self.observer.current_addresses(), &self.view);
         let (view, answered) = self.observer.newest_cluster(&self.order).await?;
         self.order = order(answered.clone(), &self.order, &view);
         (self.view, self.responders) = (view, answered);

@@ -50,7 +50,7 @@ impl Administrator {
 
     /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
-        &self.channel.seeds
+        &self.channel.seeds.initial
     }
 
     /// Bootstraps a cluster and returns its metadata version. The node at the address must be one of the

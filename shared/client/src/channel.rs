@@ -1,6 +1,7 @@
 //! Sends one status or administration request to a specific node.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,11 +16,11 @@ use shared::wire::protocol::{TooOld, decode_from, encode_for};
 use shared::wire::{Plane, Protocol};
 use tokio::time::Instant;
 
-use crate::address::resolve_within;
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::request::attempt::{is_known_unapplied, too_old};
 use crate::request::call::{deadline_after, final_error};
+use crate::seeds::Seeds;
 use crate::settings::Settings;
 
 /// A connection pool for one plane.
@@ -27,7 +28,7 @@ use crate::settings::Settings;
 pub(crate) struct Channel {
     plane: Plane,
     pool: Pool,
-    pub(crate) seeds: Vec<SocketAddr>,
+    pub(crate) seeds: Arc<Seeds>,
     pub(crate) timeout: Duration,
 }
 
@@ -88,7 +89,7 @@ impl Channel {
         credentials: &Credentials,
         settings: &Settings,
     ) -> Result<Self, ClientError> {
-        let seeds = resolve_within(addresses, settings.timeout).await?;
+        let seeds = Seeds::resolve(addresses, settings.timeout).await?;
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
         Ok(Self { plane, pool: Pool::new(endpoint), seeds, timeout: settings.timeout })
     }

@@ -17,7 +17,6 @@ use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
-use crate::address::resolve_within;
 use crate::clock::{now_ms, now_us};
 use crate::error::ClientError;
 use crate::near::near;
@@ -28,6 +27,7 @@ use crate::request::distance::Ranks;
 use crate::request::route::{self, Candidate};
 use crate::request::site::{self, Routing};
 use crate::request::throttle::Slot;
+use crate::seeds::Seeds;
 use crate::settings::Settings;
 
 /// The delay before also dialling the next seed, while fetching the first cluster map.
@@ -37,8 +37,8 @@ const SEED_DIAL_DELAY: Duration = Duration::from_millis(40);
 /// in a loop would keep its thread from reading responses.
 const NO_RETRY_QUEUE_TIMEOUT: Duration = Duration::from_millis(2);
 
-/// The pause between checks of whether a failing site still exists.
-const SITE_CHECK_PAUSE: Duration = Duration::from_secs(1);
+/// The pause between refreshes of the map while requests fail.
+const MAP_CHECK_PAUSE: Duration = Duration::from_secs(1);
 
 /// A client for one cluster. Clones are cheap and share connections and the cluster map.
 #[derive(Debug, Clone)]
@@ -50,9 +50,9 @@ pub struct Client {
 struct Inner {
     dispatcher: Dispatcher,
     /// The seed addresses, used again if no member in the map is reachable.
-    seeds: Vec<SocketAddr>,
+    seeds: Arc<Seeds>,
     routing: RwLock<Routing>,
-    is_checking_site: AtomicBool,
+    is_checking_map: AtomicBool,
     /// The newest cluster metadata version seen in any response.
     newest_version: AtomicU64,
     refreshing: tokio::sync::Mutex<()>,
@@ -73,20 +73,21 @@ impl Client {
         credentials: &Credentials,
         settings: Settings,
     ) -> Result<Self, ClientError> {
-        let seeds = resolve_within(addresses, settings.timeout).await?;
+        let seeds = Seeds::resolve(addresses, settings.timeout).await?;
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
         // Any seed may be down, so fail over quickly.
         let fast_failover = Settings { dial_max: SEED_DIAL_DELAY.min(settings.dial_max), ..settings.clone() };
         let mut dispatcher = Dispatcher::new(Pool::new(endpoint), fast_failover);
         let deadline = deadline_after(settings.timeout);
-        let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
+        let candidates = seeds.initial.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
         dispatcher.settings = settings;
         let FetchedMap { map, has_local_quorums, from } = map.ok_or_else(|| ClientError::Strange {
-            address: seeds.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
+            address: seeds.initial.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
             reason: "the node did not return the cluster map".to_owned(),
         })?;
-        let connections = seeds.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
+        let connections =
+            seeds.initial.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
         let seed_rtt = connections.map(|connection| connection.path().min_rtt).min();
         dispatcher.distances.set_seed(seed_rtt.unwrap_or_default());
         let preferred = zone_from_environment().map_err(failed)?;
@@ -96,17 +97,17 @@ impl Client {
         } else if preferred.as_ref().is_some_and(|zone| site::has_zone(&map, zone)) {
             preferred.clone()
         } else {
-            site::of_seeds(&dispatcher, &map, &seeds, from).await
+            site::of_seeds(&dispatcher, &map, &seeds.initial, from).await
         };
         let newest_version = AtomicU64::new(map.version);
         let routing = RwLock::new(Routing::new(map, site));
-        let (is_checking_site, refreshing) = Default::default();
+        let (is_checking_map, refreshing) = Default::default();
         let client = Self {
             inner: Arc::new(Inner {
                 dispatcher,
                 seeds,
                 routing,
-                is_checking_site,
+                is_checking_map,
                 newest_version,
                 refreshing,
             }),
@@ -434,21 +435,24 @@ impl Client {
     ) -> Result<Completed, ClientError> {
         let call = Call { map_version: self.inner.version(), ..call };
         let completed = self.inner.dispatcher.run(&call, candidates, deadline).await;
-        let completed = completed.inspect_err(|_| self.check_site())?;
+        let completed = completed.inspect_err(|error| self.check_map(error))?;
         self.refresh_if_stale(&completed);
         Ok(completed)
     }
 
-    /// Refreshes the map in the background after a failure, since a removed site sends no response that would.
-    fn check_site(&self) {
-        if self.inner.routing().site.is_some() && !self.inner.is_checking_site.swap(true, Relaxed) {
+    /// Refreshes the map in the background after a failure, since nodes that have left or moved send no response that would.
+    fn check_map(&self, error: &ClientError) {
+        let may_have_moved = error.failure().is_none() && self.inner.seeds.has_names();
+        if (may_have_moved || self.inner.routing().site.is_some())
+            && !self.inner.is_checking_map.swap(true, Relaxed)
+        {
             let inner = Arc::clone(&self.inner);
             tokio::spawn(async move {
                 if let Err(error) = inner.refresh(None, Options::default()).await {
                     tracing::debug!(%error, "cannot refresh the cluster map");
                 }
-                tokio::time::sleep(SITE_CHECK_PAUSE).await;
-                inner.is_checking_site.store(false, Relaxed);
+                tokio::time::sleep(MAP_CHECK_PAUSE).await;
+                inner.is_checking_map.store(false, Relaxed);
             });
         }
     }
@@ -482,15 +486,20 @@ impl Inner {
         self.routing.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Fetches a newer map, if there is one. Tries `first`, then the site, then other sites, then the seeds.
+    /// Fetches a newer map, if there is one. Tries `first`, seeds that have moved, the site, other sites, then all seeds.
     async fn refresh(&self, first: Option<Candidate>, options: Options) -> Result<(), ClientError> {
         let _only_one = self.refreshing.lock().await;
         let map = Arc::clone(&self.routing().map);
         let local = Arc::clone(&self.routing().local);
-        let seeds = self.seeds.iter().copied().map(Candidate::unnamed);
+        let addresses = self.seeds.current();
+        let seeds = addresses.iter().copied().map(Candidate::unnamed);
+        let moved = seeds.clone().filter(|seed| {
+            !self.seeds.initial.contains(&seed.address)
+                && map.members.values().all(|member| member.address != seed.address)
+        });
         let mut members = route::members(&local);
         self.ranks(&local).sort(&mut members);
-        let mut candidates: Vec<Candidate> = first.into_iter().chain(members).collect();
+        let mut candidates: Vec<Candidate> = first.into_iter().chain(moved).chain(members).collect();
         for other in route::members(&map).into_iter().chain(seeds) {
             if candidates.iter().all(|candidate| candidate.address != other.address) {
                 candidates.push(other);
@@ -503,7 +512,7 @@ impl Inner {
             let mut routing = self.routing.write().unwrap_or_else(PoisonError::into_inner);
             if map.version > routing.map.version {
                 self.newest_version.fetch_max(map.version, Relaxed);
-                let site = has_local_quorums.then(|| routing.site_in(&map, preferred.as_ref(), &self.seeds));
+                let site = has_local_quorums.then(|| routing.site_in(&map, preferred.as_ref(), &addresses));
                 *routing = Routing::new(map, site.flatten());
             }
         }

@@ -99,6 +99,7 @@ pub mod profile;
 mod request;
 #[cfg(test)]
 mod sample;
+mod seeds;
 pub mod settings;
 pub mod shell;
 #[cfg(test)]

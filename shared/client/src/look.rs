@@ -69,7 +69,13 @@ impl Observer {
 
     /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
-        &self.channel.seeds
+        &self.channel.seeds.initial
+    }
+
+    /// Like [`Self::addresses`], but repeated calls follow changes in DNS.
+    #[doc(hidden)]
+    pub fn current_addresses(&self) -> Vec<SocketAddr> {
+        self.channel.seeds.current()
     }
 
     /// Closes all connections, with a time limit for notifying the nodes.

@@ -32,6 +32,9 @@ impl Poller {
     /// Sends the requests that are due, except those for details.
     pub fn poll(&mut self, now_ms: u64, collector: &Collector) {
         self.schedule.plan(now_ms, collector);
+        if collector.up(now_ms).is_empty() {
+            self.schedule.plan_discovery(collector, self.observer.current_addresses());
+        }
         self.send();
     }
 

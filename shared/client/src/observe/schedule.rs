@@ -140,6 +140,14 @@ impl Schedule {
         self.plan_metadata(now_ms, collector);
     }
 
+    /// Asks the seeds that are not polled for the members' addresses, all of which may have changed.
+    pub(super) fn plan_discovery(&mut self, collector: &Collector, seeds: Vec<SocketAddr>) {
+        let polled = collector.addresses();
+        for seed in seeds.into_iter().filter(|seed| !polled.contains_key(seed)) {
+            self.request(seed, Topic::Map, &[Query::Map]);
+        }
+    }
+
     /// Requests metadata from one responsive node, or from all nodes if none is known to be up.
     fn plan_metadata(&mut self, now_ms: u64, collector: &Collector) {
         let up = collector.up(now_ms);
