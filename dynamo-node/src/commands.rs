@@ -4,15 +4,18 @@ use std::io::Write;
 use std::sync::Arc;
 
 use clap::CommandFactory;
+use sd_notify::NotifyState;
 use tokio::runtime::Builder;
 
 use crate::cli::{Cli, ConfigArgs, RunArgs};
 use crate::context::RestartCheck;
 use crate::fatal::{Exit, FatalError};
+use crate::host::data_disk;
+use crate::host::mounts::Mounts;
 use crate::pid_file::PidFile;
 use crate::preflight::{self, Checked};
 use crate::signals::Signals;
-use crate::{Daemon, logging};
+use crate::{Daemon, logging, systemd};
 
 /// Runs a node until a signal stops it.
 pub fn run(args: &RunArgs) -> Result<(), FatalError> {
@@ -21,6 +24,7 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     for warning in config.environment.warning().into_iter().chain(config.memory_warning()) {
         tracing::warn!("{warning}");
     }
+    data_disk::check(&config).inspect_err(|fatal| systemd::notify(&[NotifyState::Status(&fatal.cause)]))?;
     // The allocator leaves much of each huge page unused.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
@@ -42,6 +46,7 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
             return Ok(());
         };
         let daemon = started?;
+        data_disk::remember(&config, &Mounts::read());
         let check = RestartCheck(Box::new(move |loaded| preflight::check_restart(&config, loaded)));
         daemon.server.start_check.get_or_init(|| Arc::new(check.into()));
         // Created last, so that the file's presence means that the node is listening.

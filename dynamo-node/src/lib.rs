@@ -48,6 +48,7 @@ pub mod fatal;
 pub mod fuzz;
 pub mod gateway;
 mod help;
+mod host;
 mod inbox;
 pub mod install;
 mod lifecycle;

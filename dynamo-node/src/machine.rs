@@ -4,6 +4,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use dynamo_client::findings::viewpoint::{host_name, summary};
+use dynamo_handouts::sandbox::is_service;
 use dynamo_transport::Identity;
 use shared::wire::vitals::Machine;
 
@@ -28,12 +29,11 @@ pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
         start.splice(..0, std::iter::once("env".to_owned()).chain(variables));
     }
     // Children of other services have their cgroup too, such as a node that was started over SSH.
-    let is_service = env::var("SYSTEMD_EXEC_PID").is_ok_and(|pid| pid == std::process::id().to_string());
     let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     Machine {
         host: host_name(),
         pid: std::process::id(),
-        unit: unit(&cgroups).filter(|_| is_service).map(str::to_owned),
+        unit: unit(&cgroups).filter(|_| is_service()).map(str::to_owned),
         start: start.unwrap_or_default(),
         data_dir: absolute(&config.data_dir),
         certificate_file: absolute(&config.tls.cert),

@@ -18,6 +18,7 @@ use crate::config::Config;
 use crate::daemon::{StartError, advertised, credentials};
 use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
+use crate::host::data_disk;
 use crate::pid_file::{ClaimError, ClaimFailure};
 use crate::store::{self, OpenError};
 use crate::{audit, reload};
@@ -115,6 +116,7 @@ fn check_holding(
         is_free(address, TcpListener::bind(address).map(drop))
             .map_err(|source| StartError::Gateway { address, source })?;
     }
+    data_disk::check(config)?;
     let dir = &config.data_dir;
     check_writable(dir).map_err(|source| StartError::Store(OpenError::Io { path: dir.clone(), source }))?;
     check_files(dir)?;

@@ -77,7 +77,8 @@ impl Subcommand for Status {
                 let answers = observer.whoami_of_all(observer.addresses()).await;
                 app.output.document(&waiting(answers))?;
                 app.output.note(
-                    "no cluster yet; run `dynamo-ctl cluster init` to bootstrap one from the waiting nodes",
+                    "no cluster yet; if these nodes had one, check that their data disks are mounted; otherwise run \
+                     `dynamo-ctl cluster init`",
                 );
                 return Ok(Exit::Unavailable);
             }

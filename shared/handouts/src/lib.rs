@@ -17,6 +17,7 @@ mod inline;
 pub mod manual;
 pub mod page;
 pub mod prose;
+pub mod sandbox;
 pub mod script;
 
 pub use complete::{Answer, Candidate, CompletionContext};

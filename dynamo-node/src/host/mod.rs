@@ -1,0 +1,4 @@
+//! What the host provides to a node.
+
+pub(crate) mod data_disk;
+pub(crate) mod mounts;
