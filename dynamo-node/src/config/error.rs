@@ -43,6 +43,9 @@ impl ConfigError {
             Self::Unreadable { source, .. } if source.kind() == io::ErrorKind::InvalidData => {
                 "save the file as UTF-8".into()
             }
+            Self::Unreadable { source, .. } if source.kind() == io::ErrorKind::PermissionDenied => {
+                "run this command as root, or give this user access to the file".into()
+            }
             Self::Unreadable { .. } => "specify the configuration file with --config FILE".into(),
             Self::Invalid { hint, .. } => hint.clone(),
         }

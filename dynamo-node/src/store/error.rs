@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use dynamo_handouts::sandbox;
+
 use super::files;
 
 /// The store could not be opened. No data was deleted.
@@ -78,7 +80,7 @@ pub enum OpenError {
         reason: String,
     },
     /// A system call failed.
-    #[error("{}: {source}: {}", path.display(), advice(source))]
+    #[error("{}: {source}: {}", path.display(), sandbox::remedy("dynamo-node", path, source).as_deref().unwrap_or(advice(source)))]
     Io {
         /// The file or directory.
         path: PathBuf,

@@ -6,6 +6,6 @@ rule_files: [rules.yml, findings.yml]
 scrape_configs:
   - job_name: dynamo-node
     static_configs: [{ targets: ["127.0.0.1:9107"] }]
-  # dynamo-ctl metrics --listen 127.0.0.1:9108
+  # dynamo-metrics.service
   - job_name: dynamo-findings
     static_configs: [{ targets: ["127.0.0.1:9108"] }]
