@@ -9,6 +9,7 @@ use std::panic::{self, PanicHookInfo};
 use std::sync::OnceLock;
 
 use dynamo_handouts::environment::has_colour;
+use tracing::Level;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
@@ -31,7 +32,7 @@ pub(crate) fn start(requested: Option<&str>, configured: &Log) -> Result<(), Inv
     let (filter, handle) = reload::Layer::new(filter(text)?);
     let in_colour = has_colour(io::stderr().is_terminal(), |name| std::env::var(name).ok());
     let filtered = tracing_subscriber::registry().with(filter).with(warnings::LOGGED.clone());
-    let lines = tracing_subscriber::fmt::layer().with_writer(|| StandardError);
+    let lines = tracing_subscriber::fmt::layer().with_writer(StandardError(Level::INFO));
     let installed = match configured.format {
         LogFormat::Text => filtered.with(lines.compact().with_ansi(in_colour)).try_init(),
         LogFormat::Json => {
@@ -68,5 +69,5 @@ fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     if backtrace.status() == BacktraceStatus::Captured {
         text = format!("{text}\n{backtrace}");
     }
-    stderr::stamped("ERROR", &text)
+    stderr::stamped(Level::ERROR, &text)
 }

@@ -10,6 +10,8 @@ use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use tracing::{Level, Metadata};
+use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
@@ -44,11 +46,23 @@ pub fn finish() {
 
 /// A writer for standard error that never blocks or fails.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct StandardError;
+pub(crate) struct StandardError(pub(crate) Level);
+
+impl MakeWriter<'_> for StandardError {
+    type Writer = Self;
+
+    fn make_writer(&self) -> Self {
+        *self
+    }
+
+    fn make_writer_for(&self, event: &Metadata<'_>) -> Self {
+        Self(*event.level())
+    }
+}
 
 impl Write for StandardError {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        STANDARD_ERROR.write(bytes);
+        write(&with_priority(self.0, String::from_utf8_lossy(bytes).into_owned()));
         Ok(bytes.len())
     }
 
@@ -62,19 +76,42 @@ pub(crate) static JSON: std::sync::Once = std::sync::Once::new();
 
 /// Queues a fatal error. Later lines are dropped, so that the error is the last thing in the log.
 pub fn write_last(text: &str) {
-    let line = if JSON.is_completed() { stamped("ERROR", text) } else { format!("{text}\n") };
+    let line = if JSON.is_completed() {
+        stamped(Level::ERROR, text)
+    } else {
+        with_priority(Level::ERROR, format!("{text}\n"))
+    };
     STANDARD_ERROR.write_last(line.into_bytes());
 }
 
 /// Formats a log line without going through `tracing`.
-pub(crate) fn stamped(level: &str, text: &str) -> String {
+pub(crate) fn stamped(level: Level, text: &str) -> String {
     let mut line = String::new();
     // If the time cannot be formatted, log the line without it.
     let _ = SystemTime.format_time(&mut Writer::new(&mut line));
     if JSON.is_completed() {
-        return format!("{}\n", serde_json::json!({ "timestamp": line, "level": level, "message": text }));
+        let entry = serde_json::json!({ "timestamp": line, "level": level.as_str(), "message": text });
+        return with_priority(level, format!("{entry}\n"));
     }
-    line + &format!(" {level:>5} {text}\n")
+    with_priority(level, format!("{line} {level:>5} {text}\n"))
+}
+
+/// Whether standard error leads to systemd's journal. The variable outlives a redirection, so it names the stream.
+static IS_JOURNAL: LazyLock<bool> = LazyLock::new(|| {
+    let own = rustix::fs::fstat(io::stderr()).map(|file| format!("{}:{}", file.st_dev, file.st_ino));
+    std::env::var("JOURNAL_STREAM").is_ok_and(|stream| own == Ok(stream))
+});
+
+/// The journal takes a line's syslog priority from a prefix, which it removes.
+fn with_priority(level: Level, text: String) -> String {
+    let prefix = match level {
+        _ if !*IS_JOURNAL => return text,
+        Level::ERROR => "<3>",
+        Level::WARN => "<4>",
+        Level::INFO => "<6>",
+        _ => "<7>",
+    };
+    text.split_inclusive('\n').flat_map(|line| [prefix, line]).collect()
 }
 
 /// The queue shared with the writer thread.
@@ -200,7 +237,7 @@ impl<W: Write> Sink<W> {
     fn report_dropped(&mut self) -> io::Result<()> {
         if self.lost > 0 {
             let text = format!("{}: {} log lines dropped: {}", module_path!(), self.lost, self.reason);
-            self.write(stamped("WARN", &text).as_bytes())?;
+            self.write(stamped(Level::WARN, &text).as_bytes())?;
             self.lost = 0;
         }
         Ok(())
