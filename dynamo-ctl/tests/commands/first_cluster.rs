@@ -49,14 +49,21 @@ fn setup_backup_and_operations_guides_work() {
 #[test]
 fn the_steps_of_the_compose_file_make_a_cluster() {
     let lab = Lab::new();
-    let setup = |step: &str| lab.bash(&format!("sh '{PACKAGING}/container/setup' {step}"));
+    let setup = |step: &str| {
+        lab.bash(&format!("mkdir -p published; PUBLISHED=published sh '{PACKAGING}/container/setup' {step}"))
+    };
     let prepare = format!("prepare {}", own_network());
     setup(&prepare).expect_code(0);
-    lab.bash("for file in node-?/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
+    lab.bash("for file in published/node-?/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
     // Compose repeats this step until it succeeds, and runs both again at each `up`.
     assert!(await_until(TIMEOUT, || setup("found").code == 0), "{:?}", setup("found"));
     setup(&prepare).expect_code(0);
     setup("found").expect_code(0);
     lab.ctl(&["status", "--until", ".health == \"healthy\""]).expect_code(0);
     assert_eq!(lab.bash("dynamo-ctl put greeting hello >&2 && dynamo-ctl get greeting").text(), "hello");
+
+    assert_eq!(lab.bash("find published -name '*.key' -not -name 'node-*'").expect_code(0).text(), "");
+    setup("renew").expect_code(0);
+    let is_loaded = r#"grep "$(dynamo-ctl cert inspect node-3/node-3.pem --jq .serial)" log"#;
+    assert!(await_until(TIMEOUT, || lab.bash(is_loaded).code == 0));
 }

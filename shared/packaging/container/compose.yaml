@@ -1,8 +1,9 @@
-# Three nodes on one machine, to try things out. All containers can read the CA key.
+# Three nodes on one machine, to try things out. Only the tools can read the keys of the CA and the administrator.
 #
 #   docker compose up --detach
 #   docker compose run --rm tools dynamo-ctl put greeting hello
 #   docker compose run --rm tools dynamo-top
+#   docker compose run --rm tools sh /setup renew    # the nodes' certificates
 #
 # The gateway of node-1 is published on this machine:
 #
@@ -18,7 +19,8 @@ x-tools: &tools
   working_dir: /etc/dynamo
   environment:
     HOME: /etc/dynamo
-  volumes: ["config:/etc/dynamo", "./setup:/setup:ro"]
+    PUBLISHED: /var/lib/dynamo
+  volumes: ["config:/etc/dynamo", "published:/var/lib/dynamo", "./setup:/setup:ro"]
 
 x-node: &node
   build: *build
@@ -40,18 +42,18 @@ services:
   node-1:
     <<: *node
     command: dynamo-node run --config /etc/dynamo/node-1/node.toml
-    volumes: ["config:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
+    volumes: ["published:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.11 } }
     ports: ["127.0.0.1:7443:7443", "127.0.0.1:6380:6380"]
   node-2:
     <<: *node
     command: dynamo-node run --config /etc/dynamo/node-2/node.toml
-    volumes: ["config:/etc/dynamo:ro", "node-2:/var/lib/dynamo"]
+    volumes: ["published:/etc/dynamo:ro", "node-2:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.12 } }
   node-3:
     <<: *node
     command: dynamo-node run --config /etc/dynamo/node-3/node.toml
-    volumes: ["config:/etc/dynamo:ro", "node-3:/var/lib/dynamo"]
+    volumes: ["published:/etc/dynamo:ro", "node-3:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.13 } }
   found:
     <<: *tools
@@ -63,7 +65,7 @@ services:
     profiles: [tools]
     command: dynamo-ctl status
 
-volumes: { config: {}, node-1: {}, node-2: {}, node-3: {} }
+volumes: { config: {}, published: {}, node-1: {}, node-2: {}, node-3: {} }
 
 networks:
   default:
