@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::net;
 
 use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
@@ -245,10 +243,20 @@ pub(super) fn is_free(address: SocketAddr) -> bool {
 /// Returns `false` if it is already reserved.
 ///
 /// Call it before probing the port: a probe binds it, which would fail the start of another cluster's node.
+#[cfg(target_os = "linux")]
 pub(super) fn claim(protocol: &str, port: u16) -> bool {
+    use std::os::linux::net::SocketAddrExt;
+    use std::os::unix::net;
+
     let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-{protocol}-{port}"));
     let claimed = name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget);
     !claimed.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+}
+
+/// Only Linux has names that all users share and that end with their process. Elsewhere the probe has to do.
+#[cfg(not(target_os = "linux"))]
+pub(super) fn claim(_: &str, _: u16) -> bool {
+    true
 }
 
 /// A free address for a node behind the relay to bind, well clear of the consecutive ports around `advertised`.

@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::ops::Range;
+#[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net;
 
@@ -40,7 +41,10 @@ pub fn reserve(name: &str, numbers: Range<u16>) -> impl Iterator<Item = u16> {
     // Start at different places, so that a number is not reused as soon as its process ends.
     let (count, start) = (numbers.len(), (std::process::id() as usize).wrapping_mul(97));
     numbers.cycle().skip(start % count).take(count).filter(move |number| {
+        #[cfg(target_os = "linux")]
         let name = net::SocketAddr::from_abstract_name(format!("{name}-{number}"));
+        #[cfg(not(target_os = "linux"))]
+        let name = net::SocketAddr::from_pathname(std::env::temp_dir().join(format!("{name}-{number}")));
         name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget).is_ok()
     })
 }

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use dynamo_testkit::machine::Machine;
-use rustix::fs::{Advice, fadvise};
 use shared::quantity;
 
 use super::rig::{CACHE_BYTES, Rig};
@@ -113,7 +112,8 @@ async fn crash(rig: &mut Rig) -> Result<(), BoxError> {
         let file = File::open(path)?;
         // Dirty pages cannot be evicted.
         file.sync_all()?;
-        fadvise(&file, 0, None, Advice::DontNeed)?;
+        #[cfg(target_os = "linux")]
+        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?;
     }
     let began = Instant::now();
     // The latency stays switched off. It hides the page cache, so that each miss of the block cache is one read.

@@ -105,7 +105,8 @@ struct SocketPath {
 impl SocketPath {
     fn open(layout: &Layout) -> io::Result<Self> {
         let directory = File::open(&layout.directory)?;
-        let path = format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd()).into();
+        let short = PathBuf::from(format!("/proc/self/fd/{}", directory.as_raw_fd()));
+        let path = if short.exists() { &short } else { &layout.directory }.join(SOCKET);
         Ok(Self { path, _directory: directory })
     }
 }

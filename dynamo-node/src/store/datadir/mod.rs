@@ -285,8 +285,8 @@ pub fn check(path: &Path, cluster: ClusterId, node: NodeId) -> Result<(), OpenEr
 
 /// The process named in the lock file, if it is running.
 pub fn holder(path: &Path) -> Option<u32> {
-    let pid = fs::read_to_string(path.join("LOCK")).ok()?.trim().parse().ok()?;
-    Path::new(&format!("/proc/{pid}")).exists().then_some(pid)
+    let pid: u32 = fs::read_to_string(path.join("LOCK")).ok()?.trim().parse().ok()?;
+    crate::pid_file::is_alive(pid.try_into().ok()?).then_some(pid)
 }
 
 fn other_format(path: &Path, found: &str) -> OpenError {

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError};
 
 use lsm_tree::{AbstractTree, GlobalTableId};
+#[cfg(target_os = "linux")]
 use rustix::fs::{AtFlags, CWD, StatxFlags, makedev, statx};
-use rustix::io::Errno;
 
 use super::Engine;
 use super::manifest::numbered;
@@ -118,11 +118,13 @@ fn journal_path(database: &Path, number: u64) -> PathBuf {
 
 /// Asks for no timestamps: reading them can make the kernel update the inode at the next write.
 fn id_of(path: &Path) -> io::Result<FileId> {
+    #[cfg(target_os = "linux")]
     match statx(CWD, path, AtFlags::empty(), StatxFlags::INO) {
-        Ok(file) => Ok((makedev(file.stx_dev_major, file.stx_dev_minor), file.stx_ino)),
-        Err(Errno::NOSYS) => fs::metadata(path).map(|file| (file.dev(), file.ino())),
-        Err(error) => Err(error.into()),
+        Ok(file) => return Ok((makedev(file.stx_dev_major, file.stx_dev_minor), file.stx_ino)),
+        Err(rustix::io::Errno::NOSYS) => {}
+        Err(error) => return Err(error.into()),
     }
+    fs::metadata(path).map(|file| (file.dev(), file.ino()))
 }
 
 fn is_replaced(path: &Path, id: FileId) -> bool {

@@ -4,7 +4,6 @@
 //! engine verifies them, and every error is left for its own lookup to report.
 
 use std::fs::File;
-use std::io::IoSliceMut;
 use std::sync::Arc;
 
 use byteview::ByteView;
@@ -14,7 +13,6 @@ use lsm_tree::table::filter::block::FilterBlock;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockHandle, DataBlock, GlobalTableId, IndexBlock};
 use lsm_tree::{AbstractTree, AnyTree, CompressionType, InternalValue, SeqNo, Table};
-use rustix::io::{ReadWriteFlags, preadv2};
 
 use super::partitioning::is_cacheable;
 use super::{Engine, EngineResult};
@@ -138,10 +136,20 @@ impl Lookup<'_> {
 }
 
 /// Also `None` on file systems that cannot tell, such as ZFS.
+#[cfg(target_os = "linux")]
 fn read_from_page_cache(file: &File, handle: BlockHandle) -> Option<Vec<u8>> {
+    use std::io::IoSliceMut;
+
+    use rustix::io::{ReadWriteFlags, preadv2};
+
     let mut bytes = vec![0; handle.size() as usize];
     let read = preadv2(file, &mut [IoSliceMut::new(&mut bytes)], *handle.offset(), ReadWriteFlags::NOWAIT);
     (read == Ok(bytes.len())).then_some(bytes)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn read_from_page_cache(_: &File, _: BlockHandle) -> Option<Vec<u8>> {
+    None
 }
 
 #[cfg(test)]
