@@ -8,9 +8,6 @@ use serde::Serialize;
 /// `USER_HZ`, the unit of CPU times in `/proc`.
 const TICKS_PER_S: f64 = 100.0;
 
-/// The memory page size.
-const PAGE_BYTES: u64 = 4_096;
-
 /// Measures usage between consecutive readings.
 #[derive(Debug, Clone)]
 pub struct Meter {
@@ -29,7 +26,7 @@ impl Meter {
     pub fn read(&mut self) -> Option<ResourceUsage> {
         let now_ms = u64::try_from(self.began.elapsed().as_millis()).ok()?;
         let stat = fs::read_to_string("/proc/self/stat").ok()?;
-        let memory = fs::read_to_string("/proc/self/statm").ok()?;
+        let memory = fs::read_to_string("/proc/self/status").ok()?;
         self.measured(now_ms, &stat, &memory)
     }
 
@@ -37,12 +34,12 @@ impl Meter {
         // The process name may contain any character, so count fields from its closing parenthesis.
         let fields = stat.rsplit(')').next()?.split_whitespace();
         let ticks = fields.skip(11).take(2).flat_map(str::parse::<u64>).sum();
-        let pages: u64 = memory.split_whitespace().nth(1)?.parse().ok()?;
+        let kib: u64 = memory.split_once("VmRSS:")?.1.split_whitespace().next()?.parse().ok()?;
         let (before_ms, before) = self.last.replace((now_ms, ticks))?;
         let passed_ms = now_ms.checked_sub(before_ms).filter(|passed| *passed > 0)?;
         #[expect(clippy::cast_precision_loss, reason = "a percentage")]
         let cpu_percent = ticks.saturating_sub(before) as f64 / TICKS_PER_S * 100_000.0 / passed_ms as f64;
-        Some(ResourceUsage { cpu_percent, resident_bytes: pages * PAGE_BYTES })
+        Some(ResourceUsage { cpu_percent, resident_bytes: kib << 10 })
     }
 }
 
@@ -62,10 +59,13 @@ mod tests {
     fn computes_cpu_share_between_readings() {
         let stat = |user: u64| format!("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 {user} 3 0 0 20 0");
         let mut meter = Meter::default();
-        assert_eq!(meter.measured(1_000, &stat(10), "9 5 1"), None);
-        let cost = meter.measured(11_000, &stat(20), "9 5 1").unwrap();
+        assert_eq!(meter.measured(1_000, &stat(10), "VmRSS:\t20 kB"), None);
+        let cost = meter.measured(11_000, &stat(20), "VmRSS:\t20 kB").unwrap();
         assert!((cost.cpu_percent - 1.0).abs() < 1e-9, "{cost:?}");
         assert_eq!(cost.resident_bytes, 5 * 4_096);
-        assert_eq!(meter.measured(12_000, "nonsense", "9 5 1").map(|cost| cost.resident_bytes), Some(20_480));
+        assert_eq!(
+            meter.measured(12_000, "nonsense", "VmRSS:\t20 kB").map(|cost| cost.resident_bytes),
+            Some(20_480)
+        );
     }
 }
