@@ -48,7 +48,9 @@ pub(super) fn failed(url: &str, error: &io::Error, has_answered: bool) -> Proble
         }
     }
     let body = find::<RetryError>(error).and_then(RetryError::body).unwrap_or_default();
-    let hint = if matches!(find(error), Some(rustls::Error::InvalidCertificate(_))) {
+    let hint = if cause.contains("CaUsedAsEndEntity") {
+        "the server presents a CA certificate as its own; give it one with basicConstraints=CA:FALSE, and put that or its issuer in AWS_CA_BUNDLE"
+    } else if matches!(find(error), Some(rustls::Error::InvalidCertificate(_))) {
         "check AWS_ENDPOINT_URL; if the server has a private CA, set AWS_CA_BUNDLE to that certificate's file"
     } else if body.contains("Content-MD5") || body.contains("x-amz-checksum") {
         "the bucket requires checksums, as with Object Lock; set AWS_CHECKSUM_ALGORITHM=sha256"

@@ -51,6 +51,12 @@ impl S3 {
         _ = rustls::crypto::ring::default_provider().install_default();
         let store = credentials::builder(&variables)?.with_bucket_name(bucket).build();
         let store = store.map_err(|error| {
+            if error.to_string().contains("builder error")
+                && rustls_native_certs::load_native_certs().certs.is_empty()
+            {
+                return Problem::usage("this host has no root certificates; nothing was changed")
+                    .with_hint("install the ca-certificates package, or set AWS_CA_BUNDLE");
+            }
             Problem::usage("invalid AWS_ variables; nothing was changed").because(error.to_string())
         })?;
         Ok(Self {
