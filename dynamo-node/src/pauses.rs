@@ -81,12 +81,16 @@ impl Pauses {
             if paused_ms >= LONG_PAUSE_MS {
                 self.count.fetch_add(1, SeqCst);
                 self.resumed.notify_waiters();
-                tracing::warn!(
-                    name: HAS_FINDING,
-                    paused_ms,
-                    "this node was paused, or its clock jumped; closing client connections without running \
-                     their waiting requests"
-                );
+                let effect = "closing client connections without running their waiting requests";
+                if now[0].saturating_sub(self.heartbeat[0].load(SeqCst)) >= LONG_PAUSE_MS {
+                    tracing::warn!(name: HAS_FINDING, paused_ms, "this node was paused; {effect}");
+                } else {
+                    // Peers notice no clock step, so `doctor` has only this line.
+                    tracing::warn!(
+                        paused_ms,
+                        "this node's clock jumped forward, or its host was suspended; {effect}"
+                    );
+                }
             }
             self.heartbeat.iter().zip(now).for_each(|(last, now)| last.store(now, SeqCst));
         }
