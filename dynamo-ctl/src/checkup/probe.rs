@@ -72,7 +72,21 @@ pub(super) async fn probe(
     check_reply(target.port, &reply).map_err(|error| (ProbeStep::Reply, error))?;
     trust
         .verify(&target.expected, &target.host, &chain)
-        .map_err(|error| (ProbeStep::Certificate, error.to_string()))
+        .map_err(|error| (ProbeStep::Certificate, describe(&error, &chain)))
+}
+
+/// An unknown issuer may be a private CA. But a lone certificate that says where to download its issuer is from an intermediate.
+fn describe(error: &rustls::Error, chain: &[rustls::pki_types::CertificateDer<'_>]) -> String {
+    /// The object identifier `id-ad-caIssuers`, in DER.
+    const CA_ISSUERS: [u8; 10] = [6, 8, 0x2b, 6, 1, 5, 5, 7, 0x30, 2];
+    match (error, chain) {
+        (rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer), [leaf])
+            if leaf.windows(CA_ISSUERS.len()).any(|bytes| bytes == CA_ISSUERS) =>
+        {
+            "it sends no intermediate certificate, and this host does not know the issuer".to_owned()
+        }
+        _ => error.to_string(),
+    }
 }
 
 async fn step<T>(

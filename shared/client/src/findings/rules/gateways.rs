@@ -29,9 +29,13 @@ fn check_port(
     let failed: Vec<_> = probes.iter().filter_map(|probe| Some((*probe, probe.failure.as_ref()?))).collect();
     let is_closed =
         failed.iter().all(|(_, (step, _))| matches!(step, ProbeStep::Name | ProbeStep::Connection));
-    // What no node passes says more about this host than about the cluster.
-    let (common, faults): (Vec<_>, Vec<_>) = failed.iter().copied().partition(|(_, (step, _))| {
-        failed.len() == probes.len() && (is_closed || *step == ProbeStep::Certificate)
+    // What no node passes says more about this host than about the cluster. The name is checked last, so a node
+    // that fails only there shows that this host trusts the CA.
+    let is_name = |error: &str| error.contains("not valid for name");
+    let trusts_ca = failed.iter().any(|(_, (_, error))| is_name(error));
+    let (common, faults): (Vec<_>, Vec<_>) = failed.iter().copied().partition(|(_, (step, error))| {
+        let may_be_own = is_name(error) || (!trusts_ca && error.contains("UnknownIssuer"));
+        failed.len() == probes.len() && (is_closed || (*step == ProbeStep::Certificate && may_be_own))
     });
     if !common.is_empty() {
         let (what, advice) = if is_closed {
@@ -42,7 +46,7 @@ fn check_port(
         } else {
             (
                 format!("this host cannot verify the certificate of any {label} port"),
-                "this is normal if applications use another host name or CA",
+                "this is normal if applications use another host name or CA; otherwise append the intermediates to the certificate",
             )
         };
         let errors =
@@ -136,7 +140,7 @@ mod tests {
                 node: NodeId(n),
                 port: Port::Redis,
                 address: String::new(),
-                failure: step.map(|step| (step, String::new())),
+                failure: step.map(|step| (step, "UnknownIssuer".to_owned())),
             });
             let found =
                 healthy().diagnose_with(&Checkup { gateways: probes.collect(), ..Checkup::default() });
@@ -146,6 +150,19 @@ mod tests {
                 "{steps:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_broken_chain_is_found_among_certificates_that_name_a_load_balancer() {
+        let probes =
+            (1..).zip(["certificate not valid for name", "UnknownIssuer"]).map(|(n, error)| GatewayProbe {
+                node: NodeId(n),
+                port: Port::Http,
+                address: String::new(),
+                failure: Some((ProbeStep::Certificate, error.to_owned())),
+            });
+        let found = healthy().diagnose_with(&Checkup { gateways: probes.collect(), ..Checkup::default() });
+        assert_eq!((found[0].severity, found[0].node.as_deref()), (Severity::Warning, Some("node-2")));
     }
 
     #[test]
