@@ -240,6 +240,9 @@ impl Administrators {
                     self.retry(world, number);
                 }
                 failure => {
+                    if failure.to_string().contains("upgrade the node first") && world.is_upgraded {
+                        world.upgrade_next();
+                    }
                     world.coverage.count(match failure {
                         Failure::Conflict { .. } => "change lost to another",
                         Failure::Blocked { .. } => "plan blocked",

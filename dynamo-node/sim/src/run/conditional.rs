@@ -4,7 +4,6 @@ use dynamo_core::input::Input;
 use shared::map::ConflictPolicy;
 use shared::token::PartitionId;
 use shared::wire::admin::BucketExpects;
-use shared::wire::cluster::Program;
 use shared::wire::control::Command;
 use shared::wire::plan::Author;
 use shared::wire::protocol::Protocol;
@@ -16,7 +15,6 @@ use crate::check::linearizable::{Action, Outcome};
 use crate::check::{Check, Violation};
 use crate::conditional::BucketKind;
 use crate::coverage::Coverage;
-use crate::disk::Stop;
 use crate::disk_checks::unpurged;
 use crate::event::Alarm;
 use crate::fault::{Class, Fault, Scheduled};
@@ -118,12 +116,8 @@ impl Run {
         world.is_upgraded = true;
         let author = Author { name: "admin-of-upgrades".to_owned(), serial: "98".to_owned() };
         let member = crate::commands::any_member(world);
-        if let Some(old) =
-            world.machines.iter().position(|one| one.is_running() && one.me.program != Program::this())
-        {
-            world.had_faults = true;
-            world.stop(old, Stop::Killed);
-            world.start(old);
+        if world.upgrade_next() {
+            // One node at a time.
         } else if world.current_state().protocol < Protocol::NEWEST {
             world.ask(member, |call| Input::Command(call, author, Command::FinishUpgrade(Protocol::NEWEST)));
         } else {

@@ -88,6 +88,16 @@ impl World {
         self.is_upgraded
     }
 
+    /// Restarts one node that runs an older release. Returns whether there was one.
+    pub(crate) fn upgrade_next(&mut self) -> bool {
+        let old = self.machines.iter().position(|one| one.is_running() && one.me.program != Program::this());
+        let Some(old) = old else { return false };
+        self.had_faults = true;
+        self.stop(old, Stop::Killed);
+        self.start(old);
+        true
+    }
+
     /// Crashes a machine's node.
     pub fn stop(&mut self, position: usize, how: Stop) {
         let Self { machines, rng, .. } = self;
@@ -143,7 +153,7 @@ impl World {
     ///
     /// Runs that change the ring or addresses model a file-by-file copy, which the store detects on opening.
     /// Other runs model a disk snapshot, which only peers can detect. If none of them is reachable, the node
-    /// could vote twice and fork a metadata version (see `shared/docs/contributing.md`).
+    /// could vote twice and fork a metadata version (see `shared/docs/internals/contributing.md`).
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;
