@@ -89,6 +89,8 @@ pub(super) struct Get {
     misplaced: NodeSet,
     retry_at: Option<Instant>,
     memory_refusals: u8,
+    /// The nodes that were asked again because of their silence.
+    resent: NodeSet,
     /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
     resend: ResendTimer,
@@ -159,6 +161,7 @@ impl Get {
             misplaced: NodeSet::default(),
             retry_at: None,
             memory_refusals: 0,
+            resent: NodeSet::default(),
             hedge_at: None,
             resend: ResendTimer::new(deadline, 0),
             deadline,
@@ -274,6 +277,8 @@ impl Get {
         self.digests.give_up_on_source();
         let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
+        awaited.iter().for_each(|&node| _ = self.resent.insert(node));
+        self.offer_known_hash(cx.me.node);
         self.send_reads(cx, view, op, |node| awaited.contains(&node));
     }
 

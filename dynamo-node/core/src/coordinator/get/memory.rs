@@ -21,9 +21,14 @@ impl Get {
 
     /// Schedules another read of this replica. Returns false if the get should be refused instead.
     pub(super) fn ask_again_later(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId) -> bool {
+        // It may have no memory only because its first response is still on the way.
+        if self.resent.remove(&from) {
+            return true;
+        }
         self.misplaced.insert(from);
         self.retry_at.get_or_insert(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
-        self.memory_refusals = self.memory_refusals.saturating_add(1);
+        self.memory_refusals =
+            if self.merged.is_some() { REFUSALS_MAX.min(self.memory_refusals + 1) } else { 1 };
         let may_answer = |&node: &NodeId| {
             self.tally.awaits(node) && !self.misplaced.contains(&node) && view.members.is_responsive(node)
         };

@@ -107,3 +107,24 @@ fn a_busy_node_asks_one_replica_and_a_near_one_if_there_is_one() {
         assert_eq!(load(fixture), 2_400 / 16 + if zones == 2 { 0 } else { 2_400 });
     }
 }
+
+#[test]
+fn a_get_outlasts_the_refusal_of_a_read_that_it_has_resent() {
+    let fixture = &mut Fixture::of(4);
+    fixture.put(1, KEY, "milk");
+    let gateway = (1..=4).find(|node| !fixture.owners(KEY).contains(node)).unwrap();
+    fixture.is_lost = |body| matches!(body, Body::ReadReply { .. });
+    let call = fixture.begin(5_000, gateway, None, get(fixture, KEY, 2));
+    fixture.run_for(600);
+    let mut reads = fixture.delivered.iter().rev();
+    let op = reads.find_map(|it| if let Body::Read { op, .. } = it.body { Some(op) } else { None }).unwrap();
+    for owner in fixture.owners(KEY) {
+        let mut refusal =
+            fixture.delivered.iter().rfind(|it| (it.from.0, it.to.0) == (owner, gateway)).unwrap().clone();
+        refusal.body = Body::NotStored { op, reason: String::new() };
+        fixture.inject(refusal);
+    }
+    fixture.run_for(100);
+    fixture.is_lost = |_| false;
+    fixture.await_reply(call).unwrap();
+}
