@@ -20,7 +20,7 @@ pub(crate) struct Rig {
     pub(crate) cluster: DevCluster,
     pub(super) redis: SocketAddr,
     /// Environment variables for later starts. The last value of a name counts.
-    pub(super) settings: Vec<(&'static str, u64)>,
+    pub(crate) settings: Vec<(&'static str, u64)>,
     _directory: TempDir,
 }
 

@@ -61,6 +61,7 @@ impl Cluster {
 
     pub(super) async fn dynamo(name: &str, programs: &Path, options: &Options) -> Result<Self, BoxError> {
         let mut rig = Rig::of_build(programs, &options.locations, NODES.into(), PARTITIONS).await?;
+        rig.settings.clear();
         for node in 1..=NODES.into() {
             rig.start(node, Machine { processors: options.processors.unwrap_or(0), ..Machine::default() })
                 .await?;
