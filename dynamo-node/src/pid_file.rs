@@ -128,7 +128,7 @@ fn read(file: &mut File) -> io::Result<Option<Pid>> {
     Ok(text.trim().parse().ok().filter(|pid| *pid > 0))
 }
 
-pub(crate) fn is_alive(pid: Pid) -> bool {
+fn is_alive(pid: Pid) -> bool {
     let Some(pid) = rustix::process::Pid::from_raw(pid) else { return false };
     // EPERM means that the process exists, but belongs to another user.
     !matches!(rustix::process::test_kill_process(pid), Err(rustix::io::Errno::SRCH))

@@ -12,7 +12,7 @@
 //! persists the result. It never retries a write or hides a failure.
 //!
 //! From the lowest layer up: `format`, `engine`, `datadir`, `index`, `read`, `recovery`, `compaction`,
-//! `write`, `usage`. The upper five share `StoreState`. See `shared/docs/storage.md`.
+//! `write`, `usage`. The upper five share `StoreState`. See `shared/docs/internals/storage.md`.
 
 mod compaction;
 mod compat;

@@ -302,7 +302,7 @@ impl Node {
     }
 
     /// Advertises another address from the next gossip round on.
-    pub fn set_address(&mut self, address: std::net::SocketAddr) {
+    pub fn set_address(&mut self, address: SocketAddr) {
         self.me.address = address;
     }
 

@@ -1,6 +1,6 @@
 //! The data directory: its lock, its identity, and the small files beside the database.
 //!
-//! `shared/docs/storage.md` lists the files.
+//! `shared/docs/internals/storage.md` lists the files.
 
 mod copy_detection;
 pub(super) mod reserve;
@@ -286,7 +286,8 @@ pub fn check(path: &Path, cluster: ClusterId, node: NodeId) -> Result<(), OpenEr
 /// The process named in the lock file, if it is running.
 pub fn holder(path: &Path) -> Option<u32> {
     let pid: u32 = fs::read_to_string(path.join("LOCK")).ok()?.trim().parse().ok()?;
-    crate::pid_file::is_alive(pid.try_into().ok()?).then_some(pid)
+    let process = rustix::process::Pid::from_raw(pid.try_into().ok()?)?;
+    (rustix::process::test_kill_process(process) != Err(rustix::io::Errno::SRCH)).then_some(pid)
 }
 
 fn other_format(path: &Path, found: &str) -> OpenError {
