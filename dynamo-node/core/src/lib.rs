@@ -21,7 +21,7 @@
 //! import each other: [`node`] routes between them, and `query` reads their status.
 //! `shared/testkit/tests/structure` checks both.
 //!
-//! Comments cite the rules and invariants of `shared/docs/protocol.md` by number. An *owner* is a node on a
+//! Comments cite the rules and invariants of `shared/docs/internals/protocol.md` by number. An *owner* is a node on a
 //! partition's replica list. An *incarnation* is one run of a node.
 
 /// Whether a deliberate bug is switched on in `$holder.flaws`. Without the `flaws` feature that field does not

@@ -43,8 +43,8 @@ pub enum Decision {
 /// A metric event from the coordinator of an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Measure {
-    /// This node's store voted on a conditional write. The proposer cannot count that: it moves on after a majority.
-    Voted { kind: Kind, partition: PartitionId, node: NodeId, after_us: u64 },
+    /// This node's store did work that no coordinator counts: a vote, or a write from another site.
+    Served { kind: Kind, partition: PartitionId, node: NodeId, after_us: u64 },
     /// A replica's response counted towards the quorum.
     Counted {
         kind: Kind,

@@ -11,6 +11,7 @@ use shared::level::Durability;
 
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::measure::{Kind, Measure};
 use crate::message::{Body, Held, Replicate, ReplicateEncoded};
 use crate::pending::{Pending, ReplicaStep};
 use crate::record::RecordHash;
@@ -164,7 +165,11 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
             let validity = view.validity(row).max(*validity);
             cx.send(*to, Body::ReadReply { op: *op, held, validity, purge_epoch, disk_us: cx.disk_us });
         }
-        (ReplicaStep::Store { .. }, Outcome::Lane(write_result)) => {
+        (ReplicaStep::Store { to, row, .. }, Outcome::Lane(write_result)) => {
+            if view.members.is_remote(*to) {
+                let (partition, node) = (view.partition_of(row), cx.me.node);
+                cx.measure(Measure::Served { kind: Kind::Put, partition, node, after_us: cx.disk_us.into() });
+            }
             cx.counters.lww_losses += write_result.losses.lww;
             cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
         }

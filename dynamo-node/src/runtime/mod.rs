@@ -364,7 +364,7 @@ impl Runtime {
     fn measure(&mut self, measure: &Measure) {
         let index = match measure {
             Measure::Answered { token, .. } => self.server.dispatcher.shards.of(*token).index(),
-            Measure::Voted { .. } | Measure::Counted { .. } | Measure::Conditional { .. } => 0,
+            Measure::Served { .. } | Measure::Counted { .. } | Measure::Conditional { .. } => 0,
         };
         if let Some(worker) = self.workers.get_mut(index) {
             worker_of(worker).recorder.measure(measure);

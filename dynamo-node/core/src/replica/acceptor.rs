@@ -118,7 +118,7 @@ fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVot
 
 /// Sends a vote, unless the ring changed or data was lost during the store operation.
 fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
-    cx.measure(Measure::Voted {
+    cx.measure(Measure::Served {
         kind: if matches!(step.kind, VoteKind::Read) { Kind::Get } else { Kind::Put },
         partition: view.partition_of(&step.row),
         node: cx.me.node,

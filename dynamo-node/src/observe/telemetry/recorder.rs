@@ -82,7 +82,7 @@ impl Recorder {
                 self.conditional_buckets.insert(bucket);
                 self.conditional.record(decision, was_queued, retries, after_us);
             }
-            Measure::Voted { kind, partition, node, after_us } => {
+            Measure::Served { kind, partition, node, after_us } => {
                 self.partitions.of(partition).responses += 1;
                 self.live.record_served(kind, node, false, after_us);
             }
@@ -200,7 +200,7 @@ pub(super) mod tests {
     #[test]
     fn a_vote_is_load_but_no_quorum_response() {
         let (mut recorder, node) = (Recorder::new(at_ms(0)), NodeId(7));
-        recorder.measure(&Measure::Voted { kind: Kind::Put, partition: PartitionId(0), node, after_us: 80 });
+        recorder.measure(&Measure::Served { kind: Kind::Put, partition: PartitionId(0), node, after_us: 80 });
         let sample = recorder.roll(at_ms(1_000)).unwrap().into_sample();
         assert_eq!((sample.peers[0].puts.latencies.count(), sample.puts.ranks.len()), (1, 0));
     }
