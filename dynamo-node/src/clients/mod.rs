@@ -52,6 +52,9 @@ use self::window::Moment;
 use crate::clocks::wall;
 use crate::descriptors::Budget;
 
+/// Counts are collected just before each second ends. Otherwise a window would include the second before it.
+const COLLECT_AT: Duration = Duration::from_millis(950);
+
 /// The node's client accounting, rate limiters and slow log.
 #[derive(Debug)]
 pub(crate) struct Clients {
@@ -95,8 +98,10 @@ impl Clients {
 
     /// Collects the tallies and follows the cluster metadata, until it is dropped.
     pub(crate) async fn maintain(&self) {
-        let (mut metadata, mut seconds) =
-            (self.metadata.clone(), tokio::time::interval(Duration::from_secs(1)));
+        let (mut metadata, mut seconds) = (
+            self.metadata.clone(),
+            tokio::time::interval_at((self.started + COLLECT_AT).into(), Duration::from_secs(1)),
+        );
         metadata.mark_changed();
         loop {
             tokio::select! {
