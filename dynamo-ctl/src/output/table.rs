@@ -4,6 +4,7 @@ use std::io;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{Color, ContentArrangement, Table};
+use dynamo_handouts::order::natural;
 use serde_json::{Map, Value};
 
 use super::column::{Cell, Heading, Tone, cell};
@@ -64,7 +65,7 @@ pub(super) fn rows(
     shape: &Shape,
     hidden: &[&str],
 ) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
-    let order = shape.order(items)?;
+    let order = with_natural_nodes(items, shape, shape.order(items)?);
     if shape.columns.is_empty() {
         let all = items.headings(wide);
         let is_shown = |heading: &&Heading| !hidden.contains(&heading.text);
@@ -89,6 +90,24 @@ pub(super) fn rows(
         columns.iter().map(|column| select(column, &cells, fields)).collect()
     });
     Ok((columns.iter().map(heading).collect(), rows.collect()))
+}
+
+/// Puts `node-10` after `node-9` in a table that is sorted by node. Machine output keeps its released order.
+fn with_natural_nodes(items: &dyn Rows, shape: &Shape, order: Vec<usize>) -> Vec<usize> {
+    let by = shape.sort_by.as_deref().unwrap_or("node");
+    let is_by_node = ["node", "name"].contains(&by.trim_start_matches('-').to_lowercase().as_str());
+    let is_node = |heading: &Heading| ["NODE", "OWNER", "OBSERVER"].contains(&heading.text);
+    let Some(column) = items.headings(true).iter().take(2).position(is_node).filter(|_| is_by_node) else {
+        return order;
+    };
+    let name = |row| items.cells(row, true).into_iter().nth(column).map(|cell| cell.text).unwrap_or_default();
+    let mut named: Vec<_> = order.into_iter().map(|row| (name(row), row)).collect();
+    if by.starts_with('-') {
+        named.sort_by(|one, other| natural(&other.0, &one.0));
+    } else if named.is_sorted_by(|one, other| one.0 <= other.0) {
+        named.sort_by(|one, other| natural(&one.0, &other.0));
+    }
+    named.into_iter().map(|(_, row)| row).collect()
 }
 
 fn select(column: &Selector, cells: &[Cell], fields: &Map<String, Value>) -> Cell {

@@ -15,6 +15,7 @@ pub mod complete;
 pub mod environment;
 mod inline;
 pub mod manual;
+pub mod order;
 pub mod page;
 pub mod prose;
 pub mod sandbox;

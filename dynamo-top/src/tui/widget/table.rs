@@ -9,7 +9,7 @@ use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
 pub use columns::Column;
-pub use order::{Sort, natural, order};
+pub use order::{Sort, order};
 
 use super::Skin;
 use super::bullet::{Amounts, Bullet};
