@@ -18,7 +18,7 @@ use crate::config::Config;
 use crate::daemon::{StartError, advertised, credentials};
 use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
-use crate::host::data_disk;
+use crate::host::{data_disk, resources};
 use crate::pid_file::{ClaimError, ClaimFailure};
 use crate::store::{self, OpenError};
 use crate::{audit, reload};
@@ -47,7 +47,13 @@ pub(crate) fn check_restart(running: &Config, loaded: &ConfigurationReport) -> S
         check_holding(&config, credentials, node, |address| own.contains(&address.port()))
     });
     let (error, hint) = checked.err().map(|error| (error.cause, error.hint)).unzip();
-    StartCheck { error, hint, edited, modified_ms: running.file.as_deref().and_then(modified_ms) }
+    StartCheck {
+        error,
+        hint,
+        edited,
+        modified_ms: running.file.as_deref().and_then(modified_ms),
+        host: resources::problems(running),
+    }
 }
 
 /// The settings of `file` that the node has not read yet.

@@ -13,7 +13,7 @@ use crate::survey::{STATUS_TIMEOUT, Survey};
 
 const PAGE_LINES: u32 = 1000;
 
-/// Adds to the findings what changed before them. A healthy cluster's logs are not read.
+/// Adds to the findings what changed before them.
 pub(crate) async fn add_changes(members: &Members, survey: &Survey, findings: &mut [Diagnosis]) {
     if !findings.iter().any(checkup::wants_changes) {
         return;
@@ -44,7 +44,7 @@ async fn last_pages(observer: &Observer, node: &NodeView) -> Option<Vec<AuditLin
     }
 }
 
-fn change(node: NodeId, line: &AuditLine) -> Option<AuditedChange> {
+pub(super) fn change(node: NodeId, line: &AuditLine) -> Option<AuditedChange> {
     let AuditEntry::<Value> { at_ms, event, .. } = serde_json::from_str(&line.text).ok()?;
     let is_change = event.kind == AuditKind::Note || event.outcome.as_deref() == Some("done");
     is_change.then_some(AuditedChange { node, at_ms, who: event.who, what: event.what })

@@ -2,3 +2,4 @@
 
 pub(crate) mod data_disk;
 pub(crate) mod mounts;
+pub(crate) mod resources;

@@ -102,7 +102,7 @@ pub(super) fn background(page: &mut Page, status: &BackgroundStatus) {
     let share = f64::from(status.percent) / 100.0;
     page.single("dynamo_background_share_ratio", "gauge", "Share of time for background work.", &share);
     let name = "dynamo_foreground_p99_seconds";
-    page.family(name, "gauge", "The request latency that is compared with the latency objective.");
+    page.family(name, "gauge", "The request latency that is compared with the pacing target.");
     status.p99_us.into_iter().for_each(|us| page.line(name, &[], &seconds(us)));
     let name = "dynamo_background_limit";
     page.family(name, "gauge", "What limits each kind of work here; `send` is data served to peers.");

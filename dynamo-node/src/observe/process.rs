@@ -98,6 +98,10 @@ pub(crate) fn resident_bytes() -> Option<u64> {
     bytes_of(&read(STATUS.as_ref())?, "VmRSS:")
 }
 
+pub(crate) fn swapped_bytes() -> Option<u64> {
+    bytes_of(&read(STATUS.as_ref())?, "VmSwap:")
+}
+
 fn read(file: Option<&File>) -> Option<String> {
     let mut bytes = [0; 8192];
     let length = file?.read_at(&mut bytes, 0).ok()?;

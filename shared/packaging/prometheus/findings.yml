@@ -246,7 +246,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="objective",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "The p99 latency exceeds the objective."
+          summary: "The p99 latency exceeds the alert threshold, which is named `objective`."
           runbook: dynamo-ctl explain objective
       - alert: DynamoNotice
         expr: max by (cluster, node, severity) (dynamo_finding{code="notice",severity!="note",symptom="false"})
@@ -434,3 +434,15 @@ groups:
         annotations:
           summary: "Some members have cluster metadata of another history, so the two sides exchange no records."
           runbook: dynamo-ctl explain diverged
+      - alert: DynamoRepeatedAction
+        expr: max by (cluster, node, severity) (dynamo_finding{code="repeated-action",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A command that deletes data, or undoes other work, keeps succeeding."
+          runbook: dynamo-ctl explain repeated-action
+      - alert: DynamoHostResources
+        expr: max by (cluster, node, severity) (dynamo_finding{code="host-resources",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node's host throttles its processors, swaps its memory, or gives it storage that is not durable."
+          runbook: dynamo-ctl explain host-resources

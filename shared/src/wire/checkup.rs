@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::protocol::InfoSince;
+
 /// Whether a running node would start again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartCheck {
@@ -13,6 +15,20 @@ pub struct StartCheck {
     pub edited: Vec<String>,
     /// When that file was last modified.
     pub modified_ms: Option<u64>,
+    /// What is wrong with its host, although it would start there.
+    #[serde(default, with = "InfoSince::<6>")]
+    pub host: Vec<HostProblem>,
+}
+
+/// A resource that is unsuitable or throttled.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostProblem {
+    /// Follows the node's name, as in "is being swapped out".
+    pub what: String,
+    /// The measurement, and what to do about it.
+    pub detail: String,
+    /// Whether it is a warning, and not just a note.
+    pub is_harmful: bool,
 }
 
 /// A warning or error that a node has logged again and again.

@@ -109,7 +109,7 @@ fn document(
     lines.push(format!("transfers: {}", limits_in_words(view.limits)));
     lines.extend(background.map(|settings| {
         format!(
-            "background work: {}% to {}% of the time, latency objective {}ms (p99)",
+            "background work: {}% to {}% of the time, pacing target {}ms (p99)",
             settings.min_percent, settings.max_percent, settings.latency_objective_ms
         )
     }));

@@ -58,6 +58,20 @@ struct StepRow {
 }
 
 impl FindingRow {
+    /// Whether the two say the same of different nodes, apart from numbers.
+    fn has_cause_of(&self, other: &Self) -> bool {
+        let gist = |row: &Self| {
+            let text = format!("{} {}", row.what, row.evidence.first().map_or("", String::as_str));
+            let text = text.replace(row.node.as_ref()?, "");
+            Some((
+                row.code,
+                row.severity,
+                text.split(' ').filter(|word| !word.contains(char::is_numeric)).collect::<String>(),
+            ))
+        };
+        self.node != other.node && gist(self).is_some_and(|own| Some(own) == gist(other))
+    }
+
     fn new(finding: &Diagnosis, ctl: &str) -> Self {
         let step = |step: &Step| StepRow { host: step.host().map(str::to_owned), line: step.line(ctl) };
         let part = |part: &Diagnosis| PartRow {
@@ -126,17 +140,29 @@ pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, Findi
     }
     output.set_condition_input(document)?;
     // The cause is the first line, and the summary the last.
-    let mut lines: Vec<String> =
-        document.items.chunk_by(|_, next| next.symptom).flat_map(paragraph).collect();
+    let mut groups: Vec<(&[FindingRow], Vec<&FindingRow>)> = Vec::new();
+    for rows in document.items.chunk_by(|_, next| next.symptom) {
+        let is_alike =
+            |first: &[FindingRow]| matches!((first, rows), ([one, ..], [other]) if one.has_cause_of(other));
+        match groups.iter_mut().find(|(first, _)| is_alike(first)) {
+            Some((_, others)) => others.extend(rows),
+            None => groups.push((rows, Vec::new())),
+        }
+    }
+    let mut lines: Vec<String> = groups.iter().flat_map(|(rows, others)| paragraph(rows, others)).collect();
     lines.extend(document.lines.iter().cloned());
     Ok(output.document(&Document::plain("findings", (), lines))?)
 }
 
-/// Formats a root cause with its symptoms.
-fn paragraph(rows: &[FindingRow]) -> Vec<String> {
+/// Formats a root cause with its symptoms, and the other nodes that have it.
+fn paragraph(rows: &[FindingRow], others: &[&FindingRow]) -> Vec<String> {
     let Some((cause, symptoms)) = rows.split_first() else { return Vec::new() };
     let is_past = cause.until_ms.is_some();
     let mut details = if is_past { Vec::new() } else { cause.evidence.clone() };
+    if !others.is_empty() {
+        let nodes: Vec<_> = others.iter().filter_map(|other| other.node.as_deref()).collect();
+        details.insert(0, format!("also on {}", nodes.join(", ")));
+    }
     for symptom in symptoms {
         details.push(format!("- {}  [{}]", symptom.what, symptom.code));
         // It names the commands that end the wait.
@@ -155,6 +181,11 @@ fn paragraph(rows: &[FindingRow]) -> Vec<String> {
             cause
                 .steps
                 .iter()
+                .chain(
+                    others
+                        .iter()
+                        .flat_map(|other| other.steps.iter().filter(|step| step.line != other.command)),
+                )
                 .map(|step| format!("{}$ {}", step.host.as_deref().unwrap_or_default(), step.line)),
         );
     }

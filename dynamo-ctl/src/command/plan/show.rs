@@ -103,8 +103,7 @@ fn explain_estimate(
     let loaded_ms = ms.saturating_mul(max_percent.into()).checked_div(min_percent.into())?;
     if loaded_ms.saturating_sub(ms) >= 2_000 {
         let time = format_duration(loaded_ms);
-        notes
-            .push(format!("about {time} if requests miss the latency objective of {latency_objective_ms}ms"));
+        notes.push(format!("about {time} if requests miss the pacing target of {latency_objective_ms}ms"));
         notes.push("to speed it up under load, raise `dynamo-ctl cluster set --background-min`".to_owned());
     }
     Some(notes)

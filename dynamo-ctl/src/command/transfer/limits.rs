@@ -7,7 +7,7 @@ use crate::units::size;
 
 /// Set the cluster's transfer limits with immediate effect, or show them.
 ///
-/// The rate covers ring changes, rebuilds, hinted handoff and anti-entropy together. `cluster set` sets the latency objective and the share of time for all background work.
+/// The rate covers ring changes, rebuilds, hinted handoff and anti-entropy together. `cluster set` sets the pacing target and the share of time for all background work.
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
     /// Maximum incoming rate per node; `none` for no limit.

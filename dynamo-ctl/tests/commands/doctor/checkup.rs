@@ -8,8 +8,13 @@ use super::Fixes;
 use super::advice::prints;
 use super::fixture::{Fixture, append};
 
-pub(crate) const TRIGGERS: &[Check] =
-    &[Check::Gateway, Check::RepeatedWarning, Check::BackgroundWork, Check::StaleProfile];
+pub(crate) const TRIGGERS: &[Check] = &[
+    Check::Gateway,
+    Check::RepeatedWarning,
+    Check::BackgroundWork,
+    Check::StaleProfile,
+    Check::RepeatedAction,
+];
 
 pub(crate) const FIXES: Fixes =
     &[(Check::BackgroundWork, &["transfer limit"]), (Check::StaleProfile, &["profile add"])];
@@ -32,6 +37,11 @@ fn doctor_tries_what_an_operator_would() {
     fixture.cluster.restart(2);
     wrong_certificate(&mut fixture);
     limited_handoff(&mut fixture);
+    let found = fixture.find_by(Check::RepeatedAction, None, &[], |fixture| {
+        fixture.expect(0, "bucket set cache --create");
+        fixture.expect(0, "bucket delete cache --confirm cache");
+    });
+    assert!(found.what.contains("delete bucket cache"), "{found:?}");
     fixture.end(TRIGGERS, FIXES);
 }
 
@@ -91,7 +101,8 @@ fn issue_gateway_certificate(fixture: &Fixture, host: &str) {
 fn wrong_certificate(fixture: &mut Fixture) {
     let found = fixture.find_as("warning", Check::Gateway, Some("node-2"), &[]);
     assert_eq!(found.what, "the HTTP port of node-2 has a TLS certificate that clients reject");
-    for text in ["other.example", "limit transfers: 1024 bytes per second", "on node-2: node started"] {
+    assert!(!found.shows("limit transfers"), "that change is unrelated: {found:?}");
+    for text in ["other.example", "on node-2: node started"] {
         assert!(found.shows(text), "{text}: {found:?}");
     }
     issue_gateway_certificate(fixture, &fixture.cluster.addresses()[1].ip().to_string());

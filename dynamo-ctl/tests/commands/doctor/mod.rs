@@ -73,7 +73,7 @@ const SCENARIOS: &[(&[Check], Fixes)] = &[
 ];
 
 /// Findings without a scenario here, and the reason for each.
-const NOT_TRIGGERED: [(Check, &str); 9] = [
+const NOT_TRIGGERED: [(Check, &str); 10] = [
     (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
     (
         Check::Failures,
@@ -87,6 +87,7 @@ const NOT_TRIGGERED: [(Check, &str); 9] = [
     (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
     (Check::Twin, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
     (Check::Diverged, "it takes a cluster that is bootstrapped twice: `way_out.rs` has one"),
+    (Check::HostResources, "a cluster on loopback is exempt: the `hosts` suite has real ones"),
     (Check::HotRange, "it takes more nodes than replicas: `rebalance.rs` has them"),
     (Check::Skew, "so does this one"),
 ];

@@ -217,7 +217,7 @@ fn majority_is_lost(fixture: &mut Fixture) {
     let [_, down] = [2, 3].map(|n| fixture.find_down(n));
     assert!(down.advice.ends_with("see dynamo-troubleshooting(7)"), "{down:?}");
     fixture.until("node list", ".items | length == 5");
-    let manual = include_str!("../../../../shared/docs/troubleshooting.md");
+    let manual = include_str!("../../../../shared/docs/guides/troubleshooting.md");
     let lines: Vec<&str> = manual.lines().filter(|line| line.contains("lost.json")).collect();
     fixture.fix(prints("get cart --r 3 --strict", "milk"), |fixture| {
         fixture.shell(&format!("{} --confirm dev", lines.join(" && ")));

@@ -93,10 +93,7 @@ pub fn describe(limit: &Limit) -> String {
         Limit::Maximum { percent } => format!("limited by the maximum background share of {percent}%"),
         Limit::Objective { p99_us, objective_ms, node } => {
             let p99 = p99_us.map(|us| format!(" (p99 {})", ms(u32::try_from(us).unwrap_or(u32::MAX))));
-            format!(
-                "limited by the latency objective of {objective_ms}ms on {node}{}",
-                p99.unwrap_or_default()
-            )
+            format!("limited by the pacing target of {objective_ms}ms on {node}{}", p99.unwrap_or_default())
         }
         Limit::TransferRate { bytes_per_second } => {
             format!("limited by the transfer limit of {}/s per node", size(*bytes_per_second))
@@ -132,7 +129,7 @@ mod tests {
             Activity::summarise(&nodes)[0].lines(),
             [
                 "rebuild on 2 nodes: 20 partitions left, 1000 records/s, ETA 1m30s",
-                "  limited by the latency objective of 30ms on n4 (p99 44.0ms)",
+                "  limited by the pacing target of 30ms on n4 (p99 44.0ms)",
             ]
         );
         nodes[0].jobs[0].remaining_ms = None;

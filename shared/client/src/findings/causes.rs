@@ -12,11 +12,11 @@ fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     use Check::{
         AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, CongestedLink, Connections, CutOff,
-        Descriptors, Disk, Diverged, Down, EmptyMember, Failures, Gateway, Hints, HotKey, HotRange, Late,
-        LossyLink, ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill,
-        Refuses, RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit, SiteLag,
-        SlowReplica, Stalled, StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable, ZoneDown,
-        ZoneIsolated,
+        Descriptors, Disk, Diverged, Down, EmptyMember, Failures, Gateway, Hints, HostResources, HotKey,
+        HotRange, Late, LossyLink, ManySiblings, MtuBlackHole, NoQuorum, Objective, OldState, Paused, Quota,
+        Reaping, Refill, Refuses, RejectedRequests, RepeatedWarning, Restarts, ShortQuorum, SiblingLimit,
+        SiteLag, SlowReplica, Stalled, StalledRepair, StalledTransfer, Twin, Uncompared, Unreachable,
+        ZoneDown, ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -33,6 +33,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         (Down | CutOff | Refuses, Hints | OldState | EmptyMember)
         | (Refuses, Disk | RepeatedWarning)
         | (Late, SlowReplica)
+        | (HostResources, Late | SlowReplica)
         | (Descriptors, Connections | Gateway | RepeatedWarning)
         | (MtuBlackHole, Down) => is_same_node,
         (MtuBlackHole | CertificateEnds, ZoneDown | ZoneIsolated) => {

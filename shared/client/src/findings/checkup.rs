@@ -8,6 +8,7 @@ use shared::wire::clients::Port;
 
 use super::background::Activity;
 pub use super::rules::changes::{add_changes, wants_changes};
+pub use super::rules::restart::excuse_restart;
 
 /// The results for a cluster. A node is missing where it did not respond, or its release or the caller's role
 /// does not allow the query.
@@ -16,6 +17,8 @@ pub struct Checkup {
     pub gateways: Vec<GatewayProbe>,
     pub starts: BTreeMap<NodeId, StartCheck>,
     pub warnings: BTreeMap<NodeId, Vec<RepeatedWarning>>,
+    /// The end of each audit log.
+    pub audited: Vec<AuditedChange>,
     pub activities: Vec<Activity>,
     /// The transfer limit in bytes per second; zero if there is none.
     pub transfer_limit: u64,
@@ -53,3 +56,18 @@ pub struct AuditedChange {
     pub who: Option<String>,
     pub what: String,
 }
+
+/// How the entries of harmful commands begin.
+/// A setting is changed to the same value again only if something keeps changing it back.
+pub(super) const HARMFUL: [&str; 10] = [
+    "delete all keys",
+    "delete bucket",
+    "drop hints",
+    "drop quarantined",
+    "acknowledge data loss",
+    "cancel operation",
+    "pause transfers",
+    "revoke access token",
+    "change cluster settings",
+    "change bucket",
+];

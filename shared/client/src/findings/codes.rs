@@ -204,7 +204,7 @@ checks! {
         "`dynamo-ctl latency` counts the failures; application errors give the reason.",
         "Fix the finding it is listed under. Otherwise the usual causes are overload and invalid requests.";
     Objective "objective":
-        "The p99 latency exceeds the objective.",
+        "The p99 latency exceeds the alert threshold, which is named `objective`.",
         "`dynamo-ctl slowlog` shows where slow requests spent their time; `latency --by replica` shows which replica is slow.",
         "Fix the slow host, or add a node.";
     Notice "notice":
@@ -331,6 +331,14 @@ checks! {
         "Some members have cluster metadata of another history, so the two sides exchange no records.",
         "The finding names both sides. `dynamo-ctl status --from all` shows what each of them holds.",
         "Choose the side to keep. Stop the other side's nodes, move their data directories aside, and start them again.";
+    RepeatedAction "repeated-action":
+        "A command that deletes data, or undoes other work, keeps succeeding.",
+        "`dynamo-ctl audit list -o wide` shows each time, with the caller and its address.",
+        "Stop the job that repeats it. If it is intended, pass `--except repeated-action`.";
+    HostResources "host-resources":
+        "A node's host throttles its processors, swaps its memory, or gives it storage that is not durable.",
+        "The finding names the resource. `dynamo-node check` on that host prints the node's sizing.",
+        "Raise the limit of the container or service, or move the data directory to a local disk.";
 }
 
 impl fmt::Display for Check {

@@ -110,7 +110,7 @@ criteria! {
     slow_answers_least "slow-answers-least" Count 50,
         "slow-replica: minimum number of responses sampled.";
     objective_ms "objective" Time SECOND_MS,
-        "objective: p99 latency target for reads and writes. Set it to what your applications need.";
+        "objective: the alert threshold for the p99 latency of reads and writes. Set it to what your applications need.";
     certificate_ends_ms "certificate-ends" Time 30 * DAY_MS,
         "certificate-ends: time before expiry that triggers a warning. The default is at most a quarter of the lifetime.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,

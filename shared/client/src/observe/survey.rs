@@ -69,7 +69,15 @@ impl Collector {
                 }
             }
         }
-        let (state, details) = tokio::join!(send_all(observer, state), fetch_details(observer, details));
+        let (mut state, details) = tokio::join!(send_all(observer, state), fetch_details(observer, details));
+        // A node has stopped meanwhile, and only now can the others tell how.
+        let of_status = || state.iter().filter(|exchange| exchange.query == Query::Status);
+        if of_status().any(|exchange| exchange.result.as_ref().is_err_and(|error| error.failure().is_none()))
+        {
+            let others = of_status().filter(|exchange| exchange.result.is_ok());
+            let again = others.map(|exchange| (exchange.address, Query::Status)).collect();
+            state.extend(send_all(observer, again).await);
+        }
         let mut waiting = Vec::new();
         for Exchange { address, query, sent_ms, result, at_ms } in state.into_iter().chain(details) {
             result.iter().for_each(|report| self.record_timed(sent_ms, at_ms, address, report));

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use crate::findings::checkup::AuditedChange;
 use crate::findings::format::abbreviate;
-use crate::findings::{ClusterSnapshot, Diagnosis, Severity};
+use crate::findings::{Check, ClusterSnapshot, Diagnosis, Severity};
 use crate::shell::printable;
 
 /// How long before a finding a change is shown.
@@ -34,6 +34,9 @@ pub fn add_changes(snapshot: &ClusterSnapshot, audited: &[AuditedChange], findin
         let mut shown: Vec<(&AuditedChange, Vec<String>)> = Vec::new();
         for change in changes.iter().filter(|change| period.contains(&change.at_ms)) {
             let node = snapshot.name_of(change.node);
+            if !concerns(finding, change, &node) {
+                continue;
+            }
             let alike = shown.iter().filter(|(other, _)| other.who.is_some() == change.who.is_some()).count();
             let is_same = |other: &AuditedChange| {
                 (&other.who, &other.what) == (&change.who, &change.what)
@@ -59,8 +62,38 @@ pub fn add_changes(snapshot: &ClusterSnapshot, audited: &[AuditedChange], findin
     }
 }
 
+/// Whether a change, logged by `node`, is about the finding's node, its bucket or token, or its topic.
+fn concerns(finding: &Diagnosis, change: &AuditedChange, node: &str) -> bool {
+    let words = |text: &'_ str| text.split([' ', ',', ':', ';', '`']).map(str::to_owned).collect::<Vec<_>>();
+    let (said, mut subjects) = (words(&change.what), words(&finding.what));
+    subjects.extend(finding.relations.bucket.iter().map(ToString::to_string));
+    let is_local = change.who.is_none()
+        || ["this node", "reload", "install"].iter().any(|text| change.what.contains(text));
+    let is_about = |name: &String| said.contains(name) || (is_local && name == node);
+    let names_subject = |pair: &[String]| matches!(pair, [kind, name] if (kind == "bucket" || kind == "token") && subjects.contains(name));
+    let topics: &[&str] = match finding.code {
+        Check::RepeatedAction => return false,
+        Check::Paused
+        | Check::Stalled
+        | Check::StalledTransfer
+        | Check::StalledRepair
+        | Check::Skew
+        | Check::HotRange => &["transfers", "plan", "operation"],
+        Check::Hints | Check::SiteLag | Check::Refill | Check::Uncompared => &["transfers", "hints"],
+        Check::NoQuorum | Check::ShortQuorum | Check::NoOverlap | Check::Objective | Check::Failures => {
+            &["settings"]
+        }
+        Check::RejectedTokens | Check::CutOff => &["revoke"],
+        _ => &[],
+    };
+    finding.with_parts().flat_map(|part| part.node.iter().chain(&part.relations.nodes)).any(is_about)
+        || (is_local && subjects.iter().any(|subject| subject == node))
+        || said.windows(2).any(names_subject)
+        || said.iter().any(|word| topics.contains(&word.as_str()))
+}
+
 /// The changes by the observer's clock, newest first.
-fn timeline(snapshot: &ClusterSnapshot, audited: &[AuditedChange]) -> Vec<AuditedChange> {
+pub(super) fn timeline(snapshot: &ClusterSnapshot, audited: &[AuditedChange]) -> Vec<AuditedChange> {
     let mut changes = Vec::new();
     for (member, report) in snapshot.responding() {
         let (node, known) = (member.node, changes.len());
@@ -82,28 +115,33 @@ mod tests {
     use shared::id::NodeId;
 
     use super::*;
-    use crate::findings::Check;
     use crate::findings::sample::{NOON_MS, healthy, report_mut};
 
     #[test]
-    fn only_the_changes_just_before_a_finding_are_shown() {
+    fn only_related_changes_just_before_a_finding_are_shown() {
         let mut snapshot = healthy();
         report_mut(&mut snapshot, 4).uptime_ms = 11 * 60_000;
-        let audited = [(1, 60, "early"), (2, 12, "set\n"), (3, 12, "set\n"), (1, 5, "late")].map(
-            |(n, minutes, what)| AuditedChange {
-                node: NodeId(n),
-                at_ms: NOON_MS - minutes * 60_000,
-                who: Some("ada".into()),
-                what: what.into(),
-            },
-        );
-        let mut findings =
-            [Diagnosis::new(Severity::Warning, Check::Hints, "", "").since(Some(NOON_MS - 600_000))];
+        let audited = [
+            (1, 60, "hints"),
+            (2, 12, "hints \n"),
+            (3, 12, "hints \n"),
+            (1, 11, "issue token"),
+            (1, 5, "hints"),
+        ]
+        .map(|(n, minutes, what)| AuditedChange {
+            node: NodeId(n),
+            at_ms: NOON_MS - minutes * 60_000,
+            who: Some("ada".into()),
+            what: what.into(),
+        });
+        let mut findings = [Diagnosis::new(Severity::Warning, Check::Hints, "", "")
+            .of(&"node-4")
+            .since(Some(NOON_MS - 600_000))];
         add_changes(&snapshot, &audited, &mut findings);
         assert_eq!(
             findings[0].evidence,
             [
-                r"before it began, 11:48:00 on node-2, node-3 by ada: set\n",
+                r"before it began, 11:48:00 on node-2, node-3 by ada: hints \n",
                 "before it began, 11:49:00 on node-4: node started"
             ]
         );

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use shared::id::NodeId;
 use shared::token::Token;
 use shared::wire::cluster::Status;
-use shared::wire::telemetry::{Histogram, HotKey, RANGES, range_of};
+use shared::wire::telemetry::{Histogram, HotKey, OperationSample, RANGES, range_of};
 use shared::wire::vitals::{EpisodeKind, Machine};
 
 use super::{outliers, slow_replicas};
@@ -23,6 +23,9 @@ const JOURNALS_MAX: u32 = 7;
 
 /// Hot ranges are harmless until a node serves this many percent of its share.
 const UNEVEN_PERCENT: u128 = 120;
+
+/// A hot key is harmless until requests fail, or take this long.
+const HARMFUL_US: u32 = 300_000;
 
 pub(super) fn run_checks(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     for (node, report) in snapshot.responding() {
@@ -237,10 +240,22 @@ fn hot_key(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     let whole = key_argument(&hot.key).filter(|_| hot.key.len() == hot.key_bytes as usize);
     let command =
         whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
+    let suffers = |requests: &OperationSample| {
+        requests.done < requests.count() || requests.latencies.quantile_us(990_000) > Some(HARMFUL_US)
+    };
+    let is_harmful = snapshot
+        .responding()
+        .any(|(_, report)| suffers(&report.recent.sum.gets) || suffers(&report.recent.sum.puts))
+        || findings.iter().any(|found| found.code == Check::ClientErrors && found.severity != Severity::Note);
     findings.push(
-        Diagnosis::new(Severity::Warning, Check::HotKey, what, command)
-            .with_evidence(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
-            .advise("rebalancing cannot fix a hot key: shard or cache it"),
+        Diagnosis::new(
+            if is_harmful { Severity::Warning } else { Severity::Note },
+            Check::HotKey,
+            what,
+            command,
+        )
+        .with_evidence(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
+        .advise("rebalancing cannot fix a hot key: shard or cache it"),
     );
 }
 
@@ -272,7 +287,7 @@ fn service(snapshot: &ClusterSnapshot, findings: &mut Vec<Diagnosis>) {
     for (kind, all) in [("writes", writes), ("reads", reads)] {
         let p99_us = all.quantile_us(990_000).filter(|_| all.count() >= 100).unwrap_or(0);
         if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
-            let what = format!("{kind} p99 {}, objective {objective_ms}ms", ms(p99_us));
+            let what = format!("{kind} p99 {}, alert threshold {objective_ms}ms", ms(p99_us));
             let finding = Diagnosis::new(Severity::Warning, Check::Objective, what, "latency");
             findings.push(
                 finding.with_evidence(format!("{} requests in the last {PRESENT_SECONDS}s", all.count())),
@@ -441,6 +456,9 @@ mod tests {
         assert_eq!(key.what, "`cart:42` in default receives 62% of all operations (200/s)");
         assert!(none(&snapshot, "hot-range"), "a rebalance would not help");
         assert!(key.evidence[0].contains("`cart:42`"), "{key:?}");
+        assert_eq!(key.severity, Severity::Note);
+        report_mut(&mut snapshot, 1).recent.sum.puts.failed = 5;
+        assert_eq!(only(&snapshot, "hot-key").severity, Severity::Warning);
     }
 
     #[test]

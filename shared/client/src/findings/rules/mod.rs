@@ -1,6 +1,7 @@
 //! The rules, by topic. Each reads a [`ClusterSnapshot`] and adds to a list of findings.
 
 pub mod absence;
+mod actions;
 pub mod authorities;
 mod backups;
 mod capacity;
@@ -11,6 +12,7 @@ pub mod clocks;
 mod collection_limit;
 mod data;
 mod gateways;
+mod hosts;
 mod integrity;
 mod links;
 mod load;
@@ -27,6 +29,7 @@ mod recovery;
 mod releases;
 mod replication;
 mod requests;
+pub(super) mod restart;
 mod sibling_limit;
 mod site_lag;
 mod slow_clients;
@@ -82,7 +85,14 @@ impl ClusterSnapshot {
     pub(crate) fn run_rules(&self, checkup: &Checkup) -> Vec<Diagnosis> {
         let mut findings = Vec::new();
         RULES.iter().for_each(|rule| rule(self, &mut findings));
-        for rule in [next_start::run_checks, logs::run_checks, gateways::run_checks, recovery::run_checks] {
+        for rule in [
+            actions::run_checks,
+            hosts::run_checks,
+            next_start::run_checks,
+            logs::run_checks,
+            gateways::run_checks,
+            recovery::run_checks,
+        ] {
             rule(self, checkup, &mut findings);
         }
         findings

@@ -11,7 +11,7 @@ use crate::findings::{Check, ClusterSnapshot, Criteria, Diagnosis, Member, Sever
 
 /// The outages that one peer observed. Ordered by count first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Series {
+pub(super) struct Series {
     count: u64,
     first_ms: u64,
     last_ms: u64,
@@ -19,7 +19,11 @@ struct Series {
 
 impl Series {
     /// `None` if there are too few, or they have stopped: none for twice their longest interval.
-    fn recurring(now_ms: u64, criteria: &Criteria, starts: impl Iterator<Item = u64>) -> Option<Self> {
+    pub(super) fn recurring(
+        now_ms: u64,
+        criteria: &Criteria,
+        starts: impl Iterator<Item = u64>,
+    ) -> Option<Self> {
         let starts: Vec<u64> =
             starts.filter(|at_ms| now_ms.saturating_sub(*at_ms) < criteria.outages_within_ms).collect();
         let series =
@@ -37,7 +41,13 @@ impl Series {
         )
     }
 
-    fn finding(self, snapshot: &ClusterSnapshot, check: Check, subject: &str, command: String) -> Diagnosis {
+    pub(super) fn finding(
+        self,
+        snapshot: &ClusterSnapshot,
+        check: Check,
+        subject: &str,
+        command: String,
+    ) -> Diagnosis {
         let what = format!("{subject} {} times{}", self.count, snapshot.since(Some(self.first_ms)));
         Diagnosis::new(Severity::Warning, check, what, command)
             .since(Some(self.first_ms))

@@ -83,7 +83,8 @@ fn slowest(
 impl Slowest<'_> {
     fn finding(&self, severity: Severity) -> Diagnosis {
         let p99 = ms(self.client.latency.quantile_us(990_000).unwrap_or(0));
-        let what = format!("client p99 {p99}, objective {}ms", self.objective_ms);
+        let limit = if severity == Severity::Note { "pacing target" } else { "alert threshold" };
+        let what = format!("client p99 {p99}, {limit} {}ms", self.objective_ms);
         let mut finding = Diagnosis::new(severity, Check::Objective, what, "");
         self.describe(&mut finding);
         finding

@@ -190,11 +190,11 @@ fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
     assert_eq!(with(100, 200_000), []);
     let mostly_slow = with(5, 200_000).remove(0);
     assert_eq!(mostly_slow.severity, Severity::Note);
-    assert!(mostly_slow.what.contains("objective 30ms; most affected: token:shop"), "{mostly_slow:?}");
+    assert!(mostly_slow.what.contains("pacing target 30ms; most affected: token:shop"), "{mostly_slow:?}");
     assert_eq!(
         active(&with(30, 2_000_000)),
         [
-            "client p99 2000.0ms, objective 1000ms; most affected: token:shop (redis) in bucket carts on node-2"
+            "client p99 2000.0ms, alert threshold 1000ms; most affected: token:shop (redis) in bucket carts on node-2"
         ]
     );
 }
