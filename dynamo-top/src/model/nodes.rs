@@ -117,6 +117,9 @@ struct ReplicaLoad {
     answers: BTreeMap<NodeId, f64>,
     decided: BTreeMap<NodeId, u64>,
     hinted: BTreeMap<NodeId, u64>,
+    replicas: BTreeMap<NodeId, u64>,
+    /// Empty without local quorums.
+    sites: BTreeMap<NodeId, String>,
 }
 
 impl Nodes {
@@ -156,6 +159,11 @@ impl ReplicaLoad {
         for other in scene.states().flat_map(|state| &state.noted) {
             *work.hinted.entry(other.node).or_default() += other.hints;
         }
+        for owner in scene.app.state.latest.map.iter().flat_map(|map| map.replicas.iter().flatten()) {
+            *work.replicas.entry(*owner).or_default() += 1;
+        }
+        let sites = scene.sites();
+        work.sites = scene.members().filter_map(|node| Some((node, sites.of(node)?.to_string()))).collect();
         work
     }
 
@@ -175,9 +183,15 @@ impl ReplicaLoad {
         skews.reduce(f64::max)
     }
 
-    fn load_share(&self, node: NodeId) -> Option<f64> {
-        let all: f64 = self.answers.values().sum();
-        (all > 0.0).then(|| self.answers.get(&node).copied().unwrap_or(0.0) / all)
+    /// Its share of its site's responses, times that site's replicas of a partition.
+    fn load_share(&self, scene: &Scene<'_>, node: NodeId) -> Option<f64> {
+        let (map, site) = (scene.app.state.latest.map.as_ref()?, self.sites.get(&node));
+        let is_local = |other: &NodeId| self.sites.get(other) == site;
+        let all: f64 = self.answers.iter().filter(|(other, _)| is_local(other)).map(|(_, rate)| rate).sum();
+        let replicas =
+            self.replicas.iter().filter(|(other, _)| is_local(other)).map(|(_, count)| count).sum();
+        let own = self.answers.get(&node).copied().unwrap_or(0.0);
+        (all > 0.0).then(|| own / all * share(replicas, map.partitions.count().into()))
     }
 
     fn decides_share(&self, node: NodeId) -> Option<f64> {
@@ -267,15 +281,12 @@ impl NodeRow {
     ) {
         let map = scene.app.state.latest.map.as_ref();
         let partitions = map.map(|map| u64::from(map.partitions.count()));
-        let replicas = map.map(|map| map.replicas.iter().map(|owners| owners.len() as u64).sum());
         let owned = sample.and_then(|sample| sample.state.as_ref()).map(|state| state.partitions_owned);
         let owned = owned.or(view.map(|view| view.replicas));
         self.owned_share = owned.zip(partitions).map(|(owned, all)| share(u64::from(owned), all));
         self.target_share =
             view.zip(partitions).map(|(view, all)| share(view.ideal_millireplicas, all * 1_000));
-        let replicas_per_partition = replicas.zip(partitions).map(|(replicas, all)| share(replicas, all));
-        self.load_share =
-            work.load_share(node).zip(replicas_per_partition).map(|(load, replicas)| load * replicas);
+        self.load_share = work.load_share(scene, node);
         self.served_per_s = work.answers.get(&node).copied().or(sample.map(|_| 0.0));
         self.decides_share = work.decides_share(node);
         self.hinted =

@@ -149,8 +149,17 @@ impl Ring {
         let hot = hot_ranges(&loads, &scene.app.settings.thresholds, owners);
         let selected = scene.app.ui.range.and_then(|range| u8::try_from(range).ok());
         let cursor = selected.or(hot.first().map(|hot| hot.range)).unwrap_or(0);
-        let needs_owners =
-            |range| scene.is_complete() || range == cursor || hot.iter().any(|hot| hot.range == range);
+        let rate = |load: &Load| load.gets_per_s + load.puts_per_s;
+        let busiest = (0..=u8::MAX)
+            .zip(&loads)
+            .max_by(|one, other| rate(one.1).total_cmp(&rate(other.1)))
+            .map(|(range, _)| range);
+        let needs_owners = |range| {
+            scene.is_complete()
+                || range == cursor
+                || Some(range) == busiest
+                || hot.iter().any(|hot| hot.range == range)
+        };
         let ranges: Vec<RangeCell> = loads
             .iter()
             .zip(0_u8..=255)

@@ -36,12 +36,15 @@ pub struct History {
     seconds: Series,
     tens: Series,
     snapshots: Snapshots,
+    /// The earliest known start of a node.
+    started_ms: u64,
 }
 
 impl Default for History {
     fn default() -> Self {
         Self {
             nodes: Vec::new(),
+            started_ms: u64::MAX,
             seconds: Series::new(1_000, to_usize(Resolution::Second.kept())),
             tens: Series::new(TEN_MS, to_usize(Resolution::Ten.kept())),
             snapshots: Snapshots::new(SNAPSHOT_BYTES_MAX),
@@ -84,6 +87,9 @@ impl History {
         for (replica, _) in replica_stats.tallies() {
             self.intern(replica);
         }
+        if resolution == Resolution::Second && sample.sequence == 1 {
+            self.started_ms = self.started_ms.min(number.saturating_mul(1_000));
+        }
         let nodes = &self.nodes;
         let series = match resolution {
             Resolution::Second => &mut self.seconds,
@@ -108,7 +114,7 @@ impl History {
             let end_ms = (from_ms / TEN_MS + 1) * TEN_MS;
             let known_ms = end_ms.saturating_sub(first_ms);
             let covered_ms = tens.slot.nodes.iter().map(|cell| u64::from(cell.seconds) * 1_000).max();
-            to_ms > first_ms || known_ms == 0 || covered_ms > Some(known_ms)
+            to_ms > first_ms || known_ms == 0 || (covered_ms > Some(known_ms) && self.started_ms != first_ms)
         });
         tens.or_else(|| self.seconds.column(from_ms, to_ms))
     }
@@ -168,7 +174,10 @@ impl History {
 
     /// The Unix time at which the first slot begins, if there is one.
     pub fn first_ms(&self) -> Option<u64> {
-        [&self.tens, &self.seconds].into_iter().filter_map(Series::first_ms).min()
+        let first_ms = [&self.tens, &self.seconds].into_iter().filter_map(Series::first_ms).min()?;
+        let began_within =
+            self.seconds.first_ms() == Some(self.started_ms) && self.started_ms < first_ms + TEN_MS;
+        Some(if began_within { self.started_ms } else { first_ms })
     }
 
     /// The earliest Unix time that can be displayed: the end of the first slot.

@@ -21,6 +21,9 @@ use crate::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use crate::tui::widget::paint::{number, put, width};
 use crate::tui::widget::ranks::{Decider, Rank, Ranks};
 
+/// The paper's target for the 99.9th percentile.
+const TARGET_US: u64 = 300_000;
+
 /// The spacing of time labels.
 const TICK_COLUMNS: usize = 15;
 
@@ -54,8 +57,15 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let area = draw_legend(canvas, area, latency);
     let name = kind.pick("READ LATENCY", "WRITE LATENCY");
     let available = area.width.saturating_sub(width(name) + 6);
-    let description = readout(canvas, area, latency).unwrap_or_else(|| headline(latency, available));
-    let rest = canvas.title(area, Pane::Latency, name, &description, "");
+    let (description, (mut verdict, role)) = match readout(canvas, area, latency) {
+        Some(readout) => (readout, (String::new(), Role::Text)),
+        None => (headline(latency), verdict(latency)),
+    };
+    if width(&description) + width(&verdict) > available {
+        verdict.clear();
+    }
+    let rest = canvas.title(area, Pane::Latency, name, &format!("{description}{verdict}"), "");
+    put(canvas.buf, area, (width(name) + 4 + width(&description), 0), &verdict, canvas.skin.style(role));
     with_map(canvas, latency, |canvas, map| {
         map.render(rest, canvas.buf);
         let (plan, unknown) = (map.plan(rest), latency.columns.len() - map.columns.len());
@@ -73,17 +83,25 @@ fn draw_legend(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Rect {
     let first = axis.columns.saturating_sub(visible).max(axis.unknown);
     let kinds: BTreeSet<_> =
         axis.markers.iter().filter(|marker| marker.column >= first).map(|marker| marker.kind).collect();
+    let over =
+        latency.over_objective.map(|share| format!(" ({:.1}% over)", share * 100.0)).unwrap_or_default();
+    let alert = format!("alert threshold {}{over}", text::latency(Some(latency.objective_us)));
     let mut entries: Vec<_> =
         kinds.into_iter().filter_map(|kind| Some((kind.marker()?, marker_role(kind)))).collect();
     if latency.columns.iter().skip(first).any(Option::is_none) {
         entries.push(((canvas.skin.glyphs.gap(), "no data"), Role::Gap));
     }
+    entries.extend(
+        alert_line_us(latency).map(|_| ((canvas.skin.glyphs.objective(), alert.as_str()), Role::Objective)),
+    );
     if entries.is_empty() || area.height < HEIGHT_WITH_LEGEND {
         return area;
     }
     let (rest, line) = split(area, area.height - 1);
     let mut x = 1;
     for ((sign, meaning), role) in entries {
+        let fits = x + 2 + width(meaning) <= line.width;
+        let meaning = meaning.split_once(" (").filter(|_| !fits).map_or(meaning, |(short, _)| short);
         x = put(canvas.buf, line, (x, 0), &sign.to_string(), canvas.skin.style(role));
         x = put(canvas.buf, line, (x, 0), &format!(" {meaning}  "), canvas.skin.style(Role::Dim));
     }
@@ -110,26 +128,32 @@ fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<Str
     label
 }
 
-/// The percentiles and their window, then the objective if it fits.
-fn headline(latency: &Latency, available: u16) -> String {
+/// Whether 99.9% of the requests meet the paper's target.
+fn verdict(latency: &Latency) -> (String, Role) {
+    let Some(us) = latency.p999_us else { return (String::new(), Role::Dim) };
+    let (word, role) = if us <= TARGET_US { ("within", Role::Good) } else { ("OVER", Role::Bad) };
+    (format!("  p99.9 {}, {word} {}", text::millis(Some(us)), text::millis(Some(TARGET_US))), role)
+}
+
+/// The threshold of the `objective` finding, if it is within the chart's range.
+fn alert_line_us(latency: &Latency) -> Option<f64> {
+    Some(number(latency.objective_us))
+        .filter(|&us| latency.scale.is_none_or(|scale| us <= scale.bounds_us().1))
+}
+
+/// The percentiles and their window.
+fn headline(latency: &Latency) -> String {
     let was = |before: Option<u64>| {
         before.map(|us| format!(" (was {})", text::millis(Some(us)))).unwrap_or_default()
     };
-    let over =
-        latency.over_objective.map(|share| format!(" ({:.1}% over)", share * 100.0)).unwrap_or_default();
-    let percentiles = format!(
+    format!(
         "(ms, last {}) p50 {}{}  p99 {}{}",
         text::period(latency.window_ms),
         text::millis(latency.p50_us),
         was(latency.baseline_p50_us),
         text::millis(latency.p99_us),
         was(latency.baseline_p99_us),
-    );
-    let objective = format!("{percentiles}  objective {}", text::millis(Some(latency.objective_us)));
-    [format!("{objective}{over}"), objective]
-        .into_iter()
-        .find(|line| width(line) <= available)
-        .unwrap_or(percentiles)
+    )
 }
 
 fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut Canvas<'_>, &Heatmap<'_>)) {
@@ -154,7 +178,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
         .map(|row| Cursor { column: columns.len().saturating_sub(1), row: Some(row) });
     let map = Heatmap {
         columns: &columns,
-        objective_us: Some(number(latency.objective_us)),
+        objective_us: alert_line_us(latency),
         range_us: latency.scale.map(Scale::bounds_us),
         marks: &marks,
         ticks: &ticks,

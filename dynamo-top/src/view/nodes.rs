@@ -19,6 +19,25 @@ use crate::tui::widget::bullet::{Amounts, Bullet};
 use crate::tui::widget::paint::width;
 use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 
+/// The columns of the overview, in the order in which a narrow screen keeps them. The nodes pane has all.
+const OVERVIEW_COLUMNS: [&str; 12] = [
+    "NODE",
+    "STATE",
+    "LOAD/TARGET",
+    "served/s",
+    "ZONE",
+    "put-p99",
+    "get-p99",
+    "WAITED-ON",
+    "HINTS",
+    "fail/s",
+    "STORED",
+    "CPU%",
+];
+
+/// The overview always has room for this many nodes, so they can keep their places.
+pub(super) const ROWS_MIN: u16 = 4;
+
 /// Draws the full-screen pane: the table, its legend and the selected node's details.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let selected = selected(canvas.model, canvas.ui);
@@ -46,16 +65,10 @@ pub fn selected<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
 
 /// Draws the titled table.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
-    let nodes = &canvas.model.nodes;
-    let skew = nodes.skew.map(|skew| format!("load skew {skew:.2} (max/mean)")).unwrap_or_default();
-    let skew = match canvas.model.topology.diameter_us() {
-        0 => skew,
-        us => format!("{} zones, RTT {}  {skew}", canvas.model.topology.zones.len(), text::latency(Some(us))),
-    };
     let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
     // Omit the title if only the rows fit.
     let rest = if area.height >= 3 {
-        canvas.title(area, Pane::Nodes, "NODES", format!("(last {SPAN_S}s) {skew}").trim_end(), &legend)
+        canvas.title(area, Pane::Nodes, "NODES", &summary(canvas, area.width), &legend)
     } else {
         area
     };
@@ -78,12 +91,44 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     });
 }
 
-/// The visible nodes in display order. The default is by zone and name, with down nodes first so that they
-/// stay visible in a truncated table.
+/// As many of the table's conclusions as fit in its title.
+fn summary(canvas: &Canvas<'_>, available: u16) -> String {
+    let Model { nodes, topology, .. } = canvas.model;
+    let highest = |figure: fn(&NodeRow) -> Option<f64>| {
+        let known =
+            nodes.rows.iter().rev().filter_map(|row| Some((figure(row).filter(|it| *it > 0.0)?, &row.name)));
+        known.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|_| canvas.ui.pane == Pane::Overview)
+    };
+    let parts = [
+        highest(|row| row.served_per_s).map(|(_, name)| format!("busiest {name}")),
+        highest(|row| row.decides_share)
+            .map(|(share, name)| format!("{:.0}% of quorums wait for {name}", share * 100.0)),
+        nodes.skew.map(|skew| format!("load skew {skew:.2}")),
+        Some(topology.diameter_us())
+            .filter(|us| *us > 0)
+            .map(|us| format!("{} zones, RTT {}", topology.zones.len(), text::latency(Some(us)))),
+        Some(format!("last {SPAN_S}s")),
+    ];
+    let mut parts: Vec<_> = parts.into_iter().flatten().collect();
+    while parts.len() > 1 && width(&parts.join("; ")) > available.saturating_sub(11) {
+        parts.pop();
+    }
+    parts.join("; ")
+}
+
+/// The visible nodes in display order: down nodes first, then by zone and name. An overview that may be truncated has
+/// other unusual states next, and then the busiest.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut matching: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| matches_filter(row, ui)).collect();
     let Some(sort) = ui.sort else {
         matching.sort_by_key(|row| (row.freshness != Some(Freshness::Down), &row.zone));
+        if ui.pane == Pane::Overview && rows(matching.len()) > ROWS_MIN {
+            let state =
+                |row: &NodeRow| (row.freshness != Some(Freshness::Down), row.state == "UN" && !row.is_slow);
+            let load = |row: &NodeRow| row.served_per_s.unwrap_or(0.0);
+            matching
+                .sort_by(|one, other| state(one).cmp(&state(other)).then(load(other).total_cmp(&load(one))));
+        }
         return matching;
     };
     let full = full(model);
@@ -105,7 +150,7 @@ fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 2
     fit(state, NodeRow::state_label);
     fit(zone, |row| row.zone.clone().unwrap_or_default());
     if canvas.ui.pane == Pane::Nodes {
-        // After the load, the overview prioritizes latency, and the full-screen pane resources.
+        // The overview has the latency, so this pane prefers resources.
         [&mut *cpu, memory, disk, free].into_iter().for_each(|column| column.drop_order = 1);
         [&mut *read, &mut *write, uptime].into_iter().for_each(|column| column.drop_order = 2);
     }
@@ -115,6 +160,15 @@ fn columns(canvas: &Canvas<'_>, rows: &[&NodeRow], available: u16) -> [Column; 2
     }
     if canvas.model.topology.zones.len() > 1 {
         zone.drop_order = 1;
+    }
+    for (at, column) in columns.iter_mut().enumerate().filter(|_| canvas.ui.pane == Pane::Overview) {
+        let is_empty =
+            column.drop_order == u8::MAX || (column.title == "ZONE" && canvas.model.topology.zones.len() < 2);
+        match (0..).zip(OVERVIEW_COLUMNS).find(|(_, title)| *title == column.title && !is_empty) {
+            Some((order, _)) => column.drop_order = order,
+            None if canvas.ui.sort.is_some_and(|sort| sort.column == at) => column.drop_order = 2,
+            None => column.width_max = 0,
+        }
     }
     columns
 }

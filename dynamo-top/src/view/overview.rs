@@ -20,7 +20,7 @@ const TWO_COLUMNS_HEIGHT: u16 = 26;
 const HEIGHT_WITH_LATENCY: u16 = 9;
 
 /// Below this height, the ring is omitted.
-const HEIGHT_WITH_RING: u16 = 15;
+const HEIGHT_WITH_RING: u16 = 14;
 
 /// The zones leave the heat map at least this many rows.
 const LATENCY_HEIGHT_MIN: u16 = 10;
@@ -40,18 +40,33 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     if area.height < HEIGHT_WITH_RING {
         let (upper, lower) = split(area, wanted.min(area.height.saturating_sub(6)).max(3));
         nodes::section(canvas, upper);
-        return latency::section(canvas, lower, canvas.ui.kind);
+        return both_latencies(canvas, lower);
     }
-    let ring_height = if area.height >= 19 { 6 } else { 4 };
+    let ring_height = match area.height {
+        ..19 => 4,
+        19..32 => 6,
+        _ => ring::HEIGHT_WITH_MARKERS,
+    };
     let (upper, rest) = split(area, ring_height);
-    let (middle, lower) = split(rest, wanted.min(rest.height.saturating_sub(6)));
+    let (middle, lower) = split(
+        rest,
+        wanted.min(rest.height.saturating_sub(6)).min((rest.height / 3).max(nodes::ROWS_MIN + 2)),
+    );
     ring::section(canvas, upper);
     nodes::section(canvas, middle);
     let lower = zones::section(canvas, lower, LATENCY_HEIGHT_MIN);
-    latency::section(canvas, lower, canvas.ui.kind);
+    both_latencies(canvas, lower);
 }
 
-/// The node table and the events span both columns, so that they are not truncated.
+/// The other kind of request gets a chart if there is room, and otherwise only its figures.
+fn both_latencies(canvas: &mut Canvas<'_>, area: Rect) {
+    let other = if area.height >= 16 { area.height / 2 } else { 1 };
+    let (upper, lower) = split(area, area.height.saturating_sub(other));
+    latency::section(canvas, upper, canvas.ui.kind);
+    latency::section(canvas, lower, canvas.ui.kind.other());
+}
+
+/// The ring and the events span both columns.
 fn draw_two_columns(canvas: &mut Canvas<'_>, area: Rect) {
     let mut rest = area;
     let [top, table, links, maps, acks, usage, log] = heights(canvas.model, area.height).map(|height| {
@@ -60,30 +75,41 @@ fn draw_two_columns(canvas: &mut Canvas<'_>, area: Rect) {
         band
     });
     let halves = |band| split_left(band, area.width / 2);
-    let ((strip, keys), (writes, reads), (ranks, changes)) = (halves(top), halves(maps), halves(acks));
-    ring::section(canvas, strip);
+    let ((writes, reads), (ranks, changes)) = (halves(maps), halves(acks));
+    let keys_width = if canvas.model.ring.keys.is_empty() { 0 } else { area.width / 3 };
+    let (table, keys) = split_left(table, area.width - keys_width);
+    ring::section(canvas, top);
     ring::keys(canvas, keys, &canvas.model.ring.keys);
     nodes::section(canvas, table);
     zones::section(canvas, links, 0);
     latency::section(canvas, writes, OpKind::Writes);
     latency::section(canvas, reads, OpKind::Reads);
     latency::ranks(canvas, ranks, canvas.ui.kind);
-    moves::draw(canvas, changes);
+    let moves = &canvas.model.moves;
+    if moves.running().is_some()
+        || moves.is_paused
+        || !moves.staged.is_empty()
+        || !moves.background.is_empty()
+    {
+        moves::draw(canvas, changes);
+    } else {
+        latency::ranks(canvas, changes, canvas.ui.kind.other());
+    }
     clients_and_buckets(canvas, usage);
     events::draw(canvas, log);
 }
 
 /// Divides the rows among the bands of the two-column layout, top to bottom.
 fn heights(model: &Model, total: u16) -> [u16; 7] {
-    let nodes = table_height(model.nodes.rows.len().max(1)).min(total / 2);
+    let nodes = table_height(model.nodes.rows.len().max(1)).min(total / 4 + 1);
     let links = table_height(zones::notable_links(&model.topology).len().min(6));
-    let acks = rows(model.writes.ranks.len() + model.nodes.rows.len() + 2).clamp(5, 10);
+    let acks = rows(model.writes.ranks.len() + model.nodes.rows.len().min(3) + 2).clamp(5, 9);
     let (usage, events) = (clients_and_buckets_height(model), table_height(model.events.len()));
     // Each pass grows the bands to these heights while rows remain.
     let passes = [
-        [6, nodes, 0, 7, 5, usage.min(4), events.min(4)],
-        [6, nodes, links.min(4), 12, 5, usage.min(8), events.min(4)],
-        [10, nodes, links, 12, acks, usage, events.min(8)],
+        [6, nodes, 0, 9, 5, 0, 0],
+        [ring::HEIGHT_WITH_MARKERS, nodes, links.min(4), 14, acks, usage.min(5), events.min(4)],
+        [0, 0, links, 20, 0, usage.min(8), events.min(6)],
         [0, 0, 0, total, 0, 0, 0],
     ];
     let (mut heights, mut spare) = ([0_u16; 7], total);

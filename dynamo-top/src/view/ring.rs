@@ -16,6 +16,9 @@ use crate::tui::widget::table::{Cell as TableCell, Column};
 
 const FEW_RANGES: usize = 16;
 
+/// From this height, markers have lines of their own, and hide no load.
+pub(super) const HEIGHT_WITH_MARKERS: u16 = 10;
+
 /// The shade of the median load.
 const MEDIAN_SHADE: f64 = 0.375;
 
@@ -72,7 +75,7 @@ fn key(key: &HotKey) -> Vec<TableCell> {
 /// Draws the titled strip.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let ring = &canvas.model.ring;
-    let cells = cells(canvas.model, canvas.ui);
+    let cells = cells(canvas.model, canvas.ui, area.height >= HEIGHT_WITH_MARKERS);
     let hot = match ring.hot.len() {
         0 => String::new(),
         1 => "1 hot range ".to_owned(),
@@ -83,12 +86,16 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
     let is_focused = canvas.ui.focused() == Pane::Ring;
     let notes = notes(canvas.model);
-    // Without a cursor, the readout shows the hot range or other anomalies.
-    let readout = match &ring.hottest {
-        _ if is_focused => readout(canvas.model, ring.cursor.into()),
-        Some(hot) => readout(canvas.model, usize::from(hot.range)),
-        None if notes.is_empty() && ring.mean_per_s.is_some() => spread(&ring.ranges),
-        None => notes.join("; "),
+    let readout = if is_focused {
+        readout(canvas.model, ring.cursor.into())
+    } else {
+        let counts = notes.iter().take(notes.len() - ring.hot.len()).cloned();
+        busiest(&ring.ranges)
+            .into_iter()
+            .chain(counts)
+            .chain(spread(&ring.ranges))
+            .collect::<Vec<_>>()
+            .join("; ")
     };
     let strip = Strip {
         cells: &cells,
@@ -106,7 +113,8 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
 /// Explains the shades, and the markers that are on the strip.
 fn legend(canvas: &Canvas<'_>, cells: &[Cell]) -> String {
     let (glyphs, unit) = (canvas.skin.glyphs, if canvas.ui.by_bytes { "B/s" } else { "op/s" });
-    let mut legend = vec![format!("{unit}: {} median, {} x3", glyphs.shade(MEDIAN_SHADE), glyphs.shade(1.0))];
+    let mut legend =
+        vec![format!("{unit}: {} median, {} 3x median", glyphs.shade(MEDIAN_SHADE), glyphs.shade(1.0))];
     for (mark, glyph) in [
         (Mark::NoQuorum, glyphs.lost()),
         (Mark::ShortQuorum, glyphs.short()),
@@ -120,12 +128,19 @@ fn legend(canvas: &Canvas<'_>, cells: &[Cell]) -> String {
     legend.join(", ")
 }
 
-/// Describes a ring without hot ranges. If nearly all are idle, the rest set the median and cannot exceed it.
-fn spread(ranges: &[RangeCell]) -> String {
-    match ranges.iter().filter(|range| range.ops_per_s > Some(0.0)).count() {
-        busy @ 1..=FEW_RANGES => format!("all load is on {busy} of {} ranges", ranges.len()),
-        _ => "no hot ranges".to_owned(),
-    }
+fn busiest(ranges: &[RangeCell]) -> Option<String> {
+    let loaded = ranges
+        .iter()
+        .enumerate()
+        .filter_map(|(at, cell)| Some((cell.ops_per_s.filter(|rate| *rate > 0.0)?, at, cell)));
+    let (rate, at, cell) = loaded.max_by(|one, other| one.0.total_cmp(&other.0))?;
+    Some(format!("busiest: range {at}, {} op/s on {}", text::amount(Some(rate)), cell.owners.join(",")))
+}
+
+/// If nearly all ranges are idle, the rest set the median, and so none counts as hot.
+fn spread(ranges: &[RangeCell]) -> Option<String> {
+    let busy = ranges.iter().filter(|range| range.ops_per_s > Some(0.0)).count();
+    (1..=FEW_RANGES).contains(&busy).then(|| format!("all load is on {busy} of {} ranges", ranges.len()))
 }
 
 /// The `dynamo-ctl` arguments for the selected range, or for its hottest key if known.
@@ -146,17 +161,17 @@ fn shade(load: f64, median: f64) -> f64 {
     }
 }
 
-fn cells(model: &Model, ui: &Ui) -> Vec<Cell> {
+fn cells(model: &Model, ui: &Ui, has_marker_lines: bool) -> Vec<Cell> {
     let load = |range: &RangeCell| if ui.by_bytes { range.bytes_per_s } else { range.ops_per_s };
     let median = median(model.ring.ranges.iter().filter_map(load));
-    let is_rare = |mark| {
-        let marked = model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
-        marked * 2 <= model.ring.ranges.len()
-    };
+    let count = |mark| model.ring.ranges.iter().filter(|range| range.mark == Some(mark)).count();
+    let is_rare = |mark| count(mark) * 2 <= model.ring.ranges.len();
+    let too_common = [Mark::Transfer, Mark::Siblings]
+        .map(|mark| Some(mark).filter(|_| count(mark) > FEW_RANGES && !(has_marker_lines && is_rare(mark))));
     let are_rare = [Mark::NoQuorum, Mark::ShortQuorum].map(is_rare);
     let shown = |range: &RangeCell| Cell {
         load: load(range).map(|load| shade(load, median)),
-        marks: marks(range.mark, are_rare),
+        marks: marks(range.mark.filter(|_| !too_common.contains(&range.mark)), are_rare),
     };
     model.ring.ranges.iter().map(shown).collect()
 }
@@ -197,7 +212,7 @@ pub fn load(cell: &RangeCell) -> String {
 fn notes(model: &Model) -> Vec<String> {
     let ring = &model.ring;
     let count = |wanted| ring.ranges.iter().filter(|range| range.mark == Some(wanted)).count();
-    let hot = ring.hot.iter().map(|hot| format!("range {} hot: x{:.0}", hot.range, hot.times_median));
+    let hot = ring.hot.iter().map(|hot| format!("range {} hot: {:.0}x median", hot.range, hot.times_median));
     let counted = [
         (ring.partitions_without_quorum, "partition", "without a quorum"),
         (ring.partitions_short_of_owners, "partition", "with no spare replica"),

@@ -170,7 +170,7 @@ pub(crate) fn cluster() -> ClusterView {
     }
 }
 
-fn page(n: u64, second: u64) -> Page {
+pub(crate) fn page(n: u64, second: u64) -> Page {
     let sample = sample(n, second);
     let sequence = sample.sequence;
     Page {
@@ -256,11 +256,11 @@ fn operations(done: u64, middle_us: u32) -> OperationSample {
     }
 }
 
-fn answers(count: u64, middle_us: u32) -> AnswerSample {
+pub(crate) fn answers(count: u64, middle_us: u32) -> AnswerSample {
     AnswerSample { latencies: around(count, middle_us), decided: count / 3 }
 }
 
-fn around(count: u64, middle_us: u32) -> Histogram {
+pub(crate) fn around(count: u64, middle_us: u32) -> Histogram {
     let rest = count / 10;
     Histogram::new(vec![(middle_us / 2, rest), (middle_us, count - 2 * rest), (middle_us * 3, rest)]).unwrap()
 }

@@ -20,11 +20,11 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "overview",
-                "Ring load, nodes and latency on one screen. From 140 columns on, also the hottest keys, moves, clients, buckets and events.",
+                "Ring load, nodes and latency on one screen. With more than four nodes, those in trouble come first, and then the busiest. From 140 columns on, also the hottest keys, moves, clients, buckets and events.",
             ),
             (
                 "ring",
-                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings. The title counts the hot ranges, and the cursor starts on the hottest.",
+                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings, unless they would hide the load. The title counts the hot ranges, and the cursor starts on the hottest.",
             ),
             (
                 "range-detail",
@@ -36,7 +36,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "latency",
-                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. The dashed line is the objective. While there are conditional writes, their latency and contention appear below.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. Percentiles cover the last 60 time steps at any terminal width: one minute, unless the time axis is zoomed out. A row is labelled with its lower bound. The title compares p99.9 with the Dynamo paper's 300 ms, and the dashed line is the alert threshold. While there are conditional writes, their latency and contention appear below.",
             ),
             (
                 "matrix",

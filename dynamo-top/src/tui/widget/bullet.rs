@@ -33,7 +33,7 @@ impl Bullet {
         let glyphs = skin.glyphs;
         let (full, over, under, target) =
             (glyphs.filling(1.0), glyphs.over(), glyphs.under(), glyphs.target());
-        format!("{full} load  {over} above owned  {under} below owned  {target} target")
+        format!("{full} load  {over} over its share  {under} under  {target} target")
     }
 
     fn share(&self, amount: Option<f64>) -> f64 {

@@ -133,21 +133,15 @@ impl Heatmap<'_> {
 
     fn draw_gutter(&self, buf: &mut Buffer, area: Rect, plan: &Layout) {
         let objective = self.objective_us.and_then(|us| plan.rows.row_of(us));
-        let objective_label = objective.and(self.objective_us).map(short_millis).unwrap_or_default();
         for row in 0..plan.rows.count() {
             let y = plan.rows.count() - 1 - row;
-            let is_objective = objective == Some(row);
-            let bound = short_millis(plan.rows.bounds(row).0);
             // Label every row of a short map, and every other row of a tall one.
-            let has_label = (plan.rows.count() <= 8 || row % 2 == 0) && bound != objective_label;
-            if is_objective || has_label {
-                let (label, role) =
-                    if is_objective { (&objective_label, Role::Objective) } else { (&bound, Role::Dim) };
-                let label = format!("{label:>5}");
-                put(buf, area, (0, y), &label, self.skin.style(role));
-                if is_objective {
-                    set_cell(buf, area, (0, y), self.skin.glyphs.objective(), self.skin.style(role));
-                }
+            if plan.rows.count() <= 8 || row % 2 == 0 {
+                let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
+                put(buf, area, (0, y), &label, self.skin.style(Role::Dim));
+            }
+            if objective == Some(row) {
+                set_cell(buf, area, (5, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
             }
             set_cell(buf, area, (6, y), self.skin.glyphs.vertical_line(), self.skin.style(Role::Dim));
         }

@@ -122,7 +122,7 @@ impl Widget for &Ranks<'_> {
             return;
         }
         // Omit the heading when space is short. The percentages are clear without it.
-        if area.height >= self.height() {
+        if area.height >= self.height().min(y.saturating_add(3)) {
             put(buf, area, (0, y), "quorum waited on", self.skin.style(Role::Dim));
             y += 1;
         }

@@ -175,7 +175,7 @@ impl Strip<'_> {
             Some(load) => (self.skin.glyphs.shade(load), self.skin.theme.heat(load)),
         };
         for column in x..x.saturating_add(layout.cell_width) {
-            paint::set_cell(buf, area, (column, y), glyph, style);
+            (y..y + layout.lines).for_each(|line| paint::set_cell(buf, area, (column, line), glyph, style));
         }
         let below = y + layout.lines - 1;
         if let Some((glyph, role)) = sign {

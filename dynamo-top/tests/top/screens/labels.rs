@@ -29,7 +29,10 @@ fn percentiles_cover_the_same_minute_at_every_width() {
 #[test]
 fn the_objective_line_and_the_markers_are_labelled() {
     for (width, height) in [(80, 24), (120, 40), (200, 60)] {
-        assert_shows(&screen_of(&one_died(), width, height), &["┄ 20 │", "D down S started"]);
+        assert_shows(
+            &screen_of(&one_died(), width, height),
+            &["┄ alert threshold 20 ms", "D down S started"],
+        );
     }
 }
 
@@ -41,8 +44,10 @@ fn a_large_screen_has_every_column_and_lists_clients_and_buckets() {
         let screen = screen_of(&app, 200, 60);
         // An ellipsis in the margin only marks further rows.
         assert!(!screen.replace("\n …", "").contains('…'), "{screen}");
-        if matches!(pane, Pane::Overview | Pane::Nodes) {
+        if pane == Pane::Nodes {
             assert_shows(&screen, &NODE_COLUMNS.map(|column| column.title));
+        }
+        if matches!(pane, Pane::Overview | Pane::Nodes) {
             assert_shows(&screen, &["token:shop", "logs 20 2.0M"]);
         }
     }

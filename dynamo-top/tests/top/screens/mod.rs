@@ -2,6 +2,7 @@
 //! snapshots.
 
 mod conflicts;
+mod glance;
 mod labels;
 mod load;
 mod outliers;
@@ -430,7 +431,7 @@ fn slow_writes_miss_the_objective() {
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
     });
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
-    assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
+    assert!(texts.contains(&"writes p99 2100.0ms, alert threshold 1000ms".to_owned()), "{texts:?}");
 }
 
 #[test]

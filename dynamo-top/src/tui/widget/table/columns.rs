@@ -6,6 +6,7 @@ pub struct Column {
     /// Its words are joined by hyphens, because a single space separates columns.
     pub title: &'static str,
     pub width_min: u16,
+    /// Zero hides the column.
     pub width_max: u16,
     pub is_right_aligned: bool,
     /// Higher values are dropped first; 0 stays longest.
@@ -42,7 +43,8 @@ pub(super) struct ColumnLayout {
 
 /// Lays out the columns that fit in `width`, separated by one space.
 pub(super) fn lay_out(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
-    let mut kept: Vec<usize> = (0..columns.len()).collect();
+    let mut kept: Vec<usize> =
+        (0..).zip(columns).filter(|(_, column)| column.width_max > 0).map(|(at, _)| at).collect();
     let min_width = |kept: &[usize]| -> usize {
         let widths = kept.iter().filter_map(|index| columns.get(*index));
         widths.map(|column| usize::from(column.width_min) + 1).sum::<usize>().saturating_sub(1)
