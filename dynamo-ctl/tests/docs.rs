@@ -103,10 +103,11 @@ fn every_spelling_of_a_command_has_a_man_page() {
 }
 
 #[test]
-fn the_readme_links_every_page() {
-    let readme = fs::read_to_string(Path::new(ROOT).join("README.md")).unwrap();
-    for page in files_below(Path::new(ROOT).join("shared/docs")) {
-        let link = format!("(shared/docs/{})", page.file_name().unwrap().display());
-        assert!(readme.contains(&link), "the README lacks {link}");
+fn the_index_links_every_page() {
+    let docs = Path::new(ROOT).join("shared/docs");
+    let index = fs::read_to_string(docs.join("README.md")).unwrap();
+    for page in files_below(docs.clone()).iter().filter(|page| page.extension() == Some("md".as_ref())) {
+        let link = format!("({})", page.strip_prefix(&docs).unwrap().display());
+        assert!(index.contains(&link) || link == "(README.md)", "the index lacks {link}");
     }
 }

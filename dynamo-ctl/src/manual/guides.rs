@@ -3,17 +3,19 @@
 use dynamo_handouts::{Page, prose};
 
 /// The source of `dynamo-first-cluster(7)`.
-pub const FIRST_CLUSTER: &str = include_str!("../../../shared/docs/first-cluster.md");
+pub const FIRST_CLUSTER: &str = include_str!("../../../shared/docs/guides/first-cluster.md");
 /// The source of `dynamo-types(7)`.
-pub const TYPES: &str = include_str!("../../../shared/docs/types.md");
+pub const TYPES: &str = include_str!("../../../shared/docs/reference/types.md");
 /// The source of `dynamo-operations(7)`.
-pub const OPERATIONS: &str = include_str!("../../../shared/docs/operations.md");
+pub const OPERATIONS: &str = include_str!("../../../shared/docs/guides/operations.md");
 /// The source of `dynamo-sites(7)`.
-pub const SITES: &str = include_str!("../../../shared/docs/sites.md");
+pub const SITES: &str = include_str!("../../../shared/docs/guides/sites.md");
 /// The source of `dynamo-backup(7)`.
-pub const BACKUP: &str = include_str!("../../../shared/docs/backup.md");
+pub const BACKUP: &str = include_str!("../../../shared/docs/guides/backup.md");
 /// The source of `dynamo-authority(7)`.
-pub const AUTHORITY: &str = include_str!("../../../shared/docs/certificates.md");
+pub const AUTHORITY: &str = include_str!("../../../shared/docs/guides/certificates.md");
+/// Also the source of the tips for unknown commands.
+pub(crate) const EQUIVALENTS: &str = include_str!("../../../shared/docs/reference/equivalents.md");
 
 struct Guide {
     name: &'static str,
@@ -28,7 +30,7 @@ const GUIDES: &[Guide] = &[
         name: "dynamo",
         summary: "a leaderless, eventually consistent key-value store",
         file: "concepts.md",
-        text: include_str!("../../../shared/docs/concepts.md"),
+        text: include_str!("../../../shared/docs/reference/concepts.md"),
         see_also: "`dynamo-ctl`(1), `dynamo-node`(1), `dynamo-top`(1), `dynamo-node.toml`(5)",
     },
     Guide {
@@ -42,14 +44,14 @@ const GUIDES: &[Guide] = &[
         name: "dynamo-applications",
         summary: "use Dynamo over HTTP, the Redis protocol or from Rust",
         file: "applications.md",
-        text: include_str!("../../../shared/docs/applications.md"),
+        text: include_str!("../../../shared/docs/reference/applications.md"),
         see_also: "`dynamo-ctl-token`(1), `dynamo-ctl-bucket-set`(1), `dynamo-node.toml`(5)",
     },
     Guide {
         name: "dynamo-migration",
         summary: "move an application from Redis, and back",
         file: "migration.md",
-        text: include_str!("../../../shared/docs/migration.md"),
+        text: include_str!("../../../shared/docs/guides/migration.md"),
         see_also: "`dynamo-ctl-import`(1), `dynamo-ctl-export`(1), `dynamo-applications`(7)",
     },
     Guide {
@@ -61,7 +63,7 @@ const GUIDES: &[Guide] = &[
     },
     Guide {
         name: "dynamo-operations",
-        summary: "monitor, maintain and size a cluster",
+        summary: "monitor and maintain a cluster",
         file: "operations.md",
         text: OPERATIONS,
         see_also: "`dynamo-ctl-doctor`(1), `dynamo-ctl-metrics`(1), `dynamo-node.toml`(5)",
@@ -77,7 +79,7 @@ const GUIDES: &[Guide] = &[
         name: "dynamo-troubleshooting",
         summary: "find what causes load, errors, latency and disk usage",
         file: "troubleshooting.md",
-        text: include_str!("../../../shared/docs/troubleshooting.md"),
+        text: include_str!("../../../shared/docs/guides/troubleshooting.md"),
         see_also: "`dynamo-ctl-doctor`(1), `dynamo-ctl-client`(1), `dynamo-ctl-slowlog`(1), `dynamo-top`(1)",
     },
     Guide {
@@ -89,16 +91,16 @@ const GUIDES: &[Guide] = &[
     },
     Guide {
         name: "dynamo-upgrade",
-        summary: "rolling upgrades, downgrades and release notes",
+        summary: "rolling upgrades and downgrades",
         file: "upgrade.md",
-        text: include_str!("../../../shared/docs/upgrade.md"),
+        text: include_str!("../../../shared/docs/guides/upgrade.md"),
         see_also: "`dynamo-ctl-upgrade`(1), `dynamo-ctl-node-drain`(1)",
     },
     Guide {
         name: "dynamo-security",
         summary: "ports, roles, access tokens and what is not protected",
         file: "security.md",
-        text: include_str!("../../../shared/docs/security.md"),
+        text: include_str!("../../../shared/docs/reference/security.md"),
         see_also: "`dynamo-ctl-cert`(1), `dynamo-ctl-token`(1), `dynamo-ctl-audit`(1)",
     },
     Guide {
@@ -108,12 +110,90 @@ const GUIDES: &[Guide] = &[
         text: AUTHORITY,
         see_also: "`dynamo-ctl-cert`(1), `dynamo-ctl-doctor`(1)",
     },
+    Guide {
+        name: "dynamo-membership",
+        summary: "add and remove nodes",
+        file: "membership.md",
+        text: include_str!("../../../shared/docs/guides/membership.md"),
+        see_also: "`dynamo-ctl-plan`(1)",
+    },
+    Guide {
+        name: "dynamo-rebalancing",
+        summary: "even out the load of the nodes",
+        file: "rebalancing.md",
+        text: include_str!("../../../shared/docs/guides/rebalancing.md"),
+        see_also: "`dynamo-ctl-rebalance`(1)",
+    },
+    Guide {
+        name: "dynamo-conflicts",
+        summary: "inspect and merge siblings",
+        file: "conflicts.md",
+        text: include_str!("../../../shared/docs/guides/conflicts.md"),
+        see_also: "`dynamo-ctl-conflict`(1)",
+    },
+    Guide {
+        name: "dynamo-dashboard",
+        summary: "read ring load and quorum latency",
+        file: "dashboard.md",
+        text: include_str!("../../../shared/docs/guides/dashboard.md"),
+        see_also: "`dynamo-top`(1)",
+    },
+    Guide {
+        name: "dynamo-scripting",
+        summary: "use dynamo-ctl in pipelines and scripts",
+        file: "scripting.md",
+        text: include_str!("../../../shared/docs/guides/scripting.md"),
+        see_also: "`dynamo-ctl`(1)",
+    },
+    Guide {
+        name: "dynamo-containers",
+        summary: "run nodes in containers",
+        file: "containers.md",
+        text: include_str!("../../../shared/docs/guides/containers.md"),
+        see_also: "`dynamo-node-run`(1)",
+    },
+    Guide {
+        name: "dynamo-monitoring",
+        summary: "metrics, health checks, background work and overload",
+        file: "monitoring.md",
+        text: include_str!("../../../shared/docs/reference/monitoring.md"),
+        see_also: "`dynamo-ctl-metrics`(1)",
+    },
+    Guide {
+        name: "dynamo-sizing",
+        summary: "hardware, defaults and limits",
+        file: "sizing.md",
+        text: include_str!("../../../shared/docs/reference/sizing.md"),
+        see_also: "`dynamo-node-check`(1)",
+    },
+    Guide {
+        name: "dynamo-equivalents",
+        summary: "commands for users of nodetool and riak-admin",
+        file: "equivalents.md",
+        text: EQUIVALENTS,
+        see_also: "`dynamo-ctl`(1)",
+    },
+    Guide {
+        name: "dynamo-storage",
+        summary: "the on-disk format, and recovery from corruption",
+        file: "storage.md",
+        text: include_str!("../../../shared/docs/internals/storage.md"),
+        see_also: "`dynamo-ctl-repair`(1)",
+    },
+    Guide {
+        name: "dynamo-release-notes",
+        summary: "fixed data loss and required actions in each release",
+        file: "release-notes.md",
+        text: include_str!("../../../shared/docs/reference/release-notes.md"),
+        see_also: "`dynamo-ctl-upgrade`(1)",
+    },
 ];
 
 pub(super) fn pages() -> impl Iterator<Item = Page> {
     GUIDES.iter().map(|Guide { name, summary, text, see_also, .. }| {
         let body = text.split_once('\n').map_or("", |(_title, body)| body);
-        let others = GUIDES.iter().filter(|other| other.name != *name);
+        let others =
+            GUIDES.iter().filter(|other| other.name != *name && [*name, other.name].contains(&"dynamo"));
         let others = others.map(|other| format!("`{}`(7)", other.name)).collect::<Vec<_>>().join(", ");
         let text = format!("# {name} - {summary}\n## Description\n{body}\n## See also\n{see_also}, {others}");
         prose::linked_page(name, "7", &text, reference)
@@ -122,8 +202,9 @@ pub(super) fn pages() -> impl Iterator<Item = Page> {
 
 /// Where a reader of man pages finds a linked file of `shared/docs`.
 fn reference(file: &str) -> String {
+    let file = file.rsplit('/').next().unwrap_or(file);
     match GUIDES.iter().find(|guide| guide.file == file) {
         Some(guide) => format!("`{}`(7)", guide.name),
-        None => format!("*shared/docs/{file}* in the source tree"),
+        None => format!("*{file}* in the source tree"),
     }
 }

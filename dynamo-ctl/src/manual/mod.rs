@@ -3,9 +3,10 @@
 //! A test keeps the copies in `completions/` and `man/` current. The files of the other two programs are
 //! embedded from there, so that one command installs everything.
 
-mod guides;
+pub(crate) mod guides;
 mod others;
 mod recipes;
+mod refusals;
 
 use clap::Command;
 use dynamo_client::findings::{Check, Criteria};
@@ -106,6 +107,17 @@ fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
             "dynamo-first-cluster(7)",
             "dynamo-applications(7)",
             "dynamo-migration(7)",
+            "dynamo-membership(7)",
+            "dynamo-rebalancing(7)",
+            "dynamo-conflicts(7)",
+            "dynamo-dashboard(7)",
+            "dynamo-scripting(7)",
+            "dynamo-containers(7)",
+            "dynamo-monitoring(7)",
+            "dynamo-sizing(7)",
+            "dynamo-equivalents(7)",
+            "dynamo-storage(7)",
+            "dynamo-release-notes(7)",
             "dynamo-types(7)",
             "dynamo-operations(7)",
             "dynamo-sites(7)",
@@ -144,6 +156,7 @@ fn sections(page: &str, tasks: Tasks) -> Vec<Section> {
         }
         _ => Vec::new(),
     };
+    sections.extend(refusals::of(page).map(|terms| Section::Terms("REFUSALS AND PARTIAL RESULTS", terms)));
     let statuses =
         statuses(page, tasks).into_iter().map(|(exit, text)| (exit.code().to_string(), text.to_owned()));
     sections.push(Section::List("EXIT STATUS", statuses.collect()));

@@ -125,7 +125,7 @@ fn page_examples(page: &str) -> Vec<Step> {
     let shown = section.split(".nf\n").skip(1).filter_map(|lines| lines.split(".fi\n").next());
     let plain =
         |line: &str| line.replace("\\-", "-").replace("\\*(Aq", "'").replace("\\&", "").replace("\\\\", "\\");
-    shown.flat_map(str::lines).map(|line| example(&plain(line))).collect()
+    shown.map(plain).collect::<String>().replace("\\\n  ", "").lines().map(example).collect()
 }
 
 /// The examples of all man pages. They are independent of each other.
@@ -146,7 +146,15 @@ fn manual_examples() -> Vec<Step> {
 }
 
 pub(super) const README: &str = include_str!("../../../README.md");
-pub(super) const TUTORIAL: &str = include_str!("../../../shared/docs/tutorial.md");
+pub(super) const TUTORIAL: &str = include_str!("../../../shared/docs/guides/tutorial.md");
+/// The guides that use the tutorial's cluster.
+pub(super) const GUIDES: &str = concat!(
+    include_str!("../../../shared/docs/guides/conflicts.md"),
+    include_str!("../../../shared/docs/guides/scripting.md"),
+    include_str!("../../../shared/docs/guides/membership.md"),
+    include_str!("../../../shared/docs/guides/rebalancing.md"),
+    include_str!("../../../shared/docs/guides/dashboard.md")
+);
 
 /// How an example is scheduled.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -316,7 +324,7 @@ pub(super) fn run_in_order(lab: Lab, steps: &[Step]) -> String {
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
-    let (manual, readme) = (manual_examples(), [steps(README), steps(TUTORIAL)].concat());
+    let (manual, readme) = (manual_examples(), [steps(README), steps(TUTORIAL), steps(GUIDES)].concat());
     assert!(
         manual.len() > 200 && readme.len() > 20,
         "too few examples were found: {}, {}",

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use dynamo_testkit::transcript::steps;
 use dynamo_testkit::{Cluster, Lab};
 
-use super::examples::{README, TUTORIAL, run_in_order};
+use super::examples::{GUIDES, README, TUTORIAL, run_in_order};
 
 /// The last section of the tutorial, which starts a cluster of its own.
 const TWO_SITES: &str = "## Two sites";
@@ -40,11 +40,12 @@ fn the_commands_of_the_readme_work_in_order() {
 }
 
 #[test]
-fn the_commands_of_the_tutorial_work_in_order() {
+fn the_commands_of_the_tutorial_and_its_guides_work_in_order() {
     let lab = Lab::new();
     lab.require("type jq");
     let _cluster = with_pending_node(&lab);
-    let failures = run_in_order(lab, &steps(TUTORIAL.split_once(TWO_SITES).unwrap().0));
+    let failures =
+        run_in_order(lab, &[steps(GUIDES), steps(TUTORIAL.split_once(TWO_SITES).unwrap().0)].concat());
     assert!(failures.is_empty(), "{failures}");
 }
 

@@ -23,6 +23,17 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-types",
         "dynamo-upgrade",
         "dynamo-security",
+        "dynamo-membership",
+        "dynamo-rebalancing",
+        "dynamo-conflicts",
+        "dynamo-dashboard",
+        "dynamo-scripting",
+        "dynamo-containers",
+        "dynamo-monitoring",
+        "dynamo-sizing",
+        "dynamo-equivalents",
+        "dynamo-storage",
+        "dynamo-release-notes",
         "dynamo-authority",
     ];
     compare(&folder("completions"), &programs, &manual::completions());

@@ -7,7 +7,7 @@ use dynamo_testkit::{Cluster, Lab};
 
 use crate::fixture::{REDIS_PY, script};
 
-const APPLICATIONS: &str = include_str!("../../../shared/docs/applications.md");
+const APPLICATIONS: &str = include_str!("../../../shared/docs/reference/applications.md");
 
 const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
     && python3 -c 'import redis, openapi_spec_validator' \

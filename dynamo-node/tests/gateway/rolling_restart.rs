@@ -10,7 +10,7 @@ use dynamo_testkit::{Cluster, Lab, await_until, own_network};
 
 use crate::fixture::SCRIPTS;
 
-const OPERATIONS: &str = include_str!("../../../shared/docs/operations.md");
+const OPERATIONS: &str = include_str!("../../../shared/docs/guides/operations.md");
 
 const RSA: &str = "rsa:2048";
 const ECDSA: &str = "ec -pkeyopt ec_paramgen_curve:P-256";

@@ -12,8 +12,7 @@ use std::fs;
 use client::Kind;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/budgets/budgets.txt");
-const HEADER: &str =
-    "# Work per request on all three nodes, with values of 1 KiB. See shared/docs/contributing.md#budgets.";
+const HEADER: &str = "# Work per request on all three nodes, with values of 1 KiB. See shared/docs/internals/contributing.md#budgets.";
 const COLUMNS: [&str; 6] =
     ["messages", "message-bytes", "store-reads", "store-writes", "allocations", "allocated-bytes"];
 
