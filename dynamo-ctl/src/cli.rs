@@ -1,12 +1,14 @@
 //! Builds the parser from the command tree, and dispatches to the selected subcommand.
 
 mod help;
+pub(crate) mod tips;
 
 use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use dynamo_handouts::Page;
+use dynamo_handouts::manual::continued;
 
 use crate::app::{App, Intent};
 use crate::command::TASKS;
@@ -113,6 +115,7 @@ fn with_entries(
 }
 
 fn with_examples(command: Command, examples: &[&str]) -> Command {
+    let examples: Vec<_> = examples.iter().map(|line| continued(line).replace('\n', "\n  ")).collect();
     command.help_template(TEMPLATE).before_help(format!("Examples:\n  {}", examples.join("\n  ")))
 }
 
@@ -223,6 +226,8 @@ mod tests {
             let help = command.render_help().to_string();
             let (examples, usage) = (help.find("Examples:"), help.find("Usage:"));
             assert!(examples.is_some() && examples < usage, "{name}:\n{help}");
+            let written = command.get_before_help().unwrap().to_string();
+            assert!(written.lines().all(|line| line.len() <= 80), "a terminal would break {written}");
             command.get_subcommands_mut().for_each(check);
         }
         let mut tree = command();

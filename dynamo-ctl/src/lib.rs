@@ -86,7 +86,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     let arguments = &rewrite_help(arguments);
     let matches = match environment::matches(|| cli::command_for(arguments), arguments) {
         Ok(matches) => matches,
-        Err(error) => return report_parse_error(arguments, &error),
+        Err(error) => return report_parse_error(arguments, &cli::tips::with_tip(arguments, error)),
     };
     let invocation = match Invocation::new(&matches) {
         Ok(invocation) => invocation,

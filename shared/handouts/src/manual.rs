@@ -263,7 +263,27 @@ fn commands(roff: &mut Roff, command: &Command, sections: &[Section]) {
 /// The example lines of a command's help, without their heading.
 pub fn examples_of(command: &Command) -> Vec<String> {
     let help = command.get_before_help().map(ToString::to_string).unwrap_or_default();
-    help.lines().skip(1).map(|line| line.trim().to_owned()).collect()
+    help.replace("\\\n    ", "").lines().skip(1).map(|line| line.trim().to_owned()).collect()
+}
+
+/// Continues a command with backslashes, so that it can be pasted from a terminal of 80 columns.
+pub fn continued(command: &str) -> String {
+    /// Leaves room for a man page's margins, and the backslash.
+    const WIDTH: usize = 66;
+    let (mut quote, mut lines) = (None, vec![String::new()]);
+    let words = command.split_inclusive(|letter| {
+        if quote.map_or("'\"".contains(letter), |open| open == letter) {
+            quote = quote.xor(Some(letter));
+        }
+        letter == ' ' && quote.is_none()
+    });
+    for word in words {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() <= WIDTH => line.push_str(word),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\\\n  ")
 }
 
 fn examples(roff: &mut Roff, command: &Command) {
@@ -272,7 +292,7 @@ fn examples(roff: &mut Roff, command: &Command) {
         return;
     }
     heading(roff, "EXAMPLES");
-    verbatim(roff, &examples.join("\n"));
+    verbatim(roff, &examples.iter().map(|line| continued(line)).collect::<Vec<_>>().join("\n"));
 }
 
 impl Section {
