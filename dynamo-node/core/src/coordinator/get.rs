@@ -90,7 +90,7 @@ pub(super) struct Get {
     retry_at: Option<Instant>,
     memory_refusals: u8,
     /// The nodes that were asked again because of their silence.
-    resent: NodeSet,
+    resent: Vec<NodeId>,
     /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
     resend: ResendTimer,
@@ -161,7 +161,7 @@ impl Get {
             misplaced: NodeSet::default(),
             retry_at: None,
             memory_refusals: 0,
-            resent: NodeSet::default(),
+            resent: Vec::new(),
             hedge_at: None,
             resend: ResendTimer::new(deadline, 0),
             deadline,
@@ -277,7 +277,7 @@ impl Get {
         self.digests.give_up_on_source();
         let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
-        awaited.iter().for_each(|&node| _ = self.resent.insert(node));
+        self.resent.clone_from(&awaited);
         self.offer_known_hash(cx.me.node);
         self.send_reads(cx, view, op, |node| awaited.contains(&node));
     }

@@ -22,7 +22,8 @@ impl Get {
     /// Schedules another read of this replica. Returns false if the get should be refused instead.
     pub(super) fn ask_again_later(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId) -> bool {
         // It may have no memory only because its first response is still on the way.
-        if self.resent.remove(&from) {
+        if self.resent.contains(&from) {
+            self.resent.retain(|&node| node != from);
             return true;
         }
         self.misplaced.insert(from);
