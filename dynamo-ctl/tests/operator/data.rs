@@ -132,7 +132,7 @@ fn invalid_requests_have_specific_exit_statuses() {
         (2, &["put", "a", "@nowhere"], "cannot read nowhere"),
         (2, &["put", "a", "1", "--context-in", "nowhere"], "cannot read nowhere"),
         (2, &["get", ""], "a key must be 1 to 4096 bytes"),
-        (2, &["statsu"], "'status'"),
+        (2, &["statsu"], "`dynamo-ctl status`"),
         (4, &["get", "a", "--bucket", "defualt"], "did you mean default?"),
         (4, &["get", "a", "--profile", "nobody"], "profile `nobody` not found"),
         (5, &["put", "b", "1", "--context-in", "of-a"], "the context belongs to another key or bucket"),
