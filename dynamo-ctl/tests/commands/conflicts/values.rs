@@ -9,7 +9,7 @@ use dynamo_testkit::values::{Conflict, Values};
 use dynamo_testkit::{Cluster, Lab};
 
 use super::{Contents, assert_contents, export, import};
-use crate::examples::TUTORIAL;
+use crate::examples::{GUIDES, TUTORIAL};
 use crate::shell::{ctl, rows};
 
 /// Compares JSON with a parser other than ours, which keeps all digits and duplicate fields.
@@ -109,9 +109,10 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
     let _cluster = one_node(&lab);
     let help = lab.bash("COLUMNS=300 dynamo-ctl conflict resolve --help").expect_code(0);
     let examples = |text: &str| -> Vec<String> {
-        text.lines().filter_map(|line| Some(line[line.find("--with \"")?..].to_owned())).collect()
+        let joined = text.split("\\\n").map(str::trim_start).collect::<String>();
+        joined.lines().filter_map(|line| Some(line[line.find("--with \"")?..].to_owned())).collect()
     };
-    let found = [examples(help.text()), examples(TUTORIAL)];
+    let found = [examples(help.text()), examples(TUTORIAL), examples(GUIDES)];
     assert!(found.iter().all(|examples| !examples.is_empty()), "{found:?}");
     for (number, example) in found.iter().flatten().collect::<BTreeSet<_>>().into_iter().enumerate() {
         let (resolved, mut pairs) = (resolve(&lab, &format!("b{number}"), &contents, example, 3), Vec::new());
@@ -131,7 +132,7 @@ fn the_documented_merge_commands_keep_every_item_or_write_nothing() {
 }
 
 #[test]
-fn the_tutorial_merges_the_carts_of_python_and_javascript() {
+fn the_guide_merges_the_carts_of_python_and_javascript() {
     let lab = Lab::new();
     lab.require("type jq python3 node");
     let _cluster = one_node(&lab);
@@ -141,9 +142,9 @@ fn the_tutorial_merges_the_carts_of_python_and_javascript() {
         echo [] | python3 -c "$add" café > base
         python3 -c "$add" œufs < base > python; node -e "$js" < base > javascript; node -e "$js" < python"#;
     let expected = lab.bash(programs).expect_code(0).text().to_owned();
-    let section = TUTORIAL.split_once("## Locks").unwrap().0;
+    let guide = include_str!("../../../../shared/docs/guides/conflicts.md");
     let mut merges = 0;
-    for step in steps(section) {
+    for step in steps(guide) {
         let files = [
             (r#"'["milk"]'"#, "@base"),
             (r#"'["milk","eggs"]'"#, "@python"),
