@@ -8,6 +8,7 @@ use sd_notify::NotifyState;
 use tokio::runtime::Builder;
 
 use crate::cli::{Cli, ConfigArgs, RunArgs};
+use crate::config::Config;
 use crate::context::RestartCheck;
 use crate::fatal::{Exit, FatalError};
 use crate::host::data_disk;
@@ -24,7 +25,6 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     for warning in config.environment.warning().into_iter().chain(config.memory_warning()) {
         tracing::warn!("{warning}");
     }
-    data_disk::check(&config).inspect_err(|fatal| systemd::notify(&[NotifyState::Status(&fatal.cause)]))?;
     // The allocator leaves much of each huge page unused.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
@@ -42,7 +42,7 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     let pid_file = config.pid_file.clone();
     let result = runtime.block_on(async {
         let mut signals = Signals::listen()?;
-        let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config.clone()))).await else {
+        let Some(started) = signals.unless_stopped(Box::pin(start(&config))).await else {
             return Ok(());
         };
         let daemon = started?;
@@ -56,6 +56,16 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     // Do not join threads: they may block forever if the disk hangs or the store has failed.
     runtime.shutdown_background();
     result
+}
+
+/// The disk is checked on another thread, so that a signal stops the node even if the disk hangs.
+async fn start(config: &Config) -> Result<Daemon, FatalError> {
+    let own = config.clone();
+    let checked = tokio::task::spawn_blocking(move || data_disk::check(&own)).await.map_err(|error| {
+        FatalError::new(Exit::Failed, "cannot check the data disk", &error, "start the node again")
+    })?;
+    checked.inspect_err(|fatal| systemd::notify(&[NotifyState::Status(&fatal.cause)]))?;
+    Ok(Box::pin(Daemon::start(config.clone())).await?)
 }
 
 /// Runs the preflight checks and prints the result.

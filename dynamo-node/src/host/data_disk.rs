@@ -55,17 +55,17 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
     if !mounts.is_known() {
         return None;
     }
-    let (path, boot, data_dir) =
-        (record_path(config), boot_of(&config.data_dir), real_path(&config.data_dir));
+    let (path, data_dir) = (record_path(config), real_path(&config.data_dir));
     let record = files::read_text(&path).ok().and_then(|text| toml::from_str::<Record>(&text).ok());
-    if let Some(record) = record.filter(|record| record.boot != boot)
+    if let Some(record) = record
         && std::path::absolute(&config.data_dir).is_ok_and(|own| own == record.data_dir)
         && !mounts.is_mount_point(&record.mount_point)
+        && record.boot != boot_of(&data_dir)
     {
         return Some((record.mount_point, format!("delete {}", path.display())));
     }
     // This covers a first start, and a read-only configuration directory.
-    let entries = fstab.lines().filter(|line| boot.is_none() && !line.trim_start().starts_with('#'));
+    let entries = fstab.lines().filter(|line| !line.trim_start().starts_with('#'));
     let is_missing = |point: &PathBuf| point.parent().is_some() && !mounts.is_mount_point(point);
     let point = entries
         .map(|line| line.split_whitespace().map(unescape))
@@ -73,7 +73,7 @@ fn missing_mount(config: &Config, mounts: &Mounts, fstab: &str) -> Option<(PathB
         .find_map(|(source, point)| {
             (source != point && data_dir.starts_with(&point) && is_missing(&point)).then_some(point)
         })?;
-    Some((point, format!("remove its line from {FSTAB}")))
+    boot_of(&data_dir).is_none().then(|| (point, format!("remove its line from {FSTAB}")))
 }
 
 /// Records where the open store is.
