@@ -50,7 +50,8 @@ def commands_from(programs: Path, *command: str) -> Iterator[tuple[str, ...]]:
 
 
 def accepted_words(help_text: str) -> Iterator[str]:
-    for line in help_text.splitlines():
+    # A wrapped example can start a line with another command's flag.
+    for line in re.sub(r"(?m)^Examples:\n(?:.+\n)+", "", help_text).splitlines():
         if line.startswith("Usage: "):
             yield from re.findall(r"[<\[]([A-Z][A-Z_-]*)[>\]]", line)
         if re.match(r"\s+-", line):
