@@ -128,14 +128,6 @@ impl Doctor {
         let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
         let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
         let mut survey = Survey::with(app, &members, thresholds).await?;
-        // The peers' reports may be from just before that node stopped, so they cannot say why it is silent.
-        if survey
-            .findings
-            .iter()
-            .any(|found| found.code == Check::Down && found.severity == Severity::Warning)
-        {
-            survey = Survey::with(app, &members, thresholds).await.unwrap_or(survey);
-        }
         checkup::run(app, &members, &mut survey).await;
         let (mut findings, mut is_cause_shown) = (Vec::new(), false);
         for finding in &survey.findings {

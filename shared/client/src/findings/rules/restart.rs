@@ -1,5 +1,6 @@
 //! Keeps a planned restart from failing `doctor`. `status` and `health` still fail, because scripts wait on them.
 
+use shared::wire::status::Liveness;
 use shared::wire::vitals::{EpisodeKind, LastWords};
 
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Member, Severity};
@@ -57,7 +58,8 @@ fn is_restarting(snapshot: &ClusterSnapshot, node: &Member) -> bool {
         known.machine.as_ref().is_some_and(|machine| machine.last_words == Some(LastWords::Stopped));
     let is_brief = known.heard_ms.is_none_or(|heard_ms| snapshot.now_ms.saturating_sub(heard_ms) < limit_ms);
     let restart = EpisodeKind::Restart { node: node.node, was_stopped: true };
-    let has_returned = (node.observed.is_ok() || known.is_heard_by_others)
+    // Our own request may have timed out just before it returned.
+    let has_returned = (node.observed.is_ok() || !snapshot.seen_by(node.node, Liveness::Up).is_empty())
         && snapshot.responding().any(|(_, peer)| peer.ended_recently(restart, snapshot.now_ms));
     let is_rejected = node.observed.as_ref().is_err_and(|why| why.contains("certificate"));
     limit_ms > 0 && !is_rejected && ((has_stopped && is_brief) || has_returned)
@@ -65,10 +67,10 @@ fn is_restarting(snapshot: &ClusterSnapshot, node: &Member) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::vitals::Machine;
+    use shared::wire::vitals::{Episode, Machine};
 
     use super::*;
-    use crate::findings::sample::{NOON_MS, healthy, kill_node};
+    use crate::findings::sample::{NOON_MS, healthy, kill_node, report_mut};
 
     #[test]
     fn only_a_brief_clean_stop_of_one_node_is_excused() {
@@ -88,6 +90,20 @@ mod tests {
             let mut findings = snapshot.diagnose();
             excuse_restart(&snapshot, &mut findings);
             assert_eq!(findings.iter().all(|it| it.severity == Severity::Note), is_excused, "{findings:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_returns_just_after_our_timeout_is_excused() {
+        for was_stopped in [true, false] {
+            let mut snapshot = healthy();
+            snapshot.nodes[0].observed = Err("timed out".into());
+            let kind = EpisodeKind::Restart { node: snapshot.nodes[0].node, was_stopped };
+            let restart = Episode { kind, from_ms: NOON_MS - 5_000, until_ms: Some(NOON_MS - 100) };
+            report_mut(&mut snapshot, 2).vitals.get_or_insert_default().episodes.push(restart);
+            let mut findings = snapshot.diagnose();
+            excuse_restart(&snapshot, &mut findings);
+            assert_eq!(findings.iter().all(|it| it.severity == Severity::Note), was_stopped, "{findings:?}");
         }
     }
 }
