@@ -28,8 +28,8 @@ impl Get {
         }
         self.misplaced.insert(from);
         self.retry_at.get_or_insert(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
-        self.memory_refusals =
-            if self.merged.is_some() { REFUSALS_MAX.min(self.memory_refusals + 1) } else { 1 };
+        // Only refusals that arrive after the record count toward the limit.
+        self.memory_refusals = if self.merged.is_some() { self.memory_refusals.saturating_add(1) } else { 1 };
         let may_answer = |&node: &NodeId| {
             self.tally.awaits(node) && !self.misplaced.contains(&node) && view.members.is_responsive(node)
         };
