@@ -63,7 +63,8 @@ fn faults_of_data_and_settings_are_named_first() {
     });
     fixture.await_healthy();
 
-    let hot = "bench --prefix hot: --keys 1 --count 500 --warm-up 0s --reads 100 --concurrency 8";
+    // A hot key is only a note until requests queue behind it.
+    let hot = "bench --prefix hot: --keys 1 --count 2000 --warm-up 0s --reads 100 --concurrency 1000";
     fixture.first(Check::HotKey, "`hot:0` in default", |fixture| _ = fixture.run(hot));
     fixture.find(Check::ReplicationFactor, None, &["replicas-least=5"]);
     fixture.end(TRIGGERS, FIXES);

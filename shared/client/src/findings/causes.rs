@@ -45,6 +45,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         // `since_ms` is set only for a slow disk, which packet loss does not explain.
         (LossyLink | CongestedLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
         (ClientErrors | RejectedRequests, Failures) => cause.severity != Severity::Note,
+        (HotKey, ClientErrors) => symptom.relations.is_overload,
         (Quota, Failures) => cause.severity == Severity::Critical,
         (Down | CutOff | ZoneDown | ZoneIsolated, Uncompared) => symptom.severity != Severity::Note,
         (

@@ -62,6 +62,8 @@ pub(super) struct Relations {
     pub(super) bucket: Option<Name>,
     /// Whether its node is known to be down.
     pub(super) is_down: bool,
+    /// Whether it reports only errors that too much load causes.
+    pub(super) is_overload: bool,
     /// The evidence that no other finding has. A finding that replaces this one repeats it.
     pub(super) unique_evidence: Vec<String>,
 }

@@ -213,9 +213,10 @@ fn report(snapshot: &ClusterSnapshot, class: Class, errors: &Errors<'_>) -> Opti
         errors.breakdown("bucket", |_, errors| errors.bucket.as_ref()),
         errors.breakdown("node", |node, _| Some(node)),
     ];
-    Some(
-        Diagnosis::new(severity, check, what, "client errors")
-            .with_all_evidence(lines.into_iter().flatten())
-            .advise(advice),
-    )
+    let mut finding = Diagnosis::new(severity, check, what, "client errors");
+    finding.relations.is_overload = errors
+        .0
+        .iter()
+        .all(|(_, errors)| matches!(code(errors), ErrorCode::Busy | ErrorCode::DeadlinePassed));
+    Some(finding.with_all_evidence(lines.into_iter().flatten()).advise(advice))
 }

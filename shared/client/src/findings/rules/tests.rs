@@ -1,13 +1,14 @@
 //! The checks on node and client reports, in cases that would take too long on real processes.
 
-use shared::id::NodeId;
+use shared::id::{BucketId, NodeId};
 use shared::quorum::Quorum;
+use shared::token::Token;
 use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
 use shared::wire::node::{BackupRecord, Outage, OutageKind, PeerLink};
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
-use shared::wire::telemetry::Histogram;
+use shared::wire::telemetry::{Histogram, HotKey, RangeSample};
 
-use crate::findings::sample::{NOON_MS, healthy, kill_node, only, operation};
+use crate::findings::sample::{NOON_MS, healthy, kill_node, only, operation, report_mut};
 use crate::findings::{Check, ClusterSnapshot, Diagnosis, Observed, Severity};
 
 const MINUTE_MS: u64 = 60_000;
@@ -175,6 +176,27 @@ fn overload_is_reported_although_the_native_client_retries() {
             report.errors.push(errors.clone());
         });
         assert_eq!((found[0].code, found[0].severity), (Check::ClientErrors, severity));
+    }
+}
+
+#[test]
+fn a_hot_key_is_the_cause_of_overload_but_not_of_other_errors() {
+    let mut snapshot = healthy();
+    let sum = &mut report_mut(&mut snapshot, 1).recent.sum;
+    (sum.seconds, sum.gets.done) = (10, 10_000);
+    sum.ranges = vec![RangeSample { range: 0, gets: 10_000, puts: 0, read_bytes: 0, written_bytes: 0 }];
+    sum.hottest = vec![HotKey {
+        bucket: BucketId(1),
+        token: Token(0),
+        key: "cart:42".into(),
+        key_bytes: 7,
+        per_kilosecond: 1_000_000,
+        puts_per_kilosecond: 0,
+        bytes_per_second: 0,
+    }];
+    for (code, first) in [("busy", Check::HotKey), ("malformed", Check::ClientErrors)] {
+        let found = failing(snapshot.clone(), Port::Http, code, 500);
+        assert_eq!((found[0].code, found[1].is_symptom), (first, code == "busy"), "{found:?}");
     }
 }
 
