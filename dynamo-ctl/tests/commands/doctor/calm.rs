@@ -93,6 +93,14 @@ fn siblings(fixture: &mut Fixture) {
     fixture.expect(0, "put shared three --bucket tight --update");
 
     fixture.expect(0, "put shared four --bucket tight");
+    // The earlier advice names a file that now exists.
+    let is_new = || {
+        fixture.report("doctor --only sibling-limit")["items"][0]["steps"][0]["line"]
+            .as_str()
+            .is_some_and(|line| line != limit.steps[0])
+    };
+    assert!(await_until(TIMEOUT, is_new));
+    let limit = fixture.find(Check::SiblingLimit, None, &[]);
     fixture.fix(succeeds("put shared five --bucket tight"), |fixture| fixture.run_steps(&limit));
     assert!(fixture.expect(0, "conflict list --all-buckets").text().contains("shared"));
     fixture.fix(prints("get shared --bucket tight", "five"), |fixture| {

@@ -99,7 +99,7 @@ fn stalls(fixture: &mut Fixture) {
     fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
     fixture.expect(0, "transfer limit --bytes-per-second none");
     let transfer = fixture.find(Check::StalledTransfer, None, &[]);
-    assert!(transfer.shows("2 of the 3 required source replicas are reachable"), "{transfer:?}");
+    assert!(transfer.shows("it waits for node-3"), "{transfer:?}");
     let listed = fixture.run(&transfer.command);
     assert!(listed.text().contains("node-4"), "{listed:?}");
     let stalled = fixture.find(Check::Stalled, None, &[]);
