@@ -140,4 +140,6 @@ pub struct Flaws {
     pub updates_as_one_site: bool,
     /// With several sites, GETSET and GETDEL reset a counter (rule P21).
     pub resets_taken_counters: bool,
+    /// What was sent to a disconnected node is resent only after the backoff.
+    pub ignores_reconnections: bool,
 }

@@ -376,6 +376,13 @@ impl Get {
                 self.log.unreachable(cx.now, node);
                 self.tally.discount(node);
             }
+            // Until `hedge_at` is taken, nothing has been sent.
+            Event::Connected { node }
+                if self.caller.is_some() && self.hedge_at.is_none() && self.tally.awaits(node) =>
+            {
+                self.offer_known_hash(me);
+                self.send_reads(cx, view, op, |target| target == node);
+            }
             Event::WrongPlacement { from } if self.tally.awaits(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");
                 self.misplaced.insert(from);

@@ -137,6 +137,10 @@ enum Event {
     Unreachable {
         node: NodeId,
     },
+    /// A connection to the node has opened. What was sent to it without one has been dropped.
+    Connected {
+        node: NodeId,
+    },
     /// The node has missed its failover timeout. It may still respond.
     Unresponsive {
         node: NodeId,
@@ -293,6 +297,18 @@ impl Coordinator {
     pub(crate) fn unreachable(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
         for op in self.matching_ids(|_| true) {
             self.deliver(cx, view, op, Event::Unreachable { node });
+        }
+    }
+
+    /// Lets the operations that wait for a node resend at once, instead of after their backoff.
+    pub(crate) fn connected(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
+        use Operation::{Converge, Get, Propose, Put};
+        if flaw!(cx.config, ignores_reconnections) {
+            return;
+        }
+        let resends = |operation: &Operation| matches!(operation, Get(_) | Put(_) | Converge(_) | Propose(_));
+        for op in self.matching_ids(resends) {
+            self.deliver(cx, view, op, Event::Connected { node });
         }
     }
 

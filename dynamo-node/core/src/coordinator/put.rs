@@ -303,6 +303,10 @@ impl Put {
                 self.spread.discount(node);
                 self.reroute(cx, view, op);
             }
+            Event::Connected { node } if self.caller.is_some() => {
+                let missing = self.spread.unresponsive().filter(|target| target.node == node).collect();
+                self.send(cx, op, missing);
+            }
             Event::Unresponsive { .. } => self.reroute(cx, view, op),
             Event::WrongPlacement { from } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");

@@ -401,6 +401,9 @@ impl Node {
                 self.connected.insert(node);
                 if let Some(metadata) = &self.metadata {
                     self.members.on_connected(&mut cx!(self, now, effects), &metadata.state, node);
+                    self.for_each_coordinator(now, effects, &|coordinator, cx, view| {
+                        coordinator.connected(cx, view, node);
+                    });
                 } else {
                     self.gossip.hurry();
                     self.tick(now, effects);

@@ -79,6 +79,11 @@ impl NodeHandle<'_> {
         self.cluster.world.freeze(self.position, ms * 1_000);
     }
 
+    /// Closes its connections, each of which opens again within 150 ms.
+    pub fn reset_connections(&mut self) {
+        self.cluster.world.reset_connections(self.position);
+    }
+
     /// Makes the wall clock jump.
     pub fn jump(&mut self, ms: i64) {
         self.cluster.world.jump_clock(self.position, ms);

@@ -53,6 +53,16 @@ impl World {
         self.update_links();
     }
 
+    pub(crate) fn reset_connections(&mut self, machine: usize) {
+        for pair in Pair::all(self.machines.len()).filter(|pair| pair.low == machine || pair.high == machine)
+        {
+            if let Some(incarnations) = self.links.disconnect(pair, None) {
+                self.notify_link(pair, incarnations, Input::Disconnected);
+            }
+        }
+        self.update_links();
+    }
+
     pub(super) fn notify_link(
         &mut self,
         pair: Pair,

@@ -144,6 +144,10 @@ impl Proposer {
                 poll.set(node, Status::Failed);
                 self.state = State::Polling(poll);
             }
+            (Event::Connected { node }, State::Polling(mut poll)) if poll.awaits(node) => {
+                poll.set(node, Status::Asked(cx.now.monotonic));
+                self.state = State::Polling(poll);
+            }
             (_, state) => self.state = state,
         }
         self.expire(cx, view);

@@ -1,11 +1,12 @@
 //! Bugs in the coordination of requests.
 
+use dynamo_core::config::Config;
 use dynamo_core::gateway::{Command, Condition, Expiry};
 use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::clock::EPOCH_MS;
 use dynamo_sim::mutant::Mutant;
-use dynamo_sim::scenario::{RequestOptions, values};
+use dynamo_sim::scenario::{NodeHandle, RequestOptions, values};
 use dynamo_sim::setup::{LWW, SIBLINGS, Setup};
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
@@ -171,4 +172,27 @@ fn a_key_that_one_owner_has_not_seen_deleted_is_not_listed() {
         sound_and_flawed(Setup::of(3), |flaws| flaws.trusts_one_summary = true, is_listed),
         [false, true]
     );
+}
+
+/// What a coordinator sends to a disconnected owner is dropped. Writes of other keys can wait for such a request.
+#[test]
+fn a_request_goes_on_as_soon_as_its_coordinator_has_reconnected() {
+    let requests: [fn(&mut NodeHandle<'_>); 4] = [
+        |node| _ = node.get(KEY),
+        |node| _ = node.put(KEY, "milk"),
+        |node| node.converge(KEY, 2, [Operation::Increment(1)]),
+        |node| _ = node.update(KEY, Operation::Increment(1)).unwrap(),
+    ];
+    for (number, request) in requests.into_iter().enumerate() {
+        let meets_objective = |t: &mut Cluster| {
+            t.bucket = LWW;
+            let ([first, ..], began_ms) = (owners(t), t.now_ms());
+            t.node(first).reset_connections();
+            request(&mut t.node(first));
+            t.now_ms() - began_ms < 300
+        };
+        let setup = Setup { config: Config::default(), ..Setup::of(3) };
+        let results = sound_and_flawed(setup, |flaws| flaws.ignores_reconnections = true, meets_objective);
+        assert_eq!(results, [true, false], "request {number}");
+    }
 }
