@@ -346,11 +346,20 @@ impl Put {
         let bytes = write_result.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
         let delay_ms = view.members.measured_delay_ms(self.spread.list.holders.iter().copied());
         self.resend = Some(ResendTimer::for_write(cx, bytes, delay_ms));
+        self.allow_for_siblings(bytes);
         // Release 0.1 does not accept pre-encoded records.
         let encoded =
             write_result.encoded.filter(|_| view.state().protocol.supports(Feature::EncodedRecords));
         let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
         targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
+    }
+
+    /// The whole record is replicated. While the owners store a large one, copies for fallbacks would only slow them
+    /// down. Fallbacks are still asked well before local hints cover the owners.
+    fn allow_for_siblings(&mut self, record_bytes: usize) {
+        let extra_ms = transfer_ms(record_bytes.saturating_sub(self.value_bytes) as u64);
+        let spare_ms = self.hint_at.min(self.deadline).since_ms(self.reroute_at) / 2;
+        self.reroute_at = self.reroute_at.plus_ms(extra_ms.min(spare_ms));
     }
 
     /// Resends the record after rereading it in the current purge epoch.

@@ -196,3 +196,26 @@ fn a_request_goes_on_as_soon_as_its_coordinator_has_reconnected() {
         assert_eq!(results, [true, false], "request {number}");
     }
 }
+
+/// A put replicates all siblings. Copies for fallbacks would slow the owners down further, until puts time out.
+#[test]
+fn a_put_beside_large_siblings_allows_its_owners_the_time_to_store_them() {
+    let hints_after = |sibling_bytes: usize, delay_ms| {
+        let t = &mut Cluster::with_setup(Setup { config: Config::default(), ..Setup::of(5) });
+        let [first, ..] = owners(t);
+        (0..4).for_each(|_| _ = t.node(first).put(KEY, &"x".repeat(sibling_bytes)));
+        t.advance(1_000);
+        let owners = owners(t);
+        t.hold(move |_, to, body| owners.contains(&to) && is_replication(body));
+        let call = t.node(first).begin_write(KEY, Some("milk"), RequestOptions::default());
+        t.advance(delay_ms);
+        let hints: usize = t.others(KEY).into_iter().map(|node| t.node(node).hints()).sum();
+        release_all(t);
+        t.answer(call).unwrap();
+        hints
+    };
+    assert_eq!(hints_after(4, 600), 2);
+    assert_eq!(hints_after(1_000_000, 600), 0);
+    // Fallbacks still take over from owners that do not respond.
+    assert_eq!(hints_after(1_000_000, 1_500), 2);
+}
