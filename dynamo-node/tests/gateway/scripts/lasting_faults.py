@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import redis
-from common import CLUSTER, eventually, http, port, same
+from common import CLUSTER, eventually, http, port, same, shell
 
 NODES = [int(node) for node in sys.argv[1:]]
 ROUND = os.environ["ROUND"]
@@ -32,7 +32,12 @@ def peak_mib(node: int) -> int:
     return int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) >> 10
 
 
-eventually(lambda: all(map(is_ready, NODES)))
+try:
+    eventually(lambda: all(map(is_ready, NODES)))
+except AssertionError as error:
+    error.add_note(str({node: http("GET", "/health/ready", node=node)[2] for node in NODES}))
+    error.add_note(shell("dynamo-ctl status 2>&1; dynamo-ctl hint list 2>&1; true"))
+    raise
 clients = [redis.Redis(port=port("redis", node), socket_timeout=50, decode_responses=True) for node in NODES]
 written = json.loads(ACKNOWLEDGED.read_text()) if ACKNOWLEDGED.exists() else {}
 
