@@ -132,9 +132,10 @@ async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
     let mut node = fixture.spawn(1);
     fixture.bootstrap(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
-    let (bucket, value) = (client.bucket().await, "x".repeat(30_000));
-    let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();
-    for key in &keys {
+    let (bucket, value) = (client.bucket().await, "x".repeat(40_000));
+    // Too few tables for a compaction. If one failed first, the node would refuse writes instead of exiting.
+    let keys = ["milk", "eggs"];
+    for key in keys {
         client.put(bucket, key, Some(&value), None).await.unwrap();
     }
     // Otherwise the next start would count the keys.
@@ -150,9 +151,9 @@ async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
     let most = getrlimit(Resource::Nofile).maximum;
     let before = prlimit(Some(pid), Resource::Nofile, Rlimit { current: Some(4), maximum: most }).unwrap();
     assert_eq!(before.current, before.maximum, "it has raised its limit as far as it may");
-    for key in &keys {
+    for number in 0..40 {
         // A flush has to create a table.
-        let put = crate::fixture::put(bucket, &format!("new-{key}"), Some(&value), None);
+        let put = crate::fixture::put(bucket, &format!("new-{number}"), Some(&value), None);
         if client.try_ask::<_, Response>(&request(Verb::Put(put))).await.is_err() {
             break;
         }
@@ -169,7 +170,7 @@ async fn file_descriptor_exhaustion_is_not_reported_as_corruption() {
         .await
         .await_status("it is whole", |s| s.partitions_compared == s.partitions_owned)
         .await;
-    for key in &keys {
+    for key in keys {
         assert_eq!(client.value(bucket, key).await.as_ref(), Some(&value));
     }
 }
