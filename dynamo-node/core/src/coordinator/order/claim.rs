@@ -79,9 +79,10 @@ impl Grants {
         self.own.is_some_and(|own| cx.now.monotonic.since_ms(own.began) >= cx.config.retry_after_ms)
     }
 
-    /// Whether the open claim waits for a node that is lagging.
-    pub(super) fn awaits_lagging_node(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        self.own.is_some() && self.missing(cx, view).any(|node| view.members.responses.is_lagging(node))
+    /// When the open claim began, if it waits for a node that is lagging.
+    pub(super) fn held_up_since(&self, cx: &Context<'_>, view: View<'_>) -> Option<Instant> {
+        let began = self.own?.began;
+        self.missing(cx, view).any(|node| view.members.responses.is_lagging(node)).then_some(began)
     }
 
     /// Whether another node's claim precedes this node's own.

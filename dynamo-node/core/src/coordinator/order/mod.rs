@@ -307,11 +307,14 @@ impl Coordinator {
             key.expire(cx, view);
             let wait_max_ms = if has_majority(cx, view, row) { wait_max_ms } else { 0 };
             let grants = self.order.grants.get(&view.partition_of(row));
-            let is_held_up = grants.is_some_and(|grants| grants.awaits_lagging_node(cx, view));
+            let held_up_since = grants.and_then(|grants| grants.held_up_since(cx, view));
             let is_overdue = |queued: &Queued| {
-                let is_urgent = is_held_up || queued.has_failed_over();
+                let is_urgent = held_up_since.is_some() || queued.has_failed_over();
+                // The lagging node's handover time began with the claim, and this put has waited for it already.
+                let claimed = held_up_since.filter(|_| queued.has_failed_over());
+                let since = claimed.map_or(queued.since, |claimed| claimed.min(queued.since));
                 let wait_ms = if is_urgent { handover_ms.min(wait_max_ms) } else { wait_max_ms };
-                now >= queued.deadline || (queued.kind == Kind::Put && now.since_ms(queued.since) >= wait_ms)
+                now >= queued.deadline || (queued.kind == Kind::Put && now.since_ms(since) >= wait_ms)
             };
             overdue.push((row.clone(), key.take(is_overdue)));
         }

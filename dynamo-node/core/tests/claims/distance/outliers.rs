@@ -81,6 +81,21 @@ fn a_write_leaves_a_coordinator_that_two_others_find_lagging() {
     assert!(took_ms < 300, "{took_ms}");
 }
 
+/// The delay is close to the threshold, so the two puts leave the coordinator at different times.
+#[test]
+fn puts_that_leave_a_lagging_coordinator_share_one_handover_time() {
+    let (mut fixture, key) = cluster(2);
+    fixture.set_delay(120);
+    let first = fixture.begin(5_000, 1, None, put(&fixture, &key, "milk", 2));
+    fixture.run_for_precisely(40);
+    let second = fixture.begin(5_000, 3, None, put(&fixture, &key, "eggs", 2));
+    finish(&mut fixture, first).0.unwrap();
+    let (result, later_ms) = finish(&mut fixture, second);
+    result.unwrap();
+    assert!(later_ms < 40, "the second put began 40 ms later, and ended {later_ms} ms later");
+    assert_eq!(fixture.get(1, &key), ["eggs"]);
+}
+
 #[test]
 fn nothing_moves_if_all_nodes_are_slow() {
     let (mut fixture, key) = cluster(3);
