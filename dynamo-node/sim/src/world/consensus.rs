@@ -25,7 +25,7 @@ pub(super) struct Rounds {
     /// The counters of the decided proposals. Typed entries have a dot, but no request id.
     counters: BTreeSet<u64>,
     /// A new chain may begin after this proposal, because a replica has purged it.
-    purged: Option<Ballot>,
+    pub(super) purged: Option<Ballot>,
 }
 
 #[derive(Debug)]

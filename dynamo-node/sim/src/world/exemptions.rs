@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_core::record::Ballot;
 use dynamo_core::row::Row;
 use shared::id::{Boot, NodeId};
 
@@ -19,6 +20,8 @@ pub(crate) struct Exemptions {
     offsets_ms: BTreeMap<usize, u64>,
     /// A machine that can learn of its rollback only from peers, and the store id in its backup.
     rolled_back: Option<(usize, Option<u64>)>,
+    /// When the last disk was destroyed that had the purge epoch of a purged key.
+    epoch_lost_us: BTreeMap<Row, u64>,
 }
 
 impl World {
@@ -79,6 +82,26 @@ impl World {
         self.count_losses();
     }
 
+    /// Records a destroyed disk. A purged key has no row to lose: only the purge epoch keeps its versions unique.
+    pub(super) fn note_lost_epochs(&mut self) {
+        let is_lost = |row: &Row, ballot: Ballot| {
+            let partition = self.current_state().partitions.of(row.token());
+            let survivors = self.machines.iter().filter(|machine| !machine.is_destroyed);
+            survivors
+                .filter_map(|machine| machine.disk.durable.epochs.get(&partition))
+                .all(|epoch| epoch.raised <= ballot.epoch)
+        };
+        let lost: Vec<Row> = self
+            .consensus
+            .iter()
+            .filter(|(row, rounds)| rounds.purged.is_some_and(|ballot| is_lost(row, ballot)))
+            .map(|(row, _)| row.clone())
+            .collect();
+        for row in lost {
+            self.exemptions.epoch_lost_us.entry(row).or_insert(self.now_us);
+        }
+    }
+
     /// A node that rebuilds cannot recover what a majority has lost or cannot read.
     pub(crate) fn count_losses(&mut self) {
         let rebuilds = |member: usize| {
@@ -118,6 +141,8 @@ impl World {
         let losses = self.losses_of(row);
         let is_destroyed = losses.machines_since(0).any(|at| self.machine(at).was_lost);
         let destroyed_us = if is_destroyed { self.beyond_repair_us(row) } else { u64::MAX };
+        let destroyed_us =
+            self.exemptions.epoch_lost_us.get(row).map_or(destroyed_us, |&at_us| at_us.min(destroyed_us));
         since_us.map_or(u64::MAX, |since_us| losses.first_since(since_us).max(since_us)).min(destroyed_us)
     }
 

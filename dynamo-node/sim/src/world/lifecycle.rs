@@ -195,6 +195,7 @@ impl World {
         let machine = self.machine_mut(position);
         machine.is_destroyed = true;
         machine.was_lost = true;
+        self.note_lost_epochs();
         self.coverage.count("machine lost for good");
         self.trace.line(self.now_us, Some(position), || "is lost for good".to_owned());
     }

@@ -3,12 +3,16 @@
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, RunConditions, check};
 use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};
+use dynamo_sim::machine::name;
 use dynamo_sim::options::Options;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::workload::Workload;
 use dynamo_sim::world::StepResult;
 use dynamo_sim::{Alarm, Cluster};
 use shared::id::NodeId;
+use shared::quorum::Quorum;
+use shared::wire::plan::Change;
+use shared::wire::update::{Expiry, Operation};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -60,6 +64,49 @@ fn version_lost_from_all_disks_may_be_decided_again() {
     assert!(t.until(|t| t.world.machine(2).version_id.is_some_and(|version_id| version_id.version >= lost)));
     assert_ne!(t.world.current_state().limits.partitions_at_once, 5);
     assert_eq!(t.world.pending_violations, []);
+}
+
+/// Purges a key, lets its only owner and all purge epochs be lost, and returns whether the repetition of its first
+/// version is a violation.
+fn is_repeated_version_reported(lose: impl Fn(&mut Cluster, usize)) -> bool {
+    let setup = Setup { quorum: Quorum::new(1, 1, 1).unwrap(), has_updates: true, ..Setup::of(3) };
+    let mut t = Cluster::with_setup(setup.with_purging());
+    let (owner, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
+    let put = || Operation::Put("milk".into(), Expiry::Never);
+    let first = t.node(other).update(KEY, put()).unwrap().version;
+    t.node(other).update(KEY, Operation::Delete).unwrap();
+    assert!(t.until(|t| t.record(owner, KEY).is_empty()));
+    lose(&mut t, owner);
+    t.advance(8_000);
+    let removal =
+        t.change_insisting(other, vec![Change::Remove { node: name(&format!("n{owner}")) }]).unwrap();
+    assert!(t.await_operation(removal));
+    assert_eq!(t.node(other).update(KEY, put()).unwrap().version, first);
+    t.world.pending_violations.iter().any(|(check, _)| *check == Check::UniqueVersions)
+}
+
+/// Leaves the members that do not own the key as if they had joined after its purge.
+fn erase_purge_epochs(t: &mut Cluster) {
+    for node in t.others(KEY) {
+        t.node(node).stop();
+        let disk = &mut t.world.machine_mut(node - 1).disk;
+        disk.live.epochs.clear();
+        disk.durable.epochs.clear();
+        t.node(node).start();
+    }
+}
+
+#[test]
+fn a_purged_key_may_repeat_a_version_only_if_no_disk_with_its_purge_epoch_survives() {
+    assert!(!is_repeated_version_reported(|t, owner| {
+        erase_purge_epochs(t);
+        t.world.destroy(owner - 1);
+    }));
+    // Survivors that forget an epoch stand for a bug.
+    assert!(is_repeated_version_reported(|t, owner| {
+        t.world.destroy(owner - 1);
+        erase_purge_epochs(t);
+    }));
 }
 
 fn workload() -> Workload {
