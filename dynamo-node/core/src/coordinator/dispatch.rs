@@ -4,7 +4,8 @@ use shared::error::Failure;
 use shared::wire::rpc::{Request, Verb};
 
 use super::deadline::{deadline_of, is_late};
-use super::forward::Forward;
+use super::duplicates::Arrival;
+use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
 use super::{Coordinator, Entry, Step, confirm, order, refuse, sites, trace, update};
 use crate::busy::Busy;
@@ -26,6 +27,10 @@ impl Coordinator {
         request.sent_once.drain(..).for_each(|earlier| self.never_retried.was_sent_once(earlier));
         let admitted = match caller {
             Caller::Client(call) => self.overload.admit(cx, view, call, request, intake),
+            // Unlike an update, an overtaken put may run: it is idempotent, and a large one is easily overtaken.
+            Caller::Node(_, op) if put_of(&request.verb).is_some() => {
+                (self.forwarded_puts.record(cx, op) != Arrival::Repeated).then_some(request)
+            }
             _ => Some(request),
         };
         if let Some(request) = admitted {
@@ -51,7 +56,7 @@ impl Coordinator {
         intake: Intake,
     ) {
         if is_late(&request) && !update::is_update(&request.verb) {
-            // Only updates are checked for duplicates, so another copy of a forwarded put may have been written.
+            // A forwarded put may be too old to be recognised as a duplicate of one that was written.
             let is_forwarded = matches!(caller, Caller::Node(..));
             let failure = if is_forwarded {
                 Failure::OutcomeUnknown { needed: 1, reached: 0 }

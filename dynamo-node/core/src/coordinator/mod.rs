@@ -4,6 +4,7 @@
 mod confirm;
 pub(crate) mod deadline;
 mod dispatch;
+mod duplicates;
 mod forward;
 mod get;
 mod hedging;
@@ -45,6 +46,7 @@ use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
+use duplicates::Duplicates;
 use hedging::Hedging;
 use never_retried::NeverRetried;
 use operation::Operation;
@@ -187,6 +189,8 @@ pub(crate) struct Coordinator {
     wakes: BTreeSet<(Instant, u64)>,
     overload: Overload,
     never_retried: NeverRetried,
+    /// Apart from the updates, which would otherwise be overtaken sooner.
+    forwarded_puts: Duplicates,
     hedging: Hedging,
     acknowledgements: Acknowledgements,
     updates: Updates,

@@ -46,7 +46,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::SingleClockExpiry, 42),
     (Mutant::SkipsHandover, 9),
     (Mutant::SkipsRead, 2),
-    (Mutant::StampsIgnored, 7),
+    (Mutant::StampsIgnored, 8),
     (Mutant::StartsUncounted, 4),
     (Mutant::StatusGrowsOld, 3),
     (Mutant::StayersSkipFilling, 41),

@@ -4,7 +4,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `delegate`, `duplicates` | bring an update to its coordinator at most once |
+//! | `delegate` | brings an update to its coordinator at most once |
 //! | `waiter`, `trace` | one request at that coordinator |
 //! | `converge` | a round of convergent updates |
 //! | `proposer` | the consensus rounds of one key |
@@ -16,7 +16,6 @@
 mod batch;
 mod converge;
 mod delegate;
-mod duplicates;
 mod poll;
 mod proposer;
 mod trace;
@@ -31,6 +30,7 @@ use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
 use super::deadline::{deadline_of, is_late};
+use super::duplicates::{Arrival, Duplicates};
 use super::forward::{Forward, put_of};
 use super::operation::Operation;
 use super::order::{Route, route};
@@ -47,7 +47,6 @@ use crate::view::View;
 
 pub(super) use converge::Converge;
 pub(super) use delegate::Delegate;
-use duplicates::Duplicates;
 pub(super) use proposer::Proposer;
 pub(super) use waiter::{Waiter, copies_value};
 
@@ -173,7 +172,7 @@ impl Coordinator {
         (row, request): (Row, Request),
         intake: Intake,
     ) {
-        if matches!(caller, Caller::Node(_, op) if !self.updates.duplicates.is_first(cx, op)) {
+        if matches!(caller, Caller::Node(_, op) if self.updates.duplicates.record(cx, op) != Arrival::First) {
             return;
         }
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {

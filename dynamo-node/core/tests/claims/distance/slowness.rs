@@ -39,6 +39,22 @@ fn a_write_skips_one_full_link_and_is_refused_if_it_needs_one() {
 }
 
 #[test]
+fn a_forwarded_put_that_was_refused_is_not_written_by_its_duplicate() {
+    let mut fixture = sites(RTT_MS);
+    let [a, b, c] = owners(&fixture);
+    let gateway = in_zone_of(&fixture, a).into_iter().find(|&node| node != a).unwrap();
+    [b, c].into_iter().for_each(|owner| set_backlog(&mut fixture, a, owner, 1_000));
+    let call = fixture.submit(5_000, gateway, None, put(&fixture, KEY, "refused", 2));
+    assert!(matches!(finish(&mut fixture, call).0, Err(Failure::Busy { .. })));
+
+    [b, c].into_iter().for_each(|owner| set_backlog(&mut fixture, a, owner, 0));
+    let forward = fixture.delivered.iter().rfind(|envelope| matches!(envelope.body, Body::Forward { .. }));
+    fixture.enqueue(a, Input::Peer(forward.unwrap().clone()));
+    fixture.run_for(1_000);
+    assert_eq!(fixture.get(gateway, KEY), [""; 0]);
+}
+
+#[test]
 fn a_skipped_owner_gets_the_write_if_the_other_one_fails() {
     let mut fixture = Fixture::spread(16, 3, 3, RTT_MS);
     let [a, b, c] = owners(&fixture);

@@ -1,4 +1,4 @@
-//! Drops a forwarded request that the network delivers twice. The second copy could write after the first was refused.
+//! Detects a forwarded request that the network delivers twice. The second copy could write after the first was refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,15 +6,24 @@ use crate::context::Context;
 use crate::ids::OpId;
 use crate::time::Instant;
 
-/// A request overtaken by this many later ones is dropped too.
+/// How many requests of each sender are remembered.
 const WINDOW: usize = 4_096;
+
+/// Whether a request has arrived before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Arrival {
+    First,
+    Repeated,
+    /// It is older than all that are remembered, so it could be either.
+    Overtaken,
+}
 
 /// The recent requests and last activity of each sending shard, by incarnation.
 #[derive(Debug, Default)]
 pub(super) struct Duplicates(BTreeMap<(u64, u64), (BTreeSet<u64>, Instant)>);
 
 impl Duplicates {
-    pub(super) fn is_first(&mut self, cx: &Context<'_>, op: OpId) -> bool {
+    pub(super) fn record(&mut self, cx: &Context<'_>, op: OpId) -> Arrival {
         let (sender, now) = ((op.incarnation, op.issuer()), cx.now.monotonic);
         if !self.0.contains_key(&sender) {
             self.0.retain(|_, (_, last_active)| {
@@ -23,6 +32,12 @@ impl Duplicates {
         }
         let (seen, last_active) = self.0.entry(sender).or_default();
         *last_active = now;
-        seen.insert(op.sequence) && (seen.len() <= WINDOW || seen.pop_first() != Some(op.sequence))
+        if !seen.insert(op.sequence) {
+            Arrival::Repeated
+        } else if seen.len() > WINDOW && seen.pop_first() == Some(op.sequence) {
+            Arrival::Overtaken
+        } else {
+            Arrival::First
+        }
     }
 }
