@@ -103,6 +103,10 @@ impl World {
         let ticket = executed.ticket;
         match executed.result {
             Ok(outcome) => {
+                // A member that was declared lost can run again, but nobody takes its rows.
+                if self.machine(position).was_lost {
+                    self.note_lost(position, row.clone());
+                }
                 if let Some(row) = row.as_ref().filter(|_| self.setup.has_updates) {
                     if let Some(motion) = motion {
                         self.note_motion(position, row, &motion);

@@ -19,6 +19,16 @@ const HOUR_MS: i64 = 3_600_000;
 /// The first key of a [`Workload`].
 const KEY: &str = "key-0";
 
+const NO_LOSS: RunConditions = RunConditions {
+    n: 3,
+    wiped: 0,
+    disks_wiped: 0,
+    restored: 0,
+    backup_us: 0,
+    quorum_min: 1,
+    clocks_jumped: false,
+};
+
 /// Checks node 1's claim with W=2, given the owners at its start, those in the ring and those that serve
 /// reads.
 fn has_caught_up(lost_data: bool, sources: &[u64], lists: [&[u64]; 3]) -> bool {
@@ -143,15 +153,7 @@ fn is_loss_reported(t: &mut Cluster, vanish: impl Fn(&mut Cluster, usize)) -> bo
     assert!(t.until(|t| t.owners(KEY).into_iter().all(|owner| t.record(owner, KEY).is_empty())));
     request(t, &mut workload, ClientAction::Read { is_final: true }, 3);
     workload.settle(&t.world);
-    let conditions = RunConditions {
-        n: 3,
-        wiped: 0,
-        disks_wiped: 0,
-        restored: 0,
-        backup_us: 0,
-        quorum_min: 1,
-        clocks_jumped: true,
-    };
+    let conditions = RunConditions { clocks_jumped: true, ..NO_LOSS };
     check(&workload.history, conditions, &[])
         .violations
         .iter()
@@ -175,6 +177,40 @@ fn a_value_may_expire_early_only_while_the_clocks_of_all_its_owners_are_ahead() 
             t.world.machine_mut(node - 1).clock.wall_offset_ms = 0;
         }
     }));
+}
+
+/// A member that is declared lost runs on, cut off from the others, and acknowledges a write with W=1.
+#[test]
+fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
+    let (mut t, mut workload) = (Cluster::of(4), workload());
+    let (lost, other) = (*t.owners(KEY).first().unwrap(), *t.others(KEY).first().unwrap());
+    t.world.destroy(lost - 1);
+    t.advance(8_000);
+    let removal = t.change(other, vec![Change::Remove { node: name(&format!("n{lost}")) }]).unwrap();
+    assert!(t.await_operation(removal));
+    t.advance(3_000);
+    t.split(&[lost]);
+    t.world.revive(lost - 1);
+    while t.record(lost, KEY).is_empty() {
+        let write = ClientAction::Write {
+            context: None,
+            deletes: false,
+            ttl_ms: None,
+            durability: None,
+            is_forged: false,
+        };
+        request(&mut t, &mut workload, write, 1);
+    }
+    t.node(lost).stop();
+    workload.unreachable = vec![lost - 1];
+    request(&mut t, &mut workload, ClientAction::Read { is_final: true }, 3);
+    workload.settle(&t.world);
+    let is_reported = |wiped| {
+        let conditions = RunConditions { wiped, disks_wiped: wiped, ..NO_LOSS };
+        let violations = check(&workload.history, conditions, &[]).violations;
+        violations.iter().any(|violation| violation.check == Check::Survival)
+    };
+    assert_eq!([0, 1].map(is_reported), [true, false]);
 }
 
 #[test]
