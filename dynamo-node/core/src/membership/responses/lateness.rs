@@ -70,6 +70,11 @@ impl Lateness {
             .is_some_and(|episode| self.judged < self.lagging_until || episode.late_ms >= PERSISTENT_MS)
     }
 
+    /// Whether the node has been late recently, even within the tolerance.
+    pub(super) fn was_late(&self, now: Instant) -> bool {
+        self.last_late > Instant::default() && now.since_ms(self.last_late) < HOLD_MS
+    }
+
     /// Counts the worst of the current delays.
     pub(super) fn judge(&mut self, now: Instant, delays: [Delay; 3]) {
         let elapsed_us = now.0.saturating_sub(std::mem::replace(&mut self.judged, now).0);

@@ -31,8 +31,16 @@ impl Responses {
             .max_by_key(|(_, record)| record.lateness.report(now).map(|outlier| outlier.late_ms))
             .map(|(node, record)| OutlierReport { node, is_lagging: record.lateness.is_lagging() });
 
-        let mut reports: Vec<_> =
-            peers.filter_map(|(_, record)| record.reports).filter(|report| report.node != me).collect();
+        let mut reports: Vec<_> = peers
+            .clone()
+            .filter_map(|(_, record)| record.reports)
+            .filter(|report| report.node != me)
+            .collect();
+        // With two peers, only this node can confirm a report. Its weaker evidence moves partitions, but breaks no order.
+        if self.worst_outlier.is_none() && peers.clone().count() == REPORTERS_MIN {
+            let late = peers.filter(|(_, record)| record.lateness.was_late(now));
+            reports.extend(late.map(|(node, _)| OutlierReport { node, is_lagging: false }));
+        }
         // With the worst first, each report has the support of those before it.
         reports.sort_unstable_by_key(|report| (report.node, !report.is_lagging));
         let by_node = reports.chunk_by(|one, other| one.node == other.node);

@@ -64,6 +64,22 @@ fn a_node_that_two_others_find_slow_is_avoided_by_all() {
     assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
 }
 
+/// Otherwise the two healthy nodes would choose different coordinators, and hand partitions back and forth.
+#[test]
+fn among_three_nodes_one_late_reply_confirms_the_only_report() {
+    let (mut fixture, key) = cluster_of(3, 1);
+    fixture.delay_links(&[[2, 3]], 60);
+    assert_eq!(writes(&mut fixture, &key, 20).0, [true]);
+    fixture.delay_links(&[[2, 3], [1, 2]], 60);
+    fixture.run_for_precisely(45);
+    fixture.delay_links(&[[2, 3]], 60);
+    fixture.run_for_precisely(100);
+    assert_eq!([1, 3].map(|node| outliers(&mut fixture, node)), [vec![], vec![2]]);
+    assert_eq!(writes(&mut fixture, &key, 20).0, [false]);
+    fixture.set_delay(0);
+    assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
+}
+
 #[test]
 fn a_write_leaves_a_coordinator_that_two_others_find_lagging() {
     let (mut fixture, _) = cluster_of(5, 1);
