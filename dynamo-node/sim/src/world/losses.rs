@@ -139,12 +139,18 @@ impl World {
     }
 
     /// Records what the members hold after a disaster. None of it may be lost.
-    pub(crate) fn note_survivors(&mut self) {
+    pub fn note_survivors(&mut self) {
+        // The acknowledgement that deletes such a hint may be in flight (invariant H1).
+        let is_delivered = |owner, row: &Row, hint: &Record| {
+            self.position_of(owner)
+                .is_some_and(|at| self.machine(at).is_destroyed && self.has_synced(at, row, hint))
+        };
         let mut surviving = Vec::new();
         for at in self.members().into_iter().filter(|&at| !self.machine(at).is_destroyed) {
             let rows = &self.machine(at).disk.durable;
             let hints = rows.hints.iter().flat_map(|(&owner, hints)| {
-                hints.keys().filter_map(move |row| Some((row.clone(), rows.hinted(owner, row)?)))
+                let hints = hints.keys().filter_map(move |row| Some((row.clone(), rows.hinted(owner, row)?)));
+                hints.filter(move |(row, hint)| !is_delivered(owner, row, hint))
             });
             surviving.extend(
                 rows.objects
@@ -175,7 +181,7 @@ impl World {
     }
 
     /// Whether a survivor had one of these dots. A joiner may be dismissed while it is unreachable (rule P14).
-    pub(crate) fn has_survived(&self, row: &Row, dots: &[Dot]) -> bool {
+    pub fn has_survived(&self, row: &Row, dots: &[Dot]) -> bool {
         self.registry.surviving.iter().filter(|(_, held, _)| held == row).any(|(at, _, clock)| {
             let is_certain = *at < self.setup.nodes
                 || !self.registry.marked_down_us.contains_key(&self.machine(*at).me.node);

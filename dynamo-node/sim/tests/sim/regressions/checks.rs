@@ -1,5 +1,6 @@
 //! Correct behaviour that the checks must accept, and similar behaviour that they must reject.
 
+use dynamo_core::message::Body;
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, RunConditions, check};
 use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};
@@ -211,6 +212,31 @@ fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
         violations.iter().any(|violation| violation.check == Check::Survival)
     };
     assert_eq!([0, 1].map(is_reported), [true, false]);
+}
+
+/// All owners are destroyed while a fallback has a hint. An acknowledgement that is still in flight would delete it.
+#[test]
+fn a_hint_must_survive_a_disaster_unless_its_owner_had_synced_it() {
+    let must_survive = |is_delivered| {
+        let mut t = Cluster::of(4);
+        let ([first, second, third], fallback) = (t.owners(KEY).try_into().unwrap(), t.others(KEY)[0]);
+        t.node(second).stop();
+        t.node(third).stop();
+        t.advance(8_000);
+        t.node(first).put(KEY, "milk");
+        let dots: Vec<_> = t.record(first, KEY).siblings.keys().copied().collect();
+        t.node(first).stop();
+        if is_delivered {
+            t.hold(|_, _, body| matches!(body, Body::Stored { .. }));
+            t.node(second).start();
+            assert!(t.until(|t| t.held(second, fallback).count() > 0));
+        }
+        assert_eq!(t.node(fallback).hints(), 1);
+        [first, second, third].into_iter().for_each(|owner| t.world.destroy(owner - 1));
+        t.world.note_survivors();
+        t.world.has_survived(&t.row(KEY), &dots)
+    };
+    assert_eq!([false, true].map(must_survive), [true, false]);
 }
 
 #[test]
