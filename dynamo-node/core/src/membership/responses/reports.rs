@@ -21,25 +21,31 @@ impl Responses {
 
     /// Only measured verdicts are passed on, so that reports cannot sustain each other.
     pub(super) fn update_reports(&mut self, me: NodeId, now: Instant, subjects: &[Subject<'_>]) {
-        let peers = subjects
+        let near = subjects
             .iter()
-            .filter(|subject| subject.node != me && subject.site.is_none() && subject.is_reachable)
-            .filter_map(|subject| Some((subject.node, self.records.get(&subject.node)?)));
-        self.worst_outlier = peers
-            .clone()
-            .filter(|(_, record)| record.lateness.is_outlier())
-            .max_by_key(|(_, record)| record.lateness.report(now).map(|outlier| outlier.late_ms))
-            .map(|(node, record)| OutlierReport { node, is_lagging: record.lateness.is_lagging() });
+            .filter(|subject| subject.node != me && subject.site.is_none())
+            .filter_map(|subject| Some((subject, self.records.get(&subject.node)?)));
+        // An outlier that is cut off is still reported. Otherwise the peers would return to it during every cut.
+        let worst = near.clone().filter(|(_, record)| record.lateness.is_outlier()).max_by_key(
+            |(subject, record)| {
+                (subject.is_reachable, record.lateness.report(now).map(|outlier| outlier.late_ms))
+            },
+        );
+        self.worst_outlier = worst.map(|(subject, record)| OutlierReport {
+            node: subject.node,
+            is_lagging: subject.is_reachable && record.lateness.is_lagging(),
+        });
 
+        let peers = near.filter(|(subject, _)| subject.is_reachable);
         let mut reports: Vec<_> = peers
             .clone()
             .filter_map(|(_, record)| record.reports)
             .filter(|report| report.node != me)
             .collect();
         // With two peers, only this node can confirm a report. Its weaker evidence moves partitions, but breaks no order.
-        if self.worst_outlier.is_none() && peers.clone().count() == REPORTERS_MIN {
+        if worst.is_none_or(|(subject, _)| !subject.is_reachable) && peers.clone().count() == REPORTERS_MIN {
             let late = peers.filter(|(_, record)| record.lateness.was_late(now));
-            reports.extend(late.map(|(node, _)| OutlierReport { node, is_lagging: false }));
+            reports.extend(late.map(|(subject, _)| OutlierReport { node: subject.node, is_lagging: false }));
         }
         // With the worst first, each report has the support of those before it.
         reports.sort_unstable_by_key(|report| (report.node, !report.is_lagging));

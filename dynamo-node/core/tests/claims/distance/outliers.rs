@@ -81,6 +81,19 @@ fn among_three_nodes_one_late_reply_confirms_the_only_report() {
 }
 
 #[test]
+fn a_report_lasts_while_the_reporter_is_cut_off_from_the_outlier() {
+    let (mut fixture, key) = cluster_of(5, 1);
+    fixture.delay_links(&[[2, 3], [2, 4]], 400);
+    writes(&mut fixture, &key, 10);
+    fixture.split(2, 3);
+    assert_eq!(writes(&mut fixture, &key, 50).0, [false]);
+    fixture.heal();
+    assert_eq!(writes(&mut fixture, &key, 20).0, [false]);
+    fixture.set_delay(0);
+    assert_eq!(writes(&mut fixture, &key, 150).0, [false, true]);
+}
+
+#[test]
 fn a_write_leaves_a_coordinator_that_two_others_find_lagging() {
     let (mut fixture, _) = cluster_of(5, 1);
     let is_remote = |owners: Vec<u64>| owners[0] == 2 && !owners.contains(&1);
