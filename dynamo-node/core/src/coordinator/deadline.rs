@@ -17,7 +17,7 @@ pub(super) fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
 }
 
 /// The timeout of a request that has waited since then. After a long pause of this node, its client has moved on.
-pub(super) fn left_ms(cx: &Context<'_>, view: View<'_>, since: Instant, deadline: Instant) -> u32 {
+pub(crate) fn left_ms(cx: &Context<'_>, view: View<'_>, since: Instant, deadline: Instant) -> u32 {
     if view.members.schedule.has_paused_since(since, cx.now.monotonic) {
         return 0;
     }

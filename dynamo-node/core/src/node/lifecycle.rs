@@ -106,6 +106,7 @@ impl Node {
             }
             Origin::Decided => {}
         }
+        self.resume_early_requests(now, effects);
         self.tick(now, effects);
     }
 

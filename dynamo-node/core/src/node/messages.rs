@@ -69,6 +69,7 @@ impl Node {
                 );
             }
             Body::AskHints { incarnation } => self.on_ask_hints(now, from, (boot, incarnation), effects),
+            body @ Body::Forward { .. } => self.on_forward(now, (from, version_id), body, effects),
             body => self.route_member_message(now, from, body, effects),
         }
     }
@@ -192,7 +193,7 @@ impl Node {
     }
 
     /// Routes the messages that only members exchange. They are dropped if either side is not a member.
-    fn route_member_message(&mut self, now: Now, from: NodeId, body: Body, effects: &mut Effects) {
+    pub(super) fn route_member_message(&mut self, now: Now, from: NodeId, body: Body, effects: &mut Effects) {
         let is_member = |view: &View<'_>| view.state().members.contains_key(&from);
         if let (Body::AntiEntropy(message), Some(_)) = (&body, view!(self).filter(is_member))
             && let Some(epochs) = self.members.unknown_epochs.on_message(message)

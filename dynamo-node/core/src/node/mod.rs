@@ -1,11 +1,13 @@
 //! The top-level state machine. It routes each input to the module that handles it.
 //!
 //! `messages` routes peer messages, `completions` store results, and `control` queries and commands. `lifecycle`
-//! applies new cluster metadata, and `catch_up` handles missing data. Gets and puts run in a [`Shard`].
+//! applies new cluster metadata, and `catch_up` handles missing data. `early` holds requests that are ahead of that
+//! metadata. Gets and puts run in a [`Shard`].
 
 mod catch_up;
 mod completions;
 mod control;
+mod early;
 mod invariants;
 mod lifecycle;
 mod messages;
@@ -83,6 +85,7 @@ pub struct Node {
     pending: PendingTable,
     admission: Admission,
     local_messages: VecDeque<Body>,
+    early_requests: Vec<early::EarlyRequest>,
     corrupt_rows: Vec<Row>,
     metadata: Option<Arc<ClusterMetadata>>,
     base: Option<Base>,
@@ -212,6 +215,7 @@ impl Node {
             counters: Counters::default(),
             pending: PendingTable::default(),
             local_messages: VecDeque::new(),
+            early_requests: Vec::new(),
             corrupt_rows: Vec::new(),
             metadata: None,
             base: None,

@@ -516,3 +516,30 @@ fn an_unfenced_source_does_not_complete_a_transfer() {
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
     keys.iter().for_each(|key| assert_eq!(fixture.get(6, key), ["milk"]));
 }
+
+/// Node 4 joins, and forwards a put to node 2, which has yet to store that version and does so after `delay_ms`.
+fn put_through_an_unknown_joiner(timeout_ms: u32, delay_ms: u64) -> (bool, Vec<String>) {
+    let mut fixture = Fixture::of(3);
+    fixture.add_node(4);
+    let key = (0..99).map(|number| format!("key-{number}")).find(|key| fixture.owners(key)[0] == 2).unwrap();
+    fixture.submit_command(Command::Pause { pause: true });
+    fixture.stall_disk(2);
+    fixture.change(1, &[join(4)]);
+    fixture.time_until(|fixture| fixture.metadata(4).is_some());
+    let put = fixture.put_of(&key, Some("milk"), &RequestOptions::default());
+    let call = fixture.begin(timeout_ms, 4, None, Verb::Put(put));
+    fixture.run_for_precisely(delay_ms);
+    fixture.resume_disk(2);
+    fixture.run_for_precisely(20);
+    (matches!(fixture.take_result(call), Some(Ok(_))), fixture.get(1, &key))
+}
+
+#[test]
+fn a_joiners_request_runs_as_soon_as_its_coordinator_knows_of_the_join() {
+    assert_eq!(put_through_an_unknown_joiner(5_000, 20), (true, vec!["milk".to_owned()]));
+}
+
+#[test]
+fn a_joiners_write_does_not_start_after_its_deadline() {
+    assert_eq!(put_through_an_unknown_joiner(10, 20), (false, vec![]));
+}
