@@ -212,8 +212,13 @@ impl Administrators {
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
                 self.done(world, number);
-                if !self.is_cleaning_up && healthy < replication::planned_factor(world, plan) {
-                    // The combined staged changes would leave too few healthy members, so discard them.
+                let leaves_too_few = if self.is_cleaning_up {
+                    // Advice is outdated if a cancellation has dismissed the joiners since.
+                    plan.warnings.iter().any(|warning| warning.contains("under-replicated"))
+                } else {
+                    healthy < replication::planned_factor(world, plan)
+                };
+                if leaves_too_few {
                     self.start_over(number);
                 }
             }
@@ -481,3 +486,6 @@ fn changes(world: &mut World) -> Vec<Change> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -176,7 +176,7 @@ impl Cluster {
     }
 
     /// Sends a request and runs until its reply. `None` on a timeout.
-    fn call(&mut self, position: usize, question: impl FnOnce(CallId) -> Input) -> Option<Reply> {
+    pub(crate) fn call(&mut self, position: usize, question: impl FnOnce(CallId) -> Input) -> Option<Reply> {
         let call = self.world.ask(position, question);
         self.world.alarm(TIMEOUT_MS * 1_000, Alarm::Attempt(0, call));
         loop {
