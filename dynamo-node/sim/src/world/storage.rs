@@ -188,8 +188,11 @@ impl World {
         let Some(home) = self.position_of(owner).filter(|&home| !self.has_lost(home, row)) else {
             return;
         };
-        if was_rerouted || self.truncated_rows.contains(row) || self.has_synced(home, row, record) {
+        if self.truncated_rows.contains(row) || self.has_synced(home, row, record) {
             return;
+        }
+        if was_rerouted {
+            return self.note_rerouted(row, record);
         }
         let message =
             format!("{} lacks of {row:?} what a forgotten hint for it held", self.machine(home).me.name);
