@@ -367,9 +367,10 @@ fn as_update(command: &Command) -> Option<update::Operation> {
     }
 }
 
+/// A stopped gateway chooses nothing. Its client ends up at another, which knows the cluster.
 pub(crate) fn is_ordered(world: &World, position: usize) -> bool {
     let metadata = world.machine(position).node.as_ref().and_then(|node| node.metadata());
-    metadata.is_some_and(|metadata| metadata.state.is_ordered(LWW))
+    metadata.map_or(world.current_state(), |metadata| &metadata.state).is_ordered(LWW)
 }
 
 fn key_of(number: u64) -> Key {
