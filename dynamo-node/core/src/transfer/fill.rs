@@ -107,6 +107,10 @@ impl Fill {
             return None;
         }
         let (me, caught_up) = (view.members.me, &view.members.caught_up);
+        if view.members.unknown_epochs.awaits_witness(state, &view.members.liveness, me, partition) {
+            self.set_stage(TransferStage::Filling, now);
+            return None;
+        }
         let is_source =
             |node: &&NodeId| **node != me && !state.is_lost(**node) && view.members.is_not_down(**node);
         let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();

@@ -155,3 +155,48 @@ fn a_lost_majority_is_evicted_although_it_has_decided_more_versions() {
     t.advance(10_000);
     assert!((1..=7).all(|node| has_left(t, node) == (node > 3)));
 }
+
+/// Purges a key, lets all its owners lose their stores, and returns what remains of two later writes.
+/// The other members have advanced the partition's purge epoch, so owners without it would look restored from a copy.
+fn values_after_total_loss(lose: impl Fn(&mut Cluster, &[usize], usize)) -> Vec<String> {
+    let t = &mut Cluster::with_setup(Setup { spares: 3, ..Setup::of(7) }.with_purging());
+    let (owners, survivor) = (t.owners(KEY), *t.others(KEY).first().expect("a fourth member"));
+    let context = t.node(survivor).put(KEY, "old").context;
+    t.node(survivor)
+        .write(KEY, None, RequestOptions { context, ..RequestOptions::default() })
+        .expect("it is deleted");
+    assert!(t.until(|t| owners.iter().all(|&owner| t.record(owner, KEY).is_empty())));
+    lose(t, &owners, survivor);
+    let [first, _, third] = t.owners(KEY).try_into().expect("three owners");
+    t.node(first).put(KEY, "milk");
+    // A survivor now stores a hint, and compares the epoch of the write with its own.
+    t.node(third).stop();
+    t.advance(8_000);
+    t.node(first).put(KEY, "eggs");
+    t.node(third).start();
+    t.advance(8_000);
+    t.node(first).get(KEY)
+}
+
+#[test]
+fn writes_survive_on_the_replacements_of_all_owners() {
+    let values = values_after_total_loss(|t, owners, survivor| {
+        owners.iter().for_each(|&owner| t.world.destroy(owner - 1));
+        t.advance(8_000);
+        let replace = |(&owner, spare)| Change::Replace { node: name(owner), by: name(spare) };
+        let changes = owners.iter().zip(8..).map(replace).collect();
+        let replacement = t.change_insisting(survivor, changes).unwrap();
+        assert!(t.await_operation(replacement));
+    });
+    assert_eq!(values, ["eggs", "milk"]);
+}
+
+#[test]
+fn writes_survive_after_all_owners_were_wiped() {
+    let values = values_after_total_loss(|t, owners, _| {
+        owners.iter().for_each(|&owner| t.node(owner).wipe());
+        owners.iter().for_each(|&owner| t.node(owner).start());
+        t.advance(8_000);
+    });
+    assert_eq!(values, ["eggs", "milk"]);
+}
