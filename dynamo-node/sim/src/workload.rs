@@ -436,8 +436,8 @@ impl Workload {
                 .and_then(|expires_us| world.purged_as_expired_us(&row, at_us, expires_us));
             let dots = world.observer.dots.get(&write_entry.request).map_or(&[][..], |dots| dots);
             write_entry.has_survived = world.has_survived(&row, dots);
-            if let WriteOutcome::Done { replicas, .. } = &mut write_entry.outcome {
-                *replicas = world.lasting_copies(&row, dots, *replicas);
+            if let WriteOutcome::Done { replicas, owners, .. } = &mut write_entry.outcome {
+                *replicas = world.lasting_copies(&row, dots, *replicas).max((*owners).min(*replicas));
             }
             write_entry.lost_copies = world.normalise_loss(world.losses_of(&row).copies(at_us, u64::MAX));
         }

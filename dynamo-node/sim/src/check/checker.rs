@@ -117,9 +117,11 @@ impl<'a> Checker<'a> {
         };
         let RunConditions { n, wiped, disks_wiped, restored, backup_us, quorum_min, .. } = self.conditions;
         let [wiped, disks_wiped] = [wiped, disks_wiped].map(|most| most.min(write_entry.lost_copies));
-        let must_survive = owners > wiped || replicas > disks_wiped || write_entry.has_survived;
+        // A normalised count of owners can exceed the copies that exist.
+        let has_owner_left = owners.min(replicas) > wiped;
+        let must_survive = has_owner_left || replicas > disks_wiped || write_entry.has_survived;
         self.report.excused += usize::from(!must_survive);
-        if owners > wiped && owners >= quorum_min {
+        if has_owner_left && owners >= quorum_min {
             // A restore loses no write that predates the backup, so such a write needs no extra owner.
             let spared = if at_us < backup_us || wiped == 0 { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);

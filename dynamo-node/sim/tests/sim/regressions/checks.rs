@@ -4,6 +4,7 @@ use dynamo_core::message::Body;
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, RunConditions, check};
 use dynamo_sim::client_workload::{ClientAction, ClientWorkload, Job};
+use dynamo_sim::history::WriteOutcome;
 use dynamo_sim::machine::name;
 use dynamo_sim::options::Options;
 use dynamo_sim::setup::Setup;
@@ -206,6 +207,12 @@ fn a_write_may_be_lost_if_only_a_removed_member_stored_it() {
     workload.unreachable = vec![lost - 1];
     request(&mut t, &mut workload, ClientAction::Read { is_final: true }, 3);
     workload.settle(&t.world);
+    // While N can change, W=1 with R=3 counts as a write quorum of two.
+    for write in &mut workload.history.writes {
+        if let WriteOutcome::Done { owners, .. } = &mut write.outcome {
+            *owners = 2;
+        }
+    }
     let is_reported = |wiped| {
         let conditions = RunConditions { wiped, disks_wiped: wiped, ..NO_LOSS };
         let violations = check(&workload.history, conditions, &[]).violations;
