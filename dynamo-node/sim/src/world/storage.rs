@@ -191,12 +191,20 @@ impl World {
         if self.truncated_rows.contains(row) || self.has_synced(home, row, record) {
             return;
         }
-        if was_rerouted {
+        if was_rerouted || self.has_handed_over(owner, row, record) {
             return self.note_rerouted(row, record);
         }
         let message =
             format!("{} lacks of {row:?} what a forgotten hint for it held", self.machine(home).me.name);
         self.hint_lost.get_or_insert(message);
+    }
+
+    /// Whether a former owner's successors all have a record. It may have dropped its copy since it acknowledged the hint.
+    pub fn has_handed_over(&self, owner: NodeId, row: &Row, record: &Record) -> bool {
+        let state = self.current_state();
+        let placed = state.placed(state.partitions.of(row.token()));
+        let has = |node| self.position_of(node).is_some_and(|at| self.has_synced(at, row, record));
+        !placed.is_holder(owner) && placed.holders().into_iter().all(has)
     }
 
     /// Marks a hint's deletion as safe if enough of the current owners, in the holder's view, or their

@@ -269,6 +269,21 @@ fn a_hint_counts_as_a_third_copy_unless_it_was_rerouted() {
 }
 
 #[test]
+fn a_former_owner_may_lack_a_delivered_hint_only_if_all_its_successors_have_it() {
+    let mut t = Cluster::of(4);
+    let (former, successor) = (t.owners(KEY)[0], t.others(KEY)[0]);
+    t.node(former).put(KEY, "milk");
+    t.settle();
+    let (id, row, record) = (t.world.machine(former - 1).me.node, t.row(KEY), t.record(former, KEY).clone());
+    assert!(!t.world.has_handed_over(id, &row, &record));
+    let leave = t.change(successor, vec![Change::Leave { node: name(&format!("n{former}")) }]).unwrap();
+    assert!(t.await_operation(leave));
+    assert!(t.world.has_handed_over(id, &row, &record));
+    t.node(successor).erase_record(KEY);
+    assert!(!t.world.has_handed_over(id, &row, &record));
+}
+
+#[test]
 fn a_client_does_not_retry_on_nodes_that_are_cut_off() {
     let (mut t, mut workload) = (Cluster::of(3), workload());
     t.node(1).stop();
