@@ -53,17 +53,25 @@ fn a_rolling_restart_stops_at_the_first_failure() {
 fn a_node_with_a_revoked_certificate_returns_with_its_next_bundle() {
     let site = Site::with_three_nodes();
     // First the certificate in the bundle, and then a renewed one, which is newer than the bundle.
-    let by_serial = "--serial $(dynamo-ctl cert revoke node-c --dry-run --jq .serial)";
-    for (renews, selector) in [(false, "node-c"), (true, "node-c"), (true, by_serial)] {
+    let serial = "dynamo-ctl cert revoke node-c --dry-run --jq .serial";
+    let by_serial = format!("--serial $({serial})");
+    for (renews, selector) in [(false, "node-c"), (true, "node-c"), (true, &by_serial)] {
         if renews {
             // Certificates have timestamps in seconds.
             site.admin(0, "sleep 1");
             site.admin(0, "dynamo-ctl cert renew --nodes --dir authority");
         }
+        let revoked = site.admin(0, serial).text().to_owned();
         site.admin(0, &format!("dynamo-ctl cert revoke {selector} --confirm=node-c"));
         let prepare = "dynamo-ctl cluster prepare cluster.toml --jq '.items[] | select(.result != \"unchanged\") | .name'";
         assert_eq!(site.admin(0, prepare).text(), "node-c\n");
         site.admin(0, "ssh root@192.0.2.3 dynamo-node install - < bundles/node-c.bundle");
+        // Connections from before a renewal stay open, so a write alone does not show that the new files are loaded.
+        let has_reloaded = || {
+            let current = site.run("admin", serial);
+            current.code == 0 && current.text() != revoked
+        };
+        assert!(await_until(TIMEOUT, has_reloaded), "{}", site.log("c"));
         let has_returned = || site.run("admin", "dynamo-ctl put --update greeting again --w 3").code == 0;
         assert!(await_until(TIMEOUT, has_returned), "{}", site.log("c"));
         assert!(await_until(TIMEOUT, || site.admin(0, prepare).text().is_empty()), "every run reissues it");
