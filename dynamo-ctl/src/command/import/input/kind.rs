@@ -57,7 +57,7 @@ pub(super) struct DetectedInput {
 pub(super) fn detect(source: impl Read + Send + 'static, wanted: &FormatArgs) -> io::Result<DetectedInput> {
     let (unpacked, packing) = unpack(source)?;
     let mut text = TextReader::new(unpacked)?;
-    let start = read_sample(&mut text)?;
+    let start = read_sample(&mut text, wanted.format)?;
     let whole = Cursor::new(start.clone()).chain(text);
     // Some spreadsheets and legacy programs end lines with a bare CR.
     let is_truncated = start.len() as u64 >= SAMPLE_BYTES && start.last() == Some(&b'\r');
@@ -128,14 +128,16 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
 
 /// Reads the first line of JSON, or enough of a table to detect its layout. Stops early for JSON, whose lines
 /// may be typed or produced slowly.
-fn read_sample(text: &mut impl Read) -> io::Result<Vec<u8>> {
+fn read_sample(text: &mut impl Read, format: Option<Format>) -> io::Result<Vec<u8>> {
+    let may_be_json = !matches!(format, Some(Format::Csv | Format::Tsv));
     let mut start = Vec::new();
     let mut chunk = vec![0; 4096];
     while (start.len() as u64) < SAMPLE_BYTES {
         let read = text.read(&mut chunk)?;
         start.extend(chunk.iter().take(read));
         let line = skip_comments(&start);
-        if read == 0 || line.starts_with(b"{") && line.contains(&b'\n') || line.starts_with(b"[") {
+        let is_json = line.starts_with(b"{") && line.contains(&b'\n') || line.starts_with(b"[");
+        if read == 0 || (may_be_json && is_json) {
             break;
         }
     }
@@ -207,6 +209,12 @@ mod tests {
 
     fn two([first, second]: [u64; 2]) -> Vec<(u64, String, String)> {
         vec![(first, "a".into(), "milk, eggs".into()), (second, "b".into(), "größe".into())]
+    }
+
+    #[test]
+    fn a_declared_table_may_start_like_json() {
+        let csv = FormatArgs { format: Some(Format::Csv), ..FormatArgs::default() };
+        assert_eq!(read_with(b"[id];key;value\n1;a;milk\n", &csv), Ok(vec![(2, "a".into(), "milk".into())]));
     }
 
     #[test]
