@@ -434,11 +434,11 @@ impl Workload {
             write_entry.purged_us = write_entry
                 .expires_us
                 .and_then(|expires_us| world.purged_as_expired_us(&row, at_us, expires_us));
-            let dots = world.observer.dots.get(&write_entry.request).map_or(&[][..], |dots| dots);
-            write_entry.has_survived = world.has_survived(&row, dots);
-            if let WriteOutcome::Done { replicas, owners, .. } = &mut write_entry.outcome {
-                *replicas = world.lasting_copies(&row, dots, *replicas).max((*owners).min(*replicas));
-            }
+            write_entry.has_survived = world
+                .observer
+                .dots
+                .get(&write_entry.request)
+                .is_some_and(|dots| world.has_survived(&row, dots));
             write_entry.lost_copies = world.normalise_loss(world.losses_of(&row).copies(at_us, u64::MAX));
         }
         for (request, write) in &self.requests {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::MemoryStore;
-use dynamo_core::version::{Dot, VectorClock};
+use dynamo_core::version::Dot;
 
 use super::World;
 use crate::machine::Machine;
@@ -61,8 +61,6 @@ pub(super) struct Losses {
     none: RowLosses,
     unrepaired: BTreeSet<Row>,
     next_comparison_us: u64,
-    /// The hints that were deleted without reaching their owner.
-    rerouted: Vec<(Row, VectorClock)>,
 }
 
 impl World {
@@ -89,17 +87,6 @@ impl World {
             self.losses.rows.entry(row.clone()).or_default().0.push(loss);
             self.losses.unrepaired.insert(row);
         }
-    }
-
-    pub(super) fn note_rerouted(&mut self, row: &Row, hint: &Record) {
-        self.losses.rerouted.push((row.clone(), hint.clock.clone()));
-    }
-
-    /// How many of a write's acknowledged copies must remain. A rerouted hint leaves only W (rule P8).
-    pub fn lasting_copies(&self, row: &Row, dots: &[Dot], acknowledged: u8) -> u8 {
-        let mut hints = self.losses.rerouted.iter().filter(|(hinted, _)| hinted == row);
-        let was_rerouted = hints.any(|(_, clock)| dots.iter().any(|&dot| clock.contains(dot)));
-        if was_rerouted { acknowledged.min(self.scale().w()) } else { acknowledged }
     }
 
     /// Records the rows in which a disk differs from other contents.

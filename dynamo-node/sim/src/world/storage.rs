@@ -188,11 +188,9 @@ impl World {
         let Some(home) = self.position_of(owner).filter(|&home| !self.has_lost(home, row)) else {
             return;
         };
-        if self.truncated_rows.contains(row) || self.has_synced(home, row, record) {
+        let is_delivered = self.has_synced(home, row, record) || self.has_handed_over(owner, row, record);
+        if was_rerouted || self.truncated_rows.contains(row) || is_delivered {
             return;
-        }
-        if was_rerouted || self.has_handed_over(owner, row, record) {
-            return self.note_rerouted(row, record);
         }
         let message =
             format!("{} lacks of {row:?} what a forgotten hint for it held", self.machine(home).me.name);

@@ -246,28 +246,6 @@ fn a_hint_must_survive_a_disaster_unless_its_owner_had_synced_it() {
     assert_eq!([false, true].map(must_survive), [true, false]);
 }
 
-/// An owner is down, and no node is left that could take over the hint of a leaving fallback.
-#[test]
-fn a_hint_counts_as_a_third_copy_unless_it_was_rerouted() {
-    let lasting_copies = |leaves| {
-        let mut t = Cluster::of(4);
-        let ([first, _, third], fallback) = (t.owners(KEY).try_into().unwrap(), t.others(KEY)[0]);
-        t.node(third).stop();
-        t.advance(8_000);
-        t.node(first).put(KEY, "milk");
-        t.advance(1_000);
-        assert_eq!(t.node(fallback).hints(), 1);
-        if leaves {
-            t.change_insisting(first, vec![Change::Leave { node: name(&format!("n{fallback}")) }]).unwrap();
-        }
-        t.advance(8_000);
-        assert_eq!(t.node(fallback).hints() == 0, leaves);
-        let dots: Vec<_> = t.record(first, KEY).siblings.keys().copied().collect();
-        t.world.lasting_copies(&t.row(KEY), &dots, 3)
-    };
-    assert_eq!([false, true].map(lasting_copies), [3, 2]);
-}
-
 #[test]
 fn a_former_owner_may_lack_a_delivered_hint_only_if_all_its_successors_have_it() {
     let mut t = Cluster::of(4);
