@@ -294,8 +294,9 @@ fn a_store_opens_with_corrupt_leaf_log_and_objects() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     corrupt(&tables(dir.path(), OBJECTS)[0], 50);
-    // Stay near the start: almost half of the smallest table is metadata, without which it does not open.
-    tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 30));
+    // Hit blocks of rows. A small table, which some runs have, is almost all metadata.
+    let is_large = |table: &&PathBuf| fs::metadata(table).unwrap().len() > 4_096;
+    tables(dir.path(), INDEX).iter().filter(is_large).for_each(|table| corrupt(table, 30));
     let mut fixture = open(dir.path(), config()).unwrap();
     assert!(list(&mut fixture, RING).is_ok());
     assert_lost_little(&fixture, &before);
