@@ -13,7 +13,7 @@ use shared::token::PartitionId;
 use super::counters::Counters;
 use super::keys::decode_progress;
 use super::leaf_log::LeafLog;
-use crate::store::engine::Engine;
+use crate::store::engine::{Engine, EngineResult};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 
@@ -30,9 +30,16 @@ pub(crate) struct Index {
     pub(crate) actors: Vec<Actor>,
 }
 
+/// Reads one index row at startup. Unlike a lookup, a scan reads no Bloom filter, so a corrupt filter cannot
+/// prevent the start. It is repaired online.
+pub(crate) fn read_row(engine: &Engine, key: &[u8]) -> EngineResult<Option<ByteView>> {
+    let row = engine.range(Space::Index, key.to_vec()..=key.to_vec()).next().transpose()?;
+    Ok(row.map(|(_, value)| value))
+}
+
 /// The last incarnation recorded in the database.
 pub(crate) fn stored_boot(engine: &Engine) -> Result<Option<Boot>, String> {
-    let count = engine.get(Space::Index, layout::BOOT).map_err(|error| error.to_string())?;
+    let count = read_row(engine, layout::BOOT).map_err(|error| error.to_string())?;
     let decode =
         |count: ByteView| encoding::decode_u64(&count).map(Boot).ok_or("the incarnation number is corrupt");
     Ok(count.map(decode).transpose()?)

@@ -18,6 +18,7 @@ use crate::store::engine::{Engine, EngineResult, verify};
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::index::leaf_log::LeafLog;
+use crate::store::index::load::read_row;
 
 /// The objects lost to that repair.
 pub(crate) struct PreOpenLoss {
@@ -59,7 +60,7 @@ fn try_repair(
     if objects.is_empty() {
         return Ok(None);
     }
-    let persisted = engine.get(Space::Index, layout::KEPT)?;
+    let persisted = read_row(&engine, layout::KEPT)?;
     let persisted = persisted.and_then(|row| encoding::decode_state(&row));
     let lacking = persisted.clone().map(|persisted| PersistentState { lacks_data: true, ..persisted });
     // An unreadable index is rebuilt later.
