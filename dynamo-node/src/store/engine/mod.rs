@@ -33,6 +33,7 @@ pub(super) mod blocks;
 mod compaction;
 mod compression;
 pub(super) mod contents;
+pub(super) mod counts;
 mod database;
 mod error;
 mod filler;

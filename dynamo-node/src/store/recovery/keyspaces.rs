@@ -13,10 +13,10 @@ use super::data_loss::{DataLoss, Extent};
 use crate::store::config::StoreConfig;
 use crate::store::datadir::DataDir;
 use crate::store::datadir::salvage::Salvage;
-use crate::store::engine::Engine;
 use crate::store::engine::manifest::{
     Pruned, check, current_pointer, number, numbered, prune, read_keyspace_ids, set_current,
 };
+use crate::store::engine::{Engine, counts};
 use crate::store::error::OpenError;
 use crate::store::format::layout::Space;
 
@@ -50,6 +50,7 @@ impl<'a> Keyspaces<'a> {
         let at = || OpenError::at(&self.dir);
         fs::create_dir_all(&self.dir).map_err(at())?;
         self.take_strays().map_err(at())?;
+        self.guard_counts().map_err(at())?;
         let numbers = self.numbers(losses)?;
         for space in Space::ALL {
             let dir = self.folder_of(&numbers, space)?;
@@ -183,6 +184,22 @@ impl<'a> Keyspaces<'a> {
                     let place = self.damaged.take(&path)?;
                     tracing::warn!(found = %path.display(), kept = %place.display(), "moved an unexpected file out of the database");
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes sure that no manifest or table aborts the process when it is opened.
+    fn guard_counts(&self) -> io::Result<()> {
+        for number in numbered(&self.dir, "", "")? {
+            let dir = self.dir.join(number.to_string());
+            // Other steps handle a directory that cannot be listed.
+            for manifest in numbered(&dir, "v", "").unwrap_or_default() {
+                counts::guard_manifest(&dir.join(format!("v{manifest}")))?;
+            }
+            let tables = dir.join("tables");
+            for table in numbered(&tables, "", "").unwrap_or_default() {
+                counts::guard_table(&tables.join(table.to_string()))?;
             }
         }
         Ok(())

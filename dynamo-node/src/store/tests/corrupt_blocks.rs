@@ -18,9 +18,10 @@ use super::leaf_log::entries;
 use super::model::Rows;
 use super::sweeping::fill;
 use super::writing::persisted;
-use super::{Fixture, arc_of, await_condition, fresh_dir, open, open_in, row, unlimited};
+use super::{Fixture, arc_of, await_condition, copy_dir, fresh_dir, open, open_in, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::engine::blocks::{Suspect, find_corrupt};
+use crate::store::engine::manifest::numbered;
 use crate::store::engine::{Engine, LEVEL0_TABLES};
 use crate::store::format::layout::Space;
 
@@ -300,6 +301,48 @@ fn a_store_opens_with_corrupt_leaf_log_and_objects() {
     let mut fixture = open(dir.path(), config()).unwrap();
     assert!(list(&mut fixture, RING).is_ok());
     assert_lost_little(&fixture, &before);
+}
+
+/// The offsets reach the table's rows, block index, filter and metadata.
+#[test]
+#[ignore = "slow"]
+fn a_store_opens_wherever_its_newest_index_table_is_corrupt() {
+    let intact = fresh_dir();
+    let before = filled(intact.path());
+    let fixture = open(intact.path(), config()).unwrap();
+    fixture.flush();
+    fixture.store.close();
+    for percent in 0..98 {
+        let dir = fresh_dir();
+        copy_dir(intact.path(), dir.path());
+        let number = |table: &PathBuf| table.file_name().unwrap().to_str().unwrap().parse::<u64>().unwrap();
+        corrupt(&tables(dir.path(), INDEX).into_iter().max_by_key(number).unwrap(), percent);
+        let fixture = open(dir.path(), config()).unwrap_or_else(|error| panic!("at {percent}%: {error}"));
+        assert_eq!(fixture.rows().objects, before.objects, "at {percent}%");
+        assert_eq!(fixture.durable.persisted, Some(persisted(1)), "at {percent}%");
+        fixture.store.close();
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_store_opens_wherever_its_manifest_is_corrupt() {
+    let intact = fresh_dir();
+    let before = filled(intact.path());
+    let folder = Path::new("db/keyspaces").join(OBJECTS);
+    let newest = numbered(&intact.path().join(&folder), "v", "").unwrap().pop_last().unwrap();
+    let manifest = folder.join(format!("v{newest}"));
+    let bytes = fs::read(intact.path().join(&manifest)).unwrap();
+    for at in (0..bytes.len()).step_by(8) {
+        let (dir, mut corrupted) = (fresh_dir(), bytes.clone());
+        copy_dir(intact.path(), dir.path());
+        corrupted.iter_mut().skip(at).take(8).for_each(|byte| *byte = 0x5a);
+        fs::write(dir.path().join(&manifest), corrupted).unwrap();
+        let fixture = open(dir.path(), config()).unwrap_or_else(|error| panic!("at {at}: {error}"));
+        let reports_loss = fixture.durable.recovery == Recovery::LostData;
+        assert!(reports_loss || fixture.rows().objects == before.objects, "at {at}");
+        fixture.store.close();
+    }
 }
 
 #[test]
