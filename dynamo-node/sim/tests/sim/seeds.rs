@@ -10,6 +10,9 @@ use dynamo_sim::trace::Trace;
 
 const SEEDS: u64 = 300;
 
+/// Some situations occur in one seed of a hundred, and every change to the core moves them. Further seeds run until all have occurred.
+const SEEDS_MAX: u64 = 600;
+
 fn run_seed(seed: u64) -> Report {
     run(Options::of_seed(seed), Trace::default())
 }
@@ -58,8 +61,13 @@ fn simultaneous_writes_succeed_or_are_refused() {
 #[ignore = "slow"]
 fn default_seeds_pass_with_full_coverage() {
     let mut coverage = Coverage::default();
-    (0..SEEDS).for_each(|seed| coverage.merge(&assert_passes(seed)));
-    assert_eq!(coverage.missing(), Vec::<&str>::new(), "never happened in {SEEDS} seeds");
+    for seed in 0..SEEDS_MAX {
+        if seed >= SEEDS && coverage.missing().is_empty() {
+            break;
+        }
+        coverage.merge(&assert_passes(seed));
+    }
+    assert_eq!(coverage.missing(), Vec::<&str>::new(), "never happened in {SEEDS_MAX} seeds");
 }
 
 #[test]
