@@ -27,14 +27,12 @@ pub(super) enum Point {
 }
 
 impl Administrators {
-    /// The reason why the final checks cannot assume a fixed N yet, if any.
+    /// The reason why the final checks cannot assume a fixed ring and N yet, if any.
     pub fn unfinished(&self, world: &World) -> Option<&'static str> {
         if super::tuning::reset(world).is_some() {
             return Some("a bucket has its own quorums");
         }
-        if (world.setup.changes_replicas() || world.setup.tuning.is_some())
-            && self.all.iter().any(|administrator| administrator.pending_call.is_some())
-        {
+        if self.all.iter().any(|administrator| administrator.pending_call.is_some()) {
             return Some("an administrator waits for a response");
         }
         self.restores_replicas(world).then_some("the replica lists differ in length")

@@ -20,3 +20,14 @@ fn the_operator_discards_a_removal_that_leaves_fewer_than_n_members() {
     assert!(matches!(next_action(4), Some(AdminAction::Commit { .. })));
     assert!(matches!(next_action(3), Some(AdminAction::Clear)));
 }
+
+/// A commit that is still in flight would start a ring change during the final checks.
+#[test]
+fn the_final_checks_wait_for_a_request_in_flight() {
+    let t = Cluster::of(4);
+    let mut operators = Administrators::new(AdminWorkload { administrators: 1, loses: false, think_ms: 1 });
+    operators.start_cleanup();
+    assert_eq!(operators.unfinished(&t.world), None);
+    operators.all[0].pending_call = Some(CallId(0));
+    assert!(operators.unfinished(&t.world).is_some());
+}
