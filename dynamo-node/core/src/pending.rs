@@ -39,6 +39,8 @@ pub(crate) enum Pending {
     Exchange(ExchangeStep),
     /// A write of the node state.
     Keep(Box<AfterSync>),
+    /// The sync barrier before an old copy is verified under this placement version.
+    OldCopyBarrier { partition: PartitionId, epoch: u64 },
     /// The deletion of an old copy.
     Sweep(PartitionId),
     /// A check for leftover rows in partitions that this node does not own.

@@ -67,6 +67,10 @@ impl Node {
                     self.on_exchanges_done(now, equal, effects);
                 }
             }
+            Pending::OldCopyBarrier { partition, epoch } => {
+                self.transfers.barrier_ended(partition, epoch, true);
+                self.advance_transfers(now, effects);
+            }
             Pending::Purge(step) => Purger::synced(&mut cx, step),
             Pending::Retire(step) => self.retirement.synced(&mut cx, view, step),
             Pending::Repair(step) => self.repairs.synced(&mut cx, view, &step),
@@ -100,6 +104,9 @@ impl Node {
             (Pending::Exchange(step), Some(view)) => {
                 let equal = self.anti_entropy.failed(&mut cx, view, step, failure);
                 self.on_exchanges_done(now, equal, effects);
+            }
+            (Pending::OldCopyBarrier { partition, epoch }, _) => {
+                self.transfers.barrier_ended(partition, epoch, false);
             }
             (Pending::Sweep(partition), Some(view)) => {
                 self.transfers.swept(&mut cx, view, partition, None);

@@ -225,6 +225,11 @@ impl Transfers {
         }
     }
 
+    /// Handles the end of an old copy's sync barrier.
+    pub(crate) fn barrier_ended(&mut self, partition: PartitionId, epoch: u64, has_passed: bool) {
+        self.copies.get_mut(&partition).into_iter().for_each(|copy| copy.barrier_ended(epoch, has_passed));
+    }
+
     /// Runs the admitted deletion step of an old copy, if that still exists.
     pub(crate) fn has_turn(&mut self, cx: &mut Context<'_>, partition: PartitionId) {
         self.copies.get_mut(&partition).into_iter().for_each(|copy| copy.has_turn(cx));

@@ -25,6 +25,7 @@ const ROWS_PER_RECORD: u64 = 4;
 #[derive(Debug)]
 pub(super) struct OldCopy {
     epoch: u64,
+    barrier: Barrier,
     asked: BTreeMap<OpId, NodeId>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
@@ -44,10 +45,20 @@ pub(super) enum CopyState {
     Gone,
 }
 
+/// A write that is still queued in the store would land after the verification, and be deleted unseen. So a
+/// sync barrier comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Barrier {
+    Due,
+    Submitted,
+    Passed,
+}
+
 impl OldCopy {
     pub(super) fn new(epoch: u64, now: Instant) -> Self {
         Self {
             epoch,
+            barrier: Barrier::Due,
             asked: BTreeMap::new(),
             asked_at: None,
             verified: BTreeSet::new(),
@@ -75,6 +86,14 @@ impl OldCopy {
         if self.stage != CopyState::Verifying {
             return;
         }
+        if self.barrier == Barrier::Due {
+            self.barrier = Barrier::Submitted;
+            let barrier = StoreOp::Barrier { partition, first: view.arc(partition).first };
+            cx.store(barrier, Pending::OldCopyBarrier { partition, epoch: self.epoch });
+        }
+        if self.barrier != Barrier::Passed {
+            return;
+        }
         let owners = placed.holders();
         let is_verified = owners.iter().all(|owner| self.verified.contains(owner));
         if is_verified || flaw!(cx.config, drops_early) {
@@ -92,6 +111,13 @@ impl OldCopy {
             let op = asked.unwrap_or_else(|| cx.ids.operation());
             self.asked.insert(op, owner);
             cx.send(owner, Body::Transfer(Transfer::Verify { op, partition }));
+        }
+    }
+
+    /// Handles the end of the barrier that was submitted under `epoch`. A failed one is repeated.
+    pub(super) fn barrier_ended(&mut self, epoch: u64, has_passed: bool) {
+        if epoch == self.epoch && self.barrier == Barrier::Submitted {
+            self.barrier = if has_passed { Barrier::Passed } else { Barrier::Due };
         }
     }
 
