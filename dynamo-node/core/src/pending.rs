@@ -130,6 +130,11 @@ impl PendingTable {
         self.value_bytes = self.others.values().map(|entry| entry.value_bytes).sum();
     }
 
+    /// Whether one of the node's operations in flight matches.
+    pub(crate) fn any(&self, matches: impl Fn(&Pending) -> bool) -> bool {
+        self.others.values().any(|entry| matches(&entry.pending))
+    }
+
     /// The submission time of the oldest operation that a single-key request waits for.
     pub(crate) fn oldest_request(&self) -> Option<Instant> {
         self.requests

@@ -3,7 +3,8 @@
 use shared::id::{Boot, NodeId};
 use shared::token::PartitionId;
 
-use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, progress, view};
+use super::progress::{StoreWrites, progress};
+use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, view};
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::input::shard_of_body;
 use crate::message::{
@@ -290,9 +291,9 @@ impl Node {
         let mut cx = cx!(self, now, effects);
         match message {
             Transfer::Ask => {
-                let hints_stored = cx.counters.hints_kept;
                 let storage_id = self.durable_state.submitted().and_then(|persisted| persisted.storage_id);
-                let progress = progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
+                let progress =
+                    progress(&self.transfers, &self.hints, &self.shards, view, StoreWrites::of(&cx, view));
                 let progress = Progress { storage_id, ..progress };
                 cx.send(from, Body::Transfer(Transfer::Progress(progress)));
             }

@@ -12,6 +12,7 @@ mod invariants;
 mod lifecycle;
 mod messages;
 mod outsiders;
+mod progress;
 mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -40,7 +41,7 @@ use crate::membership::{
     Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Responses,
     Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
 };
-use crate::message::{Body, Progress};
+use crate::message::Body;
 use crate::metadata::acceptor;
 use crate::metadata::durable_state::DurableState;
 use crate::metadata::gossip::{Gossip, GossipState};
@@ -58,8 +59,8 @@ use crate::store::Ticket;
 use crate::time::{Instant, Now, Timestamp};
 use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
-use crate::view::View;
 
+use progress::{StoreWrites, progress};
 pub use shard::Shard;
 
 /// The minimum tick interval while a module's deadline is stuck in the past. This prevents a busy loop.
@@ -523,8 +524,8 @@ impl Node {
         let above = acceptor::promised(&self.durable_state, view.base);
         self.proposals.tick(&mut cx, view, above);
         if self.proposals.is_idle() {
-            let hints_stored = cx.counters.hints_kept;
-            let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, hints_stored);
+            let writes = StoreWrites::of(&cx, view);
+            let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, writes);
             self.rebalance.stalls.tick(&mut cx, view, own_progress);
             let accepted = acceptor::accepted(&self.durable_state, view.base)
                 .filter(|_| !flaw!(cx.config, forgets_last_step));
@@ -579,19 +580,4 @@ impl Node {
             coordinator.unreachable(cx, view, node);
         });
     }
-}
-
-/// This node's progress in a ring change. Puts in flight count as undelivered hints, since they may create
-/// some.
-fn progress(
-    transfers: &Transfers,
-    hints: &Hints,
-    shards: &[Shard],
-    view: View<'_>,
-    hints_stored: u64,
-) -> Progress {
-    let puts = || shards.iter().map(|shard| shard.coordinator.puts_in_flight() as u64).sum::<u64>();
-    let remaining = hints.count(hints_stored).map_or(1, |count| count + puts());
-    let progress = transfers.progress(view, remaining);
-    Progress { stalled: progress.stalled.or_else(|| hints.held_up(view, hints_stored)), ..progress }
 }

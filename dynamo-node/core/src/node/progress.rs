@@ -1,0 +1,48 @@
+//! This node's progress in a ring change, which decides when a leaving node is released.
+
+use super::shard::Shard;
+use crate::context::Context;
+use crate::hint::Hints;
+use crate::message::Progress;
+use crate::pending::{HandoffStep, Pending};
+use crate::transfer::Transfers;
+use crate::view::View;
+
+/// The store writes that the counts of hints and old copies may not reflect.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StoreWrites {
+    hints_stored: u64,
+    /// A deletion that is not synced yet would be undone by a power failure.
+    is_deleting_hint: bool,
+    is_deleting_copy: bool,
+}
+
+impl StoreWrites {
+    pub(super) fn of(cx: &Context<'_>, view: View<'_>) -> Self {
+        // This runs on every tick, so search only during a ring change.
+        let is_pending = |op: fn(&Pending) -> bool| view.state().transition.is_some() && cx.pending.any(op);
+        Self {
+            hints_stored: cx.counters.hints_kept,
+            is_deleting_hint: is_pending(|op| matches!(op, Pending::Handoff(HandoffStep::Delete { .. }))),
+            is_deleting_copy: is_pending(|op| matches!(op, Pending::Sweep(_))),
+        }
+    }
+}
+
+/// Puts in flight count as undelivered hints, since they may create some.
+pub(super) fn progress(
+    transfers: &Transfers,
+    hints: &Hints,
+    shards: &[Shard],
+    view: View<'_>,
+    writes: StoreWrites,
+) -> Progress {
+    let puts = || shards.iter().map(|shard| shard.coordinator.puts_in_flight() as u64).sum::<u64>();
+    let remaining = hints.count(writes.hints_stored).map_or(1, |count| count + puts());
+    let progress = transfers.progress(view, remaining.max(writes.is_deleting_hint.into()));
+    Progress {
+        copies: progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy)),
+        stalled: progress.stalled.or_else(|| hints.held_up(view, writes.hints_stored)),
+        ..progress
+    }
+}
