@@ -1,8 +1,8 @@
 //! Delivers the hints for one node in pages, and deletes them once acknowledged.
 //!
 //! If the target no longer owns the key, or this node is leaving and cannot wait, the record goes to all
-//! current owners and needs W durable acknowledgements (rule P8). A leaving node uses fallbacks for
-//! unreachable owners, as a put does.
+//! current owners and needs W durable acknowledgements (rule P8). A leaving member needs one for every
+//! owner, and uses fallbacks for unreachable owners, as a put does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -290,7 +290,13 @@ impl Handoff {
                 } else {
                     view.handoff_list(row)
                 };
-                let needed = |list: &[NodeId]| state.handoff_quorum(list, row.bucket());
+                // A cancelled operation must not wait for a down owner, but a leave does so anyway.
+                let keeps_all_copies = leaves && !state.is_joining(cx.me.node);
+                let needed = |list: &[NodeId]| {
+                    let owners = list.iter().filter(|&&owner| keeps_all_copies && !state.is_lost(owner));
+                    let owners = u8::try_from(owners.count()).unwrap_or(u8::MAX);
+                    state.handoff_quorum(list, row.bucket()).max(owners)
+                };
                 let mut targets = if leaves {
                     leaver_targets(view, &list, cx.me.node)
                 } else {
