@@ -49,7 +49,7 @@ struct PeerState {
     stable_since: Option<Instant>,
     version_id: Option<VersionId>,
     boot: Boot,
-    /// The drain flag of its last message.
+    /// Whether it has announced a drain.
     is_draining: bool,
 }
 

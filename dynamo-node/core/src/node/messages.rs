@@ -27,9 +27,13 @@ impl Node {
         if (Boot(1)..boot).contains(&self.members.liveness.boot_of(from)) {
             self.members.on_restart(from);
         }
+        // Messages on other streams may be older than the start of a drain, so they cannot end it.
+        let is_probe = matches!(body, Body::Ping | Body::Pong | Body::Probe(_) | Body::ProbeReply(_));
+        if is_draining || is_probe || boot > self.members.liveness.boot_of(from) {
+            self.members.liveness.set_draining(from, is_draining);
+        }
         let mut cx = cx!(self, now, effects);
         let is_newly_up = self.members.liveness.on_message(from, boot, version_id, &mut cx);
-        self.members.liveness.set_draining(from, is_draining);
         // Do not request a version that is already being written.
         let is_stored = |version_id| {
             self.metadata.is_some()

@@ -134,6 +134,26 @@ fn a_drained_owner_coordinates_when_the_others_are_full() {
     assert!(is_writable(&mut Cluster::of(3), LWW));
 }
 
+/// Responses travel on other streams than the announcement of a drain, which can overtake them.
+#[test]
+fn a_late_response_does_not_make_a_draining_owner_the_coordinator_again() {
+    let mut t = Cluster::of(4);
+    t.bucket = LWW;
+    let ([first, ..], gateway) = (owners(&t), t.others(KEY)[0]);
+    let is_response = |body: &Body| matches!(body, Body::Forwarded { .. });
+    t.hold(move |from, _, body| from == first && is_response(body));
+    t.node(gateway).begin_write(KEY, Some("milk"), RequestOptions::default());
+    assert!(t.until(|t| t.held(first, gateway).next().is_some()));
+    t.admin(first, control::Command::Drain { drain: true }).unwrap();
+    t.advance(10);
+
+    t.hold(move |from, to, body| [from, to].contains(&first) && !is_response(body));
+    t.advance(5);
+    t.node(gateway).begin_write(KEY, Some("tea"), RequestOptions::default());
+    t.advance(5);
+    assert!(!t.held(gateway, first).any(|body| matches!(body, Body::Forward { .. })));
+}
+
 #[test]
 fn a_corrupt_tombstone_is_not_listed() {
     let is_listed = |t: &mut Cluster| {
