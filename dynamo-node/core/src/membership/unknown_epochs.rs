@@ -7,7 +7,7 @@
 //! If every owner has lost its store, only the other members still have the epoch. New owners must adopt it before
 //! they accept writes, for the same reason. A purge request that advances nothing reads it from such a *witness*.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -22,12 +22,15 @@ use crate::time::Instant;
 /// The maximum number of partitions per request.
 const PARTITIONS_MAX: usize = 1_024;
 
+/// Responses to this many recent requests to witnesses count, since a transfer may wait for a slow one.
+const WITNESS_REQUESTS_MAX: usize = 1_024;
+
 /// The partitions whose purge epoch is unknown, and the requests in flight.
 #[derive(Debug, Default)]
 pub(crate) struct UnknownEpochs {
     partitions: BTreeSet<PartitionId>,
     asked: BTreeMap<OpId, Vec<PartitionId>>,
-    asked_witnesses: BTreeSet<OpId>,
+    asked_witnesses: VecDeque<OpId>,
     asked_at: Option<Instant>,
     /// Rotates the owner that each retry asks.
     rounds: usize,
@@ -86,7 +89,6 @@ impl UnknownEpochs {
     }
 
     fn ask_witnesses(&mut self, cx: &mut Context<'_>, state: &ClusterState, liveness: &LivenessTable) {
-        self.asked_witnesses.clear();
         let (me, mut requests) = (cx.me.node, BTreeMap::<NodeId, Vec<_>>::new());
         for &partition in &self.partitions {
             if is_orphaned(state, me, partition) || (self.rounds > 0 && state.placed(partition).is_holder(me))
@@ -101,7 +103,8 @@ impl UnknownEpochs {
             for to in partitions.chunks(PARTITIONS_MAX) {
                 let op = cx.ids.operation();
                 cx.send(witness, Body::Purge(PurgeMessage::Raise { op, to: to.to_vec() }));
-                self.asked_witnesses.insert(op);
+                self.asked_witnesses.push_front(op);
+                self.asked_witnesses.truncate(WITNESS_REQUESTS_MAX);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Members are declared lost while the ring changes.
 
-use dynamo_core::message::{Body, Transfer};
+use dynamo_core::message::{Body, PurgeMessage, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
@@ -12,7 +12,7 @@ use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
-use super::KEY;
+use super::{KEY, release_all};
 
 fn name(number: usize) -> Name {
     format!("n{number}").parse().expect("a plain name")
@@ -197,6 +197,31 @@ fn writes_survive_after_all_owners_were_wiped() {
         owners.iter().for_each(|&owner| t.node(owner).wipe());
         owners.iter().for_each(|&owner| t.node(owner).start());
         t.advance(8_000);
+    });
+    assert_eq!(values, ["eggs", "milk"]);
+}
+
+/// Only the first responses arrive, long after their requests were repeated.
+#[test]
+fn the_replacements_of_all_owners_accept_a_slow_report_of_the_purge_epoch() {
+    let report = |body: &Body| match body {
+        Body::Purge(PurgeMessage::RaiseReply { op, .. }) => Some(*op),
+        _ => None,
+    };
+    let values = values_after_total_loss(|t, owners, survivor| {
+        owners.iter().for_each(|&owner| t.world.destroy(owner - 1));
+        t.advance(8_000);
+        t.hold(move |_, to, body| to > 7 && report(body).is_some());
+        let replace = |(&owner, spare)| Change::Replace { node: name(owner), by: name(spare) };
+        let replacement =
+            t.change_insisting(survivor, owners.iter().zip(8..).map(replace).collect()).unwrap();
+        t.advance(5_000);
+        let links = (1..=7).flat_map(|from| (8..=10).map(move |to| (from, to)));
+        let first: Vec<_> = links.flat_map(|(from, to)| t.held(from, to)).filter_map(report).collect();
+        t.advance(5_000);
+        t.hold(move |_, to, body| to > 7 && report(body).is_some_and(|op| !first.contains(&op)));
+        assert!(t.await_operation(replacement));
+        release_all(t);
     });
     assert_eq!(values, ["eggs", "milk"]);
 }
