@@ -236,9 +236,10 @@ impl Lead {
                         Some(Purgeable { what, ..ours })
                     })
                     .collect();
-                self.answered(cx, view, from, LeadState::Raise(agreed_in + 1));
                 if self.rows.is_empty() {
                     self.stage = LeadState::Done;
+                } else {
+                    self.answered(cx, view, from, LeadState::Raise(agreed_in + 1));
                 }
             }
             (LeadState::Raise(to), PurgeMessage::RaiseReply { epochs, .. }) => match epochs.first() {

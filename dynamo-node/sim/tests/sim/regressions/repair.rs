@@ -6,7 +6,7 @@ use dynamo_sim::scenario::{RequestOptions, values};
 use dynamo_sim::setup::Setup;
 use dynamo_sim::wan::Wan;
 
-use super::{KEY, is_replication, sound_and_flawed, with_spare};
+use super::{KEY, is_replication, owners, release_all, sound_and_flawed, with_spare};
 
 /// Restarts node 3 while it cannot read the key. Returns whether a later read without node 1 lacks `tea`.
 fn misses_after_a_transient_error(t: &mut Cluster) -> bool {
@@ -105,7 +105,7 @@ fn a_purged_tombstone_does_not_return_from_a_distant_zone() {
 #[test]
 fn a_tombstone_outlasts_an_older_hint() {
     let returns = |t: &mut Cluster| {
-        let ([first, _, absent], fallback) = (super::owners(t), t.others(KEY)[0]);
+        let ([first, _, absent], fallback) = (owners(t), t.others(KEY)[0]);
         t.node(absent).stop();
         t.advance(8_000);
         let context = t.node(first).put(KEY, "milk").context;
@@ -118,10 +118,24 @@ fn a_tombstone_outlasts_an_older_hint() {
             .unwrap();
         t.advance(30_000);
         t.lose_held();
-        super::release_all(t);
+        release_all(t);
         t.advance(60_000);
         t.node(absent).get(KEY) == ["milk"]
     };
     let setup = Setup::of(4).with_purging();
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.purges_over_leftovers = true, returns), [false, true]);
+}
+
+/// Each new epoch makes the writes and consensus rounds in flight start over.
+#[test]
+fn a_purge_that_the_last_owner_disagrees_with_advances_no_epoch() {
+    let mut t = Cluster::with_setup(Setup::of(3).with_purging());
+    let [first, _, third] = owners(&t);
+    t.hold(move |from, to, body| [from, to].contains(&third) && is_replication(body));
+    t.node(third).delay_reads(20);
+    t.node(first).write(KEY, None, RequestOptions::default()).unwrap();
+    t.advance(20_000);
+    assert!(t.world.machine(first - 1).disk.live.epochs.values().all(|epoch| epoch.raised == 0));
+    release_all(&mut t);
+    assert!(t.until(|t| t.record(first, KEY).is_empty()));
 }
