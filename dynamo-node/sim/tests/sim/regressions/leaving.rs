@@ -1,5 +1,7 @@
 //! What a leaving node must hand over, and have deleted, before it is released.
 
+use std::collections::BTreeMap;
+
 use dynamo_core::message::{Body, Progress, Transfer};
 use dynamo_core::store::MemoryStore;
 use dynamo_sim::Cluster;
@@ -89,7 +91,7 @@ fn assert_synced_when_reported(
 fn a_leaving_node_reports_its_hints_until_their_deletion_is_synced() {
     let mut t = Cluster::of(5);
     let fallback = write_with_a_hint(&mut t);
-    let has_no_hints = |rows: &MemoryStore| rows.hints.values().all(|hints| hints.is_empty());
+    let has_no_hints = |rows: &MemoryStore| rows.hints.values().all(BTreeMap::is_empty);
     assert_synced_when_reported(&mut t, fallback, has_no_hints, |progress| progress.hints == 0);
 }
 
