@@ -401,13 +401,13 @@ impl Coordinator {
         !self.order.is_empty() || !self.updates.turns.is_empty()
     }
 
-    /// The number of unfinished puts, each of which may still store a hint.
-    pub(crate) fn puts_in_flight(&self) -> usize {
-        let is_put = |entry: &Entry| match &entry.operation {
+    /// The number of unfinished writes. A put may still store a hint, and an aborted consensus round has an unknown outcome.
+    pub(crate) fn writes_in_flight(&self) -> usize {
+        let is_write = |entry: &Entry| match &entry.operation {
             Operation::Converge(round) => round.is_writing(),
-            operation => matches!(operation, Operation::Put(_)),
+            operation => matches!(operation, Operation::Put(_) | Operation::Propose(_)),
         };
-        self.operations.iter().filter(|(_, entry)| is_put(entry)).count() + self.order.waiting
+        self.operations.iter().filter(|(_, entry)| is_write(entry)).count() + self.order.waiting
     }
 
     /// Fires the expired timers.

@@ -29,7 +29,7 @@ impl StoreWrites {
     }
 }
 
-/// Puts in flight count as undelivered hints, since they may create some.
+/// Writes in flight count as undelivered hints, so that a leaving node finishes them.
 pub(super) fn progress(
     transfers: &Transfers,
     hints: &Hints,
@@ -37,8 +37,8 @@ pub(super) fn progress(
     view: View<'_>,
     writes: StoreWrites,
 ) -> Progress {
-    let puts = || shards.iter().map(|shard| shard.coordinator.puts_in_flight() as u64).sum::<u64>();
-    let remaining = hints.count(writes.hints_stored).map_or(1, |count| count + puts());
+    let running = || shards.iter().map(|shard| shard.coordinator.writes_in_flight() as u64).sum::<u64>();
+    let remaining = hints.count(writes.hints_stored).map_or(1, |count| count + running());
     let progress = transfers.progress(view, remaining.max(writes.is_deleting_hint.into()));
     Progress {
         copies: progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy)),

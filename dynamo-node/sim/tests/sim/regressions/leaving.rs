@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::message::{Body, Progress, Transfer};
+use dynamo_core::message::{Body, Progress, Question, Transfer};
+use dynamo_core::record::Motion;
 use dynamo_core::store::MemoryStore;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
 use shared::id::OperationId;
 use shared::wire::plan::Change;
+use shared::wire::update::Operation;
 
 use super::{KEY, owners, release_all};
 
@@ -67,6 +69,24 @@ fn an_old_copy_is_verified_after_the_writes_that_are_queued_for_it() {
     release_all(&mut t);
     assert!(t.await_operation(operation));
     assert_eq!(owners(&t).map(|owner| t.node(owner).holds(KEY)), [["milk"]; 3]);
+}
+
+#[test]
+fn a_leaving_node_finishes_its_consensus_rounds() {
+    let mut t = Cluster::of(4);
+    let [leaver, second, _] = owners(&t);
+    let is_accept = |body: &Body| {
+        let Body::AskVote(request) = body else { return false };
+        matches!(request.question, Question::Vote(Motion::Accept(..)))
+    };
+    t.hold(move |from, _, body| from == leaver && is_accept(body));
+    let update = t.node(leaver).begin_update(KEY, Operation::Increment(1));
+    assert!(t.until(|t| t.held(leaver, second).next().is_some()));
+    let operation = leave(&mut t, second, leaver);
+    t.advance(1_000);
+    release_all(&mut t);
+    t.updated(update).unwrap();
+    assert!(t.await_operation(operation));
 }
 
 /// Runs until a leaving node with a slow disk reports that it is done, and checks what a power failure would leave.
