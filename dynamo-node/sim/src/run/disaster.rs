@@ -85,7 +85,12 @@ impl Run {
                 durability: None,
                 is_forged: false,
             };
-            self.job(Job { test_key, action, strict: Some(false), quorum: None, timeout_ms })?;
+            let job = Job { test_key, action, strict: Some(false), quorum: None, timeout_ms };
+            // A ring change may provide the quorum only after the last attempt, so the write gets another chance.
+            if !has_write_quorum(&self.world, &gone) {
+                self.job(job.clone())?;
+            }
+            self.job(job)?;
             if self.answered() > before {
                 self.world.coverage.count("written while members were gone");
             } else if has_write_quorum(&self.world, &gone) {
