@@ -23,7 +23,7 @@ use crate::time::Instant;
 pub(crate) enum Coverage {
     /// Every record.
     Complete,
-    /// All but the records that the peer could not read. A later exchange may find them repaired.
+    /// All but the records that the peer has lost or could not read. A later exchange may find them repaired.
     Gaps { retry_at: Instant },
 }
 

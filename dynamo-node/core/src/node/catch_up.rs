@@ -86,9 +86,10 @@ impl Node {
         let counted: Vec<ExchangeResult> = equal.into_iter().filter(counts).collect();
         for equal @ ExchangeResult { partition, peer, has_gaps, .. } in counted {
             let retry_at = now.monotonic.plus_ms(self.config.retry_after_ms);
-            let coverage = if has_gaps { Coverage::Gaps { retry_at } } else { Coverage::Complete };
+            let is_complete = equal.is_peer_intact && !has_gaps;
+            let coverage = if is_complete { Coverage::Complete } else { Coverage::Gaps { retry_at } };
             self.members.caught_up.record_exchange(partition, peer, coverage);
-            if equal.is_peer_intact && !has_gaps {
+            if is_complete {
                 self.members.caught_up.restored(partition);
             }
             if !equal.is_peer_intact && !self.members.is_remote(peer) {

@@ -5,6 +5,7 @@ use dynamo_sim::Cluster;
 use dynamo_sim::check::Check;
 use dynamo_sim::scenario::RequestOptions;
 use dynamo_sim::setup::Setup;
+use shared::quorum::Quorum;
 use shared::wire::control::Command;
 
 use super::{JOINER, KEY, is_replication, join, owners, release_all, sound_and_flawed, with_spare};
@@ -262,4 +263,22 @@ fn a_rollback_is_detected_before_catch_up_ends() {
     t.hold(|_, to, body| to == 3 && matches!(body, Body::Digest(_)));
     t.node(3).start();
     assert!(t.until(|t| t.world.machine(2).node.as_ref().unwrap().lacks_data()));
+}
+
+/// Three of five owners have a write. Two of those are wiped while the third is down.
+#[test]
+fn two_wiped_owners_do_not_count_each_other_as_sources() {
+    let mut t = Cluster::with_setup(Setup { quorum: Quorum::new(5, 3, 3).unwrap(), ..Setup::of(5) });
+    [4, 5].into_iter().for_each(|node| t.node(node).stop());
+    t.advance(8_000);
+    t.node(1).put(KEY, "milk");
+    t.node(3).stop();
+    [1, 2].into_iter().for_each(|node| t.node(node).wipe());
+    [4, 5, 1, 2].into_iter().for_each(|node| t.node(node).start());
+    t.advance(15_000);
+    let strict = RequestOptions { strict: Some(true), ..RequestOptions::default() };
+    assert!(t.node(1).read(KEY, &strict).is_err(), "no running node has the write");
+    t.node(3).start();
+    t.settle();
+    assert_eq!(t.node(1).get(KEY), ["milk"]);
 }
