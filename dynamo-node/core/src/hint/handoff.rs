@@ -83,6 +83,8 @@ pub(super) struct Handoff {
     cursor: Option<Row>,
     /// Sent but not yet acknowledged.
     sent: BTreeMap<OpId, Delivery>,
+    /// The nodes to which this pass has rerouted hints.
+    targets: BTreeSet<NodeId>,
     /// The total value size of `sent`.
     pub(super) bytes_sent: usize,
     records_in_transit: InTransit,
@@ -120,6 +122,7 @@ impl Handoff {
             partitions: view.state().partitions,
             cursor: None,
             sent: BTreeMap::new(),
+            targets: BTreeSet::new(),
             bytes_sent: 0,
             records_in_transit: InTransit::default(),
             bytes_in_transit: InTransit::default(),
@@ -248,6 +251,7 @@ impl Handoff {
                 purge_epoch,
             };
             for Target { node, fallback_for } in targets {
+                self.targets.insert(node);
                 self.send(cx, view, node, Replicate { fallback_for, ..replicate.clone() });
             }
         }
@@ -340,6 +344,11 @@ impl Handoff {
 
     fn take_sent(&mut self, op: OpId) -> Option<Delivery> {
         self.sent.remove(&op).inspect(|delivery| self.bytes_sent -= delivery.bytes)
+    }
+
+    /// Whether this handoff uses the link to a node.
+    pub(super) fn sends_to(&self, node: NodeId) -> bool {
+        node == self.owner || self.targets.contains(&node)
     }
 
     /// Whether `op` belongs to this handoff.

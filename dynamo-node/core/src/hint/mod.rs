@@ -143,6 +143,15 @@ impl Hints {
         self.finished_drops.extend(finished_drops.map(|finished_drops| (owner, finished_drops)));
     }
 
+    /// On a slow link, the hints of an earlier pass or of another handoff are ahead of a handoff's own. Another pass would only
+    /// lengthen that queue, so any response to them is progress.
+    fn note_response(&mut self, now: Instant, from: NodeId, op: OpId) {
+        if op.is_background() {
+            let waiting = self.handoffs.values_mut().filter(|handoff| handoff.sends_to(from));
+            waiting.for_each(|handoff| handoff.last_progress_at = now);
+        }
+    }
+
     /// Handles an acknowledgement. Returns whether it was a synced one for a handoff.
     pub(crate) fn stored(
         &mut self,
@@ -152,10 +161,7 @@ impl Hints {
         op: OpId,
         durability: Durability,
     ) -> bool {
-        // On a slow link, the hints of an earlier pass are ahead of this one's. Another pass would only lengthen that queue.
-        if let Some(handoff) = self.handoffs.get_mut(&from).filter(|_| op.is_background()) {
-            handoff.last_progress_at = cx.now.monotonic;
-        }
+        self.note_response(cx.now.monotonic, from, op);
         let delivering = self.handoffs.values_mut().find(|handoff| handoff.is_delivering(op));
         let Some(handoff) = delivering.filter(|_| durability >= Durability::Synced) else { return false };
         handoff.confirmed(cx, view, from, op);
@@ -164,7 +170,15 @@ impl Hints {
 
     /// Handles a rejection by a node at a later purge epoch. The store advances and the hint is resent,
     /// unless the store turns out to be a restored copy. Returns whether `op` belongs to a handoff.
-    pub(crate) fn outdated(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, raised: u64) -> bool {
+    pub(crate) fn outdated(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        from: NodeId,
+        op: OpId,
+        raised: u64,
+    ) -> bool {
+        self.note_response(cx.now.monotonic, from, op);
         let delivering = self.handoffs.iter_mut().find(|(_, handoff)| handoff.is_delivering(op));
         let Some((&owner, handoff)) = delivering else { return false };
         if let Some(row) = handoff.outdated(cx.now.monotonic, op) {

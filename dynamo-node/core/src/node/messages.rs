@@ -210,7 +210,7 @@ impl Node {
         match body {
             Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
             }
-            Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
+            Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, from, op, raised) => {}
             Body::HintsHeld { count, your_incarnation, is_awaited } => {
                 let version = view.version_of(from);
                 if view.members.is_remote(from) {

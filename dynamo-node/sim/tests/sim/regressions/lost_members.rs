@@ -1,5 +1,8 @@
 //! Members are declared lost while the ring changes.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use dynamo_core::message::{Body, PurgeMessage, Transfer};
 use dynamo_sim::Cluster;
 use dynamo_sim::scenario::RequestOptions;
@@ -224,4 +227,30 @@ fn the_replacements_of_all_owners_accept_a_slow_report_of_the_purge_epoch() {
         release_all(t);
     });
     assert_eq!(values, ["eggs", "milk"]);
+}
+
+/// The hints for both lost members share the links to the remaining owners, so one page waits long behind the other.
+#[test]
+fn rerouted_hints_are_not_resent_while_a_slow_link_is_delivering_others() {
+    let mut t = Cluster::of(5);
+    (3..5).for_each(|position| t.world.destroy(position));
+    t.advance(8_000);
+    let has_one_lost_owner = |key: &String| t.owners(key).iter().filter(|&&owner| owner > 3).count() == 1;
+    let keys: Vec<String> = (0..600).map(|key| format!("key-{key}")).filter(has_one_lost_owner).collect();
+    assert_eq!(t.puts(1, &keys), keys.len());
+    t.advance(3_000);
+    let hints: usize = (1..=3).map(|node| t.node(node).hints()).sum();
+    assert!(hints >= 200);
+    let sent = Rc::new(Cell::new(0));
+    let counter = Rc::clone(&sent);
+    t.hold(move |_, to, body| {
+        counter.set(counter.get() + usize::from(to <= 3 && matches!(body, Body::Replicate(_))));
+        false
+    });
+    t.world.setup.record_us = 100_000;
+    t.admin(1, Command::Pause { pause: true }).unwrap();
+    t.change_insisting(1, [4, 5].map(|node| Change::Remove { node: name(node) }).into()).unwrap();
+    t.advance(120_000);
+    assert!((1..=3).all(|node| t.node(node).hints() == 0));
+    assert!(sent.get() <= 2 * hints, "{} messages for {hints} hints and two other owners", sent.get());
 }
