@@ -1,6 +1,7 @@
 //! Members are declared lost while the ring changes.
 
-use std::cell::Cell;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use dynamo_core::message::{Body, PurgeMessage, Transfer};
@@ -239,12 +240,12 @@ fn rerouted_hints_are_not_resent_while_a_slow_link_is_delivering_others() {
     let keys: Vec<String> = (0..600).map(|key| format!("key-{key}")).filter(has_one_lost_owner).collect();
     assert_eq!(t.puts(1, &keys), keys.len());
     t.advance(3_000);
-    let hints: usize = (1..=3).map(|node| t.node(node).hints()).sum();
-    assert!(hints >= 200);
-    let sent = Rc::new(Cell::new(0));
-    let counter = Rc::clone(&sent);
-    t.hold(move |_, to, body| {
-        counter.set(counter.get() + usize::from(to <= 3 && matches!(body, Body::Replicate(_))));
+    let sent = Rc::new(RefCell::new(Vec::new()));
+    let log = Rc::clone(&sent);
+    t.hold(move |from, to, body| {
+        if let (Body::Replicate(hint), ..=3) = (body, to) {
+            log.borrow_mut().push((from, to, hint.row.clone()));
+        }
         false
     });
     t.world.setup.record_us = 100_000;
@@ -252,5 +253,7 @@ fn rerouted_hints_are_not_resent_while_a_slow_link_is_delivering_others() {
     t.change_insisting(1, [4, 5].map(|node| Change::Remove { node: name(node) }).into()).unwrap();
     t.advance(120_000);
     assert!((1..=3).all(|node| t.node(node).hints() == 0));
-    assert!(sent.get() <= 2 * hints, "{} messages for {hints} hints and two other owners", sent.get());
+    let sent = sent.take();
+    assert!(sent.len() >= keys.len());
+    assert_eq!(sent.len(), BTreeSet::from_iter(&sent).len(), "each hint crosses a link once");
 }
