@@ -97,15 +97,11 @@ impl Gossip {
         self.last_round = None;
     }
 
-    /// Sends a digest to a newly connected peer if this node's address differs from the metadata.
-    pub(crate) fn announce_address(
-        cx: &mut Context<'_>,
-        known: GossipState<'_>,
-        members: &Members,
-        node: NodeId,
-    ) {
-        let own = known.metadata.and_then(|(metadata, _)| metadata.state.members.get(&cx.me.node));
-        if own.is_some_and(|own| own.address != cx.me.address) {
+    /// Sends a digest to a newly connected peer if this node's address or release is newer than the metadata.
+    pub(crate) fn announce(cx: &mut Context<'_>, known: GossipState<'_>, members: &Members, node: NodeId) {
+        let Some(state) = known.metadata.map(|(metadata, _)| &metadata.state) else { return };
+        let has_moved = state.members.get(&cx.me.node).is_some_and(|own| own.address != cx.me.address);
+        if has_moved || state.protocol < cx.me.program.speaks {
             send_digest(cx, node, known, members, false);
         }
     }

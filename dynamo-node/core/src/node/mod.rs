@@ -413,7 +413,7 @@ impl Node {
                     self.gossip.hurry();
                     self.tick(now, effects);
                 }
-                Gossip::announce_address(&mut cx!(self, now, effects), known!(self), &self.members, node);
+                Gossip::announce(&mut cx!(self, now, effects), known!(self), &self.members, node);
             }
             Input::Disconnected(node) => {
                 self.connected.remove(&node);

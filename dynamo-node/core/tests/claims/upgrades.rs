@@ -2,7 +2,9 @@
 //! administrator finishes the upgrade.
 
 use crate::fixture::Fixture;
+use dynamo_core::input::Input;
 use shared::error::Failure;
+use shared::id::NodeId;
 use shared::wire::admin::{BucketExpects, Commit, Done};
 use shared::wire::cluster::Program;
 use shared::wire::control::{Command, Query, Report};
@@ -76,6 +78,22 @@ fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
         matches!(&again, Err(Failure::Refused { reason }) if reason.contains("no upgrade to finish")),
         "{again:?}"
     );
+}
+
+#[test]
+fn an_upgrade_can_be_finished_as_soon_as_the_last_member_has_reconnected() {
+    for restarted in [1, 3] {
+        let mut fixture = Fixture::of_release(Program::first());
+        (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
+        fixture.stop(restarted);
+        fixture.start(restarted);
+        for other in (1..=3).filter(|&other| other != restarted) {
+            fixture.enqueue(restarted, Input::Connected(NodeId(other)));
+            fixture.enqueue(other, Input::Connected(NodeId(restarted)));
+        }
+        fixture.settle();
+        finish(&mut fixture).unwrap();
+    }
 }
 
 #[test]
