@@ -158,8 +158,9 @@ impl Members {
         self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node), &self.remote);
     }
 
-    /// Gives a peer that has restarted a fresh start.
+    /// Gives a peer that has restarted a fresh start. It may run another release now.
     pub(crate) fn on_restart(&mut self, node: NodeId) {
+        self.programs.remove(&node);
         self.responses.forget(node);
         self.send_times.forget(node);
         self.distances.on_restart(node);

@@ -3,6 +3,7 @@
 
 use crate::fixture::Fixture;
 use dynamo_core::input::Input;
+use dynamo_core::message::Body;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::{BucketExpects, Commit, Done};
@@ -78,6 +79,18 @@ fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
         matches!(&again, Err(Failure::Refused { reason }) if reason.contains("no upgrade to finish")),
         "{again:?}"
     );
+}
+
+/// The member could not read the metadata afterwards, and would block every ring change.
+#[test]
+fn the_release_of_a_member_before_its_restart_does_not_finish_an_upgrade() {
+    let mut fixture = Fixture::of_release(Program::first());
+    (1..=3).for_each(|node| install(&mut fixture, node, Program::this()));
+    fixture.is_lost = |body| matches!(body, Body::Digest(_));
+    install(&mut fixture, 3, Program::first());
+    let blocked = finish(&mut fixture);
+    assert!(matches!(blocked, Err(Failure::Blocked { .. })), "{blocked:?}");
+    assert_eq!(protocols(&fixture), [Protocol::FIRST; 3]);
 }
 
 #[test]
