@@ -68,7 +68,7 @@ impl Stalls {
             (Some(need), Some(reported)) => format!("{need} ({reported})"),
             (Some(need), None) => need.to_owned(),
             (None, Some(reported)) => reported,
-            (None, None) => return upgrade::outdated_joiner(view),
+            (None, None) => return upgrade::outdated_member(view),
         };
         let Some(recovery) = Recovery::of(view, now) else { return Some(why) };
         let mut names: Vec<String> = down.iter().map(|&node| state.name_of(node)).collect();

@@ -82,18 +82,19 @@ pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]
     Ok(())
 }
 
-/// Describes a running joiner that was admitted although its release is too old, if there is one.
-pub(super) fn outdated_joiner(view: View<'_>) -> Option<String> {
+/// Describes a running member or joiner whose release is too old to decode the metadata, if there is one.
+pub(super) fn outdated_member(view: View<'_>) -> Option<String> {
     let state = view.state();
     let transition = state.transition.as_ref()?;
-    let (&node, Program { version, .. }) = view.members.programs.iter().find(|(node, program)| {
-        program.speaks < state.protocol
-            && !transition.origin.contains_key(node)
-            && view.members.is_not_down(**node)
-    })?;
-    let cancel = if transition.is_cancelled { "" } else { " and cancel the operation with `op cancel`" };
+    let mut running = view.members.programs.iter().filter(|(node, _)| view.members.is_not_down(**node));
+    let (&node, Program { version, .. }) = running.find(|(_, program)| program.speaks < state.protocol)?;
+    let alternative = match (transition.origin.contains_key(&node), transition.is_cancelled) {
+        (true, _) => "",
+        (false, true) => ", or stop it",
+        (false, false) => ", or stop it and cancel the operation with `op cancel`",
+    };
     Some(format!(
-        "{} runs release {version}, which does not support protocol {}; upgrade it, or stop it{cancel}",
+        "{} runs release {version}, which does not support protocol {}; upgrade it{alternative}",
         state.name_of(node),
         state.protocol
     ))

@@ -224,3 +224,18 @@ fn a_joiner_that_was_downgraded_unnoticed_is_named_with_the_way_out() {
     fixture.stop(4);
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
 }
+
+#[test]
+fn a_member_that_was_downgraded_unnoticed_is_named_when_it_blocks_a_ring_change() {
+    let mut fixture = Fixture::of(3);
+    fixture.add_node(4);
+    install(&mut fixture, 3, Program::first());
+    let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
+    let operation = fixture.change(1, &[join]);
+    fixture.run_for(6_000);
+    let stall = fixture.cluster(1).operations.remove(0).stalled.unwrap_or_default();
+    assert!(stall.starts_with("node-3 runs release 0.1.0") && stall.ends_with("upgrade it"), "{stall}");
+
+    install(&mut fixture, 3, Program::this());
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+}
