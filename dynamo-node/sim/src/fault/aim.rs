@@ -75,6 +75,8 @@ pub(crate) struct Aims {
     waiting: Vec<(u64, Moment, Class)>,
     /// The node that the last one hit.
     victim: Option<usize>,
+    /// When one last took data from a disk.
+    loss_us: Option<u64>,
 }
 
 impl Aims {
@@ -85,7 +87,7 @@ impl Aims {
                 waiting.push((rng.below(scope.duration_us * 7 / 10), moment, class));
             }
         }
-        Self { waiting, victim: None }
+        Self { waiting, ..Self::default() }
     }
 
     /// The faults for this event, if one is waiting. Recovery is the least tested code, so a fault often comes with a
@@ -104,7 +106,8 @@ impl Aims {
         let other = world.rng.index(scope.nodes);
         let victim =
             world.rng.pick(&[machine, machine, machine, machine, self.victim.unwrap_or(machine), other]);
-        if class.loses_data() && !world.can_spare_disk(victim) {
+        // A loss of this same instant is scheduled, but does not show on the disks yet.
+        if class.loses_data() && (self.loss_us == Some(world.now_us) || !world.can_spare_disk(victim)) {
             return None;
         }
         if class == Class::Restore && world.machine(victim).copy.is_none() {
@@ -113,6 +116,7 @@ impl Aims {
         }
         self.waiting.swap_remove(at);
         self.victim = Some(victim);
+        self.loss_us = class.loses_data().then_some(world.now_us).or(self.loss_us);
         world.coverage.count("fault aimed at a protocol event");
         let (rng, now_us) = (&mut world.rng, world.now_us);
         let [delay_us, longest_us] =
