@@ -19,7 +19,6 @@ use crate::context::Context;
 use crate::effect::{Notice, Reply};
 use crate::ids::CallId;
 use crate::message::{Body, Delta};
-use crate::metadata::gossip::eviction_notice;
 use crate::metadata::proposer::{Proposer, Verdict};
 use crate::metadata::storage_id::VoterSet;
 use crate::state::consensus::{Answer, Ballot, Base};
@@ -228,7 +227,6 @@ impl Proposals {
                     self.requeue(cx, proposal, tried);
                     return None;
                 }
-                send_eviction_notices(cx, view, &metadata.state);
                 match (is_own, proposal, tried) {
                     (true, Proposal::Command { call, .. }, Some(Attempt { done, .. })) => {
                         self.waiting.push(PendingReply { call, done, version_id });
@@ -301,17 +299,10 @@ fn send_to_members(cx: &mut Context<'_>, view: View<'_>, metadata: &Arc<ClusterM
     }
 }
 
-fn send_eviction_notices(cx: &mut Context<'_>, view: View<'_>, next: &ClusterState) {
-    for &node in view.state().members.keys().filter(|node| !next.members.contains_key(node)) {
-        cx.send(node, eviction_notice(next, node));
-    }
-}
-
-/// Whether a version that removes this node would be lost with its messages: nodes that have left neither vote nor gossip, and
-/// the voters that stay are too few to decide it again.
+/// Whether a version that removes this node could be lost with its messages: nodes that have left neither vote nor gossip, so
+/// the others may be unable to decide it again.
 fn must_stay_until_delivered(state: &ClusterState, next: &ClusterState, me: NodeId) -> bool {
-    let staying = state.voters().filter(|voter| next.members.contains_key(voter));
-    !next.members.contains_key(&me) && next.lineage == state.lineage && staying.count() < state.majority()
+    !next.members.contains_key(&me) && next.lineage == state.lineage
 }
 
 /// Identifies a metadata version for consensus.

@@ -113,7 +113,7 @@ impl Rebalance {
         next
     }
 
-    /// Proposes an accepted last step again if its proposer crashed before storing it. It cannot be recomputed,
+    /// Proposes an accepted last step again if the members that stored it have failed. It cannot be recomputed,
     /// because the nodes that it evicted no longer report their progress.
     pub(crate) fn repeat_last_step(
         &mut self,

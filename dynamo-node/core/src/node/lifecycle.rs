@@ -8,6 +8,7 @@ use crate::durable::{EvictionNotice, PersistentState};
 use crate::effect::Effect;
 use crate::membership::{Addresses, UnknownEpochs};
 use crate::message::{Body, BootstrapMessage};
+use crate::metadata::gossip::eviction_notice;
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
@@ -145,7 +146,12 @@ impl Node {
         self.transfers.metadata_changed(&cx, view, before.as_ref().map(|before| &before.state));
         self.purger.metadata_changed(view, cx.me.node);
         self.retirement.metadata_changed(&mut cx, view);
-        if before.is_some() {
+        if let Some(before) = &before {
+            // A node that leaves stops voting, so tell it only now that the version cannot be lost.
+            let state = view.state();
+            for &node in before.state.members.keys().filter(|node| !state.members.contains_key(node)) {
+                cx.send(node, eviction_notice(state, node));
+            }
             self.hints.metadata_changed(&mut cx);
             self.for_each_coordinator(now, effects, &Coordinator::metadata_changed);
         }

@@ -167,30 +167,6 @@ fn a_former_owner_with_stale_metadata_stores_a_hint() {
     assert_eq!(t.node(former).hints(), 1);
 }
 
-/// The joiner is dismissed by a version that its proposer has not stored, and reports no progress after that.
-#[test]
-fn a_ring_change_ends_although_its_last_version_was_lost_in_a_power_failure() {
-    let t = &mut Cluster::with_setup(with_spare());
-    t.admin(1, Command::Pause { pause: true }).unwrap();
-    let operation = join(t);
-    t.advance(1_000);
-    t.hold(|_, _, body| match body {
-        Body::Delta(delta) => delta.metadata.as_ref().is_some_and(|next| next.state.transition.is_none()),
-        body => matches!(body, Body::EvictionNotice { .. }),
-    });
-    let first = t.first_voter();
-    t.node(first).slow_down(100);
-    t.admin(first, Command::Cancel { operation }).unwrap();
-    assert!(t.until(|t| t.held(first, JOINER).next().is_some()));
-    t.hold(|_, _, body| matches!(body, Body::Delta(_)));
-    t.advance(2);
-    t.node(first).lose_power();
-    t.lose_held();
-    release_all(t);
-    t.node(first).start();
-    assert!(t.await_operation(operation));
-}
-
 /// One is only on the old list, and the other only on the new one.
 #[test]
 fn two_nodes_accept_a_write_while_its_partition_moves_between_them() {
