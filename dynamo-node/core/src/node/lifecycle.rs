@@ -147,7 +147,7 @@ impl Node {
         self.purger.metadata_changed(view, cx.me.node);
         self.retirement.metadata_changed(&mut cx, view);
         if let Some(before) = &before {
-            // A node that leaves stops voting, so tell it only now that the version cannot be lost.
+            // A node that leaves stops voting, so tell it only now that the version is synced.
             let state = view.state();
             for &node in before.state.members.keys().filter(|node| !state.members.contains_key(node)) {
                 cx.send(node, eviction_notice(state, node));
