@@ -190,13 +190,16 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
     let is_member = metadata.state.members.contains_key(&from);
     if !is_member {
         let has_left = metadata.state.left.contains_key(&from);
-        if has_left || (theirs.state.is_some() && relation == Relation::OursIsNewer) {
+        let is_evicted = has_left || (theirs.state.is_some() && relation == Relation::OursIsNewer);
+        // The peer may be a member in a newer version, and the only node that still has that version.
+        let is_ahead = !is_evicted && relation == Relation::TheirsIsNewer;
+        if is_evicted || is_ahead {
             cx.effects.push(Effect::SetAddress(from, theirs.sender.address));
-            cx.send(from, eviction_notice(&metadata.state, from));
-            return false;
         }
-        // The peer may be a member in a newer version.
-        return theirs.state.is_some() && relation == Relation::TheirsIsNewer;
+        if is_evicted {
+            cx.send(from, eviction_notice(&metadata.state, from));
+        }
+        return is_ahead;
     }
     let newer = (relation == Relation::OursIsNewer).then(|| Arc::clone(metadata));
     let ours = known.actors.counts();

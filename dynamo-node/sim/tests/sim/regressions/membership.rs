@@ -108,6 +108,25 @@ fn a_transfer_ends_although_a_source_responds_after_the_timeout() {
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.never_waits_longer = true, ends), [true, false]);
 }
 
+/// After a restart, the members have no address for a joiner that their metadata does not list.
+#[test]
+fn the_members_learn_of_a_commit_that_only_the_joiner_still_has() {
+    let t = &mut Cluster::with_setup(Setup { learns_addresses: true, ..with_spare() });
+    t.advance(5_000);
+    t.admin(1, Command::stage(vec![Change::Join { node: name("n4"), weight: 1, zone: None }], None)).unwrap();
+    t.advance(1_000);
+    t.hold(|_, to, body| to != JOINER && matches!(body, Body::Delta(_)));
+    t.commit_staged(1, false).unwrap();
+    let version_at = |t: &Cluster, node: usize| t.world.machine(node - 1).version_id.map(|id| id.version);
+    let committed = version_at(t, 1);
+    assert!(t.until(|t| version_at(t, JOINER) >= committed));
+    (1..=3).for_each(|node| t.node(node).stop());
+    t.lose_held();
+    release_all(t);
+    (2..=3).for_each(|node| t.node(node).start());
+    assert!(t.until(|t| (2..=3).all(|node| version_at(t, node) >= committed)));
+}
+
 /// The refusal is correct, so the simulated operator has to wait for the members after a restart.
 #[test]
 fn a_restarted_node_can_leave_once_the_asked_member_has_heard_from_it() {
