@@ -5,7 +5,7 @@ use shared::token::PartitionId;
 use shared::wire::repair::ComparisonPurpose;
 
 /// The reason for an anti-entropy exchange.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
     /// This node has restarted, and may have missed writes.
     CatchUp,

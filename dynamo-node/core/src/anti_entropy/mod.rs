@@ -53,8 +53,8 @@ pub(crate) struct AntiEntropy {
     schedule: Schedule,
     /// Peers whose scheduled exchanges are deferred.
     defer: BTreeSet<NodeId>,
-    /// Per-peer timeouts.
-    backoff: Backoff,
+    /// Per-peer timeouts. A repair that finds equal roots must not reset those of a transfer from a slow peer.
+    backoff: BTreeMap<Purpose, Backoff>,
     /// Peers whose last catch-up exchange failed. No partitions are reserved for them.
     stalled: BTreeSet<NodeId>,
     /// Peers that are known to stream. Only their pages are bounded in bytes, so only they serve several partitions of a rebuild at once.
@@ -85,9 +85,10 @@ impl AntiEntropy {
             // Back off only on a timeout: a local store failure says nothing about the peer. Concurrent
             // timeouts double the wait only once.
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.backs_off())
-                && exchange.timeouts.doublings >= self.backoff.doublings(exchange.peer)
+                && let backoff = self.backoff.entry(exchange.purpose).or_default()
+                && exchange.timeouts.doublings >= backoff.doublings(exchange.peer)
             {
-                self.backoff.timed_out(exchange.peer);
+                backoff.timed_out(exchange.peer);
             }
             self.abort(cx, id);
         }
@@ -110,7 +111,7 @@ impl AntiEntropy {
 
     /// Schedules an immediate round with a peer that is up again, unless the peer is deferred.
     pub(crate) fn returned(&mut self, peer: NodeId) {
-        self.backoff.succeeded(peer);
+        self.backoff.values_mut().for_each(|backoff| backoff.succeeded(peer));
         self.schedule.expedite(peer);
         self.streaming.remove(&peer);
     }
@@ -376,8 +377,9 @@ impl AntiEntropy {
     }
 
     fn open(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
-        let wait_ms = self.backoff.wait_ms(view, plan.peer, 0, cx.config);
-        let timeouts = Timeouts { wait_ms, doublings: self.backoff.doublings(plan.peer) };
+        let backoff = self.backoff.entry(plan.purpose).or_default();
+        let wait_ms = backoff.wait_ms(view, plan.peer, 0, cx.config);
+        let timeouts = Timeouts { wait_ms, doublings: backoff.doublings(plan.peer) };
         let exchange = Exchange::begin(cx, view, plan, timeouts);
         self.exchanges.insert(exchange.id, exchange);
     }
@@ -423,7 +425,7 @@ impl AntiEntropy {
     fn end(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(mut exchange) = self.exchanges.remove(&id) else { return };
         let peer = exchange.peer;
-        self.backoff.succeeded(peer);
+        self.backoff.entry(exchange.purpose).or_default().succeeded(peer);
         if let Some(ExchangeRequest { peer, partition, purpose, .. }) = exchange.request() {
             self.taken.push((peer, partition, purpose, exchange.take_progress()));
         }

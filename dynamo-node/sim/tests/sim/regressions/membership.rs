@@ -108,6 +108,21 @@ fn a_transfer_ends_although_a_source_responds_after_the_timeout() {
     assert_eq!(sound_and_flawed(setup, |flaws| flaws.never_waits_longer = true, ends), [true, false]);
 }
 
+/// Repair compares the partitions that the joiner already has, and those exchanges end promptly.
+#[test]
+fn prompt_repair_exchanges_do_not_shorten_the_timeout_of_a_slow_transfer() {
+    let mut setup = Setup { partitions: 16, ..with_spare() };
+    let timeout_ms = setup.config.retry_after_ms;
+    setup.config.repair_interval_ms = timeout_ms / 2;
+    let t = &mut Cluster::with_setup(setup);
+    t.node(1).put(KEY, "milk");
+    t.advance(100);
+    t.world.setup.record_us = 2_000 * timeout_ms;
+    let operation = join(t);
+    assert!(t.await_operation(operation));
+    assert_eq!(t.node(JOINER).holds(KEY), ["milk"]);
+}
+
 /// After a restart, the members have no address for a joiner that their metadata does not list.
 #[test]
 fn the_members_learn_of_a_commit_that_only_the_joiner_still_has() {
