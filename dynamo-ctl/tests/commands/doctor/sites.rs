@@ -36,8 +36,10 @@ fn two_sites() -> Fixture {
             &format!(r#"printf '[node.node-{n}]\nzone = "b"\naddress = "{address}"\n' >> two.toml"#),
         );
     }
-    let preview = sh(&fixture, "dynamo-ctl apply two.toml --dry-run").stderr;
-    assert!(preview.contains("both sites") && preview.contains("started: default, locks\n"), "{preview}");
+    // The nodes count conditional operations once a second.
+    let preview = || sh(&fixture, "dynamo-ctl apply two.toml --dry-run").stderr;
+    assert!(await_until(TIMEOUT, || preview().contains("started: default, locks\n")), "{}", preview());
+    assert!(preview().contains("both sites"));
     assert_eq!(fixture.json(0, "cluster show")["local_quorums"], false);
     sh(&fixture, "dynamo-ctl apply two.toml --yes && dynamo-ctl apply two.toml --dry-run --exit-code");
     fixture.await_healthy();
