@@ -113,8 +113,9 @@ fn wrong_certificate(fixture: &mut Fixture) {
 }
 
 fn limited_handoff(fixture: &mut Fixture) {
-    let found = fixture.find(Check::BackgroundWork, None, &[]);
-    assert!(found.what.starts_with("handoff") && found.shows("transfer limit of 1.0KiB/s"), "{found:?}");
+    // Until the other nodes have reconnected to node-2, their hints wait for that instead.
+    let found = fixture.find_with(Check::BackgroundWork, "transfer limit of 1.0KiB/s");
+    assert!(found.what.starts_with("handoff"), "{found:?}");
     assert!(fixture.find(Check::Hints, Some("node-2"), &["hints-age=1ms"]).shows("--rate-bytes none"));
     fixture.fix(prints("status --jq [.items[].hints]|add", "0"), |fixture| {
         fixture.run_quoted(&[&found], "transfer limit --rate-bytes none");

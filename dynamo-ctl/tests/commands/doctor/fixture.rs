@@ -144,6 +144,12 @@ impl Fixture {
         self.record(code, node, &report)
     }
 
+    /// Like [`Self::find`], but waits until the finding's evidence contains `text`.
+    pub(crate) fn find_with(&mut self, code: Check, text: &str) -> Finding {
+        let report = self.doctor(code, &format!("any(.items[].evidence[]; contains({text:?}))"), &[]);
+        self.record(code, None, &report)
+    }
+
     /// Waits until no peer sees a node up, which is when `down` has advice.
     pub(crate) fn find_down(&mut self, n: usize) -> Finding {
         let node = format!("node-{n}");
