@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from cluster import PROGRAMS, Releases, empty_cluster, require_all, require_of_each, run
+from cluster import PROGRAMS, ROOT, Releases, empty_cluster, require_all, require_of_each, run
 
 
 def client_crate(program: Path, programs: Path) -> str:
@@ -26,11 +26,19 @@ def output_fields(old: Path, new: Path) -> str:
 def command_line(releases: Releases, new: Path) -> str:
     before: dict[str, set[str]] = {release: set() for release in releases}
     now: set[str] = set()
+    require_every_command(new)
     for release, old in releases.items():
         for command in (command for program in PROGRAMS for command in commands_from(old, program)):
             for programs, words in (old, before[release]), (new, now):
                 words.update(" ".join([*command, word]) for word in accepted_words(help_of(programs, *command)))
     return require_of_each("flags, arguments, values and variables", before, now)
+
+
+def require_every_command(programs: Path) -> None:
+    """A new layout of the help could hide commands from the comparison. Each has a man page, so none goes unnoticed."""
+    pages = {page.stem for page in (ROOT / "man").glob("*.1")}
+    found = {"-".join(command) for program in PROGRAMS for command in commands_from(programs, program)}
+    require_all("commands with a man page", pages, found)
 
 
 @cache
