@@ -30,7 +30,7 @@ use shared::wire::rpc::{Request, Response};
 use shared::wire::telemetry::Sample;
 
 /// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
-const RELEASED: u16 = 5;
+const RELEASED: u16 = 6;
 
 /// A visitor over every type that is sent or stored.
 trait Visit {

@@ -1,4 +1,4 @@
-//! Programs written against releases 0.2 to 0.5 keep compiling. Nothing here runs: the check is that it compiles.
+//! Programs written against releases 0.2 to 0.6 keep compiling. Nothing here runs: the check is that it compiles.
 //!
 //! The modules list each public enum, and each struct whose fields are all public, as its release declared it. Adding, removing or
 //! retyping a field or variant breaks the build, and so does `#[non_exhaustive]`. Do not edit a declaration to make it compile: add a
@@ -61,6 +61,7 @@ mod client_0_4;
 mod common;
 mod exports;
 mod release_0_5;
+mod release_0_6;
 mod transport;
 mod wire;
 mod wire_0_3;
