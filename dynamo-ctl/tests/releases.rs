@@ -135,7 +135,7 @@ impl Releases {
         self.install(self.old());
         let config = cluster.node(2).join("node.toml");
         let refused = self.lab.run("dynamo-node", &["run", "--config", config.to_str().unwrap()]);
-        let names_the_format = refused.stderr.contains("holds a store of format `dynamo-store 9`");
+        let names_the_format = refused.stderr.contains("holds a store of format `dynamo-store 10`");
         assert!(refused.code != 0 && names_the_format, "{refused:?}");
         self.install(None);
         cluster.restart(2);

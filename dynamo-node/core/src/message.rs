@@ -215,6 +215,9 @@ pub struct ProbeReply {
     pub queue_ms: u64,
     /// The near peer that the sender's own probes find slowest, if that is an outlier.
     pub outlier: Option<OutlierReport>,
+    /// Whether the sender may have lost its votes on the cluster metadata (rule P12).
+    #[serde(with = "InfoSince::<7>")]
+    pub lacks_votes: bool,
 }
 
 /// One node's verdict on another.

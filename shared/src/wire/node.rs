@@ -120,6 +120,9 @@ pub struct NodeReport {
     /// While the node waits for other sites to deliver the writes from before its start: the hints that they hold for it.
     #[serde(default, with = "InfoSince::<6>")]
     pub awaited_hints: Option<u64>,
+    /// The node lost its votes on the cluster metadata with its data. It counts towards no majority until it is recorded again.
+    #[serde(default, with = "InfoSince::<7>")]
+    pub lacks_votes: bool,
 }
 
 /// A set or map, and the limits of its bucket.

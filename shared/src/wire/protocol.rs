@@ -79,7 +79,7 @@ impl Protocol {
     pub const FIRST: Self = Self(1);
 
     /// The newest supported protocol.
-    pub const NEWEST: Self = Self(6);
+    pub const NEWEST: Self = Self(7);
 
     /// All supported protocols, newest first.
     pub fn all() -> impl Iterator<Item = Self> {

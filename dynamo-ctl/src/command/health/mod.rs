@@ -68,6 +68,8 @@ struct NodeFacts {
     uncompared: u32,
     /// Partitions whose data the node has lost and not yet rebuilt.
     lacking: BTreeSet<PartitionId>,
+    /// Whether the node lost its votes on the cluster metadata.
+    lacks_votes: bool,
     /// Why the node rejects writes although it is up.
     refuses_writes: Option<String>,
     /// Why the node is unreachable.
@@ -147,6 +149,7 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
             node.uncompared =
                 status.partitions_owned.saturating_sub(status.partitions_compared).saturating_sub(lacking);
             node.lacking = status.lacking.iter().copied().collect();
+            node.lacks_votes = status.lacks_votes;
             node.refuses_writes = status.store.refuses_writes.clone().filter(|_| !is_lost);
         }
         node
@@ -203,12 +206,24 @@ impl Scenario {
 /// How many of the members that vote on metadata changes are up, and how many there are.
 fn voters(nodes: &[NodeFacts]) -> (usize, usize) {
     let voters = || nodes.iter().filter(|node| matches!(node.view.status, Status::Active | Status::Leaving));
-    (voters().filter(|node| node.presence != Presence::Down).count(), voters().count())
+    let up = || voters().filter(|node| node.presence != Presence::Down);
+    // Lost votes do not matter if every voter responds.
+    let are_all_up = up().count() == voters().count();
+    (up().filter(|node| are_all_up || !node.lacks_votes).count(), voters().count())
 }
 
 impl NodeFacts {
     fn down(view: NodeView, is_lost: bool, error: Option<String>) -> Self {
         let lacking = BTreeSet::new();
-        Self { view, presence: Presence::Down, is_lost, uncompared: 0, lacking, refuses_writes: None, error }
+        Self {
+            view,
+            presence: Presence::Down,
+            is_lost,
+            uncompared: 0,
+            lacking,
+            lacks_votes: false,
+            refuses_writes: None,
+            error,
+        }
     }
 }

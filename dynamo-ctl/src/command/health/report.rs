@@ -363,6 +363,7 @@ mod tests {
                 is_lost,
                 uncompared: u32::from(number == 1),
                 lacking: BTreeSet::new(),
+                lacks_votes: false,
                 refuses_writes: None,
                 error: down.contains(&number).then(|| "no answer".to_owned()),
             }

@@ -24,9 +24,9 @@ pub struct Recovery {
     pub has_majority: bool,
 }
 
-/// Whether enough voters are not down to change the metadata.
+/// Whether enough voters are not down, and still have their votes, to change the metadata.
 pub(super) fn has_majority(view: View<'_>) -> bool {
-    view.state().voters().filter(|&voter| view.members.is_not_down(voter)).count() >= view.state().majority()
+    view.members.is_quorum(view.state(), |voter| view.members.is_not_down(voter))
 }
 
 impl Recovery {

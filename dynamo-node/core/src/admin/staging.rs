@@ -188,7 +188,7 @@ pub(crate) fn preview(cx: &Context<'_>, view: View<'_>, new: &PlanQuery) -> Resu
         plan::preview(input, staged, if new.is_override { &nothing } else { new })
     };
     let plan = preview(state.staged.iter().map(|staged| staged.change.clone()).collect());
-    // Voters that lost their disks look like a majority, so an override is planned for them too.
+    // Voters of older releases do not report that they lost their votes, so an override is planned for them too.
     if *new == nothing || (has_majority(view) && !(new.is_override && state.staged.is_empty())) {
         return plan;
     }

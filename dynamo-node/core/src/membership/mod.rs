@@ -42,6 +42,7 @@ use shared::wire::frame::Traffic;
 use crate::context::Context;
 use crate::load::Load;
 use crate::message::{Backlog, Body};
+use crate::metadata::storage_id::VoterSet;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -58,6 +59,8 @@ pub(crate) struct Members {
     pub(crate) is_site_incomplete: bool,
     /// The members whose metadata has diverged. They count as down.
     pub(crate) diverged: BTreeSet<NodeId>,
+    /// The members, including this node, whose votes on the cluster metadata do not count (rule P12).
+    pub(crate) without_votes: BTreeSet<NodeId>,
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
     pub(crate) backlogs: Backlogs,
@@ -118,6 +121,20 @@ impl Members {
         ]
     }
 
+    pub(crate) fn set_lacks_votes(&mut self, node: NodeId, lacks_votes: bool) {
+        if lacks_votes {
+            self.without_votes.insert(node);
+        } else {
+            self.without_votes.remove(&node);
+        }
+    }
+
+    /// Whether the voters that match could decide a successor of this metadata version.
+    pub(crate) fn is_quorum(&self, state: &ClusterState, responds: impl Fn(NodeId) -> bool) -> bool {
+        let voters = state.voters().filter(|&voter| responds(voter));
+        VoterSet::of(state).is_quorum(voters.map(|voter| self.without_votes.contains(&voter)))
+    }
+
     /// Records the send queue to a peer.
     pub(crate) fn set_backlog(&mut self, node: NodeId, backlog: Backlog, now: Instant) {
         self.backlogs.set(node, backlog, self.round_trip_ms(node), now);
@@ -172,6 +189,7 @@ impl Members {
         self.remote = state.members.keys().copied().filter(|&node| state.site_of(node) != site).collect();
         self.is_site_incomplete = state.is_site_incomplete(self.me);
         self.diverged.retain(|&node| !state.is_lost(node));
+        self.without_votes.retain(|node| state.members.contains_key(node));
         self.responses.retain(|node| state.members.contains_key(&node));
         self.apply_distances();
     }

@@ -192,6 +192,7 @@ impl Members {
             disk_ms,
             queue_ms: self.queueing_ms(from),
             outlier: self.responses.worst_outlier,
+            lacks_votes: self.without_votes.contains(&self.me),
         };
         cx.send(from, Body::ProbeReply(reply));
     }
@@ -199,6 +200,9 @@ impl Members {
     /// `None` is the reply to a [`Body::Ping`].
     pub(crate) fn on_probe_reply(&mut self, cx: &Context<'_>, from: NodeId, reply: Option<ProbeReply>) {
         self.record_own_delay(cx);
+        if let Some(reply) = reply {
+            self.set_lacks_votes(from, reply.lacks_votes);
+        }
         let (now, sent) = (cx.now.monotonic, reply.map(|reply| Instant(reply.sent_us)));
         let ProbeReply { disk_ms, queue_ms, .. } = reply.unwrap_or_default();
         // Probes overtake queued values. Between sites, a queue is no fault of the node.

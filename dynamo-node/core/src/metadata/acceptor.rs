@@ -3,7 +3,6 @@
 use shared::id::NodeId;
 
 use super::durable_state::DurableState;
-use super::storage_id;
 use crate::context::Context;
 use crate::message::{Body, KnownVersion};
 use crate::pending::AfterSync;
@@ -18,9 +17,7 @@ pub(crate) fn on_message(
     from: NodeId,
     message: Consensus,
 ) {
-    let lost_votes = durable_state
-        .submitted()
-        .is_none_or(|persisted| storage_id::may_have_lost_votes(persisted, cx.me.node));
+    let lost_votes = durable_state.lacks_votes(cx.me.node);
     match message {
         Consensus::Prepare { op, base: asked, ballot } => {
             let Some(vote) = current(durable_state, base, asked) else {

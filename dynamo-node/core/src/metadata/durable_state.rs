@@ -5,6 +5,9 @@
 
 use std::sync::Arc;
 
+use shared::id::NodeId;
+
+use super::storage_id;
 use crate::context::Context;
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::pending::{AfterSync, Origin, Pending};
@@ -28,6 +31,11 @@ impl DurableState {
         self.submitted
             .as_ref()
             .filter(|persisted| !matches!(persisted.eviction_notice, Some(EvictionNotice::Dismissed { .. })))
+    }
+
+    /// Whether this node may have lost votes on the successor of its stored version.
+    pub(crate) fn lacks_votes(&self, me: NodeId) -> bool {
+        self.submitted().is_none_or(|persisted| storage_id::may_have_lost_votes(persisted, me))
     }
 
     /// The version that dismissed this node. Metadata up to it is ignored, since stale peers may still list

@@ -180,6 +180,7 @@ impl Node {
             remote: BTreeSet::new(),
             is_site_incomplete: false,
             diverged: BTreeSet::new(),
+            without_votes: BTreeSet::new(),
             liveness: LivenessTable::default(),
             distances: Distances::default(),
             backlogs: Backlogs::default(),
@@ -461,6 +462,7 @@ impl Node {
     fn tick(&mut self, now: Now, effects: &mut Effects) {
         self.bootstrap.tick(&mut cx!(self, now, effects));
         self.gossip_round(now, effects);
+        self.members.set_lacks_votes(self.me.node, self.durable_state.lacks_votes(self.me.node));
         if view!(self).is_none() {
             return;
         }

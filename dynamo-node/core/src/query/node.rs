@@ -42,6 +42,7 @@ pub(super) fn status(
     report.is_site_incomplete = members.is_site_incomplete;
     report.awaited_hints = members.site_backlog.awaited_hints();
     report.diverged = members.diverged.iter().map(|&node| view.state().name_of(node)).collect();
+    report.lacks_votes = members.without_votes.contains(&members.me);
     report.whoami = whoami(cx, Some(view));
     report.uptime_ms = now.since_ms(sources.started);
     report.partitions_owned = members.caught_up.owned();

@@ -72,6 +72,21 @@ fn a_crashed_proposer_does_not_block_later_proposals() {
     assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
 }
 
+#[test]
+fn the_advice_does_not_count_a_wiped_voter() {
+    let mut fixture = Fixture::of(5);
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
+    fixture.change(1, &[Change::Leave { node: name(5) }]);
+    [3, 4, 5].into_iter().for_each(|node| fixture.stop(node));
+    fixture.wipe(3);
+    fixture.start(3);
+    fixture.run_for(9_000);
+    for node in 1..=3 {
+        let advice = fixture.cluster(node).operations[0].stalled.clone().unwrap();
+        assert!(advice.contains("run `dynamo-ctl plan commit --without-majority --force`"), "{advice}");
+    }
+}
+
 /// The metadata version of each node.
 fn versions(fixture: &Fixture, nodes: &[u64]) -> Vec<u64> {
     nodes.iter().map(|&node| fixture.metadata(node).unwrap().state.version).collect()

@@ -92,7 +92,7 @@ fn the_first_incompatible_row_raises_the_format() {
     persisted.metadata = Arc::new(metadata);
     let ticket = fixture.submit(StoreOp::Keep(Box::new(persisted.clone())));
     fixture.synced(ticket);
-    assert!(format().starts_with("dynamo-store 9\n"), "{}", format());
+    assert!(format().starts_with("dynamo-store 10\n"), "{}", format());
     drop(fixture);
 
     // `FORMAT` may disagree with the rows after a crash between the two writes, or after a manual edit.
@@ -103,6 +103,7 @@ fn the_first_incompatible_row_raises_the_format() {
         "dynamo-store 7",
         "dynamo-store 8",
         "dynamo-store 9",
+        "dynamo-store 10",
         "dynamo-\u{0}",
     ] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
@@ -113,7 +114,7 @@ fn the_first_incompatible_row_raises_the_format() {
             (Recovery::Intact, Some(&persisted)),
             "{line}"
         );
-        assert!(format().starts_with("dynamo-store 9\n"), "{}", format());
+        assert!(format().starts_with("dynamo-store 10\n"), "{}", format());
     }
 }
 

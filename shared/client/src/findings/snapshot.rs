@@ -287,8 +287,16 @@ impl ClusterSnapshot {
 
     /// Whether enough members are up to agree on a change of the cluster metadata.
     pub(super) fn has_majority(&self) -> bool {
+        self.is_metadata_quorum(|node| self.presence(node) != Presence::Down)
+    }
+
+    /// Whether the members that match can change the cluster metadata. One that lost its votes counts only if all respond.
+    #[doc(hidden)]
+    pub fn is_metadata_quorum(&self, is_up: impl Fn(NodeId) -> bool) -> bool {
         let voters = || self.nodes.iter().filter(|node| node.is_voter());
-        voters().filter(|node| self.presence(node.node) != Presence::Down).count() * 2 > voters().count()
+        let has_votes = |node: &&Member| !node.observed.as_deref().is_ok_and(|report| report.lacks_votes);
+        let intact = voters().filter(|node| is_up(node.node)).filter(has_votes).count();
+        intact * 2 > voters().count() || voters().all(|node| is_up(node.node))
     }
 
     /// What each responding member reports about `node`.

@@ -110,7 +110,7 @@ fn unresponsive_node(snapshot: &ClusterSnapshot, node: &Member, has_majority: bo
     }
     let advice = match last_words {
         _ if !has_majority => {
-            "restart it, and check its log and network; if half or more of the nodes are permanently lost, see dynamo-troubleshooting(7)"
+            "restart it, and check its log and network; too few voters are left for `node replace`, so if it is permanently lost, see `plan commit --without-majority` in dynamo-troubleshooting(7)"
         }
         Some(_) => "restart it, and check its log if that fails; if its disk is lost, use `node replace`",
         None => {

@@ -40,15 +40,13 @@ impl Service {
             !sites.has_majority(health)
                 || partition.next.iter().flat_map(|next| sites.split(next)).any(lacks_majority)
         });
-        let voters: Vec<_> =
-            snapshot.nodes.iter().filter(|node| node.is_voter()).map(|node| node.node).collect();
         Self {
             partitions: all.len(),
             reads: count(|partition| partition.reads == health::Service::Refused),
             writes: count(|partition| partition.writes == health::Service::Refused),
             conditional_writes: conditional.count(),
             without_replica: count(|partition| partition.live() == 0),
-            has_metadata_majority: !lacks_majority(&voters),
+            has_metadata_majority: snapshot.is_metadata_quorum(|node| is_up(&node)),
         }
     }
 
