@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use dynamo_core::effect::Service;
 use dynamo_core::state::{ClusterState, Member, Status};
 use shared::id::NodeId;
 use shared::wire::node::NodeReport;
@@ -25,6 +26,10 @@ pub(crate) enum Unready {
     Waiting,
     #[error("no longer a cluster member")]
     Left,
+    #[error("declared lost by nodes whose cluster metadata has diverged")]
+    Suspended,
+    #[error("checking with its peers that it is still a member")]
+    CheckingMembership,
     #[error("its data files are missing, so its cluster metadata is outdated")]
     Outdated,
     #[error("its site is being added or removed")]
@@ -213,7 +218,13 @@ impl Lifecycle {
         if is_down { down.insert(peer) } else { down.remove(&peer) }
     }
 
-    pub(crate) fn set_cluster(&self, node: NodeId, cluster: Option<&ClusterState>, has_left: bool) {
+    pub(crate) fn set_cluster(
+        &self,
+        node: NodeId,
+        cluster: Option<&ClusterState>,
+        has_left: bool,
+        service: Service,
+    ) {
         let mut state = self.state();
         state.down.retain(|peer| cluster.is_some_and(|cluster| cluster.members.contains_key(peer)));
         let site = || cluster.into_iter().flat_map(|cluster| site_members(cluster, node));
@@ -223,6 +234,8 @@ impl Lifecycle {
         state.cluster = match cluster {
             _ if has_left => Some(Unready::Left),
             None => Some(Unready::Waiting),
+            Some(_) if service == Service::Suspended => Some(Unready::Suspended),
+            Some(_) if service == Service::Checking => Some(Unready::CheckingMembership),
             Some(cluster) if cluster.is_site_incomplete(node) => Some(Unready::SiteIncomplete),
             Some(_) if down == 0 => None,
             Some(cluster) => {
@@ -241,7 +254,9 @@ impl Lifecycle {
         state.is_leaving =
             members.and_then(|members| members.get(&node)).is_some_and(|own| own.status == Status::Leaving);
         let reach = match state.cluster {
-            Some(Unready::Waiting | Unready::Left | Unready::SiteIncomplete) => Reach::NotMember,
+            Some(Unready::Waiting | Unready::Left | Unready::Suspended | Unready::SiteIncomplete) => {
+                Reach::NotMember
+            }
             _ if down < reached => Reach::Majority,
             _ => Reach::Only(reached),
         };

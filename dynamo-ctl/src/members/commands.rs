@@ -12,6 +12,7 @@ use super::freshness::check_may_send;
 use super::{Members, node_error, unexpected_response};
 use crate::app::App;
 use crate::compat::split_hint;
+use crate::exit::Exit;
 use crate::poll::Poller;
 use crate::problem::{Problem, StateAfter, Stop};
 use crate::text::join_truncated;
@@ -24,6 +25,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Short, so that a dead node does not delay the command.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
+const NO_MAJORITY_HINT: &str = "Within 10 s of a majority returning, `dynamo-ctl audit list` shows the outcome. If the \
+     members are permanently lost, see `dynamo-ctl plan commit --without-majority`";
+
 impl Members {
     /// Sends a command to one member. If the response is lost, it is not retried, and the hint names the
     /// subcommands in `shown_by`, which show whether it was applied.
@@ -35,7 +39,12 @@ impl Members {
             if problem.outcome == StateAfter::Unknown {
                 problem.cause = problem.cause_text().map(|who| format!("{}; {who}", problem.error));
                 problem.error = "outcome unknown: the change may or may not have been made".into();
-                problem.hint = Some(format!("check before retrying: `dynamo-ctl {}`", shown_by.join("`, `")));
+                let check = format!("check before retrying: `dynamo-ctl {}`", shown_by.join("`, `"));
+                problem.hint = Some(if problem.exit == Exit::Quorum {
+                    format!("{check}. {NO_MAJORITY_HINT}")
+                } else {
+                    check
+                });
             }
             problem.into()
         })

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use shared::id::NodeId;
-use shared::wire::admin::AdminResult;
+use shared::wire::admin::{AdminResult, Done};
 use shared::wire::control::QueryResult;
 use shared::wire::rpc::Response;
 use shared::wire::status::Liveness;
@@ -47,6 +47,14 @@ pub enum Notice {
     /// A peer's metadata was rejected: it has an unrelated lineage, or different contents at the same
     /// version.
     Forked { node: NodeId },
+    /// What became of a command whose outcome was reported as unknown.
+    Outcome { call: CallId, outcome: FinalOutcome },
+    /// Describes, for the audit log, what became of a change whose proposer could not finish it.
+    Settled(String),
+    /// Describes an undecided change that blocks all others, until the next [`Notice::Adopted`].
+    Blocked(String),
+    /// This member has started or stopped serving clients.
+    Service { before: Service, service: Service },
     /// The failure detector has changed a peer's status.
     Liveness { node: NodeId, liveness: Liveness },
     /// Every partition has caught up, so this node's "not found" counts towards quorums.
@@ -66,6 +74,26 @@ pub enum Notice {
     Warning(String),
     /// A bug was detected. Its impact is limited to what the message describes.
     Bug(String),
+}
+
+/// Whether a member serves clients.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Service {
+    #[default]
+    Serving,
+    /// After a start or a long pause, it asks its peers whether it is still a member.
+    Checking,
+    /// It reaches a node that has removed it, but whose metadata has diverged from its own.
+    Suspended,
+}
+
+/// The outcome of a command, once it can no longer change.
+#[derive(Debug, Clone, PartialEq)]
+pub enum FinalOutcome {
+    Applied(Done),
+    Discarded,
+    /// The node missed the deciding version, so a later change may have undone the command.
+    NotInEffect,
 }
 
 impl Notice {

@@ -122,8 +122,8 @@ pub struct Flaws {
     pub clears_loss_early: bool,
     /// A hint count omits an incarnation that is known only from probes (rule P7).
     pub hides_rollback: bool,
-    /// Nobody repeats the last step of a ring change whose proposer has crashed (rule P14).
-    pub forgets_last_step: bool,
+    /// Nobody finishes a round of Paxos whose proposer has failed (rule P12).
+    pub never_settles: bool,
     /// An exchange counts although a local row could not be read (rule D4).
     pub skips_unreadable_rows: bool,
     /// A former owner with stale metadata stores a hint as its own record (rule P8).

@@ -155,7 +155,7 @@ pub enum Body {
         #[serde(with = "InfoSince::<6>")]
         is_awaited: bool,
     },
-    /// Tells the receiver that it is not a member as of this metadata version.
+    /// Tells the receiver that it is not a member as of this version of its own lineage.
     EvictionNotice {
         version: u64,
         /// True for a former member. Otherwise the node may wait to join again.
@@ -218,6 +218,9 @@ pub struct ProbeReply {
     /// Whether the sender may have lost its votes on the cluster metadata (rule P12).
     #[serde(with = "InfoSince::<7>")]
     pub lacks_votes: bool,
+    /// Whether the sender has yet to confirm that it is still a member (rule P12).
+    #[serde(with = "InfoSince::<7>")]
+    pub is_checking: bool,
 }
 
 /// One node's verdict on another.

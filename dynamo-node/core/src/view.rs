@@ -148,6 +148,24 @@ impl<'a> View<'a> {
         known.filter(|id| id.lineage == state.lineage).map_or(0, |id| id.version)
     }
 
+    /// Whether a majority of the voters is known to have stored this version of the lineage, or a later one.
+    pub(crate) fn is_on_majority(&self, version: u64) -> bool {
+        let state = self.state();
+        // A successor in the same lineage was decided by a majority that had it.
+        (version < state.version && !state.is_override())
+            || state.voters().filter(|&voter| self.version_of(voter) >= version).count() >= state.majority()
+    }
+
+    /// Whether a member's messages arrive.
+    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+        node == self.members.me || self.members.liveness.is_reachable(node)
+    }
+
+    /// Whether the voters that this node reaches can decide the next version.
+    pub(crate) fn reaches_quorum(&self) -> bool {
+        self.members.is_quorum(self.state(), |voter| self.reaches(voter))
+    }
+
     /// Builds a synced store operation on a row.
     pub(crate) fn synced(&self, row: Row, kind: OpKind) -> LaneOp {
         self.lane(row, Durability::Synced, kind)

@@ -17,7 +17,7 @@ use dynamo_core::input::Input;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, OperationId, PlanId};
 use shared::wire::Feature;
-use shared::wire::admin::{BucketExpects, Commit, Done};
+use shared::wire::admin::{BucketExpects, Commit};
 use shared::wire::balance::Reassignment;
 use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::{Author, Change};
@@ -28,7 +28,6 @@ use shared::wire::settings::BucketConfigPatch;
 
 use self::cleanup::remove_or_replace;
 pub use self::tuning::Tuning;
-use crate::check::Check;
 use crate::event::Alarm;
 use crate::fault::Class;
 use crate::machine::name;
@@ -170,7 +169,7 @@ impl Administrators {
         if administrator.queue.is_empty() {
             administrator.tries = 0;
             administrator.queue = match is_cleaning_up {
-                true if number == 0 => cleanup::next_actions(world, restores_replicas, self.has_faults),
+                true if number == 0 => cleanup::next_actions(world, restores_replicas),
                 true => VecDeque::new(),
                 false => choose_next(world),
             };
@@ -223,9 +222,7 @@ impl Administrators {
                 }
             }
             Reply::Command(Ok(done)) => {
-                if let &Done::Committed { version, operation } = done {
-                    committed(world, version, operation);
-                }
+                world.check_acknowledged(done);
                 match administrator.queue.front() {
                     Some(AdminAction::Chore(Chore::FinishUpgrade)) => {
                         world.coverage.count("upgrade finished");
@@ -334,19 +331,6 @@ impl Administrators {
         let most_ms = if self.is_cleaning_up { 300 } else { self.admin_workload.think_ms };
         let think_us = world.rng.between(1_000, most_ms * 1_000);
         world.alarm(think_us, Alarm::Administrator(number));
-    }
-}
-
-/// Checks that a committed version runs this operation, and that no other commit claimed the version.
-fn committed(world: &mut World, version: u64, operation: OperationId) {
-    world.coverage.count("change committed");
-    let current_state = world.registry.operation_of(version);
-    let other = world.registry.committed.insert(version, operation).filter(|other| *other != operation);
-    if other.is_some() || current_state != Some(operation) {
-        let what = format!(
-            "{operation} was committed as version {version}, which carries out {current_state:?} (and {other:?})"
-        );
-        world.pending_violations.push((Check::OneRing, what));
     }
 }
 

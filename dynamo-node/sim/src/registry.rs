@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_core::ids::CallId;
 use dynamo_core::row::Row;
 use dynamo_core::state::{ClusterMetadata, VersionId};
 use dynamo_core::version::{Dot, VectorClock};
@@ -56,8 +57,10 @@ pub struct Registry {
     pub(crate) acknowledged: Vec<Acknowledged>,
     /// The clock entries of each row that any node has purged, alone or with their record.
     pub(crate) purged: BTreeMap<Row, VectorClock>,
-    /// The commits that were acknowledged to administrators, by version.
-    pub(crate) committed: BTreeMap<u64, OperationId>,
+    /// The commands whose outcome is unknown, each with the machine and incarnation that has to log it.
+    pub(crate) unknown: BTreeMap<CallId, (usize, u64)>,
+    /// The machines that were turned off for good, because their metadata had diverged.
+    pub(crate) retired: BTreeSet<usize>,
 }
 
 impl Registry {
@@ -71,9 +74,8 @@ impl Registry {
         theirs.iter().all(|dot| ours.contains(dot) || self.was_purged(row, dot))
     }
 
-    /// The operation running in a version. `None` if there is none, or no node adopted the version.
-    pub(crate) fn operation_of(&self, version: u64) -> Option<OperationId> {
-        let known = self.versions.iter().find(|(version_id, _)| version_id.version == version);
-        known.and_then(|(_, version)| version.operation)
+    /// Whether a version with this number, of any lineage, runs this operation.
+    pub(crate) fn has_run(&self, version: u64, operation: OperationId) -> bool {
+        self.versions.iter().any(|(id, known)| id.version == version && known.operation == Some(operation))
     }
 }

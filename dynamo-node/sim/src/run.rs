@@ -57,6 +57,9 @@ const STORM_EVENTS: u64 = 100_000;
 /// How long a ring change may take after healing.
 const RING_CHANGE_TIMEOUT_US: u64 = 120_000_000;
 
+/// A change is decided or discarded within this time of a majority returning.
+const SETTLEMENT_US: u64 = 10_000_000;
+
 /// How often the features and faults that overlap are recorded.
 const SAMPLE_US: u64 = 50_000;
 
@@ -144,12 +147,14 @@ impl Run {
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
         heal(&mut self.world);
         self.administrators.iter_mut().for_each(Administrators::end_faults);
+        self.await_settlement()?;
         if self.options.is_thorough {
             self.write_while_members_are_gone()?;
         }
         // A delayed write can still create a short-lived hint, so wait for all messages before checking.
         self.await_late_messages(3_000_000)?;
         self.await_stable_ring()?;
+        self.await_resolved(Check::Settled, World::command_without_outcome)?;
         self.await_resolved(Check::Addresses, World::member_with_stale_address)?;
         self.converge()?;
         if self.options.is_thorough {
@@ -182,6 +187,22 @@ impl Run {
         }
         self.world.collect_counters();
         self.check_histories();
+        Ok(())
+    }
+
+    /// Checks that a change which the faults have left undecided is decided or discarded in time.
+    fn await_settlement(&mut self) -> Result<(), Violation> {
+        let Some(undecided) = self.world.undecided_version() else { return Ok(()) };
+        self.world.coverage.count("change undecided after the faults");
+        let deadline_us = self.world.late_until_us.max(self.world.now_us) + SETTLEMENT_US;
+        while self.world.undecided_version() == Some(undecided) {
+            if self.world.now_us > deadline_us {
+                return Err(
+                    self.violation(Check::Settled, format!("a successor of {undecided:?} stays undecided"))
+                );
+            }
+            self.pause(100_000)?;
+        }
         Ok(())
     }
 
@@ -390,6 +411,7 @@ impl Run {
     /// The reason why the ring is not stable yet, if any.
     fn ring_instability(&mut self) -> Option<(Check, String)> {
         let world = &mut self.world;
+        world.retire_suspended_nodes();
         let unstable = |message| Some((Check::RingRests, message));
         for lost in (0..world.machines.len()).filter(|&at| world.machine(at).is_destroyed).collect::<Vec<_>>()
         {
@@ -401,7 +423,7 @@ impl Run {
                     format!("{name} is lost and still a member; {}", describe_progress(world)),
                 ));
             }
-            if world.registry.former.contains(&node) {
+            if world.registry.former.contains(&node) && !world.registry.retired.contains(&lost) {
                 world.revive(lost);
                 return unstable("a lost machine came back".to_owned());
             }

@@ -1,5 +1,6 @@
 //! Builds audit events from admin requests, their results, refusals and notes.
 
+use dynamo_core::effect::FinalOutcome;
 use dynamo_core::state::ClusterState;
 use shared::id::{Boot, Name};
 use shared::wire::admin::{AdminResult, Done};
@@ -81,6 +82,30 @@ pub(super) fn result(pending: PendingEntry, result: &AdminResult, state_after: u
         of: Some(pending.sequence),
         // If another member made the change, this node may not have the new version yet.
         state_after: Some(state_after.max(version)),
+        outcome: Some(outcome.to_owned()),
+        detail: Some(detail),
+        ..*pending.event
+    }
+}
+
+/// The event for the outcome of a request that was answered as unknown.
+pub(super) fn outcome(pending: PendingEntry, outcome: &FinalOutcome, state_after: u64) -> Event {
+    let (outcome, detail) = match outcome {
+        FinalOutcome::Applied(done) => {
+            ("done", format!("{}, after its outcome was reported as unknown", done_text(done)))
+        }
+        FinalOutcome::Discarded => {
+            ("discarded", "nothing was changed, and the request can no longer take effect".to_owned())
+        }
+        FinalOutcome::NotInEffect => (
+            "not-in-effect",
+            "it was discarded, or undone by a later change, and can no longer take effect".to_owned(),
+        ),
+    };
+    Event {
+        kind: AuditKind::Answered,
+        of: Some(pending.sequence),
+        state_after: Some(state_after),
         outcome: Some(outcome.to_owned()),
         detail: Some(detail),
         ..*pending.event

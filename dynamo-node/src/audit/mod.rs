@@ -31,6 +31,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
+use dynamo_core::effect::FinalOutcome;
 use dynamo_core::state::ClusterState;
 use dynamo_transport::{Connection, Identity};
 use shared::id::Boot;
@@ -194,6 +195,11 @@ impl Auditor {
             }
             then();
         });
+    }
+
+    /// Logs what became of a request whose result was logged as unknown.
+    pub(crate) fn log_outcome(&self, pending: PendingEntry, outcome: &FinalOutcome, state_after: u64) {
+        self.write(events::outcome(pending, outcome, state_after), drop);
     }
 
     /// Logs an informational event without blocking.

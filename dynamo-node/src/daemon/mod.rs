@@ -332,6 +332,7 @@ fn build_runtime(
         effects,
         queries: HashMap::new(),
         commands: HashMap::new(),
+        unknown_outcomes: HashMap::new(),
         reloads,
         calls: 0,
         recorder: Recorder::new(now),

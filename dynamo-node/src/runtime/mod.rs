@@ -23,6 +23,7 @@ use dynamo_core::message::{Body, Envelope};
 use dynamo_core::node::Node;
 use dynamo_core::time;
 use dynamo_transport::Endpoint;
+use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::control::{Command, FromReport, Query};
 use shared::wire::operation::Transfer;
@@ -31,6 +32,7 @@ use shared::wire::vitals::{LastWords, Machine};
 use tokio::sync::{RwLock, mpsc};
 use tokio::task::JoinSet;
 
+use crate::audit::PendingEntry;
 use crate::clocks::{Alarm, Clocks};
 use crate::context::ServerContext;
 use crate::control::{PendingCommand, Turn, send_report};
@@ -85,6 +87,8 @@ pub(crate) struct Runtime {
     /// The requests that await the core's reply.
     pub(crate) queries: HashMap<CallId, ReportTo>,
     pub(crate) commands: HashMap<CallId, PendingCommand>,
+    /// The audit entries of the commands whose outcome is not known yet.
+    pub(crate) unknown_outcomes: HashMap<CallId, PendingEntry>,
     pub(crate) reloads: mpsc::UnboundedSender<crate::control::ReloadRequest>,
     pub(crate) calls: u64,
     /// Marks the end of each second. The workers' recorders hold the measurements.
@@ -391,6 +395,9 @@ impl Runtime {
             (call, Reply::Command(result)) => {
                 let Some(pending) = self.commands.remove(&call) else { return };
                 tracing::info!(?result, "admin request completed");
+                if matches!(result, Err(Failure::NoMajority { .. })) {
+                    self.unknown_outcomes.insert(call, pending.0.clone());
+                }
                 pending.finish(&self.server, &result);
             }
         }
@@ -410,10 +417,7 @@ impl Runtime {
     }
 
     fn name_of(&self, node: NodeId) -> String {
-        let members = self.node.metadata().map(|metadata| &metadata.state.members);
-        members
-            .and_then(|members| members.get(&node))
-            .map_or_else(|| node.to_string(), |member| member.name.to_string())
+        self.node.metadata().map_or_else(|| node.to_string(), |metadata| metadata.state.name_of(node))
     }
 }
 

@@ -1,20 +1,36 @@
 //! Applies the core's notices to the node's readiness, and logs them.
 
-use dynamo_core::effect::Notice;
+use std::sync::atomic::Ordering::Relaxed;
+
+use dynamo_core::effect::{Notice, Service};
 use shared::wire::status::Liveness;
 
 use super::Runtime;
+use crate::warnings::HAS_FINDING;
+
+/// The operation that an undecided change blocks, as `doctor` names it.
+const CHANGE_METADATA: &str = "change the cluster metadata";
 
 impl Runtime {
     pub(super) fn publish(&mut self, notice: &Notice) {
         if matches!(notice, Notice::Adopted { .. }) {
             self.apply_metadata();
+            self.server.failing.succeeded(CHANGE_METADATA);
         }
         match *notice {
             Notice::Unrecovered(ref partitions) => {
                 self.store.record_loss(partitions, self.clocks.now().wall.0);
             }
-            Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
+            Notice::Adopted { .. } | Notice::Left | Notice::Dismissed | Notice::Service { .. } => {
+                self.update_readiness();
+            }
+            Notice::Outcome { call, ref outcome } => {
+                if let Some(entry) = self.unknown_outcomes.remove(&call) {
+                    self.server.auditor.log_outcome(entry, outcome, self.server.state_version.load(Relaxed));
+                }
+            }
+            Notice::Settled(ref note) => self.server.auditor.note(note.clone()),
+            Notice::Blocked(ref reason) => self.server.failing.failed(CHANGE_METADATA, reason),
             Notice::Liveness { node, liveness } => {
                 let has_changed = self.server.lifecycle.set_peer_down(node, liveness == Liveness::Down);
                 if has_changed {
@@ -29,7 +45,12 @@ impl Runtime {
 
     pub(crate) fn update_readiness(&self) {
         let cluster = self.node.metadata().map(|metadata| &metadata.state);
-        self.server.lifecycle.set_cluster(self.server.node, cluster, self.node.has_left());
+        self.server.lifecycle.set_cluster(
+            self.server.node,
+            cluster,
+            self.node.has_left(),
+            self.node.service(),
+        );
     }
 
     pub(super) fn log(&self, notice: &Notice) {
@@ -45,6 +66,18 @@ impl Runtime {
             Notice::Liveness { node, liveness } => {
                 tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
             }
+            Notice::Settled(note) => tracing::info!("{note}"),
+            Notice::Service { service: Service::Suspended, .. } => tracing::error!(
+                name: HAS_FINDING,
+                "nodes whose cluster metadata has diverged have declared this node lost, so it serves no requests; see `dynamo-ctl doctor`"
+            ),
+            Notice::Service { before: Service::Suspended, .. } => {
+                tracing::info!(
+                    "the nodes that declared this node lost no longer respond; serving requests again"
+                );
+            }
+            // The audit log has the outcome, and a blocker is logged as a failing operation.
+            Notice::Service { .. } | Notice::Outcome { .. } | Notice::Blocked(_) => {}
             Notice::CaughtUp => tracing::info!("all local partitions have caught up"),
             Notice::Unrecovered(partitions) => tracing::error!(
                 partitions = partitions.len(),

@@ -272,6 +272,12 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
         Failure::PartitionUnreachable { .. } => {
             "run `dynamo-ctl status` to see which nodes are down or catching up"
         }
+        Failure::NoMajority { .. } => {
+            "bring the members back; if they are permanently lost, see `dynamo-ctl plan commit --without-majority`"
+        }
+        Failure::Left { .. } => {
+            "use a member's address; `dynamo-ctl export --from-node ADDRESS` reads what a removed node still stores"
+        }
         _ if is_site_unavailable(failure) => "run `dynamo-ctl status` to see the state of each zone",
         _ => return None,
     })

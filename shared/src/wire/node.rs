@@ -114,7 +114,7 @@ pub struct NodeReport {
     /// With local quorums: the node refuses data requests, because its site is being added or removed.
     #[serde(default, with = "InfoSince::<5>")]
     pub is_site_incomplete: bool,
-    /// The members whose cluster metadata has diverged from this node's. It exchanges no records with them.
+    /// The members and removed nodes whose cluster metadata has diverged from this node's. It exchanges no records with them.
     #[serde(default, with = "InfoSince::<6>")]
     pub diverged: Vec<String>,
     /// While the node waits for other sites to deliver the writes from before its start: the hints that they hold for it.
@@ -123,6 +123,9 @@ pub struct NodeReport {
     /// The node lost its votes on the cluster metadata with its data. It counts towards no majority until it is recorded again.
     #[serde(default, with = "InfoSince::<7>")]
     pub lacks_votes: bool,
+    /// The node serves no requests, because nodes whose metadata has diverged from its own have declared it lost.
+    #[serde(default, with = "InfoSince::<7>")]
+    pub is_suspended: bool,
 }
 
 /// A set or map, and the limits of its bucket.

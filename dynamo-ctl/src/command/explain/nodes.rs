@@ -106,8 +106,8 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry(
         "no-majority",
         "A cluster change needs a majority of the voting members, and too few responded.",
-        "The outcome is unknown until a majority is back.",
-        "Bring the nodes back, then check `dynamo-ctl plan show` and `dynamo-ctl op list`. If they are permanently lost, use `dynamo-ctl plan commit --without-majority`: see `dynamo-troubleshooting`(7).",
+        "The outcome is unknown. Within 10 s of a majority returning, the change takes effect or is discarded for good.",
+        "Bring the nodes back, then read the outcome in `dynamo-ctl audit list`. If they are permanently lost, use `dynamo-ctl plan commit --without-majority`: see `dynamo-troubleshooting`(7).",
     ),
     entry(
         "blocked",

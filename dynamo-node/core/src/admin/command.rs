@@ -3,6 +3,7 @@
 use shared::error::Failure;
 use shared::wire::admin::Done;
 use shared::wire::control::Command;
+use shared::wire::operation::OperationState;
 use shared::wire::plan::Author;
 
 use super::{access, buckets, certificates, cluster, staging, upgrade};
@@ -104,6 +105,26 @@ pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Comman
         (Command::RevokeToken(name), _) => !access::exists(state, name),
         (&Command::FinishUpgrade(to), _) => state.protocol >= to,
         (Command::Declare(declarations), _) => state.declarations == *declarations,
+        (Command::Clear { .. }, Done::Cleared { version, numbers }) => {
+            // A commit also empties the plan.
+            state.ring_version < *version
+                && staging::numbers(state).iter().all(|staged| !numbers.contains(staged))
+        }
+        (&Command::Cancel { operation }, _) => {
+            state
+                .transition
+                .as_ref()
+                .is_some_and(|running| running.operation == operation && running.is_cancelled)
+                || state
+                    .operations
+                    .iter()
+                    .any(|ended| ended.id == operation && ended.state == OperationState::Cancelled)
+        }
+        (&Command::Limit { bytes_per_second, partitions_at_once }, _) => {
+            bytes_per_second.is_none_or(|bytes| bytes == state.limits.bytes_per_second)
+                && partitions_at_once.is_none_or(|count| count == state.limits.partitions_at_once)
+        }
+        (&Command::Pause { pause }, _) => state.limits.is_paused == pause,
         _ => false,
     }
 }

@@ -21,9 +21,6 @@ use crate::view::View;
 const POLL_MS_MIN: u64 = 10;
 const POLL_MS_MAX: u64 = 250;
 
-/// Longer than the timeout of a proposal.
-const REPEAT_AFTER_MS: u64 = 10_000;
-
 /// The participants' progress reports, and the polling schedule.
 #[derive(Debug, Default)]
 pub(crate) struct Rebalance {
@@ -34,8 +31,6 @@ pub(crate) struct Rebalance {
     idle_polls: u32,
     /// The minimum interval between two steps.
     step_ms: u64,
-    /// Since when this node has accepted the end of the ring change without learning it.
-    ending_since: Option<Instant>,
     pub(crate) stalls: Stalls,
 }
 
@@ -111,19 +106,6 @@ impl Rebalance {
         let next = self.step(cx, view);
         self.idle_polls = if next.is_some() { 0 } else { self.idle_polls.saturating_add(1) };
         next
-    }
-
-    /// Proposes an accepted last step again if the members that stored it have failed. It cannot be recomputed,
-    /// because the nodes that it evicted no longer report their progress.
-    pub(crate) fn repeat_last_step(
-        &mut self,
-        now: Instant,
-        view: View<'_>,
-        accepted: Option<&ClusterState>,
-    ) -> Option<ClusterState> {
-        let last = accepted.filter(|next| view.state().transition.is_some() && next.transition.is_none());
-        self.ending_since = last.and(self.ending_since.or(Some(now)));
-        self.ending_since.take_if(|since| now.since_ms(*since) >= REPEAT_AFTER_MS).and(last).cloned()
     }
 
     /// When to poll next.

@@ -90,10 +90,15 @@ pub(super) fn are_staged(state: &ClusterState, author: &Author, numbers: &[u64],
         })
 }
 
+/// The numbers of all staged changes.
+pub(super) fn numbers(state: &ClusterState) -> Vec<u64> {
+    let of_replicas = state.replication.staged.iter().map(|staged| staged.number);
+    let of_reassignments = state.reassignments.iter().map(|staged| staged.number);
+    state.staged.iter().map(|staged| staged.number).chain(of_replicas).chain(of_reassignments).collect()
+}
+
 pub(super) fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> {
-    let of_replicas = next.replication.staged.iter().map(|staged| staged.number);
-    let mut cleared: Vec<u64> = next.staged.iter().map(|staged| staged.number).chain(of_replicas).collect();
-    cleared.extend(next.reassignments.iter().map(|staged| staged.number));
+    let mut cleared = self::numbers(next);
     if let Some(missing) = numbers.iter().find(|number| !cleared.contains(number)) {
         let reason = format!("there is no staged change number {missing}; nothing was cleared");
         return Err(Failure::Conflict { reason });

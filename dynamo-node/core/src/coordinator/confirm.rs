@@ -56,7 +56,7 @@ impl Confirm {
         let reached = answers()
             .filter(|known| known.decided.saturating_add(known.has_accepted_next.into()) <= state.version)
             .count();
-        // An abandoned proposal stays accepted until the next change. If no voter has learnt it, nobody has acted on it.
+        // An older release leaves an abandoned proposal accepted. If no voter has learnt it, nobody has acted on it.
         let is_unanimous = answers().filter(|known| known.decided <= state.version).count() == voters;
         let reachable = state.voters().filter(|&voter| view.members.is_not_down(voter)).count();
         let result = if reached >= needed || is_unanimous {

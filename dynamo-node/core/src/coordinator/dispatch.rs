@@ -7,7 +7,7 @@ use super::deadline::{deadline_of, is_late};
 use super::duplicates::Arrival;
 use super::forward::{Forward, put_of};
 use super::operation::{self, Operation};
-use super::{Coordinator, Entry, Step, confirm, order, refuse, sites, trace, update};
+use super::{Coordinator, Entry, Step, confirm, order, refusal, refuse, sites, trace, update};
 use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::input::Intake;
@@ -68,6 +68,9 @@ impl Coordinator {
         // A forwarded request may be a duplicate, which must not report that nothing was written.
         if let (Caller::Client(_), Some(failure)) = (caller, sites::incomplete_site(view, &request.verb)) {
             cx.final_for = Some(caller);
+            return cx.answer(caller, view.state().version, Err(failure));
+        }
+        if let (Caller::Client(_), Some(failure)) = (caller, refusal::of_request(cx, view, &request.verb)) {
             return cx.answer(caller, view.state().version, Err(failure));
         }
         if let Some(row) = update::row_of(view, caller, &request.verb) {

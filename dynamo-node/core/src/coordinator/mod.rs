@@ -17,6 +17,7 @@ mod overload;
 mod put;
 mod ranking;
 mod reading;
+mod refusal;
 mod resend;
 mod scan;
 mod settings;

@@ -12,7 +12,9 @@ pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod probing;
 mod responses;
+mod rivals;
 mod send_times;
+mod service;
 mod site_backlog;
 mod timeouts;
 pub(crate) mod unknown_epochs;
@@ -28,7 +30,9 @@ pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use probing::Schedule;
 pub(crate) use responses::Responses;
+pub(crate) use rivals::Rivals;
 pub(crate) use send_times::SendTimes;
+pub(crate) use service::MembershipCheck;
 pub(crate) use site_backlog::{BACKLOG_MIN, SiteBacklog};
 pub(crate) use unknown_epochs::UnknownEpochs;
 pub(crate) use waiting::WaitingNodes;
@@ -40,10 +44,11 @@ use shared::wire::cluster::Program;
 use shared::wire::frame::Traffic;
 
 use crate::context::Context;
+use crate::effect::Service;
 use crate::load::Load;
 use crate::message::{Backlog, Body};
-use crate::metadata::storage_id::VoterSet;
 use crate::state::ClusterState;
+use crate::state::consensus::VoterSet;
 use crate::time::Instant;
 
 /// The most that a link's backlog adds to a timeout.
@@ -59,6 +64,8 @@ pub(crate) struct Members {
     pub(crate) is_site_incomplete: bool,
     /// The members whose metadata has diverged. They count as down.
     pub(crate) diverged: BTreeSet<NodeId>,
+    pub(crate) rivals: Rivals,
+    pub(crate) service: Service,
     /// The members, including this node, whose votes on the cluster metadata do not count (rule P12).
     pub(crate) without_votes: BTreeSet<NodeId>,
     pub(crate) liveness: LivenessTable,

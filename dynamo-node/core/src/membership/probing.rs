@@ -8,6 +8,7 @@ use shared::wire::Feature;
 use super::Members;
 use super::responses::Subject;
 use crate::context::Context;
+use crate::effect::Service;
 use crate::message::{Body, ProbeReply};
 use crate::state::ClusterState;
 use crate::time::{Instant, LONG_PAUSE_MS};
@@ -45,7 +46,8 @@ impl Schedule {
         since < self.resumed || (since < now && self.overdue_ms(now) >= LONG_PAUSE_MS)
     }
 
-    fn overdue_ms(&self, now: Instant) -> u64 {
+    /// How late the next tick is.
+    pub(crate) fn overdue_ms(&self, now: Instant) -> u64 {
         self.next_tick.map_or(0, |due| now.since_ms(due))
     }
 }
@@ -193,6 +195,7 @@ impl Members {
             queue_ms: self.queueing_ms(from),
             outlier: self.responses.worst_outlier,
             lacks_votes: self.without_votes.contains(&self.me),
+            is_checking: self.service != Service::Serving,
         };
         cx.send(from, Body::ProbeReply(reply));
     }

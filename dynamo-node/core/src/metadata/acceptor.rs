@@ -42,8 +42,13 @@ pub(crate) fn on_message(
                 Some(vote) if vote.promised > ballot && !flaw!(cx.config, ignores_ballots) => {
                     refuse(cx, from, Answer::Preempted { op, promised: vote.promised });
                 }
-                _ => {
-                    let accepted = Some((ballot, state));
+                vote => {
+                    let is_ordinary = |state: &ClusterState| state.lineage == asked.version_id.lineage;
+                    // If the override fails, a majority must still find the value that it may have chosen.
+                    let accepted = match vote.and_then(|vote| vote.accepted) {
+                        Some(earlier) if is_ordinary(&earlier.1) && !is_ordinary(&state) => Some(earlier),
+                        _ => Some((ballot, state)),
+                    };
                     let vote = Vote { base: asked, promised: ballot, accepted };
                     store(cx, durable_state, vote, from, Answer::Accepted { op, lost_votes });
                 }
@@ -59,10 +64,10 @@ pub(crate) fn promised(durable_state: &DurableState, base: Base) -> Option<Ballo
     (vote.base == base).then_some(vote.promised)
 }
 
-/// The successor of this version that this node has accepted.
-pub(crate) fn accepted(durable_state: &DurableState, base: Base) -> Option<&ClusterState> {
-    let vote = durable_state.submitted()?.vote.as_ref().filter(|vote| vote.base == base)?;
-    vote.accepted.as_ref().map(|(_, state)| &**state)
+/// The ballot under which this node has accepted this version.
+pub(crate) fn ballot_of(durable_state: &DurableState, state: &ClusterState) -> Option<Ballot> {
+    let (ballot, accepted) = durable_state.submitted()?.vote.as_ref()?.accepted.as_ref()?;
+    (accepted.version_id() == state.version_id() && **accepted == *state).then_some(*ballot)
 }
 
 /// The newest version that this node knows of, including one that is not yet synced.

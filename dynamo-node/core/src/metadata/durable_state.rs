@@ -59,7 +59,7 @@ impl DurableState {
         let storage_id = match (self.submitted(), origin) {
             (Some(persisted), _) => persisted.storage_id,
             // An empty node cannot tell whether it is new or was wiped.
-            (None, Origin::Decided) => Some(cx.entropy.draw_u64()),
+            (None, Origin::Decided | Origin::Restored) => Some(cx.entropy.draw_u64()),
             (None, Origin::Initiator | Origin::Bootstrapped { .. }) => None,
         };
         let mut incarnations =

@@ -1,7 +1,7 @@
 //! Spreads the cluster metadata by gossip: a digest to a random member, a delta in return (Dynamo §4.8.1).
 //!
-//! Only members receive the metadata. Waiting nodes are recorded, and removed ones get an eviction notice
-//! (`EvictionNotice`). Metadata of another lineage is adopted only if it records branching from ours; other
+//! Only members receive the metadata. Waiting nodes are recorded, and dismissed joiners get an eviction notice.
+//! Metadata of another lineage is adopted only if it records branching from ours; other
 //! mismatches are reported.
 
 use std::collections::BTreeMap;
@@ -10,13 +10,14 @@ use std::sync::Arc;
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
 
+use super::learning::eviction_notice;
 use crate::context::Context;
 use crate::durable::NodeIdentity;
 use crate::effect::Effect;
 use crate::membership::Members;
 use crate::message::{ActorSummary, Body, Delta, Digest, NodeInfo};
 use crate::state::consensus::Base;
-use crate::state::{ClusterMetadata, ClusterState, VersionId};
+use crate::state::{ClusterMetadata, VersionId};
 use crate::time::Instant;
 use crate::version::directory::ActorDirectory;
 
@@ -52,6 +53,8 @@ pub(crate) enum Relation {
 pub(crate) struct GossipState<'a> {
     pub(crate) metadata: Option<(&'a Arc<ClusterMetadata>, Base)>,
     pub(crate) actors: &'a ActorDirectory,
+    /// Whether the metadata is an override that may still be discarded. A joiner could not follow that.
+    pub(crate) is_provisional: bool,
 }
 
 impl Gossip {
@@ -80,6 +83,10 @@ impl Gossip {
         };
         let me = cx.me.node;
         let state = &metadata.state;
+        for (node, address) in members.rivals.lost() {
+            cx.effects.push(Effect::SetAddress(node, address));
+            send_digest(cx, node, known, members, false);
+        }
         // Include unknown seeds: this node and all the members that it knows may have left the cluster.
         let linked: Vec<NodeId> = linked.filter(|node| !state.left.contains_key(node)).collect();
         let unknown = linked.iter().copied().filter(|node| !state.members.contains_key(node));
@@ -97,11 +104,9 @@ impl Gossip {
         self.last_round = None;
     }
 
-    /// Sends a digest to a newly connected peer if this node's address or release is newer than the metadata.
+    /// Sends a digest to a newly connected peer. It reports a new address or release, and asks whether this node was removed.
     pub(crate) fn announce(cx: &mut Context<'_>, known: GossipState<'_>, members: &Members, node: NodeId) {
-        let Some(state) = known.metadata.map(|(metadata, _)| &metadata.state) else { return };
-        let has_moved = state.members.get(&cx.me.node).is_some_and(|own| own.address != cx.me.address);
-        if has_moved || state.protocol < cx.me.program.speaks {
+        if known.metadata.is_some() {
             send_digest(cx, node, known, members, false);
         }
     }
@@ -189,19 +194,18 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
     let relation = compare(known.metadata, theirs.state, &theirs.ancestors);
     let is_member = metadata.state.members.contains_key(&from);
     if !is_member {
-        let has_left = metadata.state.left.contains_key(&from);
-        let is_evicted = has_left || (theirs.state.is_some() && relation == Relation::OursIsNewer);
-        // The peer may be a member in a newer version, and the only node that still has that version.
-        let is_ahead = !is_evicted && relation == Relation::TheirsIsNewer;
-        if is_evicted || is_ahead {
+        // `node/outsiders` answers the nodes that have left.
+        if relation == Relation::OursIsNewer
+            && theirs.state.is_some()
+            && !metadata.state.left.contains_key(&from)
+        {
             cx.effects.push(Effect::SetAddress(from, theirs.sender.address));
+            cx.send(from, eviction_notice(&metadata.state, from, None));
         }
-        if is_evicted {
-            cx.send(from, eviction_notice(&metadata.state, from));
-        }
-        return is_ahead;
+        return false;
     }
-    let newer = (relation == Relation::OursIsNewer).then(|| Arc::clone(metadata));
+    let is_withheld = known.is_provisional && metadata.state.is_joining(from);
+    let newer = (relation == Relation::OursIsNewer && !is_withheld).then(|| Arc::clone(metadata));
     let ours = known.actors.counts();
     let (missing, wants_counts) = match &theirs.actors {
         ActorSummary::Tag(tag) => (Vec::new(), *tag != known.actors.tag()),
@@ -221,14 +225,6 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Gos
         cx.send(from, Body::Delta(Delta { metadata: newer, actors: missing }));
     }
     relation == Relation::TheirsIsNewer || wants_counts
-}
-
-/// The eviction notice for a node that is not a member in `state`.
-pub(crate) fn eviction_notice(state: &ClusterState, node: NodeId) -> Body {
-    Body::EvictionNotice {
-        version: state.version,
-        is_permanent: state.left.contains_key(&node) || state.is_expelled(node),
-    }
 }
 
 /// Returns `newer` if it supersedes the local metadata and lists this node as a member.

@@ -8,7 +8,7 @@ use shared::wire::node::NodeReport;
 use shared::wire::plan::Author;
 
 use super::{Node, cx, view};
-use crate::effect::{Effects, Notice, Reply};
+use crate::effect::{Effects, Notice, Reply, Service};
 use crate::ids::CallId;
 use crate::message::Body;
 use crate::query::{self, background};
@@ -81,7 +81,15 @@ impl Node {
                 cx.reply(call, reply(result));
             }
             (Command::Drain { drain }, _) => self.drain(now, call, drain, effects),
-            (command, _) => self.proposals.submit(&mut cx, call, author, command),
+            (_, Some(view)) if view.members.service == Service::Suspended => {
+                let reason = format!(
+                    "{} was declared lost by nodes whose metadata has diverged from its own; nothing was changed: run \
+                     `dynamo-ctl doctor`",
+                    cx.name()
+                );
+                cx.reply(call, reply(Err(Failure::Refused { reason })));
+            }
+            (command, Some(view)) => self.proposals.submit(&mut cx, view, call, author, command),
         }
         self.advance_proposals(now, effects);
     }

@@ -1,14 +1,15 @@
 //! Handles startup, the adoption of a metadata version, and removal from the cluster.
 
+use shared::error::Failure;
+
 use super::{
-    AntiEntropy, Arc, CaughtUp, ClusterMetadata, Coordinator, Effects, Hints, LivenessTable, Node, Notice,
-    Now, Proposals, Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
+    AntiEntropy, Arc, CaughtUp, ClusterMetadata, Coordinator, Effects, Hints, Learning, LivenessTable, Node,
+    Notice, Now, Proposals, Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{EvictionNotice, PersistentState};
-use crate::effect::Effect;
+use crate::effect::{Effect, Service};
 use crate::membership::{Addresses, UnknownEpochs};
 use crate::message::{Body, BootstrapMessage};
-use crate::metadata::gossip::eviction_notice;
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
@@ -38,10 +39,12 @@ impl Node {
             self.members.unknown_epochs.begin(state);
         }
         if self.has_left {
+            self.base = Some(base_of(&persisted.metadata));
             self.metadata = Some(persisted.metadata);
             return effects.push(Effect::Publish(Notice::Left));
         }
         self.activate_metadata(now, persisted.metadata, effects);
+        self.begin_membership_check(now);
         let mut cx = cx!(self, now, effects);
         self.hints.refresh_counts(&mut cx);
         if let Some(view) = view!(self) {
@@ -95,6 +98,9 @@ impl Node {
             }
         }
         self.activate_metadata(now, metadata, effects);
+        if origin == Origin::Restored {
+            self.on_override_discarded(now, effects);
+        }
         if is_first && let Some(view) = view!(self) {
             // A joiner that was dismissed earlier may have leftover data.
             self.transfers.search(&mut cx!(self, now, effects), view);
@@ -105,7 +111,7 @@ impl Node {
             Origin::Bootstrapped { initiator, op } => {
                 cx.send(initiator, Body::Bootstrap(BootstrapMessage::Adopted { op }));
             }
-            Origin::Decided => {}
+            Origin::Decided | Origin::Restored => {}
         }
         self.resume_early_requests(now, effects);
         self.tick(now, effects);
@@ -128,6 +134,7 @@ impl Node {
         state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.add_node(node));
         self.members.addresses.metadata_changed(state);
         if let Some(before) = &before {
+            self.members.rivals.metadata_changed(&before.state, state);
             let transfers = &self.transfers;
             let storage_id = self.durable_state.submitted().and_then(|persisted| persisted.storage_id);
             let storage_id = storage_id.filter(|_| !flaw!(self.config, trusts_first_version));
@@ -146,16 +153,12 @@ impl Node {
         self.transfers.metadata_changed(&cx, view, before.as_ref().map(|before| &before.state));
         self.purger.metadata_changed(view, cx.me.node);
         self.retirement.metadata_changed(&mut cx, view);
+        self.proposals.metadata_changed(view);
         if let Some(before) = &before {
-            // A node that leaves stops voting, so tell it only now that the version is synced.
-            let state = view.state();
-            for &node in before.state.members.keys().filter(|node| !state.members.contains_key(node)) {
-                cx.send(node, eviction_notice(state, node));
-            }
+            self.learning.metadata_changed(&mut cx, view, &before.state);
             self.hints.metadata_changed(&mut cx);
             self.for_each_coordinator(now, effects, &Coordinator::metadata_changed);
         }
-        self.proposals.metadata_changed(&mut cx!(self, now, effects), base);
     }
 
     /// Persists this node's removal. A node that has left stops serving. A dismissed joiner resets its state
@@ -165,6 +168,15 @@ impl Node {
         let adopts = |pending: &Pending| matches!(pending, Pending::Keep(step) if matches!(**step, AfterSync::Adopt { .. }));
         self.pending.retain(|pending| !adopts(pending));
         let mut cx = cx!(self, now, effects);
+        if let Some(view) = view!(self) {
+            let node = cx.name();
+            let refusal = if notice == EvictionNotice::Left {
+                Failure::Left { node }
+            } else {
+                Failure::Waiting { node }
+            };
+            self.proposals.evicted(&mut cx, view, &refusal);
+        }
         self.durable_state.change(
             &mut cx,
             |persisted| persisted.eviction_notice = Some(notice),
@@ -185,6 +197,9 @@ impl Node {
                 self.members.liveness = LivenessTable::default();
                 self.members.addresses = Addresses::default();
                 self.proposals = Proposals::default();
+                self.learning = Learning::default();
+                self.membership_check = None;
+                self.members.service = Service::default();
                 self.rebalance = Rebalance::default();
                 self.hints = Hints::default();
                 self.anti_entropy = AntiEntropy::default();

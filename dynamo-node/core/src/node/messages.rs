@@ -17,13 +17,19 @@ use crate::view::View;
 
 impl Node {
     pub(super) fn on_peer_message(&mut self, now: Now, envelope: Envelope, effects: &mut Effects) {
-        if envelope.to != self.me.node
-            || envelope.from == self.me.node
-            || self.is_shunned(now, &envelope, effects)
-        {
+        if envelope.to != self.me.node || envelope.from == self.me.node {
             return;
         }
+        if !self.is_shunned(now, &envelope, effects) {
+            self.check_membership_by(&envelope);
+            self.route_peer_message(now, envelope, effects);
+        }
+        self.update_service(now, effects);
+    }
+
+    fn route_peer_message(&mut self, now: Now, envelope: Envelope, effects: &mut Effects) {
         let Envelope { from, boot, version_id, is_draining, body, .. } = envelope;
+        let has_new_version = self.members.liveness.version_id_of(from) != version_id;
         if (Boot(1)..boot).contains(&self.members.liveness.boot_of(from)) {
             self.members.on_restart(from);
         }
@@ -45,6 +51,9 @@ impl Node {
         if let Some(version_id) = version_id.filter(|&version_id| !self.has_left && !is_stored(version_id)) {
             self.gossip.catch_up(&mut cx, known!(self), &self.members, from, version_id);
         }
+        if has_new_version {
+            self.advance_learning(now, effects);
+        }
         if is_newly_up {
             self.on_peer_up(now, from, effects);
         }
@@ -61,17 +70,9 @@ impl Node {
             Body::Machine(_) => {}
             Body::Bootstrap(message) => self.on_bootstrap(now, from, message, effects),
             Body::Digest(digest) => self.on_digest(now, from, &digest, effects),
-            Body::Delta(delta) => self.on_delta(now, delta, effects),
+            Body::Delta(delta) => self.on_delta(now, from, delta, effects),
             Body::EvictionNotice { version, is_permanent } => {
-                // Versions of different lineages cannot be compared.
-                let is_overridden =
-                    is_permanent && version_id.is_some_and(|theirs| self.is_overridden(from, theirs));
-                self.on_eviction_notice(
-                    now,
-                    if is_overridden { u64::MAX } else { version },
-                    is_permanent,
-                    effects,
-                );
+                self.on_eviction_notice(now, (from, version_id), version, is_permanent, effects);
             }
             Body::AskHints { incarnation } => self.on_ask_hints(now, from, (boot, incarnation), effects),
             body @ Body::Forward { .. } => self.on_forward(now, (from, version_id), body, effects),
@@ -123,7 +124,7 @@ impl Node {
         }
     }
 
-    fn on_delta(&mut self, now: Now, delta: Delta, effects: &mut Effects) {
+    fn on_delta(&mut self, now: Now, from: NodeId, delta: Delta, effects: &mut Effects) {
         for (node, of_node) in delta.actors {
             of_node.into_iter().for_each(|actor| self.actors.learn(node, actor));
         }
@@ -131,14 +132,16 @@ impl Node {
             return;
         }
         let dismissed_at = self.durable_state.dismissed_at().unwrap_or(0);
-        if let Some(metadata) = delta.metadata.filter(|metadata| metadata.state.version > dismissed_at) {
-            self.learn(now, metadata, effects);
+        if let Some(metadata) = delta.metadata.filter(|metadata| metadata.state.version > dismissed_at)
+            && !self.discard_override(now, &metadata, effects)
+        {
+            self.learn(now, from, metadata, effects);
         }
     }
 
     /// Adopts a decided version if it is newer than the last submitted one. That keeps adoptions in order,
     /// and stops an older version from erasing a vote.
-    fn learn(&mut self, now: Now, metadata: Arc<ClusterMetadata>, effects: &mut Effects) {
+    fn learn(&mut self, now: Now, from: NodeId, metadata: Arc<ClusterMetadata>, effects: &mut Effects) {
         let submitted = self.durable_state.submitted().map(|persisted| &persisted.metadata);
         if let Some(newer) = gossip::accept_if_newer(&self.me, metadata, submitted) {
             if newer.state.is_expelled(self.me.node) {
@@ -146,18 +149,15 @@ impl Node {
             }
             let lacks_data = self.lacks_data_under(&newer);
             let mut cx = cx!(self, now, effects);
+            if from != self.me.node {
+                self.learning.received_from(from);
+            }
+            if let (Some(view), Some(ballot)) =
+                (view!(self), acceptor::ballot_of(&self.durable_state, &newer.state))
+            {
+                self.witness.watch(&cx, view, ballot, &newer.state);
+            }
             self.durable_state.adopt(&mut cx, newer, lacks_data, Origin::Decided);
-        }
-    }
-
-    /// Handles an eviction notice, unless this node's metadata is at least as new.
-    fn on_eviction_notice(&mut self, now: Now, version: u64, is_permanent: bool, effects: &mut Effects) {
-        let notice = if is_permanent { EvictionNotice::Left } else { EvictionNotice::Dismissed { version } };
-        let known = self.metadata.as_ref().map(|metadata| metadata.state.version);
-        let is_later = known.is_none_or(|known| version > known);
-        let is_relevant = known.is_some() || is_permanent;
-        if is_later && is_relevant && !self.has_left {
-            self.evict(now, notice, effects);
         }
     }
 
@@ -277,15 +277,9 @@ impl Node {
             return acceptor::on_message(&mut cx, &mut self.durable_state, Some(view.base), from, message);
         };
         let decision = self.proposals.on_message(&mut cx, view, from, answer);
-        if let Some(metadata) = decision {
-            if metadata.state.members.contains_key(&self.me.node) {
-                self.learn(now, metadata, effects);
-            } else {
-                let (state, me) = (&metadata.state, self.me.node);
-                let dismissed = EvictionNotice::Dismissed { version: state.version };
-                let notice = if state.left.contains_key(&me) { EvictionNotice::Left } else { dismissed };
-                self.evict(now, notice, effects);
-            }
+        // A node that the version removes keeps voting until a member has stored it, and sends an eviction notice.
+        if let Some(metadata) = decision.filter(|metadata| !metadata.state.is_lost(self.me.node)) {
+            self.learn(now, self.me.node, metadata, effects);
         }
         self.advance_proposals(now, effects);
     }

@@ -2,17 +2,21 @@
 //!
 //! `messages` routes peer messages, `completions` store results, and `control` queries and commands. `lifecycle`
 //! applies new cluster metadata, and `catch_up` handles missing data. `early` holds requests that are ahead of that
-//! metadata. Gets and puts run in a [`Shard`].
+//! metadata. `outsiders` keeps removed nodes out, and `service` and `held` stop this one serving while it may be among them.
+//! Gets and puts run in a [`Shard`].
 
 mod catch_up;
 mod completions;
 mod control;
 mod early;
+mod held;
 mod invariants;
 mod lifecycle;
 mod messages;
 mod outsiders;
 mod progress;
+mod proposing;
+mod service;
 mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,6 +28,7 @@ use shared::id::{Boot, NodeId};
 use shared::wire::status::Counters;
 
 use crate::admin::bootstrap::Bootstrap;
+use crate::admin::proposals::witness::Witness;
 use crate::admin::proposals::{Proposals, base_of};
 use crate::admin::rebalance::Rebalance;
 use crate::admission::Admission;
@@ -32,20 +37,21 @@ use crate::config::Config;
 use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
 use crate::durable::{Durable, EvictionNotice, NodeIdentity, Recovery};
-use crate::effect::{Effect, Effects, Notice, Reply};
+use crate::effect::{Effect, Effects, Notice, Reply, Service};
 use crate::entropy::Entropy;
 use crate::hint::Hints;
 use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
-    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Responses,
-    Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
+    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, MembershipCheck,
+    Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
 };
 use crate::message::Body;
-use crate::metadata::acceptor;
 use crate::metadata::durable_state::DurableState;
 use crate::metadata::gossip::{Gossip, GossipState};
+use crate::metadata::learning::Learning;
 use crate::metadata::relocation::Relocation;
+use crate::metadata::settlement::Settlement;
 use crate::metadata::storage_id::StorageIdRegistration;
 use crate::pending::PendingTable;
 use crate::purge::Purger;
@@ -60,7 +66,6 @@ use crate::time::{Instant, Now, Timestamp};
 use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
 
-use progress::{StoreWrites, progress};
 pub use shard::Shard;
 
 /// The minimum tick interval while a module's deadline is stuck in the past. This prevents a busy loop.
@@ -99,6 +104,11 @@ pub struct Node {
     durable_state: DurableState,
     registration: StorageIdRegistration,
     relocation: Relocation,
+    settlement: Settlement,
+    learning: Learning,
+    witness: Witness,
+    /// Set while the node is finding out whether it is still a member.
+    membership_check: Option<MembershipCheck>,
     gossip: Gossip,
     bootstrap: Bootstrap,
     proposals: Proposals,
@@ -154,7 +164,11 @@ macro_rules! view {
 }
 macro_rules! known {
     ($node:expr) => {
-        GossipState { metadata: $node.metadata.as_ref().zip($node.base), actors: &$node.actors }
+        GossipState {
+            metadata: $node.metadata.as_ref().zip($node.base),
+            actors: &$node.actors,
+            is_provisional: view!($node).is_some_and(|view| $node.learning.is_provisional(view)),
+        }
     };
 }
 use {cx, known, view};
@@ -180,6 +194,8 @@ impl Node {
             remote: BTreeSet::new(),
             is_site_incomplete: false,
             diverged: BTreeSet::new(),
+            rivals: Rivals::default(),
+            service: Service::default(),
             without_votes: BTreeSet::new(),
             liveness: LivenessTable::default(),
             distances: Distances::default(),
@@ -232,6 +248,10 @@ impl Node {
             durable_state: DurableState::new(durable.persisted.clone()),
             registration: StorageIdRegistration::default(),
             relocation: Relocation::default(),
+            settlement: Settlement::default(),
+            learning: Learning::default(),
+            witness: Witness::default(),
+            membership_check: None,
             gossip: Gossip::default(),
             bootstrap: Bootstrap::default(),
             proposals: Proposals::default(),
@@ -387,6 +407,7 @@ impl Node {
         if let Some(input) = remaining {
             self.route(now, input, effects);
         }
+        self.resume_held_requests(now, effects);
         self.repair_corrupt_rows(now, effects);
         self.deliver_local_messages(now, effects);
         self.admit_background(now, effects);
@@ -414,7 +435,9 @@ impl Node {
                     self.gossip.hurry();
                     self.tick(now, effects);
                 }
-                Gossip::announce(&mut cx!(self, now, effects), known!(self), &self.members, node);
+                if !self.has_left {
+                    Gossip::announce(&mut cx!(self, now, effects), known!(self), &self.members, node);
+                }
             }
             Input::Disconnected(node) => {
                 self.connected.remove(&node);
@@ -466,7 +489,13 @@ impl Node {
         if view!(self).is_none() {
             return;
         }
+        if self.members.schedule.overdue_ms(now.monotonic) >= self.config.down_after_ms {
+            // It was paused for long enough to be declared lost.
+            self.begin_membership_check(now);
+        }
         self.detect_failures(now, effects);
+        self.members.rivals.tick(&cx!(self, now, effects));
+        self.update_service(now, effects);
         let mut cx = cx!(self, now, effects);
         self.members.clocks.tick(&mut cx, &self.members.liveness);
         self.members.request_hint_counts(&mut cx);
@@ -518,34 +547,6 @@ impl Node {
         }
     }
 
-    /// Advances metadata proposals. Admin requests go first, then ring change steps, storage id registration
-    /// and address changes.
-    fn advance_proposals(&mut self, now: Now, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
-        let mut cx = cx!(self, now, effects);
-        let above = acceptor::promised(&self.durable_state, view.base);
-        self.proposals.tick(&mut cx, view, above);
-        if self.proposals.is_idle() {
-            let writes = StoreWrites::of(&cx, view);
-            let own_progress = || progress(&self.transfers, &self.hints, &self.shards, view, writes);
-            self.rebalance.stalls.tick(&mut cx, view, own_progress);
-            let accepted = acceptor::accepted(&self.durable_state, view.base)
-                .filter(|_| !flaw!(cx.config, forgets_last_step));
-            let repeated = self.rebalance.repeat_last_step(now.monotonic, view, accepted);
-            if let Some(next) = self.rebalance.tick(&mut cx, view, own_progress).or(repeated) {
-                self.proposals.step(&mut cx, view, above, next, "the ring change is stalled");
-            } else if let Some(next) = self.registration.tick(&mut cx, &mut self.durable_state, view) {
-                let warning = "this node lost its voting state with its data, and its votes on cluster metadata \
-                     do not count yet";
-                self.proposals.step(&mut cx, view, above, next, warning);
-            } else if let Some(next) = self.relocation.tick(&mut cx, view) {
-                let warning = "cannot record changed member addresses in the cluster metadata, so clients still \
-                     see the old ones";
-                self.proposals.step(&mut cx, view, above, next, warning);
-            }
-        }
-    }
-
     /// Advances this node's partition transfers.
     fn advance_transfers(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
@@ -571,6 +572,7 @@ impl Node {
         }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
+        self.proposals.on_peer_up();
         self.hints.returned(node);
         self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);

@@ -11,9 +11,10 @@ use shared::level::Durability;
 use shared::wire::rpc::Request;
 use shared::wire::status::Counters;
 
+use super::held::{HeldRequest, HeldRequests};
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::{Background, Deferred};
-use crate::coordinator::deadline::deduct_transit;
+use crate::coordinator::deadline::{deduct_transit, left_ms};
 use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
@@ -33,6 +34,7 @@ use crate::view::View;
 pub struct Shard {
     pub(super) coordinator: Coordinator,
     pub(super) pending: PendingTable,
+    pub(super) held: HeldRequests,
     ids: Ids,
     local_messages: VecDeque<Body>,
     report: Report,
@@ -58,6 +60,7 @@ impl Shard {
         Self {
             coordinator: Coordinator::default(),
             pending: PendingTable::default(),
+            held: HeldRequests::default(),
             ids: Ids::for_shard(incarnation, id),
             local_messages: VecDeque::new(),
             report: Report::default(),
@@ -171,6 +174,25 @@ impl ShardScope<'_> {
     }
 
     fn client(&mut self, call: CallId, request: Request, intake: Intake) {
+        if self.node.is_checking_membership() && self.shard.held.accepts(&self.node.config, &request) {
+            self.shard.held.push(HeldRequest { call, request, intake, arrived: self.now.monotonic });
+        } else {
+            self.begin(call, request, intake);
+        }
+    }
+
+    /// Begins or refuses the held requests that are due. Their timeouts have run in the meantime.
+    pub(super) fn resume_held(&mut self) {
+        for mut held in self.shard.held.take_due(self.now.monotonic, self.node.is_checking_membership()) {
+            let deadline = held.arrived.plus_ms(held.request.timeout_ms.into());
+            self.run(|_, cx, view| {
+                held.request.timeout_ms = view.map_or(0, |view| left_ms(cx, view, held.arrived, deadline));
+            });
+            self.begin(held.call, held.request, held.intake);
+        }
+    }
+
+    fn begin(&mut self, call: CallId, request: Request, intake: Intake) {
         let (caller, has_left) = (Caller::Client(call), self.node.has_left);
         self.run(|coordinator, cx, view| {
             let Some(view) = view else {

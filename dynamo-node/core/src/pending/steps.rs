@@ -193,4 +193,6 @@ pub(crate) enum Origin {
     Bootstrapped { initiator: NodeId, op: OpId },
     /// Gossip, or this node's own successful proposal.
     Decided,
+    /// The lineage that this node's unconfirmed override was to replace.
+    Restored,
 }

@@ -1,11 +1,14 @@
 //! Reports this node's identity and status.
 
+use std::collections::BTreeSet;
+
 use shared::id::NodeId;
 use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::status::{DrainStatus, Whoami};
 
 use super::Sources;
 use crate::context::Context;
+use crate::effect::Service;
 use crate::view::View;
 
 /// `hints` has the store's count for each owner. The runtime adds the measurements and the store's status.
@@ -41,7 +44,9 @@ pub(super) fn status(
     });
     report.is_site_incomplete = members.is_site_incomplete;
     report.awaited_hints = members.site_backlog.awaited_hints();
-    report.diverged = members.diverged.iter().map(|&node| view.state().name_of(node)).collect();
+    let diverged: BTreeSet<NodeId> = members.diverged.iter().copied().chain(members.rivals.nodes()).collect();
+    report.diverged = diverged.into_iter().map(|node| view.state().name_of(node)).collect();
+    report.is_suspended = members.service == Service::Suspended;
     report.lacks_votes = members.without_votes.contains(&members.me);
     report.whoami = whoami(cx, Some(view));
     report.uptime_ms = now.since_ms(sources.started);

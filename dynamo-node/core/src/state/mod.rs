@@ -6,8 +6,10 @@
 
 mod compat;
 pub mod consensus;
+pub(crate) mod difference;
 mod fences;
 pub(crate) mod invariants;
+mod lineage;
 pub mod packed;
 pub mod quorums;
 pub mod replication;

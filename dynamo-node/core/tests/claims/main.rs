@@ -35,6 +35,7 @@ mod hedging;
 mod hints;
 mod metadata;
 mod one_order;
+mod outcomes;
 mod pages;
 mod paper;
 mod pauses;

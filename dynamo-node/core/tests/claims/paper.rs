@@ -330,7 +330,7 @@ fn p7_not_found_counts_only_after_catch_up() {
     fixture.run_for(6_000);
     fixture.put(1, "cart", "milk");
     // The write must be readable through node 3 immediately, and after the hint's holder stops.
-    fixture.start(3);
+    fixture.start_serving(&[3]);
     assert_eq!(fixture.get(3, "cart"), ["milk"]);
     fixture.run_for(4_000);
     fixture.stop(1);
@@ -343,6 +343,7 @@ fn p7_a_read_fails_if_no_replica_has_caught_up() {
     let mut fixture = Fixture::of(3);
     [1, 2, 3].into_iter().for_each(|node| fixture.stop(node));
     fixture.start(3);
+    fixture.run_for(3_000);
     let one = RequestOptions { r: Some(1), ..RequestOptions::default() };
     let failed = fixture.get_with(3, "cart", &one);
     assert!(

@@ -109,7 +109,7 @@ fn a_get_answered_by_a_restored_store_terminates() {
     }
     fixture.stop(1);
     fixture.restore(1, copy);
-    fixture.start(1);
+    fixture.start_serving(&[1]);
     let answered = fixture.get_with(1, "cart", &RequestOptions { r: Some(1), ..RequestOptions::default() });
     fixture.run_for(30_000);
     assert_eq!(texts(&answered.unwrap()), ["milk"], "the restored copy answers first");

@@ -204,15 +204,17 @@ fn cancellation_completes_with_a_member_down() {
     fixture.add_node(5);
     fixture.admin(1, Command::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
     let operation = fixture.change(1, &[join(5)]);
-    for _ in 0..200 {
-        if fixture.cluster(1).operations[0].settled >= 2 {
-            break;
-        }
-        fixture.run_for(100);
-    }
+    fixture.time_until(|fixture| {
+        let state = &fixture.metadata(1).unwrap().state;
+        let mut settled = state.transition.as_ref().unwrap().settled.iter();
+        settled
+            .any(|(&at, before)| before.contains(&NodeId(3)) && !state.ring.owners(at).contains(&NodeId(3)))
+    });
+    fixture.admin(1, Command::Pause { pause: true }).unwrap();
     fixture.stop(3);
     fixture.run_for(8_000);
     fixture.admin(1, Command::Cancel { operation }).unwrap();
+    fixture.admin(1, Command::Pause { pause: false }).unwrap();
     assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
     let state = &fixture.metadata(1).unwrap().state;
     let stayed = state.ring.lists().iter().filter(|owners| owners.contains(&NodeId(5))).count();

@@ -144,7 +144,7 @@ fn a_restarted_cluster_lists_as_soon_as_every_owner_answers() {
     let keys = write(&mut fixture, 1, "key");
     stop_repairs(&mut fixture);
     (1..=3).for_each(|node| fixture.stop(node));
-    (1..=3).for_each(|node| fixture.start(node));
+    fixture.start_serving(&[1, 2, 3]);
     assert_eq!(list(&mut fixture, 2, None).unwrap(), keys);
 }
 

@@ -164,6 +164,7 @@ fn a_trace_explains_uncounted_responses() {
     let mut fixture = Fixture::of(3);
     [1, 2, 3].into_iter().for_each(|node| fixture.stop(node));
     fixture.start(3);
+    fixture.run_for(3_000);
     let trace = fixture.trace_get(3, "cart", &RequestOptions { r: Some(1), ..RequestOptions::default() });
     let events = lines(&trace);
     let uncompared = "3 holds 0, the same, does not count: not caught up since it started";

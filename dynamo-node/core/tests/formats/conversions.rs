@@ -107,6 +107,7 @@ fn the_two_responses_of_release_0_3_make_one_report() {
         (node.peers[0].outlier, node.peers[0].remote_site, node.peers[0].hinted_ms) = (None, None, 0);
         (node.is_site_incomplete, node.diverged, config.local_quorums) = Default::default();
         node.lacks_votes = false;
+        node.is_suspended = false;
         let (token, mut options): (_, shared::wire::options::TokenOptions) = any(seed);
         options.denies_flush = false;
         (bucket.collection_limits, bucket.local_conditions, node.large_collections, node.awaited_hints) =

@@ -38,13 +38,9 @@ pub(super) fn remove_or_replace(
 }
 
 /// The actions that the cluster still needs.
-pub(super) fn next_actions(
-    world: &mut World,
-    restores_replicas: bool,
-    has_faults: bool,
-) -> VecDeque<AdminAction> {
+pub(super) fn next_actions(world: &mut World, restores_replicas: bool) -> VecDeque<AdminAction> {
     if !world.are_losses_declared() {
-        return follow_advice(world, has_faults).unwrap_or_default();
+        return follow_advice(world).unwrap_or_default();
     }
     let state = world.current_state();
     let limits = state.limits;
@@ -66,7 +62,7 @@ pub(super) fn next_actions(
 }
 
 /// The operator knows only which machines are gone. It asks any member, and acts if the advice names just those.
-fn follow_advice(world: &mut World, has_faults: bool) -> Option<VecDeque<AdminAction>> {
+fn follow_advice(world: &mut World) -> Option<VecDeque<AdminAction>> {
     let (asked, gone) = (super::pick_machine(world), gone(world));
     let prefers_cancelling = world.rng.chance(500);
     let machine = world.machine(asked);
@@ -97,8 +93,7 @@ fn follow_advice(world: &mut World, has_faults: bool) -> Option<VecDeque<AdminAc
         return None;
     }
     if !advice.has_majority {
-        // During a network partition, both sides could be overridden.
-        return (!has_faults).then(|| [AdminAction::PlanOverride { insist: advice.may_lose_writes }].into());
+        return Some([AdminAction::PlanOverride { insist: advice.may_lose_writes }].into());
     }
     let commit = [
         AdminAction::Stage(advice.changes),

@@ -107,6 +107,8 @@ pub enum Check {
     /// All nodes agree on each metadata version, none regresses, and no successful commit is lost (M1). This
     /// and the following are checked on the nodes.
     OneRing,
+    /// A change with an unknown outcome is decided or discarded soon after a majority is back, and its node logs which (P12).
+    Settled,
     /// Every replica list has N distinct members (M3). The cluster's N, R and W change only as planned.
     Distinct,
     /// A node never uses a lower boot number than a peer has reported for it (M4).

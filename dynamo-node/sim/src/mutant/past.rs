@@ -13,7 +13,7 @@ pub enum PastBug {
     SupersedesUnreadPuts,
     HandsOverWithoutId,
     HidesRollback,
-    ForgetsLastStep,
+    NeverSettles,
     AbandonsRounds,
     FreesTurnWhenMisplaced,
 }
@@ -29,7 +29,7 @@ impl PastBug {
             Self::SupersedesUnreadPuts => flaws.supersedes_unread_puts = true,
             Self::HandsOverWithoutId => flaws.hands_over_without_id = true,
             Self::HidesRollback => flaws.hides_rollback = true,
-            Self::ForgetsLastStep => flaws.forgets_last_step = true,
+            Self::NeverSettles => flaws.never_settles = true,
             Self::AbandonsRounds => flaws.abandons_rounds = true,
             Self::FreesTurnWhenMisplaced => flaws.frees_turn_when_misplaced = true,
         }

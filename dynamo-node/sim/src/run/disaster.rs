@@ -132,13 +132,12 @@ fn has_write_quorum(world: &World, gone: &[usize]) -> bool {
             .all(|w| usize::from(w) <= left.len())
 }
 
-/// Whether the first site, where the final checks run, keeps a member with the newest metadata.
+/// Whether the first site, where the final checks run, keeps a member. Its metadata may be outdated.
 fn is_recoverable(world: &World, lost: &[usize]) -> bool {
-    let version_id = Some(world.current_state().version_id());
     // The last step of an operation may already have evicted the members that do not stay.
     let is_moving = world.current_state().transition.as_ref().is_some_and(|change| {
         change.moves.values().any(|one| one.phase != Phase::Handover) && !change.is_cancelled
     });
     let survivors = if is_moving { world.members_in(0) } else { staying(world, lost) };
-    survivors.into_iter().any(|at| !lost.contains(&at) && world.machine(at).version_id == version_id)
+    survivors.into_iter().any(|at| !lost.contains(&at) && world.machine(at).version_id.is_some())
 }

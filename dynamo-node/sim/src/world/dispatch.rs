@@ -178,6 +178,7 @@ impl World {
                     }
                 }
                 Effect::Reply(call, mut reply) => {
+                    self.note_reply(position, call, &reply);
                     mutant::replying(self.mutant, &mut reply);
                     if matches!(&reply, Reply::Client(response) if response.is_draining) {
                         self.coverage.count("answered by a drained node");
@@ -195,16 +196,11 @@ impl World {
 
     pub(super) fn note(&mut self, position: usize, notice: &Notice) {
         match notice {
-            // A lost member may decide versions before it learns of the override, which then evicts it.
-            Notice::Forked { .. }
-                if !self.registry.former.contains(&self.machine(position).me.node)
-                    && !self.current_state().is_lost(self.machine(position).me.node) =>
-            {
-                self.report_contract_violation(
-                    position,
-                    "met a state of another lineage; there is only one here",
-                );
-            }
+            &Notice::Forked { node } => self.check_fork(position, node),
+            Notice::Left => self.check_eviction(position),
+            Notice::Outcome { call, outcome } => self.note_outcome(*call, outcome),
+            // A node that is no member learns no outcome. The voters log it.
+            Notice::Dismissed => self.registry.unknown.retain(|_, (at, _)| *at != position),
             &Notice::Liveness { node, liveness } => self.note_liveness(position, node, liveness),
             Notice::Bug(what) => self.report_contract_violation(position, what),
             Notice::Adopted { .. } => self.adopt_addresses(position),

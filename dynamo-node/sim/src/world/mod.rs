@@ -18,6 +18,7 @@ mod lanes;
 mod lifecycle;
 mod losses;
 mod moments;
+mod outcomes;
 mod quorums;
 mod replication;
 mod ring_checks;

@@ -144,6 +144,11 @@ impl World {
             Some(_) => {}
             None => self.on_new_version(&metadata, hash),
         }
+        let node = self.machine(position).me.node;
+        if !self.current_state().is_related(version_id) && !self.registry.former.contains(&node) {
+            let message = format!("{name} adopts {version_id:?}, which an override has replaced");
+            self.report_violation(Check::OneRing, message);
+        }
     }
 
     /// Forgets the versions that no disk has adopted or accepted. They are indistinguishable from undecided
@@ -169,11 +174,15 @@ impl World {
             self.registry.begun.entry(operation).or_insert(self.now_us);
         }
         self.registry.states.push(Arc::clone(metadata));
-        // Lost members that return may agree among themselves, until they learn of the override.
+        self.check_replica_lists(state);
         if state.ancestors.len() < self.current_state().ancestors.len() {
+            // Only lost members may adopt it, and they must then be suspended.
             return;
         }
-        self.check_replica_lists(state);
+        if state.ancestors.len() > self.current_state().ancestors.len() {
+            // The versions that only destroyed members had are gone, along with the removals in them.
+            self.registry.former.retain(|&node| state.is_lost(node));
+        }
         self.check_no_rejoin(state);
         self.check_handovers(state);
         self.note_moves(state);

@@ -330,7 +330,7 @@ checks! {
     Diverged "diverged":
         "Some members have cluster metadata of another history, so the two sides exchange no records.",
         "The finding names both sides. `dynamo-ctl status --from all` shows what each of them holds.",
-        "Choose the side to keep. Stop the other side's nodes, move their data directories aside, and start them again.";
+        "Choose the side to keep. Save the other side's writes with `dynamo-ctl export --from-node`, and stop its nodes. See `dynamo-troubleshooting`(7).";
     RepeatedAction "repeated-action":
         "A command that deletes data, or undoes other work, keeps succeeding.",
         "`dynamo-ctl audit list -o wide` shows each time, with the caller and its address.",

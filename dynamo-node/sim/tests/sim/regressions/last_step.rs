@@ -84,5 +84,5 @@ fn a_ring_change_ends_although_the_only_member_with_its_last_version_fails() {
         let survivor = t.world.machine(first % 3);
         survivor.disk.persisted.as_ref().unwrap().metadata.state.transition.is_none()
     };
-    assert_eq!(sound_and_flawed(with_spare(), |flaws| flaws.forgets_last_step = true, ends), [true, false]);
+    assert_eq!(sound_and_flawed(with_spare(), |flaws| flaws.never_settles = true, ends), [true, false]);
 }

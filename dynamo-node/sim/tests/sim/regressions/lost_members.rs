@@ -141,7 +141,7 @@ fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
 }
 
 #[test]
-fn a_lost_majority_is_evicted_although_it_has_decided_more_versions() {
+fn a_lost_majority_that_has_decided_more_versions_stops_serving() {
     let t = &mut Cluster::of(7);
     (4..=7).for_each(|node| t.node(node).stop());
     t.advance(8_000);
@@ -157,7 +157,11 @@ fn a_lost_majority_is_evicted_although_it_has_decided_more_versions() {
     (1..=10).for_each(|partitions_at_once| t.limit(4, partitions_at_once));
     t.heal();
     t.advance(10_000);
-    assert!((1..=7).all(|node| has_left(t, node) == (node > 3)));
+    for node in 1..=7 {
+        let write = t.node(node).write(KEY, Some("milk"), RequestOptions::default());
+        assert_eq!(write.is_ok(), node <= 3, "n{node}: {write:?}");
+        assert!(!has_left(t, node));
+    }
 }
 
 /// Purges a key, lets all its owners lose their stores, and returns what remains of two later writes.

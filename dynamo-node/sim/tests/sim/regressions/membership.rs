@@ -131,7 +131,7 @@ fn the_members_learn_of_a_commit_that_only_the_joiner_still_has() {
     t.admin(1, Command::stage(vec![Change::Join { node: name("n4"), weight: 1, zone: None }], None)).unwrap();
     t.advance(1_000);
     t.hold(|_, to, body| to != JOINER && matches!(body, Body::Delta(_)));
-    t.commit_staged(1, false).unwrap();
+    assert!(matches!(t.commit_staged(1, false), Err(Failure::NoMajority { .. })));
     let version_at = |t: &Cluster, node: usize| t.world.machine(node - 1).version_id.map(|id| id.version);
     let committed = version_at(t, 1);
     assert!(t.until(|t| version_at(t, JOINER) >= committed));

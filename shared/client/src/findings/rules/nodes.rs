@@ -104,11 +104,20 @@ fn diverged(snapshot: &ClusterSnapshot) -> Option<Diagnosis> {
         abbreviate(&side),
         abbreviate(&others)
     );
-    Some(
-        Diagnosis::new(Severity::Critical, Check::Diverged, what, "status --from all")
-            .with_evidence("they exchange no records, and each side may hold writes that the other lacks")
-            .advise("choose the side to keep; stop the other side's nodes, move their data directories aside, and start them again"),
-    )
+    let mut finding = Diagnosis::new(Severity::Critical, Check::Diverged, what, "status --from all")
+        .with_evidence("they exchange no records, and each side may hold writes that the other lacks");
+    let suspended = snapshot.responding().filter(|(_, report)| report.is_suspended);
+    let mut suspended: Vec<String> = suspended.map(|(node, _)| node.name.to_string()).collect();
+    suspended.sort();
+    if !suspended.is_empty() {
+        finding = finding.with_evidence(format!(
+            "declared lost by the other side, and serving nothing: {}",
+            abbreviate(&suspended)
+        ));
+    }
+    Some(finding.advise(
+        "choose the side to keep; save the other side's writes with `export --from-node`, then stop its nodes: see dynamo-troubleshooting(7)",
+    ))
 }
 
 /// Missing or outdated cluster metadata.

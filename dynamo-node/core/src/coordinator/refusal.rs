@@ -1,0 +1,20 @@
+//! Refuses the clients of a node that may have been declared lost (rule P12).
+
+use shared::error::Failure;
+use shared::wire::rpc::Verb;
+
+use crate::context::Context;
+use crate::effect::Service;
+use crate::view::View;
+
+/// The failure of a client's request, unless this node serves it. Clients of every release then try another node.
+pub(super) fn of_request(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Option<Failure> {
+    match view.members.service {
+        Service::Serving => None,
+        Service::Checking if matches!(verb, Verb::Map { .. }) => None,
+        Service::Checking => {
+            Some(Failure::QuorumNotMet { needed: view.state().quorum.r(), reached: 0, uncompared: 0 })
+        }
+        Service::Suspended => Some(Failure::Left { node: cx.name() }),
+    }
+}

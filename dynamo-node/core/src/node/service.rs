@@ -1,0 +1,59 @@
+//! Starts and stops serving clients, by what peers say about this node's membership.
+
+use super::{Effects, Node, Notice, Now, cx};
+use crate::effect::Service;
+use crate::membership::MembershipCheck;
+use crate::message::{Body, Envelope};
+
+impl Node {
+    /// Whether this member serves clients.
+    pub fn service(&self) -> Service {
+        self.members.service
+    }
+
+    pub(super) fn is_checking_membership(&self) -> bool {
+        self.members.service == Service::Checking && !self.has_left
+    }
+
+    pub(super) fn resume_held_requests(&mut self, now: Now, effects: &mut Effects) {
+        if self.shards.iter().all(|shard| shard.held.is_empty()) {
+            return;
+        }
+        for id in self.config.shards.ids() {
+            self.in_shard(id, now, effects, |mut scope| scope.resume_held());
+        }
+    }
+
+    /// Serves no client until peers have shown that this node is still a member.
+    pub(super) fn begin_membership_check(&mut self, now: Now) {
+        self.membership_check = Some(MembershipCheck::begin(now.monotonic));
+    }
+
+    /// Counts a message towards the check. Its sender is not shunned.
+    pub(super) fn check_membership_by(&mut self, envelope: &Envelope) {
+        let (Some(check), Some(metadata)) = (&mut self.membership_check, &self.metadata) else { return };
+        let state = &metadata.state;
+        if state.members.contains_key(&envelope.from)
+            && envelope.version_id.is_none_or(|id| state.includes(id))
+        {
+            let is_serving = matches!(&envelope.body, Body::ProbeReply(reply) if !reply.is_checking);
+            check.on_response(envelope.from, is_serving && envelope.version_id.is_some());
+        }
+    }
+
+    pub(super) fn update_service(&mut self, now: Now, effects: &mut Effects) {
+        let Some(metadata) = &self.metadata else { return };
+        self.membership_check.take_if(|check| check.is_over(&metadata.state, self.me.node, now.monotonic));
+        let service = if self.members.rivals.have_removed_me() {
+            Service::Suspended
+        } else if self.membership_check.is_some() {
+            Service::Checking
+        } else {
+            Service::Serving
+        };
+        let before = std::mem::replace(&mut self.members.service, service);
+        if service != before {
+            cx!(self, now, effects).publish(Notice::Service { before, service });
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! How a metadata version relates to those of other lineages (rule P12).
+
+use super::{ClusterState, VersionId};
+
+impl ClusterState {
+    /// Whether this version overrides a lost majority, and so is the first of its lineage.
+    pub(crate) fn is_override(&self) -> bool {
+        self.ancestors.last().is_some_and(|branch| branch.version + 1 == self.version)
+    }
+
+    /// Whether a version is of this lineage, or precedes it.
+    pub fn is_related(&self, other: VersionId) -> bool {
+        other.lineage == self.lineage || self.branch_from(other.lineage).is_some_and(|at| at >= other.version)
+    }
+
+    /// Whether a version is this one or an earlier one.
+    pub(crate) fn includes(&self, other: VersionId) -> bool {
+        self.is_related(other) && other.version <= self.version
+    }
+
+    /// The last version that this lineage shares with an earlier one.
+    pub(crate) fn branch_from(&self, lineage: u64) -> Option<u64> {
+        self.ancestors.iter().find(|branch| branch.lineage == lineage).map(|branch| branch.version)
+    }
+}
