@@ -5,6 +5,7 @@
 
 mod commands;
 pub(crate) mod freshness;
+pub(crate) mod lost;
 mod queries;
 
 use std::fmt::Display;

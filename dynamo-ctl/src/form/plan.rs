@@ -235,7 +235,8 @@ impl From<&Blocker> for BlockerForm {
             code: blocker.code.clone(),
             reason: blocker.reason.clone(),
             partitions: blocker.partitions.iter().map(|partition| partition.0).collect(),
-            may_insist: blocker.may_insist,
+            // Nodes let older tools force this one, but `plan commit` declares no running member lost.
+            may_insist: blocker.may_insist && blocker.code != "alive",
         }
     }
 }

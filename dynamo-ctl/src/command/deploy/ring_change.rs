@@ -43,7 +43,10 @@ impl RingChange {
                 query.assumes_local_quorums = assumes_local_quorums;
                 let plan = plan_with(members, query).await?.plan;
                 match report::blocked(&plan, false) {
-                    None => return Ok(Self { unstaged, plan }),
+                    None => {
+                        members.check_are_lost(&changes.changes).await?;
+                        return Ok(Self { unstaged, plan });
+                    }
                     Some(problem) if plan.blockers.iter().all(|blocker| blocker.code == "unreachable") => problem
                         .with_hint("nothing was changed; bring that node back, or if it is lost, use `dynamo-ctl node remove` or `node replace`"),
                     Some(problem) => return Err(problem.with_hint("nothing was changed; to override this, stage the changes with `dynamo-ctl node`, and use `plan commit --force`")),

@@ -1,5 +1,7 @@
 //! `plan commit`: starts the staged ring change.
 
+use std::time::Instant;
+
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::Commit;
 use shared::wire::replication::{PlanQuery, ReplicationReport};
@@ -10,6 +12,7 @@ use crate::command::plan::staging::{has_plan, plan_with, staged, staged_plan};
 use crate::command::plan::{file, report};
 use crate::consent::{Confirm, announce, confirm_or_prompt};
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
+use crate::members::lost;
 use crate::poll::Poller;
 use crate::prelude::*;
 
@@ -23,7 +26,7 @@ const RISKS: [&str; 4] = [
     "committing without a majority forks the cluster metadata into a new lineage.",
     "split-brain risk: if the unreachable members are still running, both sides will accept writes.",
     "returning members adopt this metadata and keep their data; removed nodes cannot rejoin. If they have \
-     also changed their metadata, there are two clusters until you wipe one.",
+     also changed their metadata, they stop serving until you choose a side.",
     "if you can restart a majority of the members, do that instead.",
 ];
 
@@ -31,7 +34,7 @@ const RISKS: [&str; 4] = [
 ///
 /// Shows a summary and asks for confirmation; use --yes in scripts. Commits exactly the plan shown, and exits
 /// 5 if the ring or the staged changes have changed since. Exits 9 if the plan is blocked; --force overrides
-/// some blockers.
+/// some blockers. A member that responds to this host cannot be replaced or removed as lost: stop it first.
 ///
 /// The cluster runs the plan as an operation, which continues after this command exits. Follow it with `op
 /// wait`, or cancel it with `op cancel`. A plan that replaces or removes a member supersedes a running operation.
@@ -39,8 +42,8 @@ const RISKS: [&str; 4] = [
 /// If a majority of the members is permanently lost, the rest cannot agree on any change. --without-majority
 /// commits with the reachable members and forks the cluster metadata into a new lineage. A returning member
 /// adopts this metadata and keeps its data; a removed node cannot rejoin. This risks split brain: if the lost
-/// members are still running, both sides accept writes, and if they have also changed their metadata, there
-/// are two clusters until you wipe one. You must confirm with the cluster's name. The plan declares every
+/// members are still running, both sides accept writes, and if they have also changed their metadata, you
+/// have to choose a side. You must confirm with the cluster's name. The plan declares every
 /// member that is down lost, and replaces those that N needs with waiting nodes. Use --file for another plan.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "command-line flags")]
@@ -105,10 +108,16 @@ impl Subcommand for PlanCommit {
             app.output.eprint(&report::overview(&plan));
             return Err(problem.into());
         }
+        let changes = file::member_changes(&plan)?;
+        members.check_are_lost(&changes).await?;
         if self.dry_run {
             return would_commit(&mut app.output, plan);
         }
+        let asked = Instant::now();
         self.consent(&mut app.output, &members.view, &plan).await?;
+        if asked.elapsed() > lost::RESPONSE_TIMEOUT {
+            members.check_are_lost(&changes).await?;
+        }
         let (version, operation) = match self.commit(app, &members, id, &plan).await {
             // Planning a large ring stalls a node, so its peers may briefly suspect it at the moment of the
             // commit, and an operation that is superseded may just have handed a partition over. Retry once.

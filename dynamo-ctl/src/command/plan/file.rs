@@ -4,6 +4,7 @@ use std::path::Path;
 
 use shared::id::PlanId;
 use shared::wire::cluster::ClusterView;
+use shared::wire::plan::Change;
 use shared::wire::replication::PlanQuery;
 
 use crate::exit::Exit;
@@ -45,6 +46,11 @@ pub(super) fn changes(plan: &PlanForm) -> Result<PlanQuery, Problem> {
         Ok(_) if plan.changes.is_empty() => Err(invalid("it contains no changes".to_owned())),
         other => other.map_err(invalid),
     }
+}
+
+/// The plan's changes of members, of which there may be none.
+pub(super) fn member_changes(plan: &PlanForm) -> Result<Vec<Change>, Problem> {
+    Ok(change::parse(&plan.changes).map_err(invalid)?.changes)
 }
 
 /// Parses the plan's id, if it has one.
