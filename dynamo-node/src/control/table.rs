@@ -11,6 +11,7 @@ use shared::wire::control::{Command, Query};
 pub(super) enum Roles {
     All,
     NotClient(&'static str),
+    OnlyAdmin(&'static str),
     AdminOrOperator(&'static str),
     AdminOrClient(&'static str),
 }
@@ -43,7 +44,7 @@ pub(super) enum CommandHandler {
 
 pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
     use QueryHandler::{Audited, Connection, Core, Daemon, DaemonUntilLeft};
-    use Roles::{AdminOrClient, AdminOrOperator, All, NotClient};
+    use Roles::{AdminOrClient, AdminOrOperator, All, NotClient, OnlyAdmin};
     match query {
         Query::Whoami
         | Query::Map
@@ -73,6 +74,8 @@ pub(super) fn query(query: &Query) -> (Roles, QueryHandler) {
         Query::BackupCompleted(_) => (AdminOrClient("recording a backup"), Audited),
         Query::DeletionStarting(_) => (AdminOrClient("deleting keys"), Audited),
         Query::ResolveStarting(_) => (AdminOrClient("resolving conflicts"), Audited),
+        // A removed node has not learned of later revocations, so as few certificates as possible can read its data.
+        Query::StoredMap | Query::StoredRecords(_) => (OnlyAdmin("exporting a node's own store"), Core),
         // This includes `Status`, and a plan with a replication factor.
         _ => (NotClient("status"), Core),
     }
@@ -98,9 +101,11 @@ impl Roles {
         let (action, required) = match (self, role) {
             (Self::All, _)
             | (Self::NotClient(_), Role::Admin | Role::Operator | Role::Node)
+            | (Self::OnlyAdmin(_), Role::Admin)
             | (Self::AdminOrOperator(_), Role::Admin | Role::Operator)
             | (Self::AdminOrClient(_), Role::Admin | Role::Client) => return Ok(()),
             (Self::NotClient(action), _) => (action, "admin, operator or node"),
+            (Self::OnlyAdmin(action), _) => (action, "admin"),
             (Self::AdminOrOperator(action), _) => (action, "admin or operator"),
             (Self::AdminOrClient(action), _) => (action, "admin or client"),
         };

@@ -292,6 +292,7 @@ fn first_token(query: &StoreQuery) -> Token {
             ranges.first().map_or(start, |range| range.first)
         }
         StoreQuery::ScanHints { range: arc, .. }
+        | StoreQuery::ScanHeld { range: arc, .. }
         | StoreQuery::Hashes { arc, .. }
         | StoreQuery::Verify { arc, .. }
         | StoreQuery::KnownQuarantined { arc, .. }

@@ -12,6 +12,7 @@ use shared::wire::look::LookResult;
 use shared::wire::node::BackupRecord;
 use shared::wire::plan::Objective;
 use shared::wire::replication::PlanQuery;
+use shared::wire::scan::RecordScan;
 use shared::wire::slowlog::SlowLogQuery;
 use shared::wire::telemetry::{Resolution, Since, Start};
 use shared::wire::usage::LargestKeysQuery;
@@ -20,7 +21,7 @@ use shared::wire::{Plane, Protocol};
 use crate::fixture::{Fixture, name, node_subject};
 
 /// The permitted roles and the action, as a denial names them, with their queries.
-fn matrix() -> [(&'static str, &'static str, Vec<Query>); 9] {
+fn matrix() -> [(&'static str, &'static str, Vec<Query>); 10] {
     let plan = |replicas| Query::Plan(PlanQuery::new(Vec::new(), replicas));
     let open = vec![
         Query::Whoami,
@@ -63,6 +64,11 @@ fn matrix() -> [(&'static str, &'static str, Vec<Query>); 9] {
         ("admin, operator or node", "listing tokens", vec![Query::Tokens]),
         ("admin or operator", "the audit log", vec![Query::Audit { after: 0, limit: 1 }, Query::AuditTail]),
         ("admin or operator", "the log", vec![Query::Warnings]),
+        (
+            "admin",
+            "exporting a node's own store",
+            vec![Query::StoredMap, Query::StoredRecords(RecordScan::new(Vec::new()))],
+        ),
         ("admin or client", "recording a backup", vec![Query::BackupCompleted(BackupRecord::default())]),
         ("admin or client", "deleting keys", vec![Query::DeletionStarting(deletion)]),
         ("admin or client", "resolving conflicts", vec![Query::ResolveStarting(resolve)]),

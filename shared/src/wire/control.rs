@@ -24,6 +24,7 @@ use super::plan::{Change, Objective, Plan, Proposal};
 use super::protocol::{MessageSince, Protocol, UnitSince};
 use super::repair::{QuarantinePage, RepairStatus, Scope};
 use super::replication::{PlanQuery, ReplicationReport};
+use super::scan::{RecordPage, RecordScan};
 use super::settings::{BucketConfig, BucketConfigPatch, ClusterConfig, Declarations};
 use super::slowlog::{SlowLogPage, SlowLogQuery};
 use super::status::Whoami;
@@ -170,6 +171,13 @@ pub enum Query {
     /// Adds a bulk resolve that is about to start to the audit log. Client certificates may send it.
     #[doc(hidden)]
     ResolveStarting(#[serde(with = "MessageSince::<6>")] BulkResolve),
+    /// Like [`Query::Map`], but a node that has been removed responds too.
+    #[doc(hidden)]
+    #[serde(with = "UnitSince::<7>")]
+    StoredMap,
+    /// The live records in this node's own store and hints, without a quorum. A node that has been removed responds too.
+    #[doc(hidden)]
+    StoredRecords(#[serde(with = "MessageSince::<7>")] RecordScan),
 }
 
 /// The result of a [`Query`].
@@ -253,6 +261,9 @@ pub enum Report {
     /// The response to [`Query::Warnings`].
     #[doc(hidden)]
     Warnings(#[serde(with = "MessageSince::<5>")] Vec<RepeatedWarning>),
+    /// The response to [`Query::StoredRecords`]. A corrupt record has no value.
+    #[doc(hidden)]
+    StoredRecords(#[serde(with = "MessageSince::<7>")] RecordPage),
 }
 
 /// The response to a [`Query`].
@@ -282,6 +293,7 @@ from_report! { |contents| contents;
     Transfers: Vec<Transfer>, Audit: Vec<AuditLine>, Tokens: Vec<(AccessToken, TokenOptions)>,
     Load: LoadReport, Settings: ClusterConfig, Buckets: BTreeMap<BucketId, BucketConfig>, Renewal: RenewalRequest,
     Declarations: Declarations, StartCheck: StartCheck, Warnings: Vec<RepeatedWarning>,
+    StoredRecords: RecordPage,
 }
 
 from_report! { |boxed| *boxed;

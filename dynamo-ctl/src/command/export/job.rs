@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
-use dynamo_client::{Client, ClientError, Failure, GetOptions};
+use dynamo_client::{ClientError, Failure, GetOptions};
 use shared::id::{BucketId, Name};
 use shared::key::Key;
 use shared::map::ClusterMap;
@@ -18,6 +18,7 @@ use shared::wire::update::Contents;
 use tokio::sync::mpsc::{self, Sender};
 use tokio::time::sleep_until;
 
+use super::source::Source;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::pace::RateLimiter;
 use crate::dump::resp;
@@ -54,7 +55,7 @@ type Closed = mpsc::error::SendError<Events>;
 
 /// State shared by all workers.
 pub(super) struct Reader {
-    pub(super) client: Client,
+    pub(super) source: Source,
     /// The map at the start, so that a recreated bucket is not taken for the original.
     pub(super) map: Arc<ClusterMap>,
     /// The bucket of each Redis database, if keys are exported as Redis commands.
@@ -90,10 +91,15 @@ pub(super) async fn work(
 
 impl Reader {
     async fn keys(&self, keys: &[(Name, Key)], sink: &Sender<Events>) -> Result<(), Closed> {
+        // Only a resumed export retries keys, and one from a node cannot be resumed.
+        let Some(client) = self.source.client() else { return Ok(()) };
         for keys in keys.chunks(self.window.keys.into()) {
             self.wait(keys.len()).await;
-            let read = keys.iter().cloned().zip(self.client.get_any_batch(keys, &self.options).await);
-            let events = read.map(|((bucket, key), got)| self.event(bucket, None, key, got)).collect();
+            let read = keys.iter().cloned().zip(client.get_any_batch(keys, &self.options).await);
+            let event = |((bucket, key), got): (_, Result<Got, ClientError>)| {
+                self.event(bucket, None, key, got.map_err(|error| error.to_string()))
+            };
+            let events = read.map(event).collect();
             sink.send(events).await?;
         }
         Ok(())
@@ -120,7 +126,7 @@ impl Reader {
     /// Reads until the end or a failure. Returns the scans that remain.
     async fn scan(&self, mut scan: RecordScan, sink: &Sender<Events>) -> Result<Vec<RecordScan>, Closed> {
         let partition_of = |token| self.map.partitions.of(token).0;
-        let mut cursor = self.client.records(scan.clone(), &self.options);
+        let mut cursor = self.source.cursor(scan.clone(), &self.options);
         while let Some(position) = cursor.position() {
             scan.first = position;
             let records = match cursor.next_page().await {
@@ -129,11 +135,9 @@ impl Reader {
             };
             self.wait(records.len()).await;
             let mut events = Events::with_capacity(records.len());
-            for record in records {
-                let partition = Some(partition_of(Token::of(record.bucket, &record.key)));
-                events.extend(
-                    self.name(record.bucket).map(|name| self.event(name, partition, record.key, record.got)),
-                );
+            for (bucket, key, got) in records {
+                let partition = Some(partition_of(Token::of(bucket, &key)));
+                events.extend(self.name(bucket).map(|name| self.event(name, partition, key, got)));
             }
             let complete =
                 partition_of(position)..cursor.position().map_or(partition_of(scan.last) + 1, partition_of);
@@ -190,11 +194,11 @@ impl Reader {
         bucket: Name,
         partition: Option<u32>,
         key: Key,
-        got: Result<Got, ClientError>,
+        got: Result<Got, String>,
     ) -> (Name, Event) {
         let got = match got {
             Ok(got) => got,
-            Err(error) => return (bucket, Event::Unread { partition, key, error: error.to_string() }),
+            Err(error) => return (bucket, Event::Unread { partition, key, error }),
         };
         if let Some(databases) = &self.databases {
             let database = databases.iter().position(|name| *name == bucket);
@@ -204,7 +208,7 @@ impl Reader {
             };
         }
         let line = got.siblings.iter().any(|sibling| sibling.value.is_some()).then(|| {
-            let map = self.client.map();
+            let map = self.source.map();
             let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();
             line::record(&RecordOut { bucket: bucket.clone(), key: key.as_bytes().into(), siblings })
         });

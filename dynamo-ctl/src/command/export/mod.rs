@@ -4,6 +4,7 @@ mod job;
 mod partial;
 mod resume;
 mod sink;
+mod source;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,6 +16,7 @@ use tokio::time::interval;
 use self::job::{Job, Reader};
 use self::resume::ExportCheckpoint;
 use self::sink::{Counters, ExportOutcome, Sink};
+use self::source::Source;
 use crate::app::Origin;
 use crate::command::backup::bucket_list;
 use crate::command::cert::authority::random;
@@ -52,6 +54,9 @@ const TICK: Duration = Duration::from_millis(100);
 /// --format redis writes commands for `redis-cli --pipe` instead. Without --bucket it exports every database of
 /// the Redis port. A key with siblings is left out, and the exit status is then 3. See dynamo-migration(7).
 ///
+/// --from-node exports what one node stores, including its hints, without a quorum. It works on a node that was
+/// removed from the cluster, and needs an admin certificate. The values may be outdated, and may have been deleted since.
+///
 /// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the
 /// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
 /// crash, standard output may repeat the keys of the last second; `import` recognises them.
@@ -65,6 +70,9 @@ pub(super) struct Export {
     /// Export every bucket.
     #[arg(long)]
     all_buckets: bool,
+    /// Read only the store of the node at this address, even if it was removed.
+    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["resume", "format", "r", "strict"])]
+    from_node: Option<String>,
     /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
     prefix: OsString,
@@ -114,6 +122,7 @@ impl Subcommand for Export {
         "dynamo-ctl export > backup.jsonl",
         "dynamo-ctl export --all-buckets --to backup.jsonl --resume backup.checkpoint --force",
         "dynamo-ctl export --bucket carts --prefix cart: | dynamo-ctl import --profile staging",
+        "dynamo-ctl export --from-node 192.0.2.3:7400 --all-buckets --to node-3.jsonl",
         "dynamo-ctl export --format redis --to keys.resp",
         "dynamo-ctl export --partition 7 --rate 500/s | jq -r 'select(.siblings | length > 1) .key.utf8'",
     ];
@@ -129,7 +138,10 @@ impl Subcommand for Export {
                 .with_hint("use `dynamo-ctl export | jq` to transform the output")
                 .into());
         }
-        let client = app.client().await?;
+        let source = match &self.from_node {
+            Some(address) => Source::node(app, address).await?,
+            None => Source::Cluster(app.client().await?),
+        };
         let port = match self.format {
             ExportFormat::Jsonl => None,
             ExportFormat::Redis => Some(RedisPort::find(&Members::find(app).await?).await?),
@@ -138,11 +150,13 @@ impl Subcommand for Export {
         let databases = port.map(|port| port.buckets);
         let is_all =
             self.all_buckets || (databases.is_some() && app.subcommand_origin("bucket") != Origin::Flag);
-        if is_all || client.map().bucket_named(&self.place.bucket).is_none() {
+        if let Some(client) = source.client()
+            && (is_all || client.map().bucket_named(&self.place.bucket).is_none())
+        {
             unconfirmed =
-                bucket_list::confirm(&Members::find(app).await?, &client).await.err().or(unconfirmed);
+                bucket_list::confirm(&Members::find(app).await?, client).await.err().or(unconfirmed);
         }
-        let map = client.map();
+        let map = source.map();
         let buckets = self.buckets(app, &map, databases.as_deref());
         let fresh =
             self.begin(&map, buckets.map_err(|not_found| unconfirmed.take().unwrap_or(not_found))?)?;
@@ -152,10 +166,13 @@ impl Subcommand for Export {
         let counters = Arc::new(Counters::of(&state, &jobs));
         let mut sink = Sink::open(state, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         sink.may_lack_buckets = unconfirmed.is_some();
-        let window = Window::new(self.concurrency, self.rate, client.farthest_rtt());
-        let lag = SiteLag::check(app, &client).await;
+        let window = Window::new(self.concurrency, self.rate, source.farthest_rtt());
+        let lag = match source.client() {
+            Some(client) => Some(SiteLag::check(app, client).await),
+            None => None,
+        };
         let reader = Reader {
-            client,
+            source,
             map,
             databases,
             options: self.read.options(app),
@@ -166,7 +183,9 @@ impl Subcommand for Export {
         };
         app.interrupt.handle();
         let result = self.copy(app, reader, jobs, sink, &counters).await?;
-        lag.warn(&mut app.output, "this export").await;
+        if let Some(lag) = lag {
+            lag.warn(&mut app.output, "this export").await;
+        }
         self.exit_status(app, result, unconfirmed)
     }
 }
@@ -327,6 +346,7 @@ impl Export {
     ) -> Result<Exit, Stop> {
         let resume_hint = match &self.resume {
             Some(path) => format!("run the same command with --resume {} to continue", path.display()),
+            None if self.from_node.is_some() => "repeat the export to try the missing parts again".to_owned(),
             None => "use --resume FILE to make an export resumable".to_owned(),
         };
         if let Some(path) = &result.partial_path {

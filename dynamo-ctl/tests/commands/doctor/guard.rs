@@ -11,11 +11,16 @@ use super::fixture::Finding;
 use super::{Fixes, SCENARIOS};
 
 /// Advice that tests outside this module follow: their file, their name and what they run.
-const ELSEWHERE: [(&str, &str, Fixes); 4] = [
+const ELSEWHERE: [(&str, &str, Fixes); 5] = [
     (
         "commands/authority/recovery.rs",
         "printed_commands_replace_expiring_revoked_and_expired_certificates",
         &[(Check::CertificateEnds, &["cluster prepare", HOST]), (Check::CutOff, &["cluster prepare"])],
+    ),
+    (
+        "commands/way_out/removed_nodes.rs",
+        "a_lost_site_with_changes_of_its_own_serves_nothing_until_the_other_stops",
+        &[(Check::Diverged, &["export"])],
     ),
     ("operator/rebalance.rs", "hot_range_advice_evens_out_requests", &[(Check::HotRange, &["rebalance"])]),
     ("operator/rebalance.rs", "skew_advice_evens_out_data", &[(Check::Skew, &["rebalance"])]),

@@ -1,5 +1,6 @@
 //! Whichever nodes are lost for good, the commands that the product prints lead to a healthy cluster.
 
+mod removed_nodes;
 mod ring_change;
 
 use std::fs;

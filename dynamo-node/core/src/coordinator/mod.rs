@@ -16,7 +16,7 @@ mod order;
 mod overload;
 mod put;
 mod ranking;
-mod reading;
+pub(crate) mod reading;
 mod refusal;
 mod resend;
 mod scan;

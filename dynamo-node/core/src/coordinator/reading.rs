@@ -13,16 +13,16 @@ use crate::view::View;
 
 /// The reading client's time and capabilities.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Reader {
+pub(crate) struct Reader {
     /// Values that have expired by this time are hidden.
-    pub(super) wall: Timestamp,
+    pub(crate) wall: Timestamp,
     /// Whether it can decode sets and maps.
-    pub(super) reads_collections: bool,
+    pub(crate) reads_collections: bool,
 }
 
 /// Builds a get's response. A collection is an error for a client that cannot decode it: "not found" would
 /// make its backup silently incomplete.
-pub(super) fn get_response(
+pub(crate) fn get_response(
     cx: &Context<'_>,
     view: View<'_>,
     row: &Row,

@@ -17,6 +17,13 @@ impl Node {
         }
         let pending =
             if is_read { self.take_pending(now, ticket) } else { self.pending.get_mut(ticket).cloned() };
+        let (pending, outcome) = match (pending, outcome) {
+            // A node that has left still answers queries.
+            (Some(Pending::Query(call, query)), Outcome::Query(found)) => {
+                return self.on_query(now, call, *query, Some(found), effects);
+            }
+            other => other,
+        };
         let (Some(pending), Some(view)) = (pending, view!(self)) else { return };
         let mut cx = cx!(self, now, effects);
         match (pending, outcome) {
@@ -43,9 +50,6 @@ impl Node {
                     self.on_stale_epoch(now, partition, peer_epoch, effects);
                 }
                 self.finish_rounds(now, effects);
-            }
-            (Pending::Query(call, query), Outcome::Query(found)) => {
-                self.on_query(now, call, *query, Some(found), effects);
             }
             (Pending::Repair(step), outcome) => self.repairs.applied(&mut cx, view, &step, outcome),
             (Pending::Retire(step), outcome) => self.retirement.applied(&mut cx, view, step, outcome),

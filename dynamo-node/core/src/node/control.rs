@@ -11,9 +11,10 @@ use super::{Node, cx, view};
 use crate::effect::{Effects, Notice, Reply, Service};
 use crate::ids::CallId;
 use crate::message::Body;
-use crate::query::{self, background};
+use crate::query::{self, background, stored};
 use crate::store::Found;
 use crate::time::Now;
+use crate::view::View;
 
 impl Node {
     /// A query that reads the store comes here a second time, with what was `found`.
@@ -25,6 +26,12 @@ impl Node {
         found: Option<Found>,
         effects: &mut Effects,
     ) {
+        if let Some((metadata, base)) = self.metadata.as_ref().zip(self.base)
+            && stored::is_for_export(&query)
+        {
+            let view = View { metadata, base, members: &self.members, actors: &self.actors };
+            return stored::handle(&mut cx!(self, now, effects), view, call, query, found);
+        }
         let sources = query::Sources {
             transfers: &self.transfers,
             rebalance: &self.rebalance,

@@ -5,6 +5,7 @@ mod cluster;
 pub(crate) mod meter;
 mod node;
 mod pages;
+pub(crate) mod stored;
 
 use shared::error::Failure;
 use shared::wire::access::AccessToken;

@@ -33,20 +33,7 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             }
         }
         StoreQuery::HeldUnless { row, partition, known, known_leaf } => {
-            let purge_epoch = store.epoch(*partition).raised;
-            if known_leaf.is_some() && leaf_without_hints(store, row) == *known_leaf {
-                return Ok(Found::Same { purge_epoch });
-            }
-            let object = store.object(row)?;
-            // The store already knows the hash of a row that it has just read.
-            let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
-            let record = with_hints(store, row, object.clone())?;
-            let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
-            if is_same && is_all {
-                Found::Same { purge_epoch }
-            } else {
-                Found::Held { record, hash: None, leaf: None, purge_epoch }
-            }
+            held_unless(store, row, *partition, *known, *known_leaf)?
         }
         StoreQuery::HeldMany { rows, partition, limit } => {
             let purge_epoch = store.epoch(*partition).raised;
@@ -59,6 +46,9 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
         }
         StoreQuery::ScanHints { range, partitions, limit } => {
             Found::Scanned(scan::hints(store, *range, *partitions, *limit)?)
+        }
+        StoreQuery::ScanHeld { range, partitions, limit } => {
+            Found::Scanned(scan::held(store, *range, *partitions, *limit)?)
         }
         StoreQuery::Hints { owner, after, limit, partitions } => {
             Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
@@ -123,6 +113,28 @@ pub fn answer(query: &StoreQuery, store: &impl StoreView) -> Result<Found, Corru
             Found::Quarantined { rows, next }
         }
     })
+}
+
+fn held_unless(
+    store: &impl StoreView,
+    row: &Row,
+    partition: PartitionId,
+    known: RecordHash,
+    known_leaf: Option<u64>,
+) -> Result<Found, Corrupt> {
+    let purge_epoch = store.epoch(partition).raised;
+    if known_leaf.is_some() && leaf_without_hints(store, row) == known_leaf {
+        return Ok(Found::Same { purge_epoch });
+    }
+    let object = store.object(row)?;
+    // The store already knows the hash of a row that it has just read.
+    let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == known);
+    let record = with_hints(store, row, object.clone())?;
+    let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
+    if is_same && is_all {
+        return Ok(Found::Same { purge_epoch });
+    }
+    Ok(Found::Held { record, hash: None, leaf: None, purge_epoch })
 }
 
 /// The row's leaf, if that covers all that the store holds for it. No write of the row runs beside this query.

@@ -44,7 +44,7 @@ pub enum Found {
         /// The purge epoch before the read.
         purge_epoch: u64,
     },
-    /// For [`StoreQuery::Scan`], [`StoreQuery::ScanKeys`] and [`StoreQuery::ScanHints`].
+    /// For [`StoreQuery::Scan`], [`StoreQuery::ScanKeys`], [`StoreQuery::ScanHints`] and [`StoreQuery::ScanHeld`].
     Scanned(ScanChunk),
     /// An unreadable hint has no record. Large records shorten a page, so only an empty page marks the end.
     Hints(Vec<Hint>),

@@ -47,6 +47,8 @@ pub enum StoreQuery {
         /// The maximum hints to read per owner, from any bucket.
         limit: usize,
     },
+    /// [`Self::Scan`] and [`Self::ScanHints`] together, up to the token that both cover.
+    ScanHeld { range: TokenRange, partitions: Partitions, limit: usize },
     /// An owner's hints, with the records to deliver.
     Hints { owner: NodeId, after: Option<Row>, limit: usize, partitions: Partitions },
     /// The number of hints for each owner that has any.

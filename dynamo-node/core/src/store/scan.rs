@@ -229,3 +229,18 @@ pub(super) fn hints(
     chunk.entries.sort_by_key(|entry| entry.row.token());
     Ok(chunk)
 }
+
+/// Reads at most `limit` objects, and as many hints for each owner. A row can have several entries, which are adjacent.
+pub(super) fn held(
+    store: &impl StoreView,
+    range: TokenRange,
+    partitions: Partitions,
+    limit: usize,
+) -> Result<ScanChunk, Corrupt> {
+    let objects = objects(store, &[range], limit)?;
+    let mut chunk = hints(store, TokenRange { last: objects.until, ..range }, partitions, limit)?;
+    let until = chunk.until;
+    chunk.entries.extend(objects.entries.into_iter().filter(|entry| entry.row.token() <= until));
+    chunk.entries.sort_by_key(|entry| entry.row.token());
+    Ok(chunk)
+}

@@ -205,6 +205,7 @@ fn runs_beside_writes(query: &StoreQuery) -> bool {
         | Query::Scan { .. }
         | Query::ScanKeys { .. }
         | Query::ScanHints { .. }
+        | Query::ScanHeld { .. }
         | Query::Hints { .. }
         | Query::Listed { .. }
         | Query::Page { .. }

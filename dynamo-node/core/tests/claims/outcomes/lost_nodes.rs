@@ -1,13 +1,17 @@
 //! Nodes that were declared lost, and come back.
 
+use std::collections::BTreeMap;
+
 use dynamo_core::message::Body;
 use dynamo_core::state::consensus::{Answer, Consensus};
 use shared::error::Failure;
-use shared::wire::control::Command;
+use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::Change;
 use shared::wire::rpc::Verb;
+use shared::wire::scan::RecordScan;
 
 use super::commands::{issue_token, overriding};
+use crate::fixture::requests::texts;
 use crate::fixture::trap::Fault;
 use crate::fixture::{Fixture, RequestOptions};
 use crate::ring::name;
@@ -54,6 +58,44 @@ fn a_lost_majority_serves_nothing_while_the_survivors_are_slow_to_respond() {
     for call in calls {
         assert!(matches!(fixture.take_result(call), Some(Err(Failure::Left { .. }))));
     }
+}
+
+/// Every live key that a node stores, with its values, read in pages of two rows.
+fn stored(fixture: &mut Fixture, node: u64) -> BTreeMap<String, Vec<String>> {
+    let mut scan = changed!(RecordScan::new(vec![fixture.bucket()]); limit: 2);
+    let mut all = BTreeMap::new();
+    loop {
+        let Ok(Report::StoredRecords(page)) = fixture.query(node, Query::StoredRecords(scan.clone())) else {
+            panic!("node {node} exports nothing")
+        };
+        for record in page.records {
+            assert_eq!(all.insert(record.key.to_string(), texts(&record.got.unwrap())), None);
+        }
+        let Some(next) = page.next else { return all };
+        scan.first = next;
+    }
+}
+
+#[test]
+fn an_evicted_node_exports_its_records_and_hints() {
+    let mut fixture = Fixture::of(5);
+    fixture.put(1, "gone", "milk");
+    fixture.delete(1, "gone");
+    cut(&mut fixture, &[4, 5], &[1, 2, 3]);
+    fixture.run_for(6_000);
+    let keys: Vec<String> = (0..40).map(|key| format!("key-{key}")).collect();
+    keys.iter().for_each(|key| drop(fixture.put(4, key, "eggs")));
+    assert!((1..=3).any(|owner| fixture.hints(4, owner) > 0));
+    let removal = fixture.change(1, &remove(&[4, 5]));
+    fixture.wait(1, removal);
+    fixture.heal();
+    fixture.run_for(2_000);
+    fixture.stop(4);
+    fixture.start(4);
+    assert!(fixture.has_left(4) && fixture.has_left(5));
+    let expected: BTreeMap<_, _> = keys.into_iter().map(|key| (key, vec!["eggs".to_owned()])).collect();
+    assert_eq!(stored(&mut fixture, 4), expected);
+    assert_eq!(stored(&mut fixture, 5), expected);
 }
 
 #[test]

@@ -1,0 +1,101 @@
+//! Nodes that are declared lost although they run, or that come back afterwards.
+
+use dynamo_testkit::{Cluster, Lab, await_until};
+
+use super::ring_change::TIMEOUT;
+
+#[track_caller]
+fn eventually(lab: &Lab, line: &str) {
+    if !await_until(TIMEOUT, || lab.bash(line).code == 0) {
+        lab.bash(line).expect_code(0);
+    }
+}
+
+fn override_line(cluster: &Cluster) -> String {
+    format!("dynamo-ctl plan commit --without-majority --force --confirm={}", cluster.profile())
+}
+
+#[test]
+fn a_member_that_responds_is_not_declared_lost() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    // Its peers then see it as down, while this host still reaches it.
+    lab.bash("dynamo-ctl cert revoke node-4 --confirm=node-4").expect_code(0);
+    eventually(&lab, "dynamo-ctl node remove node-4 --confirm=node-4");
+    for flag in ["--dry-run", "--yes"] {
+        let refused = lab.bash(&format!("dynamo-ctl plan commit --force {flag}"));
+        assert!(refused.code == 9 && refused.stderr.contains("node-4 responds to this host"), "{refused:?}");
+    }
+    cluster.kill9(4);
+    eventually(&lab, "dynamo-ctl plan commit --yes --wait");
+}
+
+#[test]
+fn writes_that_only_a_removed_node_has_are_exported_and_imported() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+    lab.bash("dynamo-ctl bucket set shop --create --conflicts lww && dynamo-ctl put shared milk --w 3")
+        .expect_code(0);
+    cluster.kill9(1);
+    eventually(&lab, "dynamo-ctl put cart eggs --ttl 1h --update");
+    eventually(&lab, "dynamo-ctl set add -b shop tags new");
+    cluster.kill9(2);
+    cluster.kill9(3);
+    cluster.restart(1);
+    let spares = [cluster.add(None), cluster.add(None)];
+    let is_waiting = |node| format!("dynamo-ctl node list -o name | grep node-{node}");
+    spares.into_iter().for_each(|node| eventually(&lab, &is_waiting(node)));
+    eventually(&lab, &format!("{} --wait", override_line(&cluster)));
+
+    cluster.restart(2);
+    assert!(await_until(TIMEOUT, || cluster.log(2).contains("no longer a cluster member")));
+    let address = cluster.addresses()[1];
+    lab.bash(&format!("dynamo-ctl export --from-node {address} --all-buckets --to node-2.jsonl"))
+        .expect_code(0);
+    cluster.terminate(2);
+    cluster.restart(2);
+    eventually(&lab, &format!("dynamo-ctl export --from-node {address} --prefix cart | grep expires_ms"));
+
+    assert_eq!(lab.ctl(&["get", "cart"]).code, 4);
+    lab.bash("dynamo-ctl import node-2.jsonl").expect_code(0);
+    let values =
+        lab.bash("dynamo-ctl get cart && dynamo-ctl get shared && dynamo-ctl set members -b shop tags");
+    assert_eq!(values.expect_code(0).text().trim(), "eggsmilknew");
+}
+
+#[test]
+fn a_lost_site_with_changes_of_its_own_serves_nothing_until_the_other_stops() {
+    let lab = Lab::new();
+    let mut cluster =
+        lab.dev(&["--nodes", "7", "--zones", "2", "--replicas-per-zone", "3", "--partitions", "16"]);
+    cluster.cut("b");
+    cluster.place_clients("b");
+    eventually(&lab, &format!("{} --wait", override_line(&cluster)));
+    cluster.place_clients("a");
+    eventually(&lab, "dynamo-ctl bucket set carts --create");
+    eventually(&lab, "dynamo-ctl put -b carts cart milk --update");
+    cluster.heal();
+    eventually(&lab, "dynamo-ctl doctor | grep 'has diverged from that of'");
+    assert!(await_until(TIMEOUT, || cluster.log(1).contains("so it serves no requests")));
+    // One of any two nodes of the site owns the key.
+    let exports =
+        [0, 2].map(|at| format!("dynamo-ctl export --from-node {} -b carts", cluster.addresses()[at]));
+    eventually(&lab, &format!("({}) | grep milk", exports.join(" && ")));
+
+    [2, 4, 6].into_iter().for_each(|node| cluster.terminate(node));
+    eventually(&lab, "dynamo-ctl get -b carts cart | grep milk");
+}
+
+#[test]
+fn the_audit_log_shows_what_became_of_a_change_without_a_majority() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+    [2, 3].into_iter().for_each(|node| cluster.kill9(node));
+    let failed = lab.bash("dynamo-ctl transfer pause --timeout 60s");
+    assert!(failed.code == 6 && failed.stderr.contains("--without-majority"), "{failed:?}");
+    [2, 3].into_iter().for_each(|node| cluster.restart(node));
+    eventually(
+        &lab,
+        "dynamo-ctl audit list --what 'pause transfers' --jq '.items[].outcome' | grep discarded",
+    );
+}
