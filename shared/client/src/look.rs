@@ -147,7 +147,7 @@ impl Observer {
     }
 
     /// The newest cluster metadata among these nodes, and the nodes that responded, most up to date first.
-    /// Does not wait for nodes that are much slower than the first, or that it reports down.
+    /// Does not wait for nodes that are much slower than the first, or that a node of the majority reports down.
     ///
     /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable node has not joined a
     /// cluster.
@@ -311,9 +311,10 @@ fn with_pending_nodes(mut view: ClusterView, other: ClusterView) -> ClusterView 
     view
 }
 
+/// A node that sees half or more of the nodes as down may be the one that is cut off, so its view does not count.
 fn sees_down(view: &ClusterView, address: SocketAddr) -> bool {
-    let at = view.nodes.iter().find(|node| node.address == address);
-    at.is_some_and(|node| node.liveness == Some(Liveness::Down))
+    let down = || view.nodes.iter().filter(|node| node.liveness == Some(Liveness::Down));
+    down().any(|node| node.address == address) && 2 * down().count() < view.nodes.len()
 }
 
 /// Whether a node returned an error that any other node would return too.

@@ -23,8 +23,12 @@ fn a_member_that_responds_is_not_declared_lost() {
     lab.bash("dynamo-ctl cert revoke node-4 --confirm=node-4").expect_code(0);
     eventually(&lab, "dynamo-ctl node remove node-4 --confirm=node-4");
     for flag in ["--dry-run", "--yes"] {
-        let refused = lab.bash(&format!("dynamo-ctl plan commit --force {flag}"));
-        assert!(refused.code == 9 && refused.stderr.contains("node-4 responds to this host"), "{refused:?}");
+        // If the others are slow, the tool gets node-4's outdated view, and refuses for that reason.
+        assert!(await_until(TIMEOUT, || {
+            let refused = lab.bash(&format!("dynamo-ctl plan commit --force {flag}"));
+            assert!(matches!(refused.code, 9 | 11), "{refused:?}");
+            refused.stderr.contains("node-4 responds to this host")
+        }));
     }
     cluster.kill9(4);
     eventually(&lab, "dynamo-ctl plan commit --yes --wait");
