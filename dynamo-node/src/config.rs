@@ -75,7 +75,8 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<NonZeroU16>,
     /// How long the node keeps serving after SIGTERM or SIGINT, while it fails its readiness check and
-    /// directs clients to other nodes. At most 20 seconds.
+    /// directs clients to other nodes. At most 20 seconds. A node that leaves the cluster drains for this long too, or for
+    /// at least two seconds.
     ///
     /// Default 0: the node only hands its keys over and finishes the requests in flight.
     #[serde(default)]

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use dynamo_core::effect::Service;
+use dynamo_core::effect::{Departure, Service};
 use dynamo_core::state::{ClusterState, Member, Status};
 use shared::id::NodeId;
 use shared::wire::node::NodeReport;
@@ -36,6 +36,8 @@ pub(crate) enum Unready {
     SiteIncomplete,
     #[error("draining")]
     Draining,
+    #[error("about to leave the cluster")]
+    Departing,
     #[error("cannot reach a quorum for {without} of {total} partitions")]
     NoQuorum { without: usize, total: usize },
     #[error("starting")]
@@ -56,6 +58,8 @@ pub(crate) struct Standing {
     pub(crate) reach: Reach,
     /// The node [wants relief](Lifecycle::wants_relief), and has found a ready peer.
     pub(crate) is_relieved: bool,
+    /// The node is about to leave, and load balancers have had the time to notice.
+    pub(crate) sheds_connections: bool,
 }
 
 /// The members that a node reaches, including itself. With local quorums, only its own site counts.
@@ -84,6 +88,7 @@ struct State {
     is_stopping: bool,
     is_draining: bool,
     is_leaving: bool,
+    departure: Departure,
     /// Peers that the failure detector reports as down. A mere suspicion would make readiness flap.
     down: BTreeSet<NodeId>,
     /// How many of them are in this node's site.
@@ -101,6 +106,7 @@ impl Lifecycle {
             is_stopping: false,
             is_draining: false,
             is_leaving: false,
+            departure: Departure::Staying,
             down: BTreeSet::new(),
             down_in_site: 0,
             cluster: Some(Unready::Waiting),
@@ -110,7 +116,11 @@ impl Lifecycle {
             state: Mutex::new(state),
             closing: watch::Sender::new(false),
             is_outdated: OnceLock::new(),
-            standing: watch::Sender::new(Standing { reach: Reach::NotMember, is_relieved: false }),
+            standing: watch::Sender::new(Standing {
+                reach: Reach::NotMember,
+                is_relieved: false,
+                sheds_connections: false,
+            }),
             has_sentinel_clients: AtomicBool::new(false),
             refuses_tokens: AtomicBool::new(false),
         }
@@ -137,7 +147,9 @@ impl Lifecycle {
         self.stalled().or_else(|| self.outdated()).or_else(|| {
             let state = self.state();
             let stopping = state.is_stopping.then_some(Unready::Stopping);
-            stopping.or_else(|| state.cluster.clone()).or(state.is_draining.then_some(Unready::Draining))
+            let departing = (state.departure != Departure::Staying).then_some(Unready::Departing);
+            let draining = state.is_draining.then_some(Unready::Draining);
+            stopping.or_else(|| state.cluster.clone()).or(departing).or(draining)
         })
     }
 
@@ -159,6 +171,20 @@ impl Lifecycle {
         let mut closing = self.closing.subscribe();
         // An error means that the node is gone, which closes connections too.
         async move { drop(closing.wait_for(|is_closing| *is_closing).await) }
+    }
+
+    /// Like [`Self::closing`], but also resolves when the node next sheds its connections. A client that comes back may stay.
+    pub(crate) async fn closing_or_shedding(&self) {
+        let mut standing = self.standing.subscribe();
+        let shedding = async {
+            // The sender outlives both waits.
+            _ = standing.wait_for(|standing| !standing.sheds_connections).await;
+            _ = standing.wait_for(|standing| standing.sheds_connections).await;
+        };
+        tokio::select! {
+            () = self.closing() => {}
+            () = shedding => {}
+        }
     }
 
     pub(crate) fn standing(&self) -> Standing {
@@ -210,6 +236,12 @@ impl Lifecycle {
 
     pub(crate) fn set_draining(&self, is_draining: bool) {
         self.state().is_draining = is_draining;
+    }
+
+    pub(crate) fn set_departure(&self, stage: Departure) {
+        self.state().departure = stage;
+        let sheds = stage >= Departure::Closing;
+        self.standing.send_if_modified(|standing| replace(&mut standing.sheds_connections, sheds) != sheds);
     }
 
     /// Returns whether this is a change, in which case [`Self::set_cluster`] has to follow.

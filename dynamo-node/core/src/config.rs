@@ -145,6 +145,9 @@ pub struct Config {
     /// The number of shards for gets and puts. The daemon uses one per thread.
     #[serde(skip)]
     pub shards: ShardCount,
+    /// How long a departing node drains before it closes its connections. The daemon derives it from `drain_ms`.
+    #[serde(skip)]
+    pub departure_ms: u64,
     /// Deliberate bugs, for the simulator only.
     #[serde(skip)]
     #[cfg(feature = "flaws")]
@@ -183,6 +186,7 @@ impl Default for Config {
             reap_after_ms: 600_000,
             reap_rows: 1_024,
             shards: ShardCount::ONE,
+            departure_ms: 0,
             #[cfg(feature = "flaws")]
             flaws: crate::flaws::Flaws::default(),
         }

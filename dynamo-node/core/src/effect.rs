@@ -55,6 +55,8 @@ pub enum Notice {
     Blocked(String),
     /// This member has started or stopped serving clients.
     Service { before: Service, service: Service },
+    /// This node's departure has reached another stage.
+    Departure(Departure),
     /// The failure detector has changed a peer's status.
     Liveness { node: NodeId, liveness: Liveness },
     /// Every partition has caught up, so this node's "not found" counts towards quorums.
@@ -85,6 +87,20 @@ pub enum Service {
     Checking,
     /// It reaches a node that has removed it, but whose metadata has diverged from its own.
     Suspended,
+}
+
+/// How far a leaver or a cancelled joiner has got in sending its clients away. It serves those that stay.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Departure {
+    /// It stays a member, or still holds partitions.
+    #[default]
+    Staying,
+    /// It fails its readiness check, so that load balancers send it no new connections.
+    Draining,
+    /// It closes each connection between two requests.
+    Closing,
+    /// It may be released.
+    Drained,
 }
 
 /// The outcome of a command, once it can no longer change.

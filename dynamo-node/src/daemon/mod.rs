@@ -51,6 +51,9 @@ const LINGER: Duration = Duration::from_millis(100);
 /// The time for peers to learn of a drain and stop forwarding updates, whose outcome would otherwise be unknown.
 const DRAIN_MIN: Duration = Duration::from_millis(100);
 
+/// The shortest drain of a node that leaves the cluster. Unlike a stop, it has no deadline, so it can always wait for a load balancer.
+const DEPARTURE_MIN_MS: u64 = 2_000;
+
 /// How long to wait for the remote ends to acknowledge that connections are closing.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -316,7 +319,8 @@ fn build_runtime(
     let monitor =
         Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
     let (shards, now, mut seeds) = (server.dispatcher.shards, clocks.now(), Entropy::new(seed));
-    let core = dynamo_core::config::Config { shards, ..config.core.clone() };
+    let departure_ms = config.drain_ms.max(DEPARTURE_MIN_MS);
+    let core = dynamo_core::config::Config { shards, departure_ms, ..config.core.clone() };
     let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);
     let workers = shards.ids().map(|id| Mutex::new(Worker::new(id, now, seeds.draw_block())));
     // Set before serving, because audit entries record the metadata version that a request saw.

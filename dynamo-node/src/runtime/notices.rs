@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_core::effect::{Notice, Service};
+use dynamo_core::effect::{Departure, Notice, Service};
 use shared::wire::status::Liveness;
 
 use super::Runtime;
@@ -37,6 +37,7 @@ impl Runtime {
                     self.update_readiness();
                 }
             }
+            Notice::Departure(stage) => self.server.lifecycle.set_departure(stage),
             Notice::Draining { is_draining } => self.server.lifecycle.set_draining(is_draining),
             _ => {}
         }
@@ -78,6 +79,13 @@ impl Runtime {
             }
             // The audit log has the outcome, and a blocker is logged as a failing operation.
             Notice::Service { .. } | Notice::Outcome { .. } | Notice::Blocked(_) => {}
+            Notice::Departure(stage) => {
+                if *stage == Departure::Draining {
+                    tracing::info!(
+                        "draining: this node holds no more partitions, and is about to leave the cluster"
+                    );
+                }
+            }
             Notice::CaughtUp => tracing::info!("all local partitions have caught up"),
             Notice::Unrecovered(partitions) => tracing::error!(
                 partitions = partitions.len(),

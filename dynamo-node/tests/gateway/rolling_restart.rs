@@ -81,7 +81,7 @@ fn expect_refusal(lab: &Lab, arguments: &str, reason: &str) {
 
 #[test]
 #[ignore = "long suite"]
-fn every_node_restarts_behind_the_haproxy_of_the_manual_without_an_exception() {
+fn nodes_restart_and_leave_behind_the_haproxy_of_the_manual_without_an_exception() {
     let lab = Lab::new();
     lab.require("PATH=$PATH:/usr/sbin; type haproxy openssl curl && python3 -c 'import redis'");
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
@@ -127,8 +127,58 @@ fn every_node_restarts_behind_the_haproxy_of_the_manual_without_an_exception() {
         lab.await_health();
         await_server("UP");
     }
+    lab.bash("dynamo-ctl node leave node-4").expect_code(0);
+    lab.commit_plan(&["--wait"]);
     // Waiting closes its standard input.
     assert!(application.0.wait().unwrap().success(), "{}", log());
+}
+
+/// Sends requests through a node until it closes the connections, which it must do while unready but still serving.
+fn expect_drain_before_departure(cluster: &Cluster, node: usize, depart: impl FnOnce() + Send) {
+    await_readiness(cluster, node, "200", "ok");
+    let mut redis = connect(&cluster.gateway(node, "redis"));
+    let mut idle = connect(&cluster.gateway(node, "http"));
+    assert_eq!(ask(&mut redis, "SET k v"), "+OK");
+    assert_eq!(ask(&mut idle, "GET /health/live HTTP/1.1\r\nhost: localhost\r\n"), "HTTP/1.1 200 OK");
+    std::thread::scope(|scope| {
+        scope.spawn(depart);
+        scope.spawn(|| await_readiness(cluster, node, "503", "about to leave the cluster"));
+        let is_closed = await_until(TIMEOUT, || {
+            let mut reply = String::new();
+            // A command that races with the close resets the connection.
+            _ = redis.get_mut().write_all(b"SET k v\r\n").and_then(|()| redis.read_line(&mut reply));
+            assert!(reply.is_empty() || reply == "+OK\r\n", "{reply}");
+            reply.is_empty()
+        });
+        assert!(is_closed);
+        idle.read_to_string(&mut String::new()).expect("the idle connection is closed");
+    });
+}
+
+#[test]
+fn a_cancelled_joiner_and_a_leaver_drain_first() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    let joiner = cluster.add(None);
+    reconfigure(
+        &mut cluster,
+        joiner,
+        "",
+        &format!("{}.5", own_network()),
+        "plain_text = true\nanonymous = true",
+    );
+    assert!(await_until(TIMEOUT, || lab.bash("dynamo-ctl node join node-5").code == 0));
+    lab.bash("dynamo-ctl transfer pause").expect_code(0);
+    lab.commit_plan(&[]);
+    expect_drain_before_departure(&cluster, joiner, || {
+        let cancel = "dynamo-ctl op cancel $(dynamo-ctl op list -o name | head -n 1)";
+        lab.bash(&format!("{cancel} && dynamo-ctl transfer resume")).expect_code(0);
+    });
+    await_readiness(&cluster, joiner, "503", "waiting to join a cluster");
+
+    lab.bash("dynamo-ctl node leave node-4").expect_code(0);
+    expect_drain_before_departure(&cluster, 4, || drop(lab.commit_plan(&["--wait"])));
+    await_readiness(&cluster, 4, "503", "no longer a cluster member");
 }
 
 #[test]

@@ -7,6 +7,7 @@ pub(crate) mod addresses;
 mod backlogs;
 pub(crate) mod caught_up;
 mod clocks;
+mod departure;
 mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
@@ -25,6 +26,7 @@ pub(crate) use addresses::Addresses;
 pub(crate) use backlogs::Backlogs;
 pub(crate) use caught_up::CaughtUp;
 pub(crate) use clocks::Clocks;
+pub(crate) use departure::DepartureDrain;
 pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
@@ -44,7 +46,7 @@ use shared::wire::cluster::Program;
 use shared::wire::frame::Traffic;
 
 use crate::context::Context;
-use crate::effect::Service;
+use crate::effect::{Departure, Service};
 use crate::load::Load;
 use crate::message::{Backlog, Body};
 use crate::state::ClusterState;
@@ -87,6 +89,7 @@ pub(crate) struct Members {
     pub(crate) addresses: Addresses,
     /// `None` unless this node is draining.
     pub(crate) draining_since: Option<Instant>,
+    pub(crate) departure: DepartureDrain,
 }
 
 impl Members {
@@ -160,7 +163,10 @@ impl Members {
 
     /// Whether a node should be avoided because it is about to stop. Its responses still count.
     pub(crate) fn is_draining(&self, node: NodeId) -> bool {
-        if node == self.me { self.draining_since.is_some() } else { self.liveness.is_draining(node) }
+        if node != self.me {
+            return self.liveness.is_draining(node);
+        }
+        self.draining_since.is_some() || self.departure.stage() != Departure::Staying
     }
 
     /// Whether a node is up and not draining.

@@ -60,7 +60,7 @@ impl Members {
     pub(crate) fn can_stand_in_for(&self, state: &ClusterState, member: NodeId) -> bool {
         let local = || state.members.keys().filter(|&&node| !self.is_remote(node));
         !self.is_site_incomplete
-            && self.draining_since.is_none()
+            && !self.is_draining(self.me)
             && 2 * local().filter(|&&node| self.is_not_down(node)).count() > local().count()
             && (self.site_backlog.awaited.is_empty() || state.site_of(self.me) < state.site_of(member))
     }

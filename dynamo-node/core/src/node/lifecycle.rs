@@ -7,8 +7,8 @@ use super::{
     Notice, Now, Proposals, Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{EvictionNotice, PersistentState};
-use crate::effect::{Effect, Service};
-use crate::membership::{Addresses, UnknownEpochs};
+use crate::effect::{Departure, Effect, Service};
+use crate::membership::{Addresses, DepartureDrain, UnknownEpochs};
 use crate::message::{Body, BootstrapMessage};
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
@@ -200,6 +200,7 @@ impl Node {
                 self.learning = Learning::default();
                 self.membership_check = None;
                 self.members.service = Service::default();
+                self.members.departure = DepartureDrain::default();
                 self.rebalance = Rebalance::default();
                 self.hints = Hints::default();
                 self.anti_entropy = AntiEntropy::default();
@@ -210,6 +211,7 @@ impl Node {
                 self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
                 self.shards.iter_mut().for_each(|shard| shard.pending = PendingTable::default());
                 cx!(self, now, effects).publish(Notice::Dismissed);
+                cx!(self, now, effects).publish(Notice::Departure(Departure::Staying));
                 // Announce that this node is waiting, since an administrator may stage its join on any
                 // member.
                 self.gossip.hurry();

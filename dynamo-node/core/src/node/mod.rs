@@ -43,8 +43,8 @@ use crate::hint::Hints;
 use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
-    Addresses, Backlogs, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, MembershipCheck,
-    Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
+    Addresses, Backlogs, CaughtUp, Clocks, DepartureDrain, Distances, Incarnations, LivenessTable, Members,
+    MembershipCheck, Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
 };
 use crate::message::Body;
 use crate::metadata::durable_state::DurableState;
@@ -137,7 +137,7 @@ macro_rules! cx {
             farthest_ms: $node.members.farthest_ms(),
             quorum_rtt_ms: $node.members.quorum_rtt_ms(),
             has_local_quorums: $node.metadata.as_ref().is_some_and(|metadata| metadata.state.local_quorums),
-            is_draining: $node.members.draining_since.is_some(),
+            is_draining: $node.members.is_draining($node.me.node),
             config: &$node.config,
             ids: &mut $node.ids,
             entropy: &mut $node.entropy,
@@ -219,6 +219,7 @@ impl Node {
             programs: BTreeMap::new(),
             addresses: Addresses::default(),
             draining_since: None,
+            departure: DepartureDrain::default(),
         };
         let mut node = Self {
             me,
@@ -336,6 +337,7 @@ impl Node {
     pub fn reconfigure(&mut self, mut config: Config) {
         self.admission.set_node_min_percent(config.background_percent_min);
         config.shards = self.config.shards;
+        config.departure_ms = self.config.departure_ms;
         self.config = config;
     }
 
@@ -496,6 +498,7 @@ impl Node {
         self.detect_failures(now, effects);
         self.members.rivals.tick(&cx!(self, now, effects));
         self.update_service(now, effects);
+        self.advance_departure(now, effects);
         let mut cx = cx!(self, now, effects);
         self.members.clocks.tick(&mut cx, &self.members.liveness);
         self.members.request_hint_counts(&mut cx);

@@ -2,6 +2,7 @@
 
 use super::shard::Shard;
 use crate::context::Context;
+use crate::effect::Departure;
 use crate::hint::Hints;
 use crate::message::Progress;
 use crate::pending::{HandoffStep, Pending};
@@ -29,7 +30,7 @@ impl StoreWrites {
     }
 }
 
-/// Writes in flight count as undelivered hints, so that a leaving node finishes them.
+/// Writes in flight and an unfinished drain count as undelivered hints, so that a leaving node finishes them.
 pub(super) fn progress(
     transfers: &Transfers,
     hints: &Hints,
@@ -39,7 +40,9 @@ pub(super) fn progress(
 ) -> Progress {
     let running = || shards.iter().map(|shard| shard.coordinator.writes_in_flight() as u64).sum::<u64>();
     let remaining = hints.count(writes.hints_stored).map_or(1, |count| count + running());
-    let progress = transfers.progress(view, remaining.max(writes.is_deleting_hint.into()));
+    let is_draining =
+        view.members.departure.stage() != Departure::Drained && view.state().is_departing(view.members.me);
+    let progress = transfers.progress(view, remaining.max((writes.is_deleting_hint || is_draining).into()));
     Progress {
         copies: progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy)),
         stalled: progress.stalled.or_else(|| hints.held_up(view, writes.hints_stored)),

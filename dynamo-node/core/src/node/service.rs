@@ -1,4 +1,4 @@
-//! Starts and stops serving clients, by what peers say about this node's membership.
+//! Starts and stops serving clients, as this node's membership changes.
 
 use super::{Effects, Node, Notice, Now, cx};
 use crate::effect::Service;
@@ -21,6 +21,13 @@ impl Node {
         }
         for id in self.config.shards.ids() {
             self.in_shard(id, now, effects, |mut scope| scope.resume_held());
+        }
+    }
+
+    pub(super) fn advance_departure(&mut self, now: Now, effects: &mut Effects) {
+        let is_departing = self.metadata.as_ref().is_some_and(|own| own.state.is_departing(self.me.node));
+        if let Some(stage) = self.members.departure.advance(&self.config, now.monotonic, is_departing) {
+            cx!(self, now, effects).publish(Notice::Departure(stage));
         }
     }
 

@@ -300,6 +300,11 @@ impl ClusterState {
         self.members.get(&node).is_none_or(leaves)
     }
 
+    /// Whether a node is leaving and holds no partition any more.
+    pub(crate) fn is_departing(&self, node: NodeId) -> bool {
+        self.transition.is_some() && self.is_leaving(node) && self.held_by(node).next().is_none()
+    }
+
     /// Whether a node's join can still be cancelled. It may then be dismissed while unreachable.
     pub(crate) fn is_joining(&self, node: NodeId) -> bool {
         self.members.get(&node).is_some_and(|member| member.status == Status::Joining)

@@ -123,7 +123,7 @@ pub(super) async fn serve(
     server.timer(TokioTimer::new()).header_read_timeout(idle).max_buf_size(HEAD_BYTES_MAX).half_close(true);
     let mut connection = pin!(server.serve_connection(TokioIo::new(&socket), service));
     let mut closing = pin!(async {
-        backend.lifecycle().closing().await;
+        backend.lifecycle().closing_or_shedding().await;
         if !is_used.load(Relaxed) {
             sleep(FIRST_REQUEST_GRACE).await;
         }

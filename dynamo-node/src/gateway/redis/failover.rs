@@ -81,7 +81,10 @@ pub(super) async fn closes_on_command(database: &Database, command: &str) -> boo
 pub(super) fn closes_on_change(database: &Database) -> bool {
     let lifecycle = database.backend.lifecycle();
     let standing = lifecycle.standing();
-    standing.is_relieved || standing.reach == Reach::NotMember || is_stranded(database)
+    standing.is_relieved
+        || standing.sheds_connections
+        || standing.reach == Reach::NotMember
+        || is_stranded(database)
 }
 
 /// Whether to close a connection after this reply. It may have opened after the change, or never be idle.
