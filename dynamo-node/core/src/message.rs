@@ -221,6 +221,18 @@ pub struct ProbeReply {
     /// Whether the sender has yet to confirm that it is still a member (rule P12).
     #[serde(with = "InfoSince::<7>")]
     pub is_checking: bool,
+    #[serde(with = "InfoSince::<7>")]
+    pub integrity: Integrity,
+}
+
+/// How far a node has recovered from losing data (rule P7), in the partition that is furthest behind.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Integrity {
+    #[default]
+    Intact,
+    /// It has its records back. It neither votes on keys nor streams to new owners until all other owners have responded.
+    Abstaining,
+    Rebuilding,
 }
 
 /// One node's verdict on another.

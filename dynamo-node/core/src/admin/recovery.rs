@@ -58,13 +58,14 @@ impl Recovery {
                 unreplaced.push((lost.name.clone(), lost.zone.clone()));
             }
         }
+        let gone = state.members.keys().copied().filter(|&node| is_gone(node)).collect();
         Some(Self {
             changes,
             unreplaced,
             must_clear: !state.staged.is_empty()
                 || state.replication.staged.is_some()
                 || !state.reassignments.is_empty(),
-            may_lose_writes: input.ring.lists().iter().any(|list| state.may_lose_writes(list, is_gone)),
+            may_lose_writes: !plan::sole_holders(&input, &gone).is_empty(),
             has_majority: has_majority(view),
         })
     }

@@ -14,6 +14,7 @@ use super::plan::{self, ListRules, Observed, PlannerInput, Target, WaitingNode};
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
+use crate::message::Integrity;
 use crate::state::transition::PlannedChange;
 use crate::state::{ClusterState, VersionId};
 use crate::time::Now;
@@ -280,16 +281,18 @@ pub(crate) struct Observations {
 impl Observations {
     pub(crate) fn of(view: View<'_>, me: NodeId, now: Now) -> Self {
         let members = view.members;
-        let load = |node| members.loads.get(&node).copied();
-        let mut observed: BTreeMap<NodeId, Observed> = members
-            .liveness
-            .iter()
-            .map(|peer| (peer.node, Observed { liveness: peer.liveness, load: load(peer.node) }))
-            .collect();
-        observed.insert(me, Observed { liveness: Liveness::Up, load: load(me) });
+        let observe = |node, liveness| Observed {
+            liveness,
+            load: members.loads.get(&node).copied(),
+            is_rebuilding: members.integrity_of(node) == Integrity::Rebuilding,
+        };
+        let mut observed: BTreeMap<NodeId, Observed> =
+            members.liveness.iter().map(|peer| (peer.node, observe(peer.node, peer.liveness))).collect();
+        observed.insert(me, observe(me, Liveness::Up));
         let mut waiting = BTreeMap::new();
         for (node, newcomer, _) in members.waiting.iter(now.monotonic) {
-            observed.insert(node, Observed { liveness: Liveness::Up, load: newcomer.load });
+            observed
+                .insert(node, Observed { liveness: Liveness::Up, load: newcomer.load, is_rebuilding: false });
             let (name, address, zone) = (newcomer.name.clone(), newcomer.address, newcomer.zone.clone());
             waiting.insert(node, WaitingNode { name, address, zone });
         }

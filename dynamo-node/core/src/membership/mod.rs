@@ -48,7 +48,7 @@ use shared::wire::frame::Traffic;
 use crate::context::Context;
 use crate::effect::{Departure, Service};
 use crate::load::Load;
-use crate::message::{Backlog, Body};
+use crate::message::{Backlog, Body, Integrity};
 use crate::state::ClusterState;
 use crate::state::consensus::VoterSet;
 use crate::time::Instant;
@@ -70,6 +70,8 @@ pub(crate) struct Members {
     pub(crate) service: Service,
     /// The members, including this node, whose votes on the cluster metadata do not count (rule P12).
     pub(crate) without_votes: BTreeSet<NodeId>,
+    /// What each peer last reported.
+    pub(crate) integrity: BTreeMap<NodeId, Integrity>,
     pub(crate) liveness: LivenessTable,
     pub(crate) distances: Distances,
     pub(crate) backlogs: Backlogs,
@@ -139,6 +141,18 @@ impl Members {
         }
     }
 
+    pub(crate) fn integrity_of(&self, node: NodeId) -> Integrity {
+        if node != self.me {
+            self.integrity.get(&node).copied().unwrap_or_default()
+        } else if self.caught_up.lacks_data() {
+            Integrity::Rebuilding
+        } else if self.caught_up.voting.lacks_votes() {
+            Integrity::Abstaining
+        } else {
+            Integrity::Intact
+        }
+    }
+
     /// Whether the voters that match could decide a successor of this metadata version.
     pub(crate) fn is_quorum(&self, state: &ClusterState, responds: impl Fn(NodeId) -> bool) -> bool {
         let voters = state.voters().filter(|&voter| responds(voter));
@@ -203,6 +217,7 @@ impl Members {
         self.is_site_incomplete = state.is_site_incomplete(self.me);
         self.diverged.retain(|&node| !state.is_lost(node));
         self.without_votes.retain(|node| state.members.contains_key(node));
+        self.integrity.retain(|node, _| state.members.contains_key(node));
         self.responses.retain(|node| state.members.contains_key(&node));
         self.apply_distances();
     }

@@ -196,6 +196,7 @@ impl Members {
             outlier: self.responses.worst_outlier,
             lacks_votes: self.without_votes.contains(&self.me),
             is_checking: self.service != Service::Serving,
+            integrity: self.integrity_of(self.me),
         };
         cx.send(from, Body::ProbeReply(reply));
     }
@@ -205,6 +206,7 @@ impl Members {
         self.record_own_delay(cx);
         if let Some(reply) = reply {
             self.set_lacks_votes(from, reply.lacks_votes);
+            self.integrity.insert(from, reply.integrity);
         }
         let (now, sent) = (cx.now.monotonic, reply.map(|reply| Instant(reply.sent_us)));
         let ProbeReply { disk_ms, queue_ms, .. } = reply.unwrap_or_default();

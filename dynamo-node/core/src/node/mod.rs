@@ -197,6 +197,7 @@ impl Node {
             rivals: Rivals::default(),
             service: Service::default(),
             without_votes: BTreeSet::new(),
+            integrity: BTreeMap::new(),
             liveness: LivenessTable::default(),
             distances: Distances::default(),
             backlogs: Backlogs::default(),

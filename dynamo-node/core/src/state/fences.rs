@@ -45,17 +45,17 @@ impl ClusterState {
         })
     }
 
-    /// Whether some acknowledged write may be only on these owners.
-    pub(crate) fn may_lose_writes(&self, list: &[NodeId], is_gone: impl Fn(NodeId) -> bool) -> bool {
+    /// Whether the owners that match are a write quorum in some site.
+    pub(crate) fn is_write_quorum(&self, list: &[NodeId], matches: impl Fn(NodeId) -> bool) -> bool {
         self.serving_sites(self.transition.as_ref(), list).any(|owners| {
-            owners.iter().filter(|&&node| is_gone(node)).count()
+            owners.iter().filter(|&&node| matches(node)).count()
                 >= owners.len().min(self.min_write_quorum(list).into())
         })
     }
 
     /// Whether a joiner's old copies must reach the owners before its operation ends, because a write quorum is down.
     pub(crate) fn may_hold_last_copy(&self, node: NodeId, is_down: impl Fn(NodeId) -> bool) -> bool {
-        self.is_joining(node) && self.ring.lists().iter().any(|list| self.may_lose_writes(list, &is_down))
+        self.is_joining(node) && self.ring.lists().iter().any(|list| self.is_write_quorum(list, &is_down))
     }
 
     /// The owners of each site, except one that is being added. That has served no request yet.

@@ -11,6 +11,7 @@ use super::draft::Draft;
 use super::estimate::Movement;
 use super::input::PlannerInput;
 use super::rejection::REMOVAL_HELP;
+use super::risk::sole_holders;
 use super::survey::EXAMPLES_MAX;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
@@ -56,15 +57,24 @@ fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
     })
 }
 
-/// Blocks if W owners of one site are lost, since only they may have held an acknowledged write. If some of them are
-/// merely down, nothing is lost, but the transfer waits.
+/// Blocks if acknowledged writes may be lost. If owners are merely down, nothing is lost, but the transfer waits.
 fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
-    let is_lost = |node: &NodeId| draft.lost.contains(node);
-    let is_missing = |node: &NodeId| is_lost(node) || !input.is_not_down(*node);
-    too_few_sources(input, movement, is_lost, ["lost", "writes acknowledged only by those nodes may be lost"])
-        .or_else(|| {
-            too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"])
-        })
+    let holders = sole_holders(input, &draft.lost);
+    if holders.is_empty() {
+        let is_missing = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
+        return too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"]);
+    }
+    let state = if holders.is_subset(&draft.lost) { "lost" } else { "lost or rebuilding" };
+    let result = "writes acknowledged only by those nodes may be lost";
+    too_few_sources(input, movement, |node| holders.contains(node), [state, result]).or_else(|| {
+        let names: Vec<String> = holders.iter().map(|&node| input.name_of(node)).collect();
+        let reason = format!(
+            "too many nodes are gone, and they may have stood in for other replicas ({} {state}): {result}; bring one of \
+             them back",
+            names.join(", ")
+        );
+        Some(cluster_blocker("sources", reason, true))
+    })
 }
 
 fn too_few_sources(
@@ -75,7 +85,7 @@ fn too_few_sources(
 ) -> Option<Blocker> {
     let site = |node| input.members.get(&node).and_then(|member| input.site_of(member));
     let lacking = |before: &[NodeId]| match input.superseded {
-        Some(state) => state.may_lose_writes(before, |node| is_gone(&node)),
+        Some(state) => state.is_write_quorum(before, |node| is_gone(&node)),
         None => before.chunk_by(|&one, &other| site(one) == site(other)).any(|owners| {
             owners.iter().filter(|node| is_gone(node)).count()
                 >= owners.len().min(input.rules(before).min_write_quorum.into())

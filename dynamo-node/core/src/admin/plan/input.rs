@@ -71,6 +71,8 @@ pub(crate) struct Observed {
     pub(crate) liveness: Liveness,
     /// The last reported storage usage.
     pub(crate) load: Option<Load>,
+    /// Whether it has lost data that it has yet to get back.
+    pub(crate) is_rebuilding: bool,
 }
 
 impl PlannerInput<'_> {
@@ -94,6 +96,10 @@ impl PlannerInput<'_> {
 
     pub(super) fn is_not_down(&self, node: NodeId) -> bool {
         self.liveness(node) != Liveness::Down
+    }
+
+    pub(super) fn is_rebuilding(&self, node: NodeId) -> bool {
+        self.observed.get(&node).is_some_and(|observed| observed.is_rebuilding)
     }
 
     /// A node's last reported storage usage.

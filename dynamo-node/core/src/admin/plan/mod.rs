@@ -12,6 +12,7 @@ mod estimate;
 mod input;
 mod propose;
 mod rejection;
+mod risk;
 mod sites;
 mod survey;
 mod takeover;
@@ -25,6 +26,7 @@ mod tests;
 pub(crate) use check::check_with;
 pub(crate) use input::{ListRules, Observed, PlannerInput, WaitingNode};
 pub(crate) use propose::propose;
+pub(crate) use risk::sole_holders;
 pub(crate) use takeover::indispensable;
 
 use std::collections::{BTreeMap, BTreeSet};

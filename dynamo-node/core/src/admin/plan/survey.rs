@@ -19,13 +19,15 @@ pub(super) const EXAMPLES_MAX: usize = 5;
 /// minimum.
 ///
 /// Both the old and the new list are checked, since each serves reads in turn. A replica is live unless its
-/// node is down or declared lost. With sites, the one with the fewest counts, unless it has none.
+/// node is down, rebuilding or declared lost. With sites, the one with the fewest counts, unless it has none.
 pub(super) fn live_replicas_least(
     input: &PlannerInput<'_>,
     draft: &Draft<'_>,
     after: &Ring,
 ) -> (u8, Vec<PartitionId>) {
-    let is_live = |node: &&NodeId| !draft.lost.contains(node) && input.is_not_down(**node);
+    let is_live = |&&node: &&NodeId| {
+        !draft.lost.contains(&node) && input.is_not_down(node) && !input.is_rebuilding(node)
+    };
     let has_sites = super::sites::are_involved(input, draft);
     let site_of = |node: &NodeId| {
         let member = draft.members.get(node).or_else(|| input.members.get(node));

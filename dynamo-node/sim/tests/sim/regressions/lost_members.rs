@@ -141,6 +141,21 @@ fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
 }
 
 #[test]
+fn removing_a_node_beside_a_rebuilding_one_has_to_be_forced() {
+    let t = &mut Cluster::of(5);
+    t.node(5).stop();
+    t.node(4).wipe();
+    t.node(4).start();
+    t.advance(10_000);
+    assert!(matches!(t.change(1, vec![remove(5)]), Err(Failure::Blocked { .. })));
+    t.node(5).start();
+    t.advance(10_000);
+    t.node(5).stop();
+    t.advance(8_000);
+    t.commit_staged(1, false).unwrap();
+}
+
+#[test]
 fn a_lost_majority_that_has_decided_more_versions_stops_serving() {
     let t = &mut Cluster::of(7);
     (4..=7).for_each(|node| t.node(node).stop());

@@ -81,6 +81,25 @@ fn too_few_source_replicas_block() {
 }
 
 #[test]
+fn losing_two_nodes_blocks_although_they_share_no_partition() {
+    let fixture = Fixture::of(8, 16, (3, 2, 2)).down(1).down(5);
+    let is_shared = |list: &Vec<_>| [1, 5].iter().all(|&node| list.contains(&shared::id::NodeId(node)));
+    assert!(!fixture.ring.lists().iter().any(is_shared));
+    let sources = blocker(&fixture, &[remove(1), remove(5)], "sources").unwrap();
+    assert!(sources.may_insist && sources.reason.contains("n1, n5"), "{}", sources.reason);
+}
+
+#[test]
+fn a_rebuilding_owner_is_no_source() {
+    let fixture = Fixture::of(4, 16, (3, 2, 2)).rebuilding(3);
+    assert_eq!(blocker(&fixture, &[leave(4)], "sources"), None);
+    let fixture = fixture.down(4);
+    let sources = blocker(&fixture, &[remove(4)], "sources").unwrap();
+    assert!(sources.may_insist && sources.reason.contains("n3, n4 lost or rebuilding"), "{}", sources.reason);
+    assert_eq!(fixture.plan(&[remove(4)]).live_replicas_least, 1);
+}
+
+#[test]
 fn removing_a_live_node_blocks() {
     let fixture = Fixture::of(4, 16, (3, 2, 2));
     let back = blocker(&fixture, &[remove(4)], "alive").unwrap();

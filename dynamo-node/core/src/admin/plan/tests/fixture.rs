@@ -50,7 +50,7 @@ impl Fixture {
                 },
             )
         };
-        let observed = Observed { liveness: Liveness::Up, load: None };
+        let observed = Observed { liveness: Liveness::Up, load: None, is_rebuilding: false };
         Self {
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),
             ring: Ring::new((0..partitions).map(list).collect()),
@@ -83,7 +83,15 @@ impl Fixture {
     }
 
     pub(super) fn seen(mut self, node: u64, liveness: Liveness) -> Self {
-        self.observed.entry(NodeId(node)).or_insert(Observed { liveness, load: None }).liveness = liveness;
+        self.observed
+            .entry(NodeId(node))
+            .or_insert(Observed { liveness, load: None, is_rebuilding: false })
+            .liveness = liveness;
+        self
+    }
+
+    pub(super) fn rebuilding(mut self, node: u64) -> Self {
+        self.observed.get_mut(&NodeId(node)).unwrap().is_rebuilding = true;
         self
     }
 
@@ -92,7 +100,7 @@ impl Fixture {
     }
 
     pub(super) fn reports(mut self, node: u64, stored_bytes: u64, free_bytes: u64) -> Self {
-        let unseen = Observed { liveness: Liveness::Up, load: None };
+        let unseen = Observed { liveness: Liveness::Up, load: None, is_rebuilding: false };
         let load = Some(Load { stored_bytes, free_bytes });
         self.observed.entry(NodeId(node)).or_insert(unseen).load = load;
         self
