@@ -9,7 +9,8 @@ use crate::prelude::*;
 ///
 /// Partitions not yet handed off stay with their current owners, and partial copies are deleted. Partitions
 /// already handed off move back, unless a node that this needs is down. To undo a finished operation, stage
-/// the opposite change.
+/// the opposite change. If a joiner and a member are both down, it waits for one of them, because they may hold
+/// the only copies of some writes.
 ///
 /// An operation that replaces or removes a member cannot be cancelled, because a lost member never returns. If
 /// it waits for another dead node, declare that one lost too.

@@ -58,6 +58,18 @@ impl ClusterState {
         self.is_joining(node) && self.ring.lists().iter().any(|list| self.is_write_quorum(list, &is_down))
     }
 
+    /// Whether a joiner that is down may have acknowledged a write together with members that are down too.
+    pub(crate) fn may_share_last_copies(&self, node: NodeId, is_down: impl Fn(NodeId) -> bool) -> bool {
+        let is_local = |other: &NodeId| self.site_of(*other) == self.site_of(node);
+        let down = || self.members.keys().copied().filter(is_local).filter(|&other| is_down(other));
+        let write_quorum = self.ring.lists().iter().map(|list| self.min_write_quorum(list)).min();
+        // A joiner that owns a partition is not dismissed, and joiners alone acknowledge no write.
+        self.is_joining(node)
+            && !self.ring.lists().iter().any(|list| list.contains(&node))
+            && down().any(|other| !self.is_joining(other))
+            && down().count() >= write_quorum.unwrap_or(1).into()
+    }
+
     /// The owners of each site, except one that is being added. That has served no request yet.
     fn serving_sites<'a>(
         &self,

@@ -214,7 +214,11 @@ impl ClusterState {
             // Wait until other nodes can accept the hints. A cancelled operation ends anyway, and their
             // holder stays a member.
             Cleanup::UndeliverableHints => true,
-            Cleanup::Pending => is_leaving(&node) || !(participants.is_down)(node),
+            Cleanup::Pending => {
+                is_leaving(&node)
+                    || !(participants.is_down)(node)
+                    || (is_cancelled && self.may_share_last_copies(node, participants.is_down))
+            }
         });
         has_changed |= transition.dropping.len() != before;
         let stays = |(&node, &since): (&NodeId, &u64)| {

@@ -141,6 +141,56 @@ fn a_join_waits_for_a_dead_joiner_that_gets_no_partition() {
 }
 
 #[test]
+fn a_cancellation_waits_for_a_joiner_that_may_have_the_last_copy() {
+    let t = &mut Cluster::with_spares(5, 1);
+    t.hold(|_, _, body| matches!(body, Body::Transfer(Transfer::Progress(_))));
+    let join = t.change(1, vec![Change::Join { node: name(6), weight: 1, zone: None }]).unwrap();
+    t.advance(1_000);
+    (2..=5).for_each(|node| t.node(node).stop());
+    t.advance(8_000);
+    let mut keys: Vec<String> = (0..40).map(|key| format!("key-{key}")).collect();
+    keys.retain(|key| t.node(1).write(key, Some("milk"), RequestOptions::default()).is_ok());
+    assert!(!keys.is_empty());
+    [1, 6].into_iter().for_each(|node| t.node(node).stop());
+    (2..=5).for_each(|node| t.node(node).start());
+    release_all(t);
+    t.advance(8_000);
+    t.admin(2, Command::Cancel { operation: join }).unwrap();
+    t.advance(10_000);
+    assert!(stall(t, 2).contains("`dynamo-ctl plan commit --force`"), "{}", stall(t, 2));
+
+    t.node(6).start();
+    t.advance(8_000);
+    let removal = t.change_insisting(2, vec![remove(1)]).unwrap();
+    assert!(t.await_operation(removal));
+    t.advance(10_000);
+    assert!(keys.iter().all(|key| t.node(2).get(key) == ["milk"]));
+}
+
+/// Such a joiner stays a member, so its copies are safe.
+#[test]
+fn a_cancellation_does_not_wait_for_a_dead_joiner_whose_partition_cannot_move_back() {
+    let t = &mut Cluster::with_spares(3, 1);
+    t.limit(1, 1);
+    let join = t.change(1, vec![Change::Join { node: name(4), weight: 1, zone: None }]).unwrap();
+    let former_owner = |t: &Cluster| {
+        let state = &t.world.machine(0).node.as_ref()?.metadata()?.state;
+        let has_lost_one = |&number: &usize| {
+            state.ring.lists().iter().any(|list| !list.contains(&t.world.machine(number - 1).me.node))
+        };
+        (2..=3).find(has_lost_one)
+    };
+    assert!(t.until(|t| former_owner(t).is_some()));
+    for node in [former_owner(t).unwrap(), 4] {
+        t.node(node).stop();
+    }
+    t.advance(8_000);
+    t.admin(1, Command::Cancel { operation: join }).unwrap();
+    t.advance(10_000);
+    assert_eq!((t.operation(join), t.members()), (OperationState::Cancelled, vec![1, 2, 3, 4]));
+}
+
+#[test]
 fn removing_a_node_beside_a_rebuilding_one_has_to_be_forced() {
     let t = &mut Cluster::of(5);
     t.node(5).stop();
