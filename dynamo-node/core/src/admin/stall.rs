@@ -9,7 +9,7 @@ use super::rebalance::is_idle_joiner;
 use super::recovery::{Recovery, has_majority};
 use super::upgrade;
 use crate::context::Context;
-use crate::message::{Body, Progress, Transfer};
+use crate::message::{Body, Integrity, Progress, Transfer};
 use crate::state::transition::Transition;
 use crate::time::{Instant, Now};
 use crate::view::View;
@@ -107,6 +107,17 @@ fn need_for(view: View<'_>, transition: &Transition, down: &[NodeId]) -> Option<
             || (placed.phase != Phase::Old && !state.has_fence(Some(transition), placed.current, can_fence))
         {
             return Some("too few old owners are left to hand a partition over");
+        }
+        let has_lost_data = |&node: &NodeId| {
+            !down.contains(&node)
+                && !state.is_lost(node)
+                && view.members.integrity_of(node) != Integrity::Intact
+        };
+        if placed.phase == Phase::Joint
+            && placed.current.iter().any(has_lost_data)
+            && placed.current.iter().any(|node| down.contains(node))
+        {
+            return Some("an old owner that lost its data has to hear from all others before it streams any");
         }
     }
     let is_unconfirmed = |node: &NodeId| {

@@ -205,6 +205,28 @@ fn removing_a_node_beside_a_rebuilding_one_has_to_be_forced() {
     t.commit_staged(1, false).unwrap();
 }
 
+/// With N=5, the wiped node is rebuilt without the dead one, and enough other sources are left.
+#[test]
+fn an_operation_names_the_dead_node_that_a_wiped_source_waits_for() {
+    let t = &mut Cluster::with_spares(5, 1);
+    let resize = t.change_replicas(1, 5, Vec::new()).unwrap();
+    assert!(t.await_operation(resize));
+    t.hold(|_, _, body| matches!(body, Body::AntiEntropy(_)));
+    let join = t.change(1, vec![Change::Join { node: name(6), weight: 1, zone: None }]).unwrap();
+    t.advance(1_000);
+    t.node(5).stop();
+    t.node(4).wipe();
+    t.node(4).start();
+    release_all(t);
+    t.advance(20_000);
+    assert_eq!(t.operation(join), OperationState::Running);
+    assert!(
+        stall(t, 1).contains("lost its data") && stall(t, 1).contains("node remove n5"),
+        "{}",
+        stall(t, 1)
+    );
+}
+
 #[test]
 fn a_lost_majority_that_has_decided_more_versions_stops_serving() {
     let t = &mut Cluster::of(7);
