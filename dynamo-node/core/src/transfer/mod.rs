@@ -14,6 +14,7 @@ use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
 use crate::context::Context;
+use crate::effect::Notice;
 use crate::exchange::{ExchangeProgress, ExchangeRequest, ExchangeResult, Purpose};
 use crate::ids::OpId;
 use crate::message::{Body, Progress, Transfer};
@@ -317,7 +318,7 @@ impl Transfers {
 
     fn fill(
         &mut self,
-        cx: &Context<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         is_running: &impl Fn(ExchangeRequest) -> bool,
     ) -> Vec<ExchangeRequest> {
@@ -330,6 +331,7 @@ impl Transfers {
         };
         let mut slots = cx.config.fills_at_once;
         let mut requests = Vec::new();
+        let mut without_source = Vec::new();
         for (&partition, fill) in self.fills.iter_mut().filter(|(_, fill)| !fill.is_whole) {
             if slots == 0 {
                 fill.queue(options.now);
@@ -339,6 +341,12 @@ impl Transfers {
             requests.extend(fill.advance(view, partition, &placed, options, is_running));
             // Transfers that wait for other nodes use no slot.
             slots -= usize::from(fill.stage == TransferStage::Filling);
+            if fill.is_whole && placed.current.iter().all(|&owner| state.is_lost(owner)) {
+                without_source.push(partition);
+            }
+        }
+        if !without_source.is_empty() {
+            cx.publish(Notice::Unrecovered(without_source));
         }
         requests
     }

@@ -1,10 +1,12 @@
 //! Nodes that were declared lost, and come back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_core::effect::Notice;
 use dynamo_core::message::Body;
 use dynamo_core::state::consensus::{Answer, Consensus};
 use shared::error::Failure;
+use shared::token::PartitionId;
 use shared::wire::control::{Command, Query, Report};
 use shared::wire::plan::Change;
 use shared::wire::rpc::Verb;
@@ -58,6 +60,24 @@ fn a_lost_majority_serves_nothing_while_the_survivors_are_slow_to_respond() {
     for call in calls {
         assert!(matches!(fixture.take_result(call), Some(Err(Failure::Left { .. }))));
     }
+}
+
+#[test]
+fn the_new_owners_of_a_wholly_lost_partition_report_it() {
+    let mut fixture = Fixture::of(6);
+    let state = fixture.metadata(1).unwrap().state.clone();
+    let owners = state.ring.lists()[0].clone();
+    let lost: Vec<u64> = owners.iter().map(|owner| owner.0).collect();
+    lost.iter().for_each(|&node| fixture.stop(node));
+    fixture.run_for(6_000);
+    declare_lost(&mut fixture, (1..=6).find(|node| !lost.contains(node)).unwrap(), &lost);
+
+    let is_lost = |&at: &PartitionId| state.ring.owners(at).iter().all(|owner| owners.contains(owner));
+    let reported = fixture.notices.iter().flat_map(|(_, notice)| match notice {
+        Notice::Unrecovered(partitions) => partitions.clone(),
+        _ => Vec::new(),
+    });
+    assert_eq!(reported.collect::<BTreeSet<_>>(), state.partitions.iter().filter(is_lost).collect());
 }
 
 /// Every live key that a node stores, with its values, read in pages of two rows.
