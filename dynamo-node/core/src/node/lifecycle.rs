@@ -88,10 +88,10 @@ impl Node {
             match origin {
                 Origin::Decided if flaw!(self.config, trusts_first_version) => {
                     self.members.caught_up.begin(state, me, lacks_data);
-                    self.members.site_backlog.begin(state, me);
                 }
                 Origin::Decided => {
                     self.members.caught_up.begin_empty(state, me, lacks_data);
+                    self.members.site_backlog.begin(state, me);
                     self.members.unknown_epochs.begin(state);
                 }
                 _ => self.members.caught_up.begin_bootstrapped(state, me),

@@ -115,6 +115,15 @@ fn a_restarted_site_is_unready_until_it_has_its_backlog() {
 }
 
 #[test]
+fn a_node_with_a_new_disk_waits_with_its_restarted_site() {
+    let t = &mut behind(&[1, 2, 3]);
+    t.node(3).wipe();
+    t.node(3).start();
+    t.advance(2_000);
+    assert_eq!(unready(t), [1, 2, 3]);
+}
+
+#[test]
 fn a_site_that_restarts_at_once_waits_for_the_writes_in_flight() {
     let t = &mut Cluster::with_setup(far(&[3, 3], &[]));
     t.advance(8_000);
