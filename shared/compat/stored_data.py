@@ -3,7 +3,7 @@
 Each data.tar.xz is a stopped four-node development cluster with siblings, TTLs, tombstones, binary keys and
 undelivered hints. From 0.2 on it includes a full and an incremental backup, and from 0.3 on counters, sets, maps
 and a linearizable bucket. records.jsonl.xz has its contents. From 0.4 on it has a key index, a moved partition and
-backups by Merkle leaf, and cluster.toml has its settings. Each release has its own ports between 24100 and 24255.
+backups by Merkle leaf, and cluster.toml has its settings. Their ports are between 24100 and 24255.
 The first TTLs expire in November 2034.
 
 From 0.5 on, the directory sites has a second cluster: two sites with local quorums, stopped during a cut.
@@ -13,7 +13,9 @@ import json
 import lzma
 import re
 import tempfile
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -23,18 +25,24 @@ Sibling = dict[str, Any]
 
 HINTS_DELIVERED = '.health == "healthy" and all(.items[]; .hints == 0)'
 
+PORT_LOCKS: dict[str, threading.Lock] = {}
 
-def unpack(fixtures: Path, programs: Path, home: str) -> Cluster:
-    run("tar", "-C", home, "-xJf", fixtures / "data.tar.xz")
-    for config in Path(home).rglob("*.toml"):
-        config.write_text(re.sub(r'"/[^"]*?/cluster/', f'"{home}/cluster/', config.read_text()))
-    create_keys(Path(home, "cluster"))
-    return Cluster(programs, Path(home))
+
+@contextmanager
+def unpacked(fixtures: Path, programs: Path) -> Iterator[Cluster]:
+    """Waits for any other fixture that has the same ports."""
+    with tempfile.TemporaryDirectory() as home:
+        run("tar", "-C", home, "-xJf", fixtures / "data.tar.xz")
+        for config in Path(home).rglob("*.toml"):
+            config.write_text(re.sub(r'"/[^"]*?/cluster/', f'"{home}/cluster/', config.read_text()))
+        create_keys(Path(home, "cluster"))
+        first_port = min(re.findall(r":(241\d\d)", Path(home, "cluster/node-1/node.toml").read_text()))
+        with PORT_LOCKS.setdefault(first_port, threading.Lock()):
+            yield Cluster(programs, Path(home))
 
 
 def store(fixtures: Path, programs: Path) -> str:
-    with tempfile.TemporaryDirectory() as home:
-        cluster = unpack(fixtures, programs, home)
+    with unpacked(fixtures, programs) as cluster:
         with cluster.running():
             cluster.ctl("status", "--until", HINTS_DELIVERED)
             compare(fixtures, export(cluster), whole)
@@ -50,14 +58,12 @@ def store(fixtures: Path, programs: Path) -> str:
 
 def sites(fixtures: Path, programs: Path) -> str:
     """Each site must receive what the other wrote during the cut."""
-    with tempfile.TemporaryDirectory() as home:
-        cluster = unpack(fixtures, programs, home)
-        with cluster.running():
-            cluster.ctl("status", "--until", HINTS_DELIVERED)
-            for zone in "a", "b":
-                cluster.env["DYNAMO_ZONE"] = zone
-                summary = compare(fixtures, export(cluster), whole)
-            return summary + " in each site"
+    with unpacked(fixtures, programs) as cluster, cluster.running():
+        cluster.ctl("status", "--until", HINTS_DELIVERED)
+        for zone in "a", "b":
+            cluster.env["DYNAMO_ZONE"] = zone
+            summary = compare(fixtures, export(cluster), whole)
+        return summary + " in each site"
 
 
 def finish_upgrade(cluster: Cluster) -> bool:
