@@ -215,7 +215,7 @@ fn majority_is_lost(fixture: &mut Fixture) {
     (2..=3).for_each(|n| fixture.cluster.kill9(n));
     (4..=5).for_each(|n| assert_eq!(fixture.cluster.add(None), n));
     let [_, down] = [2, 3].map(|n| fixture.find_down(n));
-    assert!(down.advice.ends_with("see dynamo-troubleshooting(7)"), "{down:?}");
+    assert!(down.advice.ends_with("in dynamo-troubleshooting(7)"), "{down:?}");
     fixture.until("node list", ".items | length == 5");
     let manual = include_str!("../../../../shared/docs/guides/troubleshooting.md");
     let lines: Vec<&str> = manual.lines().filter(|line| line.contains("lost.json")).collect();
