@@ -60,7 +60,9 @@ fn stopped_then_destroyed(fixture: &mut Fixture) {
         for node in ["node-3", "node-6"] {
             fixture.run_quoted(&[&destroyed], &format!("node remove {node} --confirm {node}"));
         }
-        fixture.commit(&[&destroyed]);
+        assert!(destroyed.advice.contains("--force"), "{destroyed:?}");
+        fixture.run_quoted(&[&destroyed], "plan commit --yes --force");
+        fixture.await_operations();
     });
 }
 

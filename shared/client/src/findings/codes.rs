@@ -282,7 +282,7 @@ checks! {
     ZoneDown "zone-down":
         "No node of a zone responds to this host or to the other zones.",
         "The finding says which requests still work. `dynamo-ctl status` shows the writes that wait for the zone.",
-        "Restore the zone's power or network, and it catches up automatically. Only if it is destroyed, use `dynamo-ctl node remove`, then `plan commit`. If it had half or more of the members, see `dynamo-troubleshooting`(7).";
+        "Restore the zone's power or network, and it catches up automatically. Only if it is destroyed, use `dynamo-ctl node remove`, then `plan commit`, with --force if it reports that writes may be lost. If it had half or more of the members, see `dynamo-troubleshooting`(7).";
     ZoneIsolated "zone-isolated":
         "A zone responds to this host, but is cut off from the larger part of the cluster.",
         "The finding says which requests still work. Run `dynamo-ctl doctor` in another zone to see the other side.",

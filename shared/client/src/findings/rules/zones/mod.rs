@@ -137,7 +137,7 @@ fn seen_from_outside(side: &Side<'_>, since: &str, service: &Service, has_ended:
     let advice = match (has_ended, service.has_metadata_majority) {
         (true, _) => "restart the nodes; they catch up automatically",
         (false, true) => {
-            "check its power and network; it catches up automatically when it returns. Only if it is destroyed, `node remove` its nodes, add new ones if fewer than N remain, and `plan commit`"
+            "check its power and network; it catches up automatically when it returns. Only if it is destroyed, `node remove` its nodes, add new ones if fewer than N remain, and `plan commit`. Add --force if it reports that writes may be lost"
         }
         (false, false) => {
             "check from inside that zone, which may still accept writes. Only if it is destroyed, recover without a majority: see dynamo-troubleshooting(7)"
