@@ -52,7 +52,8 @@ pub(super) async fn get(
     hung_up: impl Future<Output = ()>,
 ) -> Result<HttpResponse, Problem> {
     let (got, is_known) = if let Some(wait) = call.query.wait {
-        let (timeout, closing) = (sleep(wait), call.backend.lifecycle().closing_or_shedding());
+        let timeout = sleep(wait);
+        let closing = call.backend.lifecycle().closing_or_shedding();
         let end = async {
             tokio::select! { () = timeout => {}, () = closing => {}, () = hung_up => {} }
         };
