@@ -90,7 +90,7 @@ pub(super) fn settled(
 fn applied(state: &ClusterState, proposer: NodeId, what: &str, version: u64) -> Notice {
     let name = state.name_of(proposer);
     Notice::Settled(format!(
-        "applied an interrupted change from {name} in metadata version {version}: {what}"
+        "applied a change that {name} may not have logged, in metadata version {version}: {what}"
     ))
 }
 

@@ -76,7 +76,7 @@ fn notes_after_losing(is_lost: fn(&Body) -> bool) -> Vec<String> {
 
 #[test]
 fn survivors_log_the_outcome_of_a_dead_proposer_s_command() {
-    let applied = "applied an interrupted change from node-1 in metadata version 3: delete bucket carts and all its data";
+    let applied = "applied a change that node-1 may not have logged, in metadata version 3: delete bucket carts and all its data";
     let before_accepting =
         notes_after_losing(|body| matches!(body, Body::Consensus(Consensus::Accept { .. })));
     assert_eq!(before_accepting, ["discarded an interrupted change from node-1 in metadata version 3"]);
