@@ -112,7 +112,7 @@ impl<'a> View<'a> {
     /// Which of this node's responses for a row count towards a read quorum (rule P7).
     pub(crate) fn validity(&self, row: &Row) -> ReadValidity {
         if self.placed(row).readers().contains(&self.members.me) {
-            self.members.caught_up.validity(self.partition_of(row))
+            self.members.replicas.state(self.partition_of(row)).validity()
         } else {
             ReadValidity::Fallback
         }
@@ -121,8 +121,7 @@ impl<'a> View<'a> {
     /// Whether this node still has every vote that it has cast on a row (rule P17).
     pub(crate) fn may_vote(&self, row: &Row) -> bool {
         self.members
-            .caught_up
-            .voting
+            .replicas
             .may_vote(self.state(), self.partition_of(row), |node| !self.members.is_not_down(node))
     }
 

@@ -28,7 +28,7 @@ pub(super) fn handle_request(
                 roots.into_iter().partition(|&(partition, ..)| has_complete_copy(partition));
             let absent = absent.into_iter().map(|(partition, ..)| partition).collect();
             let partitions = roots.iter().map(|&(partition, ..)| (partition, view.arc(partition))).collect();
-            let lacks_data = view.members.caught_up.lacks_data();
+            let lacks_data = view.members.replicas.lacks_data();
             (StoreQuery::Roots { partitions }, op, PeerRequest::Roots { theirs: roots, lacks_data, absent })
         }
         AntiEntropyMessage::Sums { op, partition, under, sums } => {
@@ -59,7 +59,7 @@ pub(super) fn handle_request(
                 return refuse(cx, from, op);
             }
             read.rows_max = cx.page_records(read.rows_max);
-            let lacks_data = view.members.caught_up.lacks_data();
+            let lacks_data = view.members.replicas.lacks_data();
             (StoreQuery::Page { partition, read: Box::new(read) }, op, PeerRequest::Page { lacks_data })
         }
         answer => return Some(answer),
@@ -106,7 +106,7 @@ pub(super) fn found(
         (PeerRequest::Page { lacks_data }, Found::Page(page)) => {
             cx.corrupt_rows.extend(page.corrupt.iter().cloned());
             cx.charge(page.records.len());
-            let lacks_data = lacks_data || view.members.caught_up.lacks_data();
+            let lacks_data = lacks_data || view.members.replicas.lacks_data();
             AntiEntropyMessage::Page(Box::new(StreamReply { op, page: *page, lacks_data }))
         }
         _ => return,

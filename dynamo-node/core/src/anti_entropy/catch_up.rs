@@ -14,13 +14,13 @@ use crate::view::View;
 impl AntiEntropy {
     /// Starts exchanges with the peers that are up: one per peer, or several during a rebuild.
     pub(super) fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peers: &[NodeId]) {
-        let caught_up = &view.members.caught_up;
-        let is_behind = caught_up.is_waiting() || caught_up.voting.lacks_votes();
+        let replicas = &view.members.replicas;
+        let is_behind = replicas.is_behind() || replicas.lacks_votes();
         let hint_holders = view.members.liveness.up().filter(|&node| !view.members.is_remote(node));
-        if !is_behind || caught_up.awaits_hints(hint_holders, cx.now.monotonic) {
+        if !is_behind || replicas.awaits_hints(hint_holders, cx.now.monotonic) {
             return;
         }
-        let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
+        let slots = if replicas.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
         let (all, mut peers) = (peers, peers.to_vec());
         // Round-robin over the peers, to spread the load.
         for slot in 0..slots.div_ceil(peers.len().max(1)) {
@@ -45,9 +45,10 @@ impl AntiEntropy {
         peers: &[NodeId],
         slots: usize,
     ) -> bool {
-        let (caught_up, is_far) = (&view.members.caught_up, view.members.is_far(peer));
+        let replicas = &view.members.replicas;
+        let is_far = view.members.is_far(peer);
         let wanting_of =
-            |peer| caught_up.needing_exchange((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
+            |peer| replicas.needing_exchange((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
         let needing_exchange = || wanting_of(peer);
         if needing_exchange().next().is_none() {
             return false;
@@ -68,7 +69,7 @@ impl AntiEntropy {
         // Batches shrink towards the end, so that all slots stay busy.
         partitions.truncate(partitions.len().div_ceil(slots));
         if partitions.is_empty() {
-            if caught_up.lacks_data() || is_far {
+            if replicas.lacks_data() || is_far {
                 return false;
             }
             // Little is missing, and the other peer may be slow.

@@ -350,7 +350,7 @@ impl Exchange {
     }
 
     fn is_rebuilding(&self, view: View<'_>) -> bool {
-        self.purpose == Purpose::CatchUp && view.members.caught_up.lacks_data()
+        self.purpose == Purpose::CatchUp && view.members.replicas.lacks_data()
     }
 
     /// Handles the peer's list of differing roots.

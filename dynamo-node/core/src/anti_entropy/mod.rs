@@ -6,7 +6,7 @@
 //! - on demand (`repair`).
 //!
 //! Replicas compare roots, descend where they differ (`descent`), and transfer only differing records. Each
-//! side pulls for itself and notifies the other of differences. Results go to `membership/caught_up`,
+//! side pulls for itself and notifies the other of differences. Results go to `membership/replicas`,
 //! `transfer` and `repair`.
 
 mod answer;
@@ -31,7 +31,7 @@ use crate::exchange::{
 };
 use crate::ids::OpId;
 use crate::in_transit::InTransit;
-use crate::message::{AntiEntropyMessage, Body, ReadValidity};
+use crate::message::{AntiEntropyMessage, Body};
 use crate::pending::{ExchangeStep, Pending};
 use crate::rate_limit::TokenBucket;
 use crate::store::{Outcome, StoreFailure, StoreOp};
@@ -341,9 +341,8 @@ impl AntiEntropy {
                     cx.corrupt_rows.push(row.clone());
                     let exchange =
                         self.exchanges.get_mut(exchange).filter(|_| !flaw!(cx.config, skips_unreadable_rows));
-                    let (partition, caught_up) = (view.partition_of(row), &view.members.caught_up);
-                    let is_rebuilding = caught_up.validity(partition) == ReadValidity::LostData
-                        || caught_up.voting.lacks_votes_in(partition);
+                    let partition = view.partition_of(row);
+                    let is_rebuilding = view.members.replicas.state(partition).lacks_votes();
                     if let Some(exchange) =
                         exchange.filter(|exchange| is_rebuilding || exchange.purpose.is_transfer())
                     {

@@ -110,7 +110,7 @@ impl Schedule {
             schedule.begin(self.shared.get(&peer).into_iter().flatten().copied().collect());
         }
         // This runs at every catch-up step, so avoid rescanning all remaining partitions each time.
-        let is_catching_up = view.members.caught_up.is_waiting();
+        let is_catching_up = view.members.replicas.is_behind();
         if is_catching_up && now < schedule.recheck_at {
             return None;
         }
@@ -122,7 +122,7 @@ impl Schedule {
             let is_eligible = |partition: &PartitionId| {
                 let is_purging = (view.members.is_remote(peer) || view.members.is_far(peer))
                     && self.purging_until.get(partition) > Some(&now);
-                (view.members.caught_up.validity(*partition) == ReadValidity::CaughtUp && !is_purging)
+                (view.members.replicas.state(*partition).validity() == ReadValidity::CaughtUp && !is_purging)
                     || !is_shared(partition)
             };
             let due: Vec<PartitionId> =

@@ -1,17 +1,17 @@
-//! This node's observations of the members: liveness, responses, distance, backlogs, clocks, addresses and catch-up status.
+//! This node's observations of the members: liveness, responses, distance, backlogs, clocks, addresses and replica states.
 //!
 //! Membership itself is explicit in the cluster metadata (`state`), and is never inferred from these (Dynamo
 //! §4.8.1).
 
 pub(crate) mod addresses;
 mod backlogs;
-pub(crate) mod caught_up;
 mod clocks;
 mod departure;
 mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod probing;
+mod replicas;
 mod responses;
 mod rivals;
 mod send_times;
@@ -19,18 +19,17 @@ mod service;
 mod site_backlog;
 mod timeouts;
 pub(crate) mod unknown_epochs;
-mod voting;
 pub(crate) mod waiting;
 
 pub(crate) use addresses::Addresses;
 pub(crate) use backlogs::Backlogs;
-pub(crate) use caught_up::CaughtUp;
 pub(crate) use clocks::Clocks;
 pub(crate) use departure::DepartureDrain;
 pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use probing::Schedule;
+pub(crate) use replicas::{Replicas, Start};
 pub(crate) use responses::Responses;
 pub(crate) use rivals::Rivals;
 pub(crate) use send_times::SendTimes;
@@ -78,7 +77,7 @@ pub(crate) struct Members {
     pub(crate) responses: Responses,
     pub(crate) schedule: Schedule,
     pub(crate) send_times: SendTimes,
-    pub(crate) caught_up: CaughtUp,
+    pub(crate) replicas: Replicas,
     pub(crate) site_backlog: SiteBacklog,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
@@ -95,6 +94,29 @@ pub(crate) struct Members {
 }
 
 impl Members {
+    /// Starts over with the state of every replica, and begins the waits that go with it. Every kind of start uses this.
+    pub(crate) fn enter(&mut self, state: &ClusterState, start: Start) {
+        self.replicas.begin(state, start);
+        if start == Start::Bootstrap {
+            return;
+        }
+        self.site_backlog.begin(state, self.me);
+        if start != Start::Restart || state.is_joining(self.me) {
+            self.unknown_epochs.begin(state);
+        }
+    }
+
+    /// Undoes [`Self::enter`] on a joiner that was dismissed.
+    pub(crate) fn leave(&mut self) {
+        self.replicas = Replicas::new(self.me);
+        self.site_backlog = SiteBacklog::default();
+        self.unknown_epochs = UnknownEpochs::default();
+        self.liveness = LivenessTable::default();
+        self.addresses = Addresses::default();
+        self.service = Service::default();
+        self.departure = DepartureDrain::default();
+    }
+
     /// This node always counts itself as up.
     pub(crate) fn is_up(&self, node: NodeId) -> bool {
         node == self.me || self.liveness.is_up(node)
@@ -144,9 +166,9 @@ impl Members {
     pub(crate) fn integrity_of(&self, node: NodeId) -> Integrity {
         if node != self.me {
             self.integrity.get(&node).copied().unwrap_or_default()
-        } else if self.caught_up.lacks_data() {
+        } else if self.replicas.lacks_data() {
             Integrity::Rebuilding
-        } else if self.caught_up.voting.lacks_votes() {
+        } else if self.replicas.lacks_votes() {
             Integrity::Abstaining
         } else {
             Integrity::Intact
@@ -269,7 +291,7 @@ impl Members {
 
     /// Polls each live member until it holds no hints for this node (rule P7).
     pub(crate) fn request_hint_counts(&mut self, cx: &mut Context<'_>) {
-        if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
+        if self.replicas.peers.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
             self.site_backlog
                 .awaited
                 .retain(|node, _| self.remote.contains(node) && self.liveness.is_not_down(*node));
@@ -278,7 +300,7 @@ impl Members {
                     let incarnation = cx.ids.incarnation();
                     cx.send(member, Body::AskHints { incarnation });
                 } else {
-                    self.caught_up.request_hint_count(cx, member);
+                    self.replicas.peers.request(cx, member);
                 }
             }
         }

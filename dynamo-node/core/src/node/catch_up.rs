@@ -6,7 +6,6 @@ use super::{Caller, Effects, Members, Node, Notice, Now, Purger, cx, view};
 use crate::exchange::ExchangeResult;
 use crate::input::Intake;
 use crate::input::shard_of_request;
-use crate::membership::caught_up::Coverage;
 use crate::pending::AfterSync;
 use crate::store::TokenRange;
 
@@ -66,7 +65,7 @@ impl Node {
         if !flaw!(self.config, compares_before_quarantine) {
             equal.retain(|equal| !self.purger.is_quarantining(equal.partition));
         }
-        self.members.caught_up.received(now.monotonic, self.anti_entropy.take_received());
+        self.members.replicas.received(now.monotonic, self.anti_entropy.take_received());
         if self.transfers.is_active() {
             for equal in &equal {
                 self.transfers.compared(&mut cx!(self, now, effects), *equal);
@@ -84,21 +83,9 @@ impl Node {
             view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
         };
         let counted: Vec<ExchangeResult> = equal.into_iter().filter(counts).collect();
-        for equal @ ExchangeResult { partition, peer, has_gaps, .. } in counted {
-            let retry_at = now.monotonic.plus_ms(self.config.retry_after_ms);
-            let is_complete = equal.is_peer_intact && !has_gaps;
-            let coverage = if is_complete { Coverage::Complete } else { Coverage::Gaps { retry_at } };
-            self.members.caught_up.record_exchange(partition, peer, coverage);
-            if is_complete {
-                self.members.caught_up.restored(partition);
-            }
-            if !equal.is_peer_intact && !self.members.is_remote(peer) {
-                self.members.caught_up.shares_loss(partition);
-            }
-            self.members.caught_up.voting.repaired(equal);
-            if flaw!(self.config, votes_after_one_peer) {
-                self.members.caught_up.voting.resume(partition);
-            }
+        for equal in counted {
+            let is_remote = self.members.is_remote(equal.peer);
+            self.members.replicas.record_exchange(&cx!(self, now, effects), equal, is_remote);
         }
         self.complete_catch_up(now, effects);
         self.advance_anti_entropy(now, effects);
@@ -114,7 +101,7 @@ impl Node {
         effects: &mut Effects,
     ) {
         if self.purger.behind(partition, peer_epoch) {
-            let lacks_data = self.members.caught_up.quarantine(partition);
+            let lacks_data = self.members.replicas.quarantine(partition);
             self.anti_entropy.forget(partition);
             let mut cx = cx!(self, now, effects);
             self.durable_state.change(
@@ -132,7 +119,7 @@ impl Node {
             return;
         };
         for partition in (partitions.of(arc.first).0..=partitions.of(arc.last).0).map(PartitionId) {
-            self.members.caught_up.mark_lost(partition);
+            self.members.replicas.lose_data(partition);
             self.anti_entropy.forget(partition);
         }
         self.durable_state.change(
@@ -146,20 +133,16 @@ impl Node {
 
     pub(super) fn complete_catch_up(&mut self, now: Now, effects: &mut Effects) {
         let Some(metadata) = &self.metadata else { return };
-        let Members { liveness, caught_up, remote, .. } = &mut self.members;
-        let is_last = caught_up.settle(&metadata.state, liveness.up().filter(|node| !remote.contains(node)));
-        caught_up.settle_votes(&metadata.state, self.me.node);
-        let refilled = caught_up.take_rebuilt();
-        let unrecovered = caught_up.unrecovered(&refilled);
-        if !unrecovered.is_empty() {
-            cx!(self, now, effects).publish(Notice::Unrecovered(unrecovered));
-        }
-        if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
-            let mut cx = cx!(self, now, effects);
-            refilled.into_iter().for_each(|partition| Purger::refilled(&mut cx, view, partition));
-        }
+        let Members { liveness, replicas, remote, .. } = &mut self.members;
+        let settled = replicas.settle(&metadata.state, liveness.up().filter(|node| !remote.contains(node)));
         let mut cx = cx!(self, now, effects);
-        if is_last {
+        if !settled.unrecovered.is_empty() {
+            cx.publish(Notice::Unrecovered(settled.unrecovered));
+        }
+        if let Some(view) = view!(self) {
+            settled.rebuilt.into_iter().for_each(|partition| Purger::refilled(&mut cx, view, partition));
+        }
+        if settled.is_complete {
             cx.publish(Notice::CaughtUp);
         }
         // Clear the persisted data loss once every partition has caught up and may vote. A version that is still
@@ -168,10 +151,7 @@ impl Node {
             let is_active = persisted.metadata.state.version_id() == metadata.state.version_id();
             persisted.lacks_data && (is_active || flaw!(cx.config, clears_loss_early))
         });
-        if is_loss_recorded
-            && !self.members.caught_up.is_waiting()
-            && !self.members.caught_up.voting.lacks_votes()
-        {
+        if is_loss_recorded && !self.members.replicas.is_behind() && !self.members.replicas.lacks_votes() {
             self.durable_state.change(&mut cx, |persisted| persisted.lacks_data = false, AfterSync::Nothing);
         }
     }

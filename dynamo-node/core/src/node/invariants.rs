@@ -12,7 +12,7 @@ impl Node {
         let Some(metadata) = self.metadata.clone() else { return };
         let state = &metadata.state;
         self.report(state.invariants(), effects);
-        self.report(self.members.caught_up.invariants(state, self.me.node), effects);
+        self.report(self.members.replicas.invariants(state), effects);
         if let Some(before) = before.filter(|before| before.lineage == state.lineage) {
             self.report(state.invariants_since(before), effects);
         }
@@ -34,7 +34,7 @@ impl Node {
             ("an accepted ballot has been promised (P12)", keeps_promise),
             (
                 "a data loss stays recorded until it is repaired (P7)",
-                persisted.lacks_data || !view.members.caught_up.lacks_data(),
+                persisted.lacks_data || !view.members.replicas.lacks_data(),
             ),
         ];
         self.report(invariants, effects);

@@ -3,12 +3,12 @@
 use shared::error::Failure;
 
 use super::{
-    AntiEntropy, Arc, CaughtUp, ClusterMetadata, Coordinator, Effects, Hints, Learning, LivenessTable, Node,
-    Notice, Now, Proposals, Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
+    AntiEntropy, Arc, ClusterMetadata, Coordinator, Effects, Hints, Learning, Node, Notice, Now, Proposals,
+    Purger, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{EvictionNotice, PersistentState};
-use crate::effect::{Departure, Effect, Service};
-use crate::membership::{Addresses, DepartureDrain, UnknownEpochs};
+use crate::effect::{Departure, Effect};
+use crate::membership::Start;
 use crate::message::{Body, BootstrapMessage};
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
@@ -33,11 +33,7 @@ impl Node {
         }
         let lacks_data = persisted.lacks_data || lost_now;
         let state = &persisted.metadata.state;
-        self.members.caught_up.begin(state, self.me.node, lacks_data);
-        self.members.site_backlog.begin(state, self.me.node);
-        if lacks_data || state.is_joining(self.me.node) {
-            self.members.unknown_epochs.begin(state);
-        }
+        self.members.enter(state, if lacks_data { Start::DataLoss } else { Start::Restart });
         if self.has_left {
             self.base = Some(base_of(&persisted.metadata));
             self.metadata = Some(persisted.metadata);
@@ -60,12 +56,12 @@ impl Node {
         match self.durable_state.submitted() {
             None => serves(newer),
             Some(persisted) if self.metadata.is_some() => {
-                let (caught_up, is_filled) =
-                    (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
-                caught_up.lacks_data()
-                    || (persisted.lacks_data && caught_up.voting.lacks_votes())
-                    || (flaw!(self.config, abstention_is_data_loss) && caught_up.voting.lacks_votes())
-                    || caught_up.is_wiped_under(&newer.state, self.me.node, persisted.storage_id, is_filled)
+                let replicas = &self.members.replicas;
+                let is_filled = |partition| self.transfers.is_whole(partition);
+                replicas.lacks_data()
+                    || (persisted.lacks_data && replicas.lacks_votes())
+                    || (flaw!(self.config, abstention_is_data_loss) && replicas.lacks_votes())
+                    || replicas.lacks_data_under(&newer.state, persisted.storage_id, is_filled)
             }
             Some(persisted) if flaw!(self.config, trusts_first_version) => persisted.lacks_data,
             // The first version is still being written, so nothing has been received under it.
@@ -81,21 +77,17 @@ impl Node {
         origin: Origin,
         effects: &mut Effects,
     ) {
-        let (state, me) = (&metadata.state, self.me.node);
         let is_first = self.metadata.is_none();
         if is_first {
-            let lacks_data = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
-            match origin {
-                Origin::Decided if flaw!(self.config, trusts_first_version) => {
-                    self.members.caught_up.begin(state, me, lacks_data);
+            let has_lost_data = self.durable_state.submitted().is_some_and(|persisted| persisted.lacks_data);
+            let start = match origin {
+                Origin::Decided if flaw!(self.config, trusts_first_version) && !has_lost_data => {
+                    Start::Restart
                 }
-                Origin::Decided => {
-                    self.members.caught_up.begin_empty(state, me, lacks_data);
-                    self.members.site_backlog.begin(state, me);
-                    self.members.unknown_epochs.begin(state);
-                }
-                _ => self.members.caught_up.begin_bootstrapped(state, me),
-            }
+                Origin::Decided => Start::Empty { has_lost_data },
+                _ => Start::Bootstrap,
+            };
+            self.members.enter(&metadata.state, start);
         }
         self.activate_metadata(now, metadata, effects);
         if origin == Origin::Restored {
@@ -125,7 +117,7 @@ impl Node {
         self.members.liveness.watch(others, now.monotonic);
         self.members.on_members_changed(&metadata.state);
         #[cfg(feature = "flaws")]
-        self.members.caught_up.flaws.clone_from(&self.config.flaws);
+        self.members.replicas.flaws.clone_from(&self.config.flaws);
         let belongs = |node| state.members.contains_key(&node) || state.left.contains_key(&node);
         self.members.waiting.retain(|node| !belongs(node));
         self.members.loads.retain(|node, _| state.members.contains_key(node));
@@ -138,7 +130,7 @@ impl Node {
             let transfers = &self.transfers;
             let storage_id = self.durable_state.submitted().and_then(|persisted| persisted.storage_id);
             let storage_id = storage_id.filter(|_| !flaw!(self.config, trusts_first_version));
-            self.members.caught_up.metadata_changed([&before.state, state], me, storage_id, |partition| {
+            self.members.replicas.metadata_changed([&before.state, state], storage_id, |partition| {
                 transfers.is_whole(partition)
             });
         }
@@ -192,15 +184,10 @@ impl Node {
             EvictionNotice::Dismissed { .. } => {
                 self.metadata = None;
                 self.base = None;
-                self.members.caught_up = CaughtUp::default();
-                self.members.unknown_epochs = UnknownEpochs::default();
-                self.members.liveness = LivenessTable::default();
-                self.members.addresses = Addresses::default();
+                self.members.leave();
                 self.proposals = Proposals::default();
                 self.learning = Learning::default();
                 self.membership_check = None;
-                self.members.service = Service::default();
-                self.members.departure = DepartureDrain::default();
                 self.rebalance = Rebalance::default();
                 self.hints = Hints::default();
                 self.anti_entropy = AntiEntropy::default();

@@ -7,6 +7,7 @@ use super::progress::{StoreWrites, progress};
 use super::{Arc, Body, ClusterMetadata, Effects, GossipState, Node, Notice, Now, cx, known, view};
 use crate::durable::{EvictionNotice, PersistentState};
 use crate::input::shard_of_body;
+use crate::membership::Start;
 use crate::message::{
     AntiEntropyMessage, BootstrapMessage, Delta, Digest, Envelope, Progress, PurgeMessage, Transfer,
 };
@@ -107,8 +108,7 @@ impl Node {
         let boot = self.boot;
         let lost_data = self.metadata.is_some();
         if let Some(metadata) = &self.metadata {
-            self.members.caught_up.begin(&metadata.state, self.me.node, true);
-            self.members.unknown_epochs.begin(&metadata.state);
+            self.members.enter(&metadata.state, Start::DataLoss);
         }
         let note = |persisted: &mut PersistentState| {
             persisted.boot = boot;
@@ -189,7 +189,7 @@ impl Node {
                 AfterSync::Nothing,
             );
             // It ignored any request from before it knew this node, and votes wait for its response.
-            self.members.caught_up.request_hint_count(&mut cx, from);
+            self.members.replicas.peers.request(&mut cx, from);
             if self.members.is_remote(from) {
                 self.hints.restarted(&cx, from, self.members.measured_delay_ms([from]));
             }
@@ -220,8 +220,7 @@ impl Node {
                     let is_reused = boot == self.boot && incarnation != self.ids.incarnation();
                     self.check_boot_number(now, if is_reused { boot.next() } else { boot }, effects);
                 }
-                self.members.caught_up.voting.checked_by(from, version);
-                self.members.caught_up.set_hint_count(&cx!(self, now, effects), from, count);
+                self.members.replicas.record_report(&cx!(self, now, effects), from, version, count);
                 self.complete_catch_up(now, effects);
                 self.advance_anti_entropy(now, effects);
             }
@@ -230,7 +229,7 @@ impl Node {
                 let is_fill = matches!(message, AntiEntropyMessage::Roots { is_fill: true, .. });
                 let has_complete_copy = |partition| {
                     // A new owner relies on its sources for votes too (rule P17).
-                    let lacks_votes = view.members.caught_up.voting.lacks_votes_in(partition)
+                    let lacks_votes = view.members.replicas.state(partition).lacks_votes()
                         && (is_fill || view.state().placed(partition).is_filling(from));
                     !lacks_votes && transfers.has_complete_copy(view.state(), me, partition)
                 };

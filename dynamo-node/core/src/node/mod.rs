@@ -43,8 +43,9 @@ use crate::hint::Hints;
 use crate::ids::Ids;
 use crate::input::Input;
 use crate::membership::{
-    Addresses, Backlogs, CaughtUp, Clocks, DepartureDrain, Distances, Incarnations, LivenessTable, Members,
-    MembershipCheck, Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs, WaitingNodes,
+    Addresses, Backlogs, Clocks, DepartureDrain, Distances, Incarnations, LivenessTable, Members,
+    MembershipCheck, Replicas, Responses, Rivals, Schedule, SendTimes, SiteBacklog, UnknownEpochs,
+    WaitingNodes,
 };
 use crate::message::Body;
 use crate::metadata::durable_state::DurableState;
@@ -204,7 +205,7 @@ impl Node {
             responses: Responses::default(),
             schedule: Schedule::default(),
             send_times: SendTimes::default(),
-            caught_up: CaughtUp::default(),
+            replicas: Replicas::new(me.node),
             site_backlog: SiteBacklog::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
@@ -321,7 +322,7 @@ impl Node {
 
     /// Whether this node has lost data and is not yet rebuilt (rule P7).
     pub fn lacks_data(&self) -> bool {
-        self.members.caught_up.lacks_data()
+        self.members.replicas.lacks_data()
     }
 
     /// Whether any write has or awaits its key's turn here. Other nodes' clients may be waiting for it.
@@ -385,7 +386,7 @@ impl Node {
             [
                 (self.members.schedule.deadline(), "probing"),
                 (self.hints.deadline(retry_after_ms), "hint"),
-                (self.members.caught_up.deadline(retry_after_ms), "caught_up"),
+                (self.members.replicas.deadline(retry_after_ms), "replicas"),
                 (self.members.unknown_epochs.deadline(retry_after_ms), "unknown_epochs"),
                 (self.anti_entropy.deadline(), "anti_entropy"),
                 (self.proposals.deadline(), "proposals"),
@@ -471,7 +472,7 @@ impl Node {
     /// The longest that admission control may delay a background read: zero during catch-up, and otherwise
     /// well below the timeout that restarts the work.
     fn max_background_delay_ms(&self) -> u64 {
-        if self.members.caught_up.is_waiting() { 0 } else { self.config.retry_after_ms / 4 }
+        if self.members.replicas.is_behind() { 0 } else { self.config.retry_after_ms / 4 }
     }
 
     /// Detects a deadline that is still overdue after a tick. That is a bug and would cause a busy loop, so
@@ -572,7 +573,7 @@ impl Node {
         if view!(self).is_some() {
             let mut cx = cx!(self, now, effects);
             self.members.clocks.ask(&mut cx, node);
-            self.members.caught_up.request_hint_count(&mut cx, node);
+            self.members.replicas.peers.request(&mut cx, node);
         }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);

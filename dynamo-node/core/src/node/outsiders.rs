@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use super::{Effects, Node, Notice, Now, cx, known, view};
 use crate::durable::EvictionNotice;
 use crate::effect::Effect;
-use crate::membership::Rivals;
+use crate::membership::{Rivals, Start};
 use crate::message::{Body, Delta, Digest, Envelope};
 use crate::metadata::gossip::{self, Gossip, GossipState, Relation};
 use crate::metadata::learning::eviction_notice;
@@ -147,7 +147,7 @@ impl Node {
     pub(super) fn on_override_discarded(&mut self, now: Now, effects: &mut Effects) {
         let Some(metadata) = self.metadata.clone() else { return };
         let me = self.me.node;
-        self.members.caught_up.begin(&metadata.state, me, true);
+        self.members.enter(&metadata.state, Start::DataLoss);
         self.members.diverged.clear();
         self.members.rivals = Rivals::default();
         self.witness.clear();

@@ -52,7 +52,7 @@ pub(crate) fn status(
 }
 
 pub(crate) fn rebuild(view: View<'_>, status: &NodeReport) -> Option<(Job, Reading)> {
-    let rebuild = view.members.caught_up.rebuild()?;
+    let rebuild = view.members.replicas.rebuild()?;
     let (done, total) = (u64::from(rebuild.partitions_done), u64::from(rebuild.partitions_total));
     let mut job = Job::new(JobKind::Rebuild, total.saturating_sub(done));
     job.senders = other_owners(view, &status.lacking);

@@ -55,7 +55,7 @@ pub(super) fn ring(state: &ClusterState) -> RingView {
 pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     let state = view.state();
     let mut replicas = state.ring.replica_counts();
-    if view.members.caught_up.lacks_data() || state.is_joining(view.members.me) {
+    if view.members.replicas.lacks_data() || state.is_joining(view.members.me) {
         // A store that is being filled says nothing about the size of a partition.
         replicas.remove(&view.members.me);
     }

@@ -50,9 +50,9 @@ pub(super) fn status(
     report.lacks_votes = members.without_votes.contains(&members.me);
     report.whoami = whoami(cx, Some(view));
     report.uptime_ms = now.since_ms(sources.started);
-    report.partitions_owned = members.caught_up.owned();
-    report.partitions_compared = members.caught_up.compared();
-    report.lacking = members.caught_up.lacking().collect();
+    report.partitions_owned = members.replicas.served();
+    report.partitions_compared = members.replicas.caught_up();
+    report.lacking = members.replicas.lacking().collect();
     report.reaping = sources.purger.show(now);
     report.counters = cx.counters.clone();
     report.comparisons = sources.anti_entropy.running(now);

@@ -61,7 +61,7 @@ pub(super) fn conflicts_page(
     let mut page = ConflictsPage {
         conflicts: Vec::new(),
         next: next.map(bucket_and_key),
-        uncompared: view.members.caught_up.owned() - view.members.caught_up.compared(),
+        uncompared: view.members.replicas.served() - view.members.replicas.caught_up(),
     };
     let mut rows = rows.into_iter().peekable();
     while let Some((row, note)) = rows.next() {

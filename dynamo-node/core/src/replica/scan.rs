@@ -140,9 +140,9 @@ fn is_placed_here(cx: &Context<'_>, view: View<'_>, asked: &ScanRead) -> bool {
 }
 
 fn update_validity(view: View<'_>, batch: &mut ScanBatch) {
-    if view.members.caught_up.is_waiting() {
+    if view.members.replicas.is_behind() {
         for status in &mut batch.partitions {
-            status.validity = status.validity.max(view.members.caught_up.validity(status.partition));
+            status.validity = status.validity.max(view.members.replicas.state(status.partition).validity());
         }
     }
 }

@@ -11,7 +11,6 @@ use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
 use crate::exchange::{ExchangeProgress, ExchangeRequest, Purpose};
-use crate::message::ReadValidity;
 use crate::ring::phase::{Placed, majority_of};
 use crate::time::Instant;
 use crate::view::View;
@@ -106,7 +105,7 @@ impl Fill {
             self.set_stage(TransferStage::Fencing, now);
             return None;
         }
-        let (me, caught_up) = (view.members.me, &view.members.caught_up);
+        let me = view.members.me;
         if view.members.unknown_epochs.awaits_witness(state, &view.members.liveness, me, partition) {
             self.set_stage(TransferStage::Filling, now);
             return None;
@@ -126,8 +125,7 @@ impl Fill {
         let lacking: Vec<NodeId> = sources.iter().copied().filter(is_lacking).collect();
         // An owner that stays is a fenced source itself, unless it has lost data or votes.
         let stays = placed.current.contains(&me);
-        let is_intact = caught_up.validity(partition) != ReadValidity::LostData
-            && !caught_up.voting.lacks_votes_in(partition);
+        let is_intact = !view.members.replicas.state(partition).lacks_votes();
         let counts = |node| {
             (node == me && is_intact) || (self.compared.contains(&node) && self.fenced.contains(&node))
         };

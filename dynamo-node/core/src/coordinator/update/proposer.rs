@@ -185,7 +185,7 @@ impl Proposer {
     }
 
     fn basis_in(&self, view: View<'_>) -> (u64, u64) {
-        (view.placed(&self.row).epoch, view.members.caught_up.voting.losses())
+        (view.placed(&self.row).epoch, view.members.replicas.losses())
     }
 
     /// Requests join only here, so that everything they see was read after they arrived.
