@@ -54,6 +54,10 @@ pub(crate) struct Deferred {
     pub(crate) received_bytes: u64,
 }
 
+/// Changes whenever this node submits a hint to its store. A count from an earlier generation may have missed one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct HintGeneration(u64);
+
 /// The state and outputs that every handler borrows for the duration of one input.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
@@ -93,6 +97,16 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// Must be called for the hints that a store operation adds, since the release of a leaving node depends on it.
+    pub(crate) fn note_hints(&mut self, count: usize) {
+        self.counters.hints_kept += count as u64;
+    }
+
+    /// The node's generation. In a shard it means nothing, because shards count separately until they report.
+    pub(crate) fn hint_generation(&self) -> HintGeneration {
+        HintGeneration(self.counters.hints_kept)
+    }
+
     /// Sends a message. One addressed to this node is queued locally.
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         if to == self.me.node {

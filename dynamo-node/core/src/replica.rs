@@ -41,7 +41,7 @@ pub(crate) fn store(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request:
         }
         // An owner stores the record as its own, even if it was addressed as a fallback.
         Some(owner) if !is_holder => {
-            cx.counters.hints_kept += 1;
+            cx.note_hints(1);
             OpKind::StoreHint { owner, body: HintBody::Full(record), purge_epoch }
         }
         _ if refills && !view.state().has_consensus() => OpKind::Repair { record, purge_epoch },

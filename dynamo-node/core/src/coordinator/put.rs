@@ -274,7 +274,7 @@ impl Put {
             cx.counters.fallback_puts += 1;
             self.spread.own_hinted_owner().into_iter().collect()
         };
-        cx.counters.hints_kept += absent.len() as u64;
+        cx.note_hints(absent.len());
         absent.iter().for_each(|&owner| self.spread.cover(owner));
         (Actor::of(cx.me.node, cx.entropy.draw_u64()), self.as_owner, absent)
     }

@@ -12,7 +12,11 @@ use crate::view::View;
 impl Hints {
     /// Forces a new pass for one owner or all. Running handoffs are unaffected.
     pub(crate) fn send(&mut self, cx: &mut Context<'_>, owner: Option<NodeId>) {
-        self.last_pass.retain(|of, _| owner.is_some_and(|owner| owner != *of));
+        for (&of, hints) in &mut self.owners {
+            if owner.is_none_or(|owner| owner == of) {
+                hints.last_pass = None;
+            }
+        }
         self.refresh_counts(cx);
     }
 
@@ -23,51 +27,43 @@ impl Hints {
         owner: NodeId,
         accepts_loss: bool,
     ) -> Result<(), Failure> {
-        let running = self.handoffs.get(&owner);
+        let running = self.owners.get(&owner).and_then(|hints| hints.handoff.as_ref());
         if running.is_some_and(|handoff| handoff.discard().is_some()) {
             let name = view.state().name_of(owner);
             let reason = format!("the hints for {name} are already being dropped");
             return Err(Failure::Conflict { reason });
         }
         let discard = Discard::begin(cx, view, owner, accepts_loss)?;
-        self.finished_drops.remove(&owner);
-        let handoff = Handoff::new(owner, view, Some(discard), cx);
-        self.handoffs.insert(owner, handoff);
+        let hints = self.of(owner);
+        hints.finished_drop = None;
+        hints.handoff = Some(Handoff::new(owner, view, Some(discard), cx));
         Ok(())
     }
 
     /// Builds the status from the store's counts. The daemon fills in the sizes.
     pub(crate) fn show(&self, now: Instant, owners: &[(NodeId, u64)]) -> HintsView {
         let kept = owners.iter().map(|&(owner, count)| {
-            let (since, is_older) = self.kept_since.get(&owner).copied().unwrap_or((now, false));
-            let delivering = self.handoffs.get(&owner).filter(|handoff| handoff.discard().is_none());
+            let hints = self.owners.get(&owner);
+            let running = hints.and_then(|hints| hints.handoff.as_ref());
+            let delivering = running.filter(|handoff| handoff.discard().is_none());
             HintsKept {
                 owner,
                 count,
                 bytes: None,
-                kept_ms: now.since_ms(since),
-                is_older,
+                kept_ms: self.kept_ms(now, owner),
+                is_older: hints.and_then(|hints| hints.age).is_some_and(|age| age.predates_start),
                 delivered: delivering.map(|handoff| handoff.delivered),
             }
         });
-        let running = self.handoffs.values().filter_map(Handoff::discard);
-        let mut drops: Vec<_> =
-            running.chain(self.finished_drops.values()).map(|drop| drop.status().clone()).collect();
-        drops.sort_by_key(|drop| drop.owner);
-        HintsView { kept: kept.collect(), drops }
+        let drops = self.owners.values().filter_map(|hints| {
+            let running = hints.handoff.as_ref().and_then(Handoff::discard);
+            running.or(hints.finished_drop.as_ref())
+        });
+        HintsView { kept: kept.collect(), drops: drops.map(|drop| drop.status().clone()).collect() }
     }
 
     /// How long there have been hints for an owner without a break.
     pub(crate) fn kept_ms(&self, now: Instant, owner: NodeId) -> u64 {
-        self.kept_since.get(&owner).map_or(0, |&(since, _)| now.since_ms(since))
-    }
-
-    /// Updates the age of each owner's hints. Those in the first count predate this node's start.
-    pub(super) fn update_ages(&mut self, now: Instant) {
-        let is_first = !std::mem::replace(&mut self.has_counted, true);
-        self.kept_since.retain(|owner, _| self.hinted_owners.contains(owner));
-        for &owner in &self.hinted_owners {
-            self.kept_since.entry(owner).or_insert_with(|| (now, is_first));
-        }
+        self.owners.get(&owner).and_then(|hints| hints.age).map_or(0, |age| now.since_ms(age.since))
     }
 }

@@ -1,7 +1,7 @@
 //! This node's progress in a ring change, which decides when a leaving node is released.
 
 use super::shard::Shard;
-use crate::context::Context;
+use crate::context::{Context, HintGeneration};
 use crate::effect::Departure;
 use crate::hint::Hints;
 use crate::message::Progress;
@@ -12,7 +12,7 @@ use crate::view::View;
 /// The store writes that the counts of hints and old copies may not reflect.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct StoreWrites {
-    hints_stored: u64,
+    hint_generation: HintGeneration,
     /// A deletion that is not synced yet would be undone by a power failure.
     is_deleting_hint: bool,
     is_deleting_copy: bool,
@@ -23,7 +23,7 @@ impl StoreWrites {
         // This runs on every tick, so search only during a ring change.
         let is_pending = |op: fn(&Pending) -> bool| view.state().transition.is_some() && cx.pending.any(op);
         Self {
-            hints_stored: cx.counters.hints_kept,
+            hint_generation: cx.hint_generation(),
             is_deleting_hint: is_pending(|op| matches!(op, Pending::Handoff(HandoffStep::Delete { .. }))),
             is_deleting_copy: is_pending(|op| matches!(op, Pending::Sweep(_))),
         }
@@ -39,13 +39,13 @@ pub(super) fn progress(
     writes: StoreWrites,
 ) -> Progress {
     let running = || shards.iter().map(|shard| shard.coordinator.writes_in_flight() as u64).sum::<u64>();
-    let remaining = hints.count(writes.hints_stored).map_or(1, |count| count + running());
+    let remaining = hints.count(writes.hint_generation).map_or(1, |count| count + running());
     let is_draining =
         view.members.departure.stage() != Departure::Drained && view.state().is_departing(view.members.me);
     let progress = transfers.progress(view, remaining.max((writes.is_deleting_hint || is_draining).into()));
     Progress {
         copies: progress.copies.max(progress.copies_waiting + u32::from(writes.is_deleting_copy)),
-        stalled: progress.stalled.or_else(|| hints.held_up(view, writes.hints_stored)),
+        stalled: progress.stalled.or_else(|| hints.held_up(view, writes.hint_generation)),
         ..progress
     }
 }

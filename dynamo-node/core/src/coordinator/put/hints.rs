@@ -25,7 +25,7 @@ impl Put {
             let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
             let kind = OpKind::StoreHint { owner, body, purge_epoch: self.purge_epoch };
             cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
-            cx.counters.hints_kept += 1;
+            cx.note_hints(1);
             self.log.hinted(cx.now, owner);
             self.spread.cover(owner);
         }

@@ -429,7 +429,7 @@ impl Proposer {
         for owner in poll.with(|status| status == Status::Failed).chain(unresponsive) {
             let kind = OpKind::StoreHint { owner, body: HintBody::Mark, purge_epoch: self.purge_epoch };
             cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
-            cx.counters.hints_kept += 1;
+            cx.note_hints(1);
         }
     }
 
