@@ -3,8 +3,10 @@
 //!
 //! After responding, it continues until every owner has the write or a hint is stored for it.
 
+mod conclusion;
 mod for_update;
 mod hints;
+mod phase;
 
 use std::sync::Arc;
 
@@ -13,20 +15,21 @@ use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::Feature;
-use shared::wire::client::{self, Written};
-use shared::wire::rpc::{Answer, Stamping};
+use shared::wire::client;
+use shared::wire::rpc::Stamping;
 use smallvec::SmallVec;
 
+pub(super) use self::phase::Ending;
+use self::phase::{Phase, Replication, Response, Round};
 use super::intake::{RequestIdentity, bounds, check_length, write_of};
 use super::never_retried::NeverRetried;
-use super::ranking::{FirstRound, SecondRound};
+use super::ranking::FirstRound;
 use super::resend::ResendTimer;
 use super::settings::{Overrides, Settings};
 use super::spread::Spread;
 use super::stopwatch::Stopwatch;
 use super::trace::TraceLog;
 use super::{Event, RequestParams, Step};
-use crate::busy::Busy;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
@@ -35,62 +38,31 @@ use crate::pending::Pending;
 use crate::record::{Encoded, Record, Write};
 use crate::ring::preference::Target;
 use crate::row::Row;
-use crate::store::{Found, OpKind, Outcome, StoreFailure, StoreQuery, WriteResult};
-use crate::tally::Verdict;
+use crate::store::{Found, OpKind, Outcome, StoreQuery, WriteResult};
 use crate::time::{Instant, Timestamp};
-use crate::version::{Actor, Dot, context};
+use crate::version::Actor;
 use crate::view::View;
-
-/// The result reported to a put's sender.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Ending {
-    Written {
-        is_second_round: bool,
-    },
-    /// This caller will send a second round.
-    Outranked(Caller),
-    Failed,
-}
 
 /// The state of one put.
 #[derive(Debug)]
 pub(super) struct Put {
-    /// `None` once the response is sent.
-    caller: Option<Caller>,
+    phase: Phase,
+    round: Round,
+    response: Response,
     request: RequestId,
     row: Row,
     partition: PartitionId,
     settings: Settings,
+    stamping: Stamping,
     as_owner: bool,
     spread: Spread,
-    first_round: Option<FirstRound>,
-    /// The write for the second round.
-    second_write: Option<Box<Write>>,
-    /// Whether an earlier round was written, which makes the outcome of any failure unknown.
-    is_repeated: bool,
-    /// The local record, once the write is applied.
-    record: Option<Arc<Record>>,
-    /// The write's dot, if this operation created the version.
-    minted: Option<Dot>,
-    /// The purge epoch in which `record` was read (rule P9).
-    purge_epoch: u64,
-    /// Whether a replica rejected that epoch, so that the record must be reread before it is resent.
-    is_outdated: bool,
+    value_bytes: usize,
     stopwatch: Stopwatch,
     log: TraceLog,
-    value_bytes: usize,
     reroute_at: Instant,
     hint_at: Instant,
-    /// When to retry the nodes that reported a placement or epoch mismatch.
-    retry_at: Option<Instant>,
-    /// Runs once the record has been sent.
-    resend: Option<ResendTimer>,
     deadline: Instant,
     reads_at: Timestamp,
-    /// For [`Caller::Round`], until it is collected.
-    outcome: Option<Result<(), Failure>>,
-    stamping: Stamping,
-    ending: Ending,
 }
 
 /// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
@@ -124,7 +96,8 @@ impl Put {
         let is_first_round = !matches!(identity.stamping, Stamping::Above(_));
         let spread = Spread::plan(cx, view, list, settings, is_first_round.then_some(value_bytes))?;
         let mut put = Self::new(cx, view, params, identity.id, (row, spread, settings), value_bytes);
-        (put.first_round, put.stamping) = (FirstRound::of(cx, identity, &write), identity.stamping);
+        put.round = FirstRound::of(cx, identity, &write).map_or(Round::Only, Round::First);
+        put.stamping = identity.stamping;
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
         let step = Step::Wait(put.reroute_at.min(put.deadline));
@@ -152,48 +125,42 @@ impl Put {
         let reroute_after_ms = cx.config.reroute_after_ms + delay_ms + if is_far { transfer_ms } else { 0 };
         let partition = view.partition_of(&row);
         Box::new(Self {
-            caller: Some(caller),
+            phase: Phase::Storing,
+            round: Round::Only,
+            response: Response::Due(caller),
             request,
             partition,
             row,
             settings,
+            stamping: Stamping::Coordinator,
             as_owner,
             spread,
-            first_round: None,
-            second_write: None,
-            is_repeated: false,
-            record: None,
-            minted: None,
-            purge_epoch: 0,
-            is_outdated: false,
             stopwatch: Stopwatch::start(cx, Kind::Put, partition),
             log,
             value_bytes,
             reroute_at: cx.now.monotonic.plus_ms(reroute_after_ms),
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
-            retry_at: None,
-            resend: None,
             deadline,
             reads_at: reader.wall,
-            outcome: None,
-            stamping: Stamping::Coordinator,
-            ending: Ending::Failed,
         })
     }
 
     /// Runs the second round under a new operation id, so that acknowledgements of the first do not count.
     pub(super) fn restart(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
-        let (op, list) = (cx.ids.operation(), view.preference_list(&self.row));
+        let op = cx.ids.operation();
+        let list = view.preference_list(&self.row);
         let as_owner = list.readers.contains(&cx.me.node);
-        let (Some(write), Ok(spread)) =
-            (self.second_write.take(), Spread::plan(cx, view, list, self.settings, None))
+        let round = std::mem::replace(&mut self.round, Round::Second);
+        let (Round::Outranked(write), Ok(spread)) =
+            (round, Spread::plan(cx, view, list, self.settings, None))
         else {
             self.store_hints(cx, view);
-            self.respond(cx, view, Err(Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }));
+            self.fail(cx, view, Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 });
             return (op, Step::Done);
         };
-        (self.spread, self.as_owner, self.is_repeated) = (spread, as_owner, true);
-        (self.record, self.retry_at, self.resend, self.is_outdated) = (None, None, None, false);
+        self.phase = Phase::Storing;
+        self.spread = spread;
+        self.as_owner = as_owner;
         self.store(cx, view, op, *write);
         (op, self.conclude(cx, view))
     }
@@ -201,12 +168,12 @@ impl Put {
     /// The caller, and the failure to report on abort: the put may have been written.
     pub(super) fn into_caller(self) -> (Option<Caller>, Failure) {
         let (needed, reached) = (self.spread.needed(), self.spread.reached());
-        (self.caller.or(self.log.into_caller()), Failure::OutcomeUnknown { needed, reached })
+        (self.response.caller().or(self.log.into_caller()), Failure::OutcomeUnknown { needed, reached })
     }
 
     /// The start time, if the put is unanswered.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
-        self.caller.map(|_| self.stopwatch.began)
+        self.response.is_due().then_some(self.stopwatch.began)
     }
 
     pub(super) fn row(&self) -> &Row {
@@ -219,12 +186,15 @@ impl Put {
     }
 
     pub(super) fn ending(&self) -> (RequestId, Ending) {
-        (self.request, self.ending)
+        match self.response {
+            Response::Sent(ending) => (self.request, ending),
+            Response::Due(_) | Response::Ready(_) => (self.request, Ending::Failed),
+        }
     }
 
     /// Expires this put if it counts the lost local copy of `row`. Returns whether it did.
     pub(super) fn lose_copy(&mut self, row: &Row, now: Instant) -> bool {
-        let is_affected = self.row == *row && self.record.is_some() && self.caller.is_some();
+        let is_affected = self.row == *row && self.phase.is_replicating() && self.response.is_due();
         if is_affected {
             self.deadline = now;
         }
@@ -288,7 +258,7 @@ impl Put {
             Event::Synced(durability) => self.confirmed(cx, cx.me.node, None, durability),
             Event::StoreFailed(failure) => return self.store_failed(cx, view, failure),
             Event::Stored { from, fallback_for, durability, outranked_by } => {
-                if let Some(round) = &mut self.first_round {
+                if let Round::First(round) = &mut self.round {
                     round.note(outranked_by);
                 }
                 self.confirmed(cx, from, fallback_for, durability);
@@ -303,20 +273,19 @@ impl Put {
                 self.spread.discount(node);
                 self.reroute(cx, view, op);
             }
-            Event::Connected { node } if self.caller.is_some() => {
+            Event::Connected { node } if self.response.is_due() => {
                 let missing = self.spread.unresponsive().filter(|target| target.node == node).collect();
                 self.send(cx, op, missing);
             }
             Event::Unresponsive { .. } => self.reroute(cx, view, op),
             Event::WrongPlacement { from } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"ring version mismatch; retrying");
-                self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
+                self.retry_soon(cx, false);
             }
             Event::Outdated { from, raised } if self.spread.mark_for_retry(from) => {
                 self.log.failed(cx.now, from, &"the record was read before a tombstone collection; retrying");
                 cx.follow_epoch(view.raise(self.partition, raised));
-                self.is_outdated = true;
-                self.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
+                self.retry_soon(cx, true);
             }
             Event::MetadataChanged => self.metadata_changed(cx, view, op),
             Event::Timer => self.on_timer(cx, view, op),
@@ -325,15 +294,21 @@ impl Put {
         self.conclude(cx, view)
     }
 
+    fn retry_soon(&mut self, cx: &Context<'_>, is_outdated: bool) {
+        if let Some(replication) = self.phase.replication_mut() {
+            replication.retry_at = Some(cx.now.monotonic.plus_ms(PLACEMENT_RETRY_MS));
+            replication.is_outdated |= is_outdated;
+        }
+    }
+
     /// Replicates the record once it is applied locally, in parallel with the local sync (rule P2).
     fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write_result: WriteResult) {
         let Some(record) = write_result.record else { return };
         cx.counters.lww_losses += write_result.losses.lww;
         cx.counters.superseded_overflow += write_result.losses.superseded_overflow;
         cx.counters.truncated_entries += write_result.losses.truncated_entries;
-        (self.purge_epoch, self.minted) = (write_result.purge_epoch, write_result.minted);
         match write_result.minted {
-            None if self.caller == Some(Caller::Round) => {}
+            None if self.response.caller() == Some(Caller::Round) => {}
             None => cx.counters.duplicate_requests += 1,
             Some(_) if record.is_conflict() => cx.counters.siblings_made += 1,
             Some(_) => {}
@@ -342,10 +317,16 @@ impl Put {
         if self.as_owner {
             self.spread.covered().for_each(|owner| self.log.hinted(cx.now, owner));
         }
-        self.record = Some(record);
         let bytes = write_result.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
         let delay_ms = view.members.measured_delay_ms(self.spread.list.holders.iter().copied());
-        self.resend = Some(ResendTimer::for_write(cx, bytes, delay_ms));
+        self.phase = Phase::Replicating(Replication {
+            record,
+            minted: write_result.minted,
+            purge_epoch: write_result.purge_epoch,
+            is_outdated: false,
+            retry_at: None,
+            resend: ResendTimer::for_write(cx, bytes, delay_ms),
+        });
         self.allow_for_siblings(bytes);
         // Release 0.1 does not accept pre-encoded records.
         let encoded =
@@ -368,12 +349,14 @@ impl Put {
     /// a restored store. Acknowledgements of that record would not make the write durable, so the targets
     /// count as failed.
     fn on_reread(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, purge_epoch: u64) {
+        let Some(replication) = self.phase.replication_mut() else { return };
         let targets = self.spread.take_misplaced();
         let knows = |record: &Arc<Record>| {
-            record.knows(self.request) || self.minted.is_some_and(|dot| record.clock.contains(dot))
+            record.knows(self.request) || replication.minted.is_some_and(|dot| record.clock.contains(dot))
         };
         if let Some(record) = record.filter(knows) {
-            (self.record, self.purge_epoch) = (Some(record), purge_epoch);
+            replication.record = record;
+            replication.purge_epoch = purge_epoch;
             self.send(cx, op, targets);
             return;
         }
@@ -391,21 +374,25 @@ impl Put {
     /// `encoded` is the record as stored locally, which saves an owner from encoding and hashing it.
     fn send_to(&mut self, cx: &mut Context<'_>, op: OpId, target: Target, encoded: Option<&Encoded>) {
         let Target { node, fallback_for } = target;
-        let Some(record) = self.record.as_ref().filter(|_| node != cx.me.node) else { return };
-        let (row, epoch) = (self.row.clone(), self.spread.list.epoch);
-        let (durability, purge_epoch) = (self.settings.durability, self.purge_epoch);
-        let body = if let Some(encoded) = encoded.filter(|_| fallback_for.is_none()).cloned() {
+        let Phase::Replicating(Replication { ref record, purge_epoch, .. }) = self.phase else { return };
+        if node == cx.me.node {
+            return;
+        }
+        let row = self.row.clone();
+        let epoch = self.spread.list.epoch;
+        let durability = self.settings.durability;
+        let body = if let (Some(encoded), None) = (encoded, fallback_for) {
+            let encoded = encoded.clone();
             Body::ReplicateEncoded(ReplicateEncoded { op, row, epoch, encoded, durability, purge_epoch })
         } else {
-            let (record, refills) = (Arc::clone(record), false);
             Body::Replicate(Replicate {
                 op,
                 row,
                 epoch,
-                record,
+                record: Arc::clone(record),
                 fallback_for,
                 durability,
-                refills,
+                refills: false,
                 purge_epoch,
             })
         };
@@ -434,14 +421,16 @@ impl Put {
         let list = view.preference_list(&self.row);
         if list.epoch != self.spread.list.epoch {
             let targets = self.spread.move_to(view, list);
-            self.retry_at = None;
+            if let Some(replication) = self.phase.replication_mut() {
+                replication.retry_at = None;
+            }
             self.send(cx, op, targets);
         }
     }
 
     /// Sends the record to more nodes if an owner has failed or is late.
     fn reroute(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        if self.record.is_some() {
+        if self.phase.is_replicating() {
             let more = self.spread.more_targets(view, cx.now.monotonic >= self.reroute_at);
             self.send(cx, op, more);
         }
@@ -449,9 +438,10 @@ impl Put {
 
     fn on_timer(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let now = cx.now.monotonic;
-        if self.retry_at.is_some_and(|retry_at| now >= retry_at) {
-            self.retry_at = None;
-            if std::mem::take(&mut self.is_outdated) {
+        if let Some(replication) = self.phase.replication_mut()
+            && replication.retry_at.take_if(|retry_at| now >= *retry_at).is_some()
+        {
+            if std::mem::take(&mut replication.is_outdated) {
                 let query = StoreQuery::Held { row: self.row.clone(), partition: self.partition };
                 cx.query(query, Pending::Coordinator(op));
             } else {
@@ -459,7 +449,7 @@ impl Put {
                 self.send(cx, op, targets);
             }
         }
-        if self.caller.is_some() && now < self.deadline {
+        if self.response.is_due() && now < self.deadline {
             self.resend_if_due(cx, view, op);
         }
         if now >= self.reroute_at {
@@ -472,127 +462,14 @@ impl Put {
 
     /// Merging a record twice changes nothing, so this is safe for an increment too.
     fn resend_if_due(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let Some(timer) = self.resend.filter(|timer| cx.now.monotonic >= timer.at) else { return };
+        let Some(replication) = self.phase.replication_mut() else { return };
+        let timer = replication.resend;
+        if cx.now.monotonic < timer.at {
+            return;
+        }
         let missing =
             self.spread.unresponsive().filter(|target| !timer.is_queued_at(cx, view, target.node)).collect();
-        self.resend = Some(timer.doubled(cx.now.monotonic));
+        replication.resend = timer.doubled(cx.now.monotonic);
         self.send(cx, op, missing);
-    }
-
-    /// Fails the put after the local store rejected it. This round wrote and sent nothing.
-    fn store_failed(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: StoreFailure) -> Step {
-        let node = cx.name();
-        self.log.failed(cx.now, cx.me.node, &failure);
-        if matches!(failure, StoreFailure::Corrupt(_)) {
-            cx.corrupt_rows.push(self.row.clone());
-        }
-        let failure = match failure {
-            _ if self.is_repeated || self.record.is_some() => {
-                Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }
-            }
-            StoreFailure::NoMemory => Busy::Memory.failure(cx),
-            StoreFailure::Full(reason) => Failure::Full { node, reason },
-            StoreFailure::Corrupt(reason) | StoreFailure::Broken(reason) => {
-                Failure::StoreFailed { node, reason }
-            }
-            StoreFailure::RecordTooLarge { bytes, is_too_large: true, .. } => {
-                cx.counters.sibling_refusals += 1;
-                Failure::SiblingsTooLarge { bytes, max: bounds(cx, view, self.settings).bytes_max }
-            }
-            StoreFailure::RecordTooLarge { siblings, .. } => {
-                cx.counters.sibling_refusals += 1;
-                Failure::TooManySiblings { siblings, max: self.settings.siblings_max }
-            }
-            failure @ (StoreFailure::Outdated { .. } | StoreFailure::Behind { .. }) => {
-                Failure::StoreFailed { node, reason: failure.to_string() }
-            }
-        };
-        self.respond(cx, view, Err(failure));
-        Step::Done
-    }
-
-    fn respond(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
-        match self.caller.take() {
-            Some(Caller::Round) => self.outcome = Some(result.map(drop)),
-            Some(caller) => {
-                self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
-                self.log.answer(cx, view, caller, result);
-            }
-            None => {}
-        }
-    }
-
-    /// Responds once the quorum is decided, and returns the next step.
-    fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        // Fail fast on a lost quorum. A retry under the same id may still reach it.
-        let is_lost = self.spread.verdict() == Verdict::Lost && self.record.is_some();
-        let is_over = is_lost || cx.now.monotonic >= self.deadline;
-        if self.spread.verdict() == Verdict::Reached && (is_over || !self.awaits_owner(cx, view)) {
-            match self.end_first_round(cx) {
-                None => self.answer(cx, view),
-                Some(SecondRound::BySender(rival)) => {
-                    self.ending = self.caller.map_or(Ending::Failed, Ending::Outranked);
-                    self.respond(cx, view, Ok(Answer::Outranked(rival.into())));
-                }
-                Some(SecondRound::Here(write)) => {
-                    self.second_write = Some(write);
-                    return Step::Restart;
-                }
-            }
-        } else if is_over {
-            let (needed, reached) = (self.spread.needed(), self.spread.reached());
-            self.respond(cx, view, Err(Failure::OutcomeUnknown { needed, reached }));
-        }
-        let is_answered = self.caller.is_none();
-        let is_covered = self.spread.uncovered().next().is_none();
-        if is_answered && is_covered {
-            return Step::Done;
-        }
-        if cx.now.monotonic >= self.deadline {
-            self.send_trace(cx, view);
-        }
-        Step::Wait(self.next_wake(cx, is_covered))
-    }
-
-    /// A fallback must not overtake a healthy owner: the next read of two owners could miss the write, and both copies
-    /// could be at one site.
-    fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(view)
-    }
-
-    fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {
-        let record = self.record.as_ref().filter(|_| self.caller.is_some())?;
-        self.first_round.take()?.end(cx, record, self.log.is_enabled())
-    }
-
-    fn next_wake(&self, cx: &Context<'_>, is_covered: bool) -> Instant {
-        let now = cx.now.monotonic;
-        let hint_at = if is_covered { None } else { Some(self.hint_at) };
-        let reroute_at = self.caller.map(|_| self.reroute_at);
-        let resend_at = self.caller.and(self.resend).map(|timer| timer.at);
-        let ahead = [reroute_at, resend_at, hint_at, self.retry_at, Some(self.deadline)];
-        let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
-        // All timers are in the past only if the last wake-up left work undone, so retry shortly.
-        ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
-    }
-
-    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let (Some(record), Some(_)) = (&self.record, self.caller) else { return };
-        // Count the siblings that a reader would see.
-        let live = || record.siblings.values().filter(|sibling| !sibling.is_expired(self.reads_at));
-        let is_alone = live().count() == 1
-            && live().all(|sibling| sibling.request == self.request)
-            && record.active_typed().is_none();
-        let seal = || context::seal(&view.metadata.secret, self.row.token(), record.past()).ok();
-        let written = Written {
-            context: if is_alone { seal() } else { None },
-            siblings: u32::try_from(live().count()).unwrap_or(u32::MAX),
-            siblings_max: self.settings.siblings_max,
-            replicas: self.spread.reached(),
-            fallbacks: u8::try_from(self.spread.fallbacks()).unwrap_or(u8::MAX),
-            durability: self.settings.durability,
-        };
-        self.ending = Ending::Written { is_second_round: matches!(self.stamping, Stamping::Above(_)) };
-        self.respond(cx, view, Ok(Answer::Written(written)));
     }
 }

@@ -8,7 +8,7 @@ use shared::wire::update::Update;
 use super::super::settings::Settings;
 use super::super::spread::Spread;
 use super::super::{RequestParams, Step};
-use super::Put;
+use super::{Ending, Put, Response};
 use crate::busy::Busy;
 use crate::context::Context;
 use crate::ids::OpId;
@@ -49,6 +49,11 @@ impl Put {
 
     /// Whether the quorum has stored the batch, once that is known.
     pub(in crate::coordinator) fn take_outcome(&mut self) -> Option<Result<(), Failure>> {
-        self.outcome.take()
+        let Response::Ready(outcome) = &self.response else { return None };
+        let outcome = outcome.clone();
+        let ending =
+            if outcome.is_ok() { Ending::Written { is_second_round: false } } else { Ending::Failed };
+        self.response = Response::Sent(ending);
+        Some(outcome)
     }
 }

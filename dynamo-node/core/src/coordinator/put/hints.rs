@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 
-use super::Put;
+use super::{Phase, Put, Replication};
 use crate::context::Context;
 use crate::pending::{HandoffStep, Pending};
 use crate::store::{HintBody, OpKind};
@@ -14,7 +14,7 @@ impl Put {
     /// Stores a local hint for each owner without an acknowledged copy. These hints never count towards W
     /// (rule P8).
     pub(super) fn store_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let Some(record) = &self.record else { return };
+        let Phase::Replicating(Replication { ref record, purge_epoch, .. }) = self.phase else { return };
         // This node needs no hint for itself: an applied write is synced, or the process exits. If it has
         // since become an owner, the write reaches it from its old copy or its hints.
         let me = cx.me.node;
@@ -23,7 +23,7 @@ impl Put {
         let missing: Vec<NodeId> = self.spread.uncovered().collect();
         for owner in missing {
             let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
-            let kind = OpKind::StoreHint { owner, body, purge_epoch: self.purge_epoch };
+            let kind = OpKind::StoreHint { owner, body, purge_epoch };
             cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Store));
             cx.note_hints(1);
             self.log.hinted(cx.now, owner);
@@ -38,7 +38,7 @@ impl Put {
         view: View<'_>,
     ) -> bool {
         let is_done =
-            self.caller.is_none() && self.spread.uncovered().all(|owner| view.members.is_remote(owner));
+            !self.response.is_due() && self.spread.uncovered().all(|owner| view.members.is_remote(owner));
         if is_done {
             self.store_hints(cx, view);
         }
