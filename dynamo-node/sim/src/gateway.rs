@@ -7,6 +7,7 @@ use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::row::Row;
+use dynamo_core::time::LONG_PAUSE_MS;
 use shared::context::Context;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
@@ -172,6 +173,12 @@ impl Gateways {
     pub(crate) fn attempt(&mut self, world: &mut World, number: usize) {
         let Some(sent) = self.sent.get_mut(number) else { return };
         if let paused_us @ 1.. = world.machine(sent.machine).frozen_until_us.saturating_sub(world.now_us) {
+            // A long pause closes the daemon's connections, and ends the retries of their requests.
+            if sent.retries.is_some() && paused_us >= LONG_PAUSE_MS * 1_000 {
+                let failure = Failure::OutcomeUnknown { needed: 1, reached: 0 };
+                sent.result = Some((world.now_us + paused_us - sent.at_us, Err(failure)));
+                return;
+            }
             return world.alarm(paused_us, Alarm::Gateway(number));
         }
         let retries = sent.retries.take().unwrap_or_else(|| {

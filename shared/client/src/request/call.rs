@@ -233,6 +233,8 @@ struct CallState<'a> {
     call: &'a Call,
     candidates: Vec<Candidate>,
     deadline: Instant,
+    /// The same by the wall clock, which keeps running while the machine is suspended.
+    wall_deadline_ms: u64,
     /// The candidates not yet tried in this round.
     untried: VecDeque<Candidate>,
     /// The earliest time for the next attempt.
@@ -270,6 +272,7 @@ impl<'a> CallState<'a> {
             untried: candidates.iter().cloned().collect(),
             candidates,
             deadline,
+            wall_deadline_ms: wall_deadline_ms(deadline),
             next_at: Instant::now(),
             round: 1,
             reached: false,
@@ -321,7 +324,8 @@ impl<'a> CallState<'a> {
             return;
         }
         self.report_overdue(now);
-        if !self.has_candidate() {
+        // After a suspend, a duplicate of a write could arrive when its key has been deleted and purged (rule P3).
+        if !self.has_candidate() || now_ms() > self.wall_deadline_ms {
             (self.next_at, self.deadline) = (now, now);
             return;
         }
@@ -562,6 +566,14 @@ pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
         None if distrusted => ClientError::NotAuthorised { attempts },
         None => ClientError::NoNodeReachable { attempts },
     }
+}
+
+/// Allows for a step of the wall clock, which is no reason to fail a request.
+const CLOCK_STEP_MAX: Duration = Duration::from_secs(60);
+
+fn wall_deadline_ms(deadline: Instant) -> u64 {
+    let left = deadline.saturating_duration_since(Instant::now()).saturating_add(CLOCK_STEP_MAX);
+    now_ms().saturating_add(u64::try_from(left.as_millis()).unwrap_or(u64::MAX))
 }
 
 /// The deadline for a timeout, capped to avoid overflow.
