@@ -82,9 +82,11 @@ impl KeyHistory {
     }
 
     /// With several sites, a TTL change may take effect after a put that overlaps it, without having read that put (rule P21).
+    /// So may it after a later put that never had its second round, since only the clocks order those two.
     fn renewals_of_unseen_puts(&self) -> impl Iterator<Item = Change> {
         self.changes.values().filter(|change| change.changes_ttl_only).flat_map(|renewal| {
-            let puts = self.changes.values().filter(|put| !put.changes_ttl_only && put.overlaps(renewal));
+            let is_concurrent = |put: &Change| put.overlaps(renewal) || put.acknowledged_us.is_none();
+            let puts = self.changes.values().filter(move |put| !put.changes_ttl_only && is_concurrent(put));
             puts.filter_map(|put| {
                 let result = Some(Stored { ttl: renewal.result?.ttl, ..put.result? });
                 Some(Change { result, acknowledged_us: None, ..*renewal })
