@@ -4,12 +4,18 @@ use shared::error::Failure;
 use shared::wire::rpc::Verb;
 
 use crate::context::Context;
-use crate::effect::Service;
+use crate::effect::{Departure, Service};
 use crate::view::View;
 
 /// The failure of a client's request, unless this node serves it. Clients of every release then try another node.
 pub(super) fn of_request(cx: &Context<'_>, view: View<'_>, verb: &Verb) -> Option<Failure> {
     match view.members.service {
+        // It may be released at any moment, and members then ignore it.
+        Service::Serving
+            if view.members.departure.stage() == Departure::Drained && !matches!(verb, Verb::Map { .. }) =>
+        {
+            Some(Failure::Stopping { node: cx.name() })
+        }
         Service::Serving => None,
         Service::Checking if matches!(verb, Verb::Map { .. }) => None,
         Service::Checking => {

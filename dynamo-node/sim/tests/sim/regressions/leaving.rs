@@ -8,7 +8,9 @@ use dynamo_core::store::MemoryStore;
 use dynamo_sim::Cluster;
 use dynamo_sim::machine::name;
 use dynamo_sim::scenario::RequestOptions;
+use shared::error::Failure;
 use shared::id::OperationId;
+use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::update::Operation;
 
@@ -127,4 +129,16 @@ fn a_leaving_node_reports_its_old_copies_until_their_deletion_is_synced() {
         |rows| rows.objects.is_empty(),
         |progress| progress.copies == 0,
     );
+}
+
+/// It is about to be released, and members then ignore it. The outcome of a request would be unknown.
+#[test]
+fn a_leaver_that_has_drained_refuses_requests() {
+    let t = &mut Cluster::of(4);
+    t.hold(|from, _, body| matches!(body, Body::Transfer(Transfer::Progress(progress)) if from == 4 && progress.hints + u64::from(progress.copies) == 0));
+    let leave = t.change(1, vec![Change::Leave { node: name("n4") }]).unwrap();
+    t.advance(10_000);
+    assert_eq!(t.operation(leave), OperationState::Running);
+    let refused = t.node(4).write(KEY, Some("milk"), RequestOptions::default());
+    assert!(matches!(refused, Err(Failure::Stopping { .. })), "{refused:?}");
 }
