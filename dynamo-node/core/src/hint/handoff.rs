@@ -42,6 +42,8 @@ const BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 #[derive(Debug)]
 struct Delivery {
     row: Row,
+    /// The placement version under which it was sent.
+    epoch: u64,
     hash: RecordHash,
     bytes: usize,
     tallies: Tallies,
@@ -222,6 +224,7 @@ impl Handoff {
                 op,
                 Delivery {
                     row: row.clone(),
+                    epoch,
                     hash,
                     bytes,
                     tallies,
@@ -340,6 +343,23 @@ impl Handoff {
         }
         self.needs_another_pass = true;
         self.take_sent(op).map(|delivery| delivery.row)
+    }
+
+    /// Leaves the hints to the next pass that no longer have the right targets. They would be rejected or ignored, and
+    /// this pass would wait for its timeout.
+    pub(super) fn metadata_changed(&mut self, view: View<'_>) {
+        if self.discard.is_some() {
+            return;
+        }
+        let is_misrouted = |delivery: &Delivery| {
+            view.placed(&delivery.row).epoch != delivery.epoch
+                || (!delivery.is_rerouted && view.state().is_lost(self.owner))
+        };
+        let misrouted = self.sent.iter().filter(|(_, delivery)| is_misrouted(delivery));
+        for op in misrouted.map(|(&op, _)| op).collect::<Vec<_>>() {
+            self.take_sent(op);
+            self.needs_another_pass = true;
+        }
     }
 
     fn take_sent(&mut self, op: OpId) -> Option<Delivery> {

@@ -203,7 +203,8 @@ impl Hints {
     }
 
     /// Recounts after a metadata change, which may reroute hints.
-    pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn metadata_changed(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.handoffs().for_each(|(_, handoff)| handoff.metadata_changed(view));
         self.owners.values_mut().for_each(|hints| hints.undeliverable = 0);
         self.count.metadata_changed(cx);
     }

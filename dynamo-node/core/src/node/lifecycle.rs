@@ -148,7 +148,7 @@ impl Node {
         self.proposals.metadata_changed(view);
         if let Some(before) = &before {
             self.learning.metadata_changed(&mut cx, view, &before.state);
-            self.hints.metadata_changed(&mut cx);
+            self.hints.metadata_changed(&mut cx, view);
             self.for_each_coordinator(now, effects, &Coordinator::metadata_changed);
         }
     }

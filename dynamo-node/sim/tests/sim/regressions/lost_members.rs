@@ -348,3 +348,30 @@ fn rerouted_hints_are_not_resent_while_a_slow_link_is_delivering_others() {
     assert!(sent.len() >= keys.len());
     assert_eq!(sent.len(), BTreeSet::from_iter(&sent).len(), "each hint crosses a link once");
 }
+
+#[test]
+fn hints_that_were_sent_to_a_lost_member_do_not_wait_for_a_timeout() {
+    let t = &mut Cluster::of(6);
+    let [first, second, third] = super::owners(t);
+    t.node(third).stop();
+    t.advance(8_000);
+    t.node(first).put(KEY, "milk");
+    t.advance(3_000);
+    let holder = t.others(KEY).into_iter().find(|&node| t.node(node).hints() > 0).unwrap();
+    // Every pass times out, and doubles the timeout of the next.
+    t.hold(move |from, _, body| {
+        from == holder && matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_))
+    });
+    t.node(third).start();
+    t.advance(60_000);
+    t.lose_held();
+    assert!(t.until(|t| t.held(holder, third).next().is_some()));
+    t.node(third).stop();
+    t.lose_held();
+    release_all(t);
+    t.advance(2_000);
+    let removal = t.change_insisting(second, vec![remove(third)]).unwrap();
+    assert!(t.await_operation(removal));
+    t.advance(1_500);
+    assert_eq!(t.node(holder).hints(), 0);
+}
