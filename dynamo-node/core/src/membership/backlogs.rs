@@ -49,4 +49,8 @@ impl Backlogs {
     pub(crate) fn is_congested(&self, node: NodeId) -> bool {
         self.congested.contains_key(&node)
     }
+
+    pub(crate) fn is_any_congested(&self) -> bool {
+        !self.congested.is_empty()
+    }
 }

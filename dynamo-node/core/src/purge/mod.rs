@@ -11,6 +11,7 @@ mod backoff;
 mod dead;
 mod lead;
 mod member;
+mod pace;
 mod quarantine;
 
 use std::collections::BTreeMap;
@@ -31,6 +32,7 @@ use crate::view::View;
 use backoff::PurgeBackoff;
 use dead::{DeadRecords, GarbagePage};
 use lead::{Lead, Obstacle, Page};
+use pace::Pace;
 use quarantine::Quarantining;
 
 /// The purge rounds that this node leads, and its pending quarantines.
@@ -46,6 +48,7 @@ pub(crate) struct Purger {
     /// What blocks this round, and its description. A ring change has neither a node nor an obstacle.
     held_up: BTreeMap<Option<NodeId>, (Option<Obstacle>, String)>,
     backoff: PurgeBackoff,
+    pace: Pace,
     quarantining: Quarantining,
     /// Rows that are purgeable except for a pending proposal. The node drains them and completes their
     /// rounds.
@@ -74,7 +77,9 @@ impl Purger {
         self.sweep(cx, view);
         let is_due = self.next_round.is_none_or(|next| now >= next);
         if is_due && self.is_between_rounds() {
-            let interval_ms = cx.config.reap_interval_ms;
+            let is_congested = view.members.backlogs.is_any_congested();
+            let interval_ms =
+                self.pace.next_interval_ms(cx.counters, is_congested, cx.config.reap_interval_ms);
             // Delay the first round by one interval, since a starting node is busy.
             if self.next_round.replace(now.plus_ms(interval_ms)).is_some() {
                 self.begin_round(cx, view);
@@ -295,7 +300,11 @@ impl Purger {
                 Some((node, obstacle)) => self.hold_up(view, node, obstacle),
                 None => {
                     self.backoff.reset(partition);
-                    self.remaining.extend(lead.has_more().then_some(partition));
+                    if lead.has_more()
+                        && !self.pace.disturbs(cx.counters, view.members.backlogs.is_any_congested())
+                    {
+                        self.remaining.push(partition);
+                    }
                 }
             }
         }
