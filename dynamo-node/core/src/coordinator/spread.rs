@@ -220,14 +220,14 @@ impl Spread {
     }
 
     /// Whether the quorum depends on a fallback, although a healthy owner may still acknowledge.
-    pub(super) fn awaits_owner(&self, view: View<'_>) -> bool {
+    pub(super) fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         self.fallbacks() > 0
             && !self.options.is_quorum(view, &self.list, |owner| self.confirmed.contains_key(&owner))
             && self
                 .list
                 .holders
                 .iter()
-                .any(|&owner| self.tallies.awaits(owner) && view.members.is_prompt(owner))
+                .any(|&owner| self.tallies.awaits(owner) && view.members.may_answer_soon(cx, owner))
     }
 
     /// Whether most owners have the write, and its quorum depends on nodes that are not prompt.

@@ -132,6 +132,11 @@ impl Members {
         self.is_responsive(node) && !self.responses.is_lagging(node)
     }
 
+    /// Whether a node is prompt, or has not had the time to connect since this one started.
+    pub(crate) fn may_answer_soon(&self, cx: &Context<'_>, node: NodeId) -> bool {
+        self.is_prompt(node) || self.liveness.is_expected(cx, node)
+    }
+
     /// Whether a node of this site is impaired, as opposed to healthy or gone.
     pub(crate) fn has_impaired_neighbour(&self) -> bool {
         self.liveness.up().any(|node| !self.is_far(node) && !self.is_prompt(node))

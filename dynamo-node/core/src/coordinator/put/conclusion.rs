@@ -111,7 +111,7 @@ impl Put {
     /// A fallback must not overtake a healthy owner: the next read of two owners could miss the write, and both copies
     /// could be at one site.
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(view)
+        cx.now.monotonic < self.reroute_at && self.spread.awaits_owner(cx, view)
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {

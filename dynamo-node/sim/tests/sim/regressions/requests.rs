@@ -1,6 +1,7 @@
 //! Bugs in the coordination of requests.
 
 use dynamo_core::config::Config;
+use dynamo_core::effect::Service;
 use dynamo_core::gateway::{Command, Condition, Expiry};
 use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
@@ -238,4 +239,63 @@ fn a_put_beside_large_siblings_allows_its_owners_the_time_to_store_them() {
     assert_eq!(hints_after(1_000_000, 600), 0);
     // Fallbacks still take over from owners that do not respond.
     assert_eq!(hints_after(1_000_000, 1_500), 2);
+}
+
+/// A node that has just started hears from a fallback first. The other owners are healthy, and a read may ask only them.
+#[test]
+fn a_fallback_does_not_overtake_owners_that_have_yet_to_connect() {
+    let t = &mut Cluster::of(5);
+    let [first, second, third] = owners(t);
+    t.node(first).stop();
+    t.advance(100);
+    t.hold(move |from, to, _| {
+        [from, to].contains(&first) && [from, to].iter().any(|node| [second, third].contains(node))
+    });
+    t.node(first).start();
+    assert!(t.until(|t| t.world.machine(first - 1).node.as_ref().unwrap().service() == Service::Serving));
+    t.advance(100);
+    let put = t.node(first).begin_write(KEY, Some("milk"), RequestOptions::default());
+    t.advance(100);
+    assert!(!t.is_answered(put));
+    release_all(t);
+    t.answer(put).unwrap();
+    assert!([second, third].into_iter().any(|owner| t.node(owner).holds(KEY) == ["milk"]));
+}
+
+/// Each purge outdates the records on a slow link, and their sender queues them again.
+#[test]
+fn purges_slow_down_while_they_outdate_a_put() {
+    let mut setup = Setup { partitions: 8, ..Setup::of(3).with_purging() };
+    // Hints would stop the purges.
+    setup.config.hint_after_ms = 5_000;
+    let t = &mut Cluster::with_setup(setup);
+    let partition_of = |t: &Cluster, key: &str| t.world.current_state().partitions.of(t.row(key).token());
+    let keys =
+        (0..).map(|key| format!("key-{key}")).filter(|key| partition_of(t, key) == partition_of(t, KEY));
+    let mut keys: Vec<String> = keys.take(60).collect();
+    let [_, _, sender] = owners(t);
+    let mut delete_for = |t: &mut Cluster, ms: u64| {
+        for _ in 0..ms / 200 {
+            t.node(sender).write(&keys.pop().unwrap(), None, RequestOptions::default()).unwrap();
+            t.advance(200);
+        }
+    };
+    delete_for(t, 2_400);
+    let row = t.row(KEY);
+    let delay = move |t: &mut Cluster| {
+        let row = row.clone();
+        t.hold(move |_, _, body| match body {
+            Body::Replicate(replicate) => replicate.row == row,
+            Body::ReplicateEncoded(replicate) => replicate.row == row,
+            _ => false,
+        });
+    };
+    delay(t);
+    let put = t.node(sender).begin_write(KEY, Some("milk"), RequestOptions::default());
+    while !t.is_answered(put) {
+        delete_for(t, 400);
+        release_all(t);
+        delay(t);
+    }
+    t.answer(put).unwrap();
 }
