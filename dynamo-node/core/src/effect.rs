@@ -62,7 +62,7 @@ pub enum Notice {
     /// Every partition has caught up, so this node's "not found" counts towards quorums.
     CaughtUp,
     /// This node lost data in these partitions, and had no intact replica to rebuild them from, or it took them over from
-    /// owners that were all lost. Published before the node state stops recording the loss.
+    /// owners that were all lost, or it dropped a corrupt record. Published before the node state stops recording the loss.
     Unrecovered(Vec<shared::token::PartitionId>),
     /// All hints for a node were delivered.
     HandoffDone { node: NodeId },

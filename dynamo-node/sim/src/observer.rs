@@ -56,7 +56,8 @@ impl Observer {
             | OpKind::Purge { .. }
             | OpKind::Vote { .. }
             | OpKind::Update { .. }
-            | OpKind::Drop => Purpose::Other,
+            | OpKind::Drop
+            | OpKind::DropCorrupt => Purpose::Other,
         };
         self.purposes.insert((at, ticket), purpose);
     }

@@ -34,6 +34,8 @@ pub(crate) struct Acknowledged {
 /// microseconds.
 #[derive(Debug, Default)]
 pub struct Registry {
+    /// The partitions for which some node has raised `data-loss`.
+    pub(crate) reported_losses: BTreeSet<PartitionId>,
     pub(crate) versions: BTreeMap<VersionId, Version>,
     pub(crate) newest: Option<Arc<ClusterMetadata>>,
     /// Every version in the order of its adoption.

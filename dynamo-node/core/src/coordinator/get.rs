@@ -131,7 +131,13 @@ impl Get {
     ) -> Box<Self> {
         let RequestParams { caller, deadline, reader, log } = params;
         let list = list_for(view, &row, caller == Caller::Internal);
-        let tally = Tally::new(settings.quorums.for_list(view.state(), &list.readers).r());
+        let mut needed = settings.quorums.for_list(view.state(), &list.readers).r();
+        if caller == Caller::Internal {
+            // A repair has to read whoever is left.
+            let survivors = list.readers.iter().filter(|&&owner| !view.state().is_lost(owner)).count();
+            needed = needed.min(u8::try_from(survivors).unwrap_or(u8::MAX)).max(1);
+        }
+        let tally = Tally::new(needed);
         let stopwatch = Stopwatch::start(cx, Kind::Get, view.partition_of(&row));
         Box::new(Self {
             caller: Some(caller),
@@ -440,7 +446,7 @@ impl Get {
     fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> Option<Instant> {
         let owners = || self.list.readers.iter().copied();
         let counted = owners().filter(|&owner| self.tally.has_counted(owner)).count();
-        let is_awaited = |owner| self.tally.awaits(owner) && view.members.is_prompt(owner);
+        let is_awaited = |owner| self.tally.awaits(owner) && view.members.may_answer_soon(cx, owner);
         if self.caller.is_none() || counted >= usize::from(self.tally.needed()) || !owners().any(is_awaited) {
             return None;
         }

@@ -108,6 +108,8 @@ pub enum OpKind {
     },
     /// Delete the object unconditionally, because its bucket was deleted.
     Drop,
+    /// Deletes the object if it is still corrupt, because no replica can replace it (rule D4).
+    DropCorrupt,
     /// Act as an acceptor (rule P17). The resulting record tells whether the motion was granted.
     Vote {
         motion: Box<Motion>,
@@ -138,7 +140,11 @@ impl OpKind {
     pub fn frees_space(&self) -> bool {
         matches!(
             self,
-            Self::DeleteHint { .. } | Self::DeleteCorruptHint { .. } | Self::Purge { .. } | Self::Drop
+            Self::DeleteHint { .. }
+                | Self::DeleteCorruptHint { .. }
+                | Self::Purge { .. }
+                | Self::Drop
+                | Self::DropCorrupt
         )
     }
 }
@@ -264,6 +270,12 @@ fn run_kind(op: LaneOp, store: &impl StoreView, minters: &mut Minters) -> Done {
         }
         OpKind::Purge { hash, what, epoch } => purge(store, &row, partition, hash, what, epoch),
         OpKind::Drop => drop_object(store, &row),
+        OpKind::DropCorrupt if store.object(&row).is_ok() => Ok((WriteResult::default(), Vec::new())),
+        OpKind::DropCorrupt => {
+            // Discarding a record requires a new actor (rule P1).
+            minters.remove(&partition);
+            drop_object(store, &row)
+        }
         OpKind::Vote { motion, purge_epoch } => {
             with(admit(store, place(true), purge_epoch)?, vote(store, &row, *motion))
         }

@@ -4,9 +4,11 @@ use dynamo_core::effect::{Effect, Effects, Notice, Reply};
 use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::store::Outcome;
+use dynamo_core::time::LONG_PAUSE_MS;
 use shared::id::Boot;
 use shared::wire::control::Report;
 use shared::wire::protocol::{Protocol, decode_from};
+use shared::wire::rpc::Verb;
 
 use super::{POLL, World};
 use crate::event::{Event, Local};
@@ -18,13 +20,21 @@ use crate::trace_format;
 const IDLE_TICKS_MAX: u32 = 2_000;
 
 impl World {
-    pub(super) fn local(&mut self, position: usize, incarnation: u64, what: Local) {
+    pub(super) fn local(&mut self, position: usize, incarnation: u64, mut what: Local) {
         let machine = self.machine(position);
         if machine.incarnation != incarnation || !machine.is_running() {
             return;
         }
         if machine.frozen_until_us > self.now_us {
             let thaw_us = machine.frozen_until_us;
+            // The daemon starts no write that has waited through a long pause.
+            if let Local::Ask(input) = &mut what
+                && let Input::Client(_, request) | Input::Request(_, request, _) = &mut **input
+                && matches!(request.verb, Verb::Put(_) | Verb::Update(_))
+                && thaw_us - self.now_us >= LONG_PAUSE_MS * 1_000
+            {
+                request.timeout_ms = 0;
+            }
             self.queue.push(thaw_us, Event::Local { machine: position, incarnation, what });
             return;
         }
@@ -204,6 +214,7 @@ impl World {
             &Notice::Liveness { node, liveness } => self.note_liveness(position, node, liveness),
             Notice::Bug(what) => self.report_contract_violation(position, what),
             Notice::Adopted { .. } => self.adopt_addresses(position),
+            Notice::Unrecovered(partitions) => self.registry.reported_losses.extend(partitions),
             Notice::CaughtUp => self.check_caught_up(position),
             _ => {}
         }

@@ -6,6 +6,7 @@ use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::MemoryStore;
 use dynamo_core::version::Dot;
+use shared::token::PartitionId;
 
 use super::World;
 use crate::machine::Machine;
@@ -64,6 +65,11 @@ pub(super) struct Losses {
 }
 
 impl World {
+    /// The partitions for which some node has raised `data-loss`.
+    pub fn reported_losses(&self) -> Vec<PartitionId> {
+        self.registry.reported_losses.iter().copied().collect()
+    }
+
     pub(crate) fn losses_of(&self, row: &Row) -> &RowLosses {
         self.losses.rows.get(row).unwrap_or(&self.losses.none)
     }

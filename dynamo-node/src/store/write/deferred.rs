@@ -186,7 +186,8 @@ fn may_raise_epoch(state: &StoreState, op: &LaneOp) -> bool {
         | OpKind::DeleteHint { .. }
         | OpKind::DeleteCorruptHint { .. }
         | OpKind::Purge { .. }
-        | OpKind::Drop => None,
+        | OpKind::Drop
+        | OpKind::DropCorrupt => None,
     };
     carried.is_some_and(|epoch| epoch > state.epochs.get(op.partition).raised)
 }

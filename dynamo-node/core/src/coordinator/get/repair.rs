@@ -7,6 +7,7 @@ use shared::level::Durability;
 
 use super::Get;
 use crate::context::Context;
+use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::message::{Body, Replicate};
 use crate::pending::Pending;
@@ -70,9 +71,38 @@ impl Get {
         merged.clock.entries().any(|(_, written)| written.0.abs_diff(cx.cluster_time.0) < window_ms)
     }
 
+    /// Deletes a corrupt local row that no other owner has. It would reject every write, and block every transfer.
+    fn drop_if_corrupt(&self, cx: &mut Context<'_>, view: View<'_>) {
+        let me = cx.me.node;
+        let is_corrupt = self.unreadable.contains(&me);
+        if !self.is_for_repair {
+            cx.corrupt_rows.extend(is_corrupt.then(|| self.row.clone()));
+            return;
+        }
+        // A peer's read error may be transient, so its row could still be a source.
+        let is_last = self.list.readers.iter().all(|owner| *owner == me || !self.unreadable.contains(owner))
+            && self.has_all_votes(view, &Record::default());
+        if !is_last || !(is_corrupt || view.placed(&self.row).is_filling(me)) {
+            return;
+        }
+        if is_corrupt && self.intact_owners.len() <= self.owners_without_a_write(view) {
+            cx.publish(Notice::Unrecovered(vec![view.partition_of(&self.row)]));
+            let bucket = view.state().buckets.get(&self.row.bucket()).map(|bucket| bucket.name.to_string());
+            cx.publish(Notice::Warning(format!(
+                "deleted the corrupt record of key \"{}\" in bucket {}, because no other replica has it: restore the key from \
+                 a backup",
+                self.row.key(),
+                bucket.unwrap_or_else(|| self.row.bucket().to_string()),
+            )));
+        }
+        cx.lane(view.synced(self.row.clone(), OpKind::DropCorrupt), Pending::Ignored);
+    }
+
     /// Sends the merged record to the owners whose responses were stale (Dynamo §5).
     pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else { return };
+        let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else {
+            return self.drop_if_corrupt(cx, view);
+        };
         let purge_epoch = self.purge_epoch.unwrap_or_default();
         // If all replicas agree, the merge has the same hash.
         let first = self.answers.values().next().copied().flatten();
