@@ -12,6 +12,7 @@ mod cluster;
 mod command;
 pub(crate) mod plan;
 pub(crate) mod proposals;
+mod readmission;
 pub(crate) mod rebalance;
 pub(crate) mod recovery;
 mod replicas;

@@ -9,6 +9,7 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
+use super::readmission::Readmission;
 use super::stall::Stalls;
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
@@ -31,6 +32,7 @@ pub(crate) struct Rebalance {
     idle_polls: u32,
     /// The minimum interval between two steps.
     step_ms: u64,
+    readmission: Readmission,
     pub(crate) stalls: Stalls,
 }
 
@@ -80,10 +82,12 @@ impl Rebalance {
         own_progress: impl FnOnce() -> Progress,
     ) -> Option<ClusterState> {
         let state = view.state();
-        if state.transition.is_none() || !Self::is_coordinator(view, cx.me.node) {
+        let is_coordinator = Self::is_coordinator(view, cx.me.node);
+        if state.transition.is_none() || !is_coordinator {
             self.reports.clear();
-            (self.polled, self.idle_polls) = (None, 0);
-            return None;
+            self.polled = None;
+            self.idle_polls = 0;
+            return if is_coordinator { self.readmission.tick(cx, view) } else { None };
         }
         let now = cx.now.monotonic;
         if self.deadline(state).is_some_and(|due| now < due) {

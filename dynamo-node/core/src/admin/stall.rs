@@ -128,8 +128,11 @@ fn need_for(view: View<'_>, transition: &Transition, down: &[NodeId]) -> Option<
     if !transition.is_cancelled && down.iter().any(is_unconfirmed) {
         return Some("a new member has yet to confirm that it has joined");
     }
-    let is_awaited =
-        |node| state.is_leaving(node) || state.may_hold_last_copy(node, |owner| down.contains(&owner));
+    let is_down = |node| !view.members.is_not_down(node);
+    let is_awaited = |node| {
+        (state.is_leaving(node) || state.may_hold_last_copy(node, |owner| down.contains(&owner)))
+            && !(transition.is_cancelled && state.may_dismiss_unseen(node, is_down))
+    };
     let mut leavers = transition.dropping.keys().filter(|&&node| is_awaited(node));
     leavers
         .any(|node| down.contains(node) || transition.moves.is_empty())

@@ -75,7 +75,9 @@ fn operations(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) -> Vec<Op
         stalled: rebalance.stalls.describe(view, cx.now),
         ..transition.describe()
     });
-    running.into_iter().chain(state.operations.iter().cloned()).collect()
+    // Nobody waits for the dismissed joiners that an ended one remembers.
+    let ended = state.operations.iter().map(|ended| Operation { dropping: Vec::new(), ..ended.clone() });
+    running.into_iter().chain(ended).collect()
 }
 
 fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {

@@ -58,16 +58,23 @@ impl ClusterState {
         self.is_joining(node) && self.ring.lists().iter().any(|list| self.is_write_quorum(list, &is_down))
     }
 
-    /// Whether a joiner that is down may have acknowledged a write together with members that are down too.
-    pub(crate) fn may_share_last_copies(&self, node: NodeId, is_down: impl Fn(NodeId) -> bool) -> bool {
+    /// Whether a cancellation dismisses this node: it is a joiner without partitions, or was dismissed before.
+    pub(crate) fn is_leaving_joiner(&self, node: NodeId) -> bool {
+        let is_member = self.members.contains_key(&node);
+        !is_member || (self.is_joining(node) && !self.ring.lists().iter().any(|list| list.contains(&node)))
+    }
+
+    /// Whether a cancellation may end without such a joiner, because it is down. It waits if the joiner may have
+    /// acknowledged a write together with members that are down too.
+    pub(crate) fn may_dismiss_unseen(&self, node: NodeId, is_down: impl Fn(NodeId) -> bool) -> bool {
         let is_local = |other: &NodeId| self.site_of(*other) == self.site_of(node);
         let down = || self.members.keys().copied().filter(is_local).filter(|&other| is_down(other));
         let write_quorum = self.ring.lists().iter().map(|list| self.min_write_quorum(list)).min();
-        // A joiner that owns a partition is not dismissed, and joiners alone acknowledge no write.
-        self.is_joining(node)
-            && !self.ring.lists().iter().any(|list| list.contains(&node))
+        // Joiners alone acknowledge no write.
+        let may_share_last_copies = self.is_joining(node)
             && down().any(|other| !self.is_joining(other))
-            && down().count() >= write_quorum.unwrap_or(1).into()
+            && down().count() >= write_quorum.unwrap_or(1).into();
+        self.is_leaving_joiner(node) && is_down(node) && !may_share_last_copies
     }
 
     /// The owners of each site, except one that is being added. That has served no request yet.

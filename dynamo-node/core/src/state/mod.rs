@@ -7,6 +7,7 @@
 mod compat;
 pub mod consensus;
 pub(crate) mod difference;
+mod dismissal;
 mod fences;
 pub(crate) mod invariants;
 mod lineage;

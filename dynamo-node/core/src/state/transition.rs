@@ -129,6 +129,7 @@ impl ClusterState {
                 dropping.insert(node, self.version);
             }
         }
+        self.forget_dismissals();
         self.staged.clear();
         if let Some(rebalance) = self.reassignments.drain(..).rfind(|staged| !staged.change.load.is_empty()) {
             self.load = rebalance.change.load;
@@ -217,15 +218,20 @@ impl ClusterState {
             Cleanup::Pending => {
                 is_leaving(&node)
                     || !(participants.is_down)(node)
-                    || (is_cancelled && self.may_share_last_copies(node, participants.is_down))
+                    || (is_cancelled && self.is_leaving_joiner(node))
             }
         });
         has_changed |= transition.dropping.len() != before;
         let stays = |(&node, &since): (&NodeId, &u64)| {
             is_cancelled && (participants.cleanup)(node, since) == Cleanup::UndeliverableHints
         };
-        if transition.moves.is_empty() && transition.dropping.iter().all(stays) {
-            self.finish(&transition, participants.wall_ms);
+        let is_absent = |node: NodeId| is_cancelled && self.may_dismiss_unseen(node, participants.is_down);
+        if transition.moves.is_empty()
+            && transition.dropping.iter().all(|entry| stays(entry) || is_absent(*entry.0))
+        {
+            let absent = transition.dropping.extract_if(.., |&node, since| !stays((&node, since)));
+            let absent = absent.map(|(node, _)| node).collect();
+            self.finish(&transition, absent, participants.wall_ms);
             return true;
         }
         self.transition = Some(transition);
@@ -351,7 +357,8 @@ impl ClusterState {
         has_changed
     }
 
-    fn finish(&mut self, transition: &Transition, wall_ms: u64) {
+    /// `absent` are the joiners that are dismissed before they have delivered their copies.
+    fn finish(&mut self, transition: &Transition, absent: Vec<NodeId>, wall_ms: u64) {
         let mut after = if transition.is_cancelled { &transition.origin } else { &transition.target }.clone();
         if transition.is_cancelled {
             // A joiner stays if it owns partitions that could not move back, or holds hints that no other
@@ -383,13 +390,13 @@ impl ClusterState {
         let mut operation = transition.describe();
         let hint_holders: Vec<String> = transition.dropping.keys().map(|&node| self.name_of(node)).collect();
         if !hint_holders.is_empty() {
-            operation.dropping.clear();
             operation.stalled = Some(format!(
                 "{} remains a member: it holds hints for unreachable nodes, and too few others could \
                  take them; stage `node leave` once those nodes are back or removed",
                 hint_holders.join(", ")
             ));
         }
+        operation.dropping = absent;
         operation.ended_ms = Some(wall_ms);
         operation.state =
             if transition.is_cancelled { OperationState::Cancelled } else { OperationState::Done };
