@@ -1,6 +1,7 @@
 //! `health`: which partitions have a quorum, and which would have one if nodes were lost.
 
 mod report;
+mod risk;
 pub(super) mod stop;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,8 +26,9 @@ use crate::survey::{STATUS_TIMEOUT, Survey, outline};
 /// Exits 0 if every partition is fully replicated, 10 if some replicas are down, reject writes or are behind
 /// another site but every partition is available, and 11 if reads or writes fail in any partition.
 ///
-/// --if-lost simulates losing more nodes or whole zones, and shows which partitions would stay available and
-/// which would have no replica left. If a node and a zone have the same name, it means the node.
+/// --if-lost simulates losing more nodes or whole zones, and shows which partitions would stay available,
+/// which would have no replica left, and whether acknowledged writes could be lost, so that removing the nodes
+/// would need --force. If a node and a zone have the same name, it means the node.
 #[derive(Debug, Args)]
 pub(super) struct Health {
     /// Read quorum [default: the bucket's, else the cluster's].
@@ -55,6 +57,8 @@ struct Scenario {
     is_diverged: bool,
     /// The hints that other sites hold for each live node that is behind.
     backlog: BTreeMap<NodeId, u64>,
+    /// The members that may hold every copy of an acknowledged write, given the simulated losses.
+    sole_holders: BTreeSet<NodeId>,
 }
 
 /// The state of one member.
@@ -103,6 +107,7 @@ impl Subcommand for Health {
             nodes: facts(&survey, &lost),
             is_diverged: survey.findings.iter().any(|finding| finding.code == Check::Diverged),
             backlog: backlog(&survey),
+            sole_holders: risk::sole_holders(&survey, &lost),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.snapshot.ring },
         };
         let mut document = report::document(&scenario, &scenario.partitions());

@@ -61,6 +61,8 @@ pub(super) struct HealthHead {
     backlog: BTreeMap<String, u64>,
     /// The findings of `doctor`, in the same order.
     pub(super) findings: Vec<String>,
+    /// With `--if-lost`, the nodes that may hold every copy of an acknowledged write. Empty if none can be lost.
+    sole_holders: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -191,6 +193,11 @@ fn head(scenario: &Scenario, all: &[PartitionHealth]) -> HealthHead {
             .collect(),
         zones: zones(scenario, all),
         findings: Vec::new(),
+        sole_holders: nodes
+            .iter()
+            .filter(|node| scenario.sole_holders.contains(&node.view.node))
+            .map(|node| node.view.name.to_string())
+            .collect(),
     }
 }
 
@@ -292,6 +299,14 @@ fn lines(head: &HealthHead, scope: &str) -> Vec<String> {
             format!("! {partitions} would have no live replica")
         });
     }
+    if !head.sole_holders.is_empty() {
+        lines.push(format!(
+            "! writes that only {} acknowledged may be lost",
+            join_truncated(&head.sole_holders, 6)
+        ));
+    } else if !head.if_lost.is_empty() {
+        lines.push("no acknowledged write would be lost".to_owned());
+    }
     if head.zones.len() > 1 {
         let metadata = if head.metadata_majority { "available" } else { "no majority" };
         lines.push(format!(
@@ -371,6 +386,7 @@ mod tests {
         Scenario {
             is_diverged: false,
             backlog: BTreeMap::new(),
+            sole_holders: lost.iter().copied().map(NodeId).collect(),
             demand: Demand { r: 2, w: 2, strict: false },
             quorums: Quorums::new(Quorum::DEFAULT, 4),
             sites: Sites::default(),

@@ -70,6 +70,12 @@ fn stopped_then_destroyed(fixture: &mut Fixture) {
 fn one_zone_can_be_drained_and_a_second_cannot() {
     let fixture = three_zones();
     assert_eq!(fixture.json(10, "health --if-lost c")["if_lost"], serde_json::json!(["node-3", "node-6"]));
+    // Two nodes can acknowledge a write, even if one of them is only a fallback.
+    assert_eq!(
+        fixture.json(10, "health --if-lost c")["sole_holders"],
+        serde_json::json!(["node-3", "node-6"])
+    );
+    assert_eq!(fixture.json(10, "health --if-lost node-3")["sole_holders"], serde_json::json!([]));
     assert_eq!(fixture.json(11, "health --if-lost b,c")["metadata_majority"], false);
     assert!(fixture.expect(4, "node drain d").stderr.contains("the zones are a, b, c"));
 

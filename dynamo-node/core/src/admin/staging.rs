@@ -284,15 +284,17 @@ impl Observations {
         let observe = |node, liveness| Observed {
             liveness,
             load: members.loads.get(&node).copied(),
-            is_rebuilding: members.integrity_of(node) == Integrity::Rebuilding,
+            integrity: members.integrity_of(node),
         };
         let mut observed: BTreeMap<NodeId, Observed> =
             members.liveness.iter().map(|peer| (peer.node, observe(peer.node, peer.liveness))).collect();
         observed.insert(me, observe(me, Liveness::Up));
         let mut waiting = BTreeMap::new();
         for (node, newcomer, _) in members.waiting.iter(now.monotonic) {
-            observed
-                .insert(node, Observed { liveness: Liveness::Up, load: newcomer.load, is_rebuilding: false });
+            observed.insert(
+                node,
+                Observed { liveness: Liveness::Up, load: newcomer.load, integrity: Integrity::Intact },
+            );
             let (name, address, zone) = (newcomer.name.clone(), newcomer.address, newcomer.zone.clone());
             waiting.insert(node, WaitingNode { name, address, zone });
         }

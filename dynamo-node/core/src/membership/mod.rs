@@ -170,7 +170,13 @@ impl Members {
 
     pub(crate) fn integrity_of(&self, node: NodeId) -> Integrity {
         if node != self.me {
-            self.integrity.get(&node).copied().unwrap_or_default()
+            // A wiped member has no metadata at first, and so cannot know that it has lost anything.
+            let is_empty = self.liveness.is_up(node) && self.liveness.version_id_of(node).is_none();
+            if is_empty {
+                Integrity::Rebuilding
+            } else {
+                self.integrity.get(&node).copied().unwrap_or_default()
+            }
         } else if self.replicas.lacks_data() {
             Integrity::Rebuilding
         } else if self.replicas.lacks_votes() {

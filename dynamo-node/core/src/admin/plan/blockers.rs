@@ -13,6 +13,7 @@ use super::input::PlannerInput;
 use super::rejection::REMOVAL_HELP;
 use super::risk::sole_holders;
 use super::survey::EXAMPLES_MAX;
+use crate::message::Integrity;
 
 /// Returns the cluster-wide blockers first, then the others by node name.
 pub(super) fn blockers(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Vec<Blocker> {
@@ -57,14 +58,24 @@ fn replicas(input: &PlannerInput<'_>, draft: &Draft<'_>) -> Option<Blocker> {
     })
 }
 
-/// Blocks if acknowledged writes may be lost. If owners are merely down, nothing is lost, but the transfer waits.
+/// Blocks if acknowledged writes may be lost. If owners are merely down, nothing is lost yet, but the transfer waits.
 fn sources(input: &PlannerInput<'_>, draft: &Draft<'_>, movement: &Movement) -> Option<Blocker> {
     let holders = sole_holders(input, &draft.lost);
+    let is_missing = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
+    let waiting =
+        || too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"]);
     if holders.is_empty() {
-        let is_missing = |node: &NodeId| draft.lost.contains(node) || !input.is_not_down(*node);
-        return too_few_sources(input, movement, is_missing, ["lost or down", "their transfers would wait"]);
+        return waiting();
     }
-    let state = if holders.is_subset(&draft.lost) { "lost" } else { "lost or rebuilding" };
+    let others = || holders.difference(&draft.lost).map(|&node| input.integrity(node));
+    let is_any_down = others().any(|integrity| integrity == Integrity::Intact);
+    let is_any_rebuilding = others().any(|integrity| integrity != Integrity::Intact);
+    let state = match (is_any_down, is_any_rebuilding) {
+        (false, false) => "lost",
+        (false, true) => "lost or rebuilding",
+        (true, false) => "lost or down",
+        (true, true) => "lost, down or rebuilding",
+    };
     let result = "writes acknowledged only by those nodes may be lost";
     too_few_sources(input, movement, |node| holders.contains(node), [state, result]).or_else(|| {
         let names: Vec<String> = holders.iter().map(|&node| input.name_of(node)).collect();

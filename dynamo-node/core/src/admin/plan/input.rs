@@ -11,6 +11,7 @@ use shared::wire::cluster::TransferLimits;
 use shared::wire::status::Liveness;
 
 use crate::load::Load;
+use crate::message::Integrity;
 use crate::ring::Ring;
 use crate::state::{ClusterState, Member};
 
@@ -72,7 +73,7 @@ pub(crate) struct Observed {
     /// The last reported storage usage.
     pub(crate) load: Option<Load>,
     /// Whether it has lost data that it has yet to get back.
-    pub(crate) is_rebuilding: bool,
+    pub(crate) integrity: Integrity,
 }
 
 impl PlannerInput<'_> {
@@ -98,8 +99,8 @@ impl PlannerInput<'_> {
         self.liveness(node) != Liveness::Down
     }
 
-    pub(super) fn is_rebuilding(&self, node: NodeId) -> bool {
-        self.observed.get(&node).is_some_and(|observed| observed.is_rebuilding)
+    pub(super) fn integrity(&self, node: NodeId) -> Integrity {
+        self.observed.get(&node).map_or(Integrity::Intact, |observed| observed.integrity)
     }
 
     /// A node's last reported storage usage.

@@ -1,30 +1,32 @@
-//! Decides whether giving up some members can lose acknowledged writes (rule P14).
+//! Applies [`shared::risk`] to the planner's view of the cluster.
 
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
+use shared::risk::{self, Holder, Standing};
+use shared::wire::status::Liveness;
 
 use super::input::PlannerInput;
+use crate::message::Integrity;
 
-/// The lost or rebuilding members that may have held every copy of an acknowledged write. Empty if none can be lost.
-///
-/// Any member can take a write of its site, as an owner, a fallback or a joiner. So any W of them suffice.
+/// The members that may have held every copy of an acknowledged write, if these are given up.
 pub(crate) fn sole_holders(input: &PlannerInput<'_>, lost: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     let write_quorum = input.ring.lists().iter().map(|list| input.rules(list).min_write_quorum).min();
-    let write_quorum = usize::from(write_quorum.unwrap_or(1));
-    let site_of = |node: &NodeId| input.members.get(node).and_then(|member| input.site_of(member));
-    // A site that is being added has served no request yet.
-    let has_served = |node: &&NodeId| {
-        input.superseded.is_none_or(|state| !state.is_in_new_site(state.transition.as_ref(), **node))
-    };
-    let sites: BTreeSet<_> = lost.iter().filter(has_served).map(site_of).collect();
-    let mut holders = BTreeSet::new();
-    for site in sites {
-        let members = || input.members.keys().filter(|node| site_of(node) == site);
-        let gone = || members().filter(|&&node| lost.contains(&node) || input.is_rebuilding(node));
-        if gone().count() >= write_quorum.min(members().count()) {
-            holders.extend(gone());
+    let standing = |node: NodeId| {
+        if lost.contains(&node) {
+            Standing::Lost
+        } else if input.integrity(node) != Integrity::Intact {
+            Standing::Rebuilding
+        } else if input.liveness(node) != Liveness::Up {
+            Standing::Unreachable
+        } else {
+            Standing::Intact
         }
-    }
-    holders
+    };
+    let is_in_new_site =
+        |node| input.superseded.is_some_and(|state| state.is_in_new_site(state.transition.as_ref(), node));
+    let members = input.members.iter().filter(|&(&node, _)| !is_in_new_site(node));
+    let members: Vec<Holder<'_>> =
+        members.map(|(&node, member)| Holder::new(node, input.site_of(member), standing(node))).collect();
+    risk::sole_holders(&members, write_quorum.unwrap_or(1))
 }

@@ -8,6 +8,7 @@ use shared::token::PartitionId;
 
 use super::draft::{Draft, candidates};
 use super::input::PlannerInput;
+use crate::message::Integrity;
 use crate::ring::Ring;
 use crate::ring::sites::Sites;
 use crate::state::Member;
@@ -26,7 +27,9 @@ pub(super) fn live_replicas_least(
     after: &Ring,
 ) -> (u8, Vec<PartitionId>) {
     let is_live = |&&node: &&NodeId| {
-        !draft.lost.contains(&node) && input.is_not_down(node) && !input.is_rebuilding(node)
+        !draft.lost.contains(&node)
+            && input.is_not_down(node)
+            && input.integrity(node) != Integrity::Rebuilding
     };
     let has_sites = super::sites::are_involved(input, draft);
     let site_of = |node: &NodeId| {

@@ -151,8 +151,13 @@ impl Replicas {
 
     /// Whether votes may be lost in any partition.
     pub(crate) fn lacks_votes(&self) -> bool {
+        self.without_votes() > 0
+    }
+
+    /// The number of such partitions.
+    pub(crate) fn without_votes(&self) -> u32 {
         use ReplicaState::{Abstaining, Damaged, Quarantining, Rebuilding};
-        self.count(&[Quarantining, Damaged, Rebuilding, Abstaining]) > 0
+        self.count(&[Quarantining, Damaged, Rebuilding, Abstaining])
     }
 
     pub(crate) fn losses(&self) -> u64 {

@@ -13,6 +13,7 @@ use shared::wire::status::Liveness;
 
 use super::super::{ListRules, Observed, PlannerInput, Target, WaitingNode, make};
 use crate::load::Load;
+use crate::message::Integrity;
 use crate::ring::Ring;
 use crate::state::{Member, Status};
 
@@ -50,7 +51,7 @@ impl Fixture {
                 },
             )
         };
-        let observed = Observed { liveness: Liveness::Up, load: None, is_rebuilding: false };
+        let observed = Observed { liveness: Liveness::Up, load: None, integrity: Integrity::Intact };
         Self {
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),
             ring: Ring::new((0..partitions).map(list).collect()),
@@ -85,13 +86,13 @@ impl Fixture {
     pub(super) fn seen(mut self, node: u64, liveness: Liveness) -> Self {
         self.observed
             .entry(NodeId(node))
-            .or_insert(Observed { liveness, load: None, is_rebuilding: false })
+            .or_insert(Observed { liveness, load: None, integrity: Integrity::Intact })
             .liveness = liveness;
         self
     }
 
     pub(super) fn rebuilding(mut self, node: u64) -> Self {
-        self.observed.get_mut(&NodeId(node)).unwrap().is_rebuilding = true;
+        self.observed.get_mut(&NodeId(node)).unwrap().integrity = Integrity::Rebuilding;
         self
     }
 
@@ -100,7 +101,7 @@ impl Fixture {
     }
 
     pub(super) fn reports(mut self, node: u64, stored_bytes: u64, free_bytes: u64) -> Self {
-        let unseen = Observed { liveness: Liveness::Up, load: None, is_rebuilding: false };
+        let unseen = Observed { liveness: Liveness::Up, load: None, integrity: Integrity::Intact };
         let load = Some(Load { stored_bytes, free_bytes });
         self.observed.entry(NodeId(node)).or_insert(unseen).load = load;
         self
